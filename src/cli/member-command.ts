@@ -1,6 +1,10 @@
 /** The base class of the commands that change the cluster's membership. */
 
-import { changeMembers, resolveSelectors } from '../core/management/admin/index.js';
+import {
+  changeMembers,
+  readAuthorityOverview,
+  resolveSelectors,
+} from '../core/management/admin/index.js';
 import {
   isRemote,
   localProvisioner,
@@ -52,6 +56,18 @@ export abstract class MemberCommand extends ClusterCommand {
         signal,
       });
     }).finally(() => interruption.end());
-    renderMembers(this.output, report);
+    const hasLeftHost = report.removed.some(({ movedTo }) => movedTo === null);
+    renderMembers(this.output, report, hasLeftHost ? await keyWarning(cluster) : undefined);
   }
+}
+
+/** The members have already changed, so a cluster that does not answer gets the general warning. */
+async function keyWarning(cluster: ReachedCluster): Promise<string> {
+  const client = await cluster.connect();
+  const overview = await readAuthorityOverview(client).catch(() => undefined);
+  client.close();
+  const kept = "a removed node's host keeps the authority's key, with which it can act as any node";
+  return overview?.phase?.next === undefined
+    ? `${kept}; omnikv authority rotate retires that key`
+    : `${kept}, and may have the new key too; finish the open rotation, and then rotate again`;
 }

@@ -9,6 +9,7 @@ import { usageError } from '../cli/base/to-omnikv-error.js';
 import { parseRetention, parseSize } from '../cli/base/units.js';
 import { renderArchiveEvent } from '../cli/views/render-archive.js';
 import { detectSupervision } from '../core/io/platform/supervisor.js';
+import { whileRenewing } from '../core/management/cluster/index.js';
 import { followCluster } from '../core/tools/archive/index.js';
 import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
@@ -144,7 +145,7 @@ export default class Backup extends ClusterCommand {
     const cluster = this.reachCluster(flags);
     const key = await keyOf(flags);
     this.interruption.begin();
-    await followCluster(cluster, {
+    const options: Parameters<typeof followCluster>[1] = {
       location: directory,
       key,
       intervalMs: flags.interval,
@@ -155,7 +156,14 @@ export default class Backup extends ClusterCommand {
       timeoutMs: flags.timeout,
       signal: this.interruption.signal,
       onEvent: (event) => renderArchiveEvent(this.output, event),
-    }).finally(() => this.interruption.end());
+    };
+    const { output } = this;
+    const renewals = {
+      info: () => output.note('the credentials were renewed for a rotation of the authority'),
+      warn: (_event: string, fields = {}) => output.warn(Object.values(fields).join('; ')),
+    };
+    const follow = () => followCluster(cluster, options);
+    await whileRenewing(cluster, renewals, follow).finally(() => this.interruption.end());
     this.output.success({ directory });
   }
 }

@@ -73,15 +73,9 @@ export default class Restore extends BaseCommand {
     checkDirectoryFlag(flags);
     const network = networkOf(flags);
     checkSources(args.file, flags);
-    const saved = flags['keep-authority'];
-    if (saved === '') throw usageError('restore', '--keep-authority is empty');
-    if (flags['replace-cluster'] && saved === undefined) {
-      const message =
-        '--replace-cluster needs --keep-authority, because the old nodes trust no other authority';
-      throw usageError('restore', message);
-    }
     // The directory may be the one that --force moves aside, so it is read first.
-    const authority = saved === undefined ? undefined : readSavedAuthority(pathOf(saved));
+    const authority = savedAuthority(flags['keep-authority'], flags['replace-cluster']);
+    const keepsAuthority = authority !== undefined;
     const keepsUsers = flags['keep-users'];
     const key = await keyOf(flags);
     const moment = await momentOf('restore', args.file, flags);
@@ -96,7 +90,8 @@ export default class Restore extends BaseCommand {
     const isAwaited = existsSync(layout.foundingFile);
     const report = await this.step('restoring', async () => {
       const sources = { file: args.file, from: flags.from?.map(pathOf), moment, key, keepsUsers };
-      const { source, node, archived, users, ends } = await openRestoreSource(sources, this.output);
+      const opened = await openRestoreSource({ ...sources, keepsAuthority }, this.output);
+      const { source, node, archived, users, ends, latestAuthority } = opened;
       this.interruption.begin();
       const made = await restoreCluster({
         source,
@@ -110,6 +105,7 @@ export default class Restore extends BaseCommand {
         keepsDeadlines: flags['keep-deadlines'],
         users: keepsUsers ? users : undefined,
         authority,
+        latestAuthority,
         replacesSource: flags['replace-cluster'],
       }).finally(() => {
         this.interruption.end();
@@ -117,7 +113,12 @@ export default class Restore extends BaseCommand {
       });
       return { made, node, users, archived, ends };
     });
-    const access = { users: report.users, keepsUsers, keepsAuthority: authority !== undefined };
+    const access = {
+      users: report.users,
+      keepsUsers,
+      keepsAuthority,
+      authorityMatch: report.made.authorityMatch,
+    };
     const fields = report.archived && noteMoment(this.output, report.archived);
     const shown = this.#show(report.made, report.node, access, isAwaited);
     this.output.success({ ...shown, ...fields, sources: report.ends.map(sourceEndToJson) });
@@ -202,4 +203,13 @@ function checkSources(
   const earlier = (['at', 'before', 'history'] as const).find((name) => flags[name] !== undefined);
   if (file !== undefined && from !== undefined && earlier !== undefined)
     throw usageError('restore', `--from takes the newest data, so it excludes --${earlier}`);
+}
+
+function savedAuthority(saved: string | undefined, replacesCluster: boolean) {
+  if (saved === '') throw usageError('restore', '--keep-authority is empty');
+  if (saved !== undefined) return readSavedAuthority(pathOf(saved));
+  if (!replacesCluster) return undefined;
+  const message =
+    '--replace-cluster needs --keep-authority, because the old nodes trust no other authority';
+  throw usageError('restore', message);
 }

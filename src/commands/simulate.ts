@@ -31,7 +31,7 @@ type SimulateFlags = InferredFlags<typeof Simulate.flags>;
 
 export default class Simulate extends BaseCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Run whole clusters under faults in virtual time, from a seed.';
+  static override summary = 'Run whole clusters with faults in virtual time, from a seed.';
   static override description =
     'Each seed draws a cluster, its faults and its clients: crashes, power cuts, bad disks, ' +
     'partitions, pauses. Every rule is checked after every event. The same seed and flags give the ' +

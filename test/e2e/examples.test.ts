@@ -61,6 +61,7 @@ const SPECIAL: Readonly<Record<string, { before?: readonly string[][]; status?: 
 
 const cluster = new TempCluster();
 const networked = new TempCluster();
+const rotated = new TempCluster();
 let bin: string;
 
 beforeAll(() => {
@@ -76,6 +77,7 @@ beforeAll(() => {
 });
 afterAll(async () => {
   await networked.dispose();
+  await rotated.dispose();
   await cluster.dispose();
 });
 
@@ -86,6 +88,28 @@ const CHANGES_KEYS = /^(cas|del|expire|put)$/;
 const CHANGES_MEMBERS = /^member:(?!list)/;
 /** These share a cluster of their own, which listens on a port. */
 const NEEDS_NETWORK = /^(invite|join|access:.*)$/;
+
+let rotating: Promise<void> | undefined;
+
+/** Runs an example on a cluster with one client, in the phase that the example needs. */
+async function runRotationExample(example: string) {
+  rotating ??= (async () => {
+    const [port] = await freePorts(1);
+    await rotated.ok('init', '--nodes', '1', '--listen', `127.0.0.1:${port}`);
+    await rotated.ok('start');
+    const { invitation } = await rotated.json('invite', 'reader', 'ada', '--timeout', '60s');
+    await rotated.ok('join', String(invitation), '--dir', 'ada');
+  })();
+  await rotating;
+  const words = example.split(' ').slice(1);
+  const step = words[1];
+  if (step === 'switch' || step === 'finish') {
+    await rotated.ok('authority', 'rotate');
+    await rotated.ok('authority', 'renew', '--dir', 'ada');
+  }
+  if (step === 'finish') await rotated.ok('authority', 'switch', '--yes');
+  return await rotated.run(step === 'renew' ? [...words, '--dir', 'ada'] : words);
+}
 
 let areMembersReady = true;
 let areNodesReady = false;
@@ -204,6 +228,14 @@ describe.each(commands.filter(({ hidden }) => hidden !== true))('$id', (command)
     expect(command.summary).toMatch(/^[A-Z].*\.$/);
     expect(examples.length).toBeGreaterThanOrEqual(2);
   });
+
+  if (command.id.startsWith('authority')) {
+    it.each(examples)('%s', async (example) => {
+      const { status, stderr } = await runRotationExample(example);
+      expect(status, stderr).toBe(0);
+    });
+    return;
+  }
 
   if (NEEDS_NETWORK.test(command.id)) {
     it.each(examples)('%s', async (example) => {

@@ -99,6 +99,7 @@ const RUNS: readonly (readonly [name: string, args: readonly string[], output: R
   ['metrics', ['1'], /^omnikv_is_leader 1$/m],
   ['invite', ['reader', 'bob'], /^omnikv join /],
   ['access password', ['shop', '--role', 'reader'], /\S{16}/],
+  ['authority', [], /never rotated/],
   ['access list', [], /ada/],
   ['access revoke', ['bob'], /^bob is revoked$/],
   ['access revoke', ['shop'], /^shop is revoked$/],
@@ -109,11 +110,15 @@ const FROM_INPUT = [
   ['import', '{"b":"1"}'],
 ] as const;
 const TESTED_BELOW = ['backup', 'dashboard', 'member abandon', 'member remove', 'redis'];
+/** test/e2e/authority.test.ts runs these in a guest directory. */
+const ROTATING = ['authority finish', 'authority renew', 'authority rotate', 'authority switch'];
 
 it('every command that claims to work from any host is tried', () => {
   const tried = [...RUNS, ...FROM_INPUT].map(([name]) => name);
   expect(
-    COMMAND_PLACES.anyHost.filter((name) => ![...tried, ...TESTED_BELOW].includes(name)),
+    COMMAND_PLACES.anyHost.filter(
+      (name) => ![...tried, ...TESTED_BELOW, ...ROTATING].includes(name),
+    ),
   ).toEqual([]);
 });
 

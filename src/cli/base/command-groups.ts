@@ -58,6 +58,18 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
     commands: ['invite', 'join', 'token', 'access password', 'access list', 'access revoke'],
   },
   {
+    title: 'Authority',
+    about:
+      'Replace the certificate authority while clients work, so that former hosts lose their power.',
+    commands: [
+      'authority',
+      'authority rotate',
+      'authority renew',
+      'authority switch',
+      'authority finish',
+    ],
+  },
+  {
     title: 'Faults',
     about: 'Inject faults into the cluster, and undo them.',
     commands: ['crash', 'recover', 'pause', 'resume', 'cut', 'heal', 'link', 'disk', 'chaos'],

@@ -1,7 +1,8 @@
 /** Opens the state that `restore` is to use: a backup, an archive, or the newest of several sources. */
 
+import { errorIdOf } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
-import type { StoredUser } from '../../core/logic/kv/model/access.js';
+import type { AccessState, StoredUser } from '../../core/logic/kv/model/access.js';
 import {
   archiveSource,
   findNewestSource,
@@ -33,12 +34,15 @@ export interface RestoreSources {
   readonly moment: Moment | undefined;
   readonly key: EncryptionKey | undefined;
   readonly keepsUsers: boolean;
+  readonly keepsAuthority?: boolean;
 }
 
 export interface RestoreSource {
   readonly source: StateSource;
   /** The users to name or keep. */
   readonly users: readonly StoredUser[];
+  /** What the archive's latest state says about authorities, if an earlier state is restored. */
+  readonly latestAuthority?: AccessState['authority'];
   /** The same source, if it is a node. */
   readonly node?: NodeSource;
   /** The same source, if it is an archive. */
@@ -49,7 +53,7 @@ export interface RestoreSource {
 
 /** Changes nothing, so the notes about the sources appear before the restore begins. */
 export async function openRestoreSource(
-  { file, from, moment, key, keepsUsers }: RestoreSources,
+  { file, from, moment, key, ...kept }: RestoreSources,
   output: Output,
 ): Promise<RestoreSource> {
   if (file === undefined) {
@@ -63,23 +67,43 @@ export async function openRestoreSource(
     return { source, users: usersOf(source), ends: [] };
   }
   const catalog = await openCatalog(file, key);
-  if (from === undefined) return { ...(await readArchive(catalog, moment, keepsUsers)), ends: [] };
+  if (from === undefined) return { ...(await readArchive(catalog, moment, kept)), ends: [] };
   const nodes = await readNodes(from);
   const { ends, survivor } = await findNewestSource(catalog, nodes);
   for (const end of ends) output.note(describeEnd(end));
   output.note(`${survivor?.path ?? catalog.store.location} has the newest data`);
-  if (survivor === undefined) return { ...(await readArchive(catalog, moment, keepsUsers)), ends };
+  if (survivor === undefined) return { ...(await readArchive(catalog, moment, kept)), ends };
   const node = await sourceOfNode(survivor, nodes);
   return { source: node, users: usersOf(node), node, ends };
 }
 
-async function readArchive(catalog: Catalog, moment: Moment, keepsUsers: boolean) {
+async function readArchive(
+  catalog: Catalog,
+  moment: Moment,
+  { keepsUsers, keepsAuthority = false }: Pick<RestoreSources, 'keepsUsers' | 'keepsAuthority'>,
+) {
   const isLatest = moment.kind === 'latest' && moment.history === undefined;
   // The latest state is read first, so that only one state is in memory at a time.
   const latest = keepsUsers && !isLatest ? await latestUsers(catalog) : undefined;
+  const later =
+    keepsAuthority && !isLatest ? (latest ?? (await latestAuthority(catalog))) : undefined;
   const source = await archiveSource(catalog, moment);
-  const archived = { ...source, warnings: [...source.warnings, ...(latest?.warnings ?? [])] };
-  return { source: archived, users: latest?.users ?? usersOf(source), archived };
+  const warnings = [...source.warnings, ...((latest ?? later)?.warnings ?? [])];
+  const archived = { ...source, warnings };
+  const users = latest?.users ?? usersOf(source);
+  return { source: archived, users, archived, latestAuthority: later?.authority };
+}
+
+/** An earlier moment may be selected because the end is damaged, which must not prevent the restore. */
+async function latestAuthority(catalog: Catalog) {
+  try {
+    return { authority: (await latestUsers(catalog)).authority, warnings: [] };
+  } catch (error) {
+    if (errorIdOf(error) !== 'OMNIKV_CORRUPT_DATA') throw error;
+    const doubt =
+      'the end of the archive is damaged, so a later rotation may have retired the kept authority';
+    return { authority: undefined, warnings: [doubt] };
+  }
 }
 
 function describeOmittedArchive(path: string | undefined): string {

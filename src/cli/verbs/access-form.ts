@@ -20,8 +20,14 @@ function subjectOf(change: AccessChange): readonly string[] {
       return offer.role === 'node' ? [id, offer.role] : [id, offer.role, offer.name];
     }
     case 'redeem':
+    case 'redeemUnder':
     case 'withdraw':
       return [change.id];
+    case 'authority': {
+      const { step } = change;
+      if (step.kind === 'confirm') return [step.kind, String(step.pid)];
+      return 'serial' in step ? [step.kind, String(step.serial)] : [step.kind];
+    }
     case 'password':
     case 'chosenPassword':
       return [change.user.role, change.user.name];

@@ -35,7 +35,7 @@ export function memberTable(status: ClusterStatus, configuration: Configuration)
   ];
 }
 
-export function renderMembers(output: Output, report: MemberReport): void {
+export function renderMembers(output: Output, report: MemberReport, keyWarning?: string): void {
   const { configuration, added, removed } = report;
   const { members, configurationId, sinceIdx, readQuorumSize, writeQuorumSize } = configuration;
   if (added.length > 0) output.line(`${nodeList(added)} ${added.length === 1 ? 'is' : 'are'} in`);
@@ -54,5 +54,6 @@ export function renderMembers(output: Output, report: MemberReport): void {
       `${needed} of ${members.length} must run: this tolerates no more failures than ${members.length - 1} members`,
     );
   }
+  if (keyWarning !== undefined) output.note(keyWarning);
   output.success({ members, configurationId, sinceIdx, added, removed });
 }

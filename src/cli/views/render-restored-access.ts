@@ -1,6 +1,7 @@
 /** Tells which clients a restored cluster still admits, and what the others must do. */
 
 import type { AccessState, User } from '../../core/logic/kv/model/access.js';
+import type { RestoreReport } from '../../core/tools/backup/index.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
 export interface RestoredAccess {
@@ -8,6 +9,7 @@ export interface RestoredAccess {
   readonly users: readonly User[];
   readonly keepsUsers: boolean;
   readonly keepsAuthority: boolean;
+  readonly authorityMatch?: RestoreReport['authorityMatch'];
 }
 
 /** Prints the notes, and returns the fields for the command's JSON result. */
@@ -16,7 +18,7 @@ export function renderRestoredAccess(
   access: RestoredAccess,
   old: AccessState,
 ): JsonObject {
-  const { users, keepsUsers, keepsAuthority } = access;
+  const { users, keepsUsers, keepsAuthority, authorityMatch } = access;
   const names = [...new Set(users.map(({ name }) => name))];
   if (keepsUsers) output.note(`Redis users kept: ${names.join(', ') || 'there were none'}`);
   else if (names.length > 0) {
@@ -38,6 +40,12 @@ export function renderRestoredAccess(
   if (names.length > 0 && old.lastPid > 0 && !keepsAuthority) {
     output.note(
       'the authority is new, so Redis clients with TLS need the new tls/ca.pem; --keep-authority avoids that, but is unsafe after a theft',
+    );
+  }
+  if (authorityMatch === 'other' || authorityMatch === 'unknown') {
+    const doubt = authorityMatch === 'other' ? 'is not' : 'may not be';
+    output.warn(
+      `the kept authority ${doubt} the one that the old cluster used last; if its key is in the wrong hands, restore again without --keep-authority`,
     );
   }
   return {

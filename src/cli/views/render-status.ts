@@ -28,6 +28,7 @@ import {
   nodeList,
 } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import { formatDuration, shellQuote } from '../../core/base/text.js';
+import { authorityNotes } from './render-authority.js';
 import { counted } from '../terminal/counted.js';
 import { renderTable } from '../terminal/output.js';
 import {
@@ -117,6 +118,7 @@ export function statusNotes(status: ClusterStatus): string[] {
     ...notes,
     ...unappliedFaultNotes(status),
     ...unappliedDiskNotes(status),
+    ...authorityNotes(status, Date.now()),
     ...(warning === undefined ? [] : [warning]),
     ...(store === undefined ? [] : describeReplacement(store)),
   ];

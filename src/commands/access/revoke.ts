@@ -5,7 +5,7 @@ import { StoreCommand } from '../../cli/operations/store-command.js';
 import { revokeAccess, revokePassword } from '../../core/management/admin/index.js';
 
 export default class AccessRevoke extends StoreCommand {
-  static override summary = "Revoke a client's credential, a Redis user, or an invitation.";
+  static override summary = "Revoke a client's credential, a Redis user or an invitation.";
   static override description =
     "Each node closes the client's connections as soon as it applies the change, and each gateway " +
     "a user's within about a second. The name can then be " +

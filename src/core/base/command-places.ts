@@ -18,6 +18,7 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
    */
   anyHost: [
     'access list', 'access password', 'access revoke',
+    'authority', 'authority finish', 'authority renew', 'authority rotate', 'authority switch',
     'backup', 'batch', 'bench', 'cas', 'dashboard', 'decr', 'del',
     'expire', 'export', 'get', 'import', 'incr', 'invite', 'leader', 'leader move', 'lock',
     'lock list', 'member abandon',

@@ -108,6 +108,12 @@ const registry = {
       'The name is taken or unknown, or the limit on invitations, credentials or nodes is reached.',
     next: 'omnikv access list shows the credentials and invitations; omnikv access revoke ends one.',
   },
+  OMNIKV_ROTATION_PENDING: {
+    exit: EXIT.failed,
+    meaning:
+      'A step of the rotation of the authority is not possible in this phase, or still waits for nodes or clients.',
+    next: 'omnikv authority shows the phase and what the next step waits for. Every step can be repeated.',
+  },
   OMNIKV_NODE_REMOVED: {
     exit: EXIT.invalidConfig,
     meaning:

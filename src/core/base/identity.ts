@@ -32,18 +32,26 @@ export interface ClientIdentity extends Issued {
 
 export type Identity = NodeIdentity | ClientIdentity;
 
+/** The identity in a verified certificate, with the common name of the authority that signed it. */
+export type CertifiedIdentity = Identity & { readonly issuer?: string | undefined };
+
 /**
  * The identity of an accepted connection. `isLocal` is true for the Unix socket, on which a client
  * is the admin `local` and a peer is the node that it claims to be (N7). Over TCP, a client can
  * have the role `node`: commands on a node's host present that node's certificate.
  */
-export type Caller = Identity & { readonly isLocal: boolean };
+export type Caller = CertifiedIdentity & { readonly isLocal: boolean };
 
 /** A private key with its certificate, and the authorities that the holder trusts. */
 export interface Credentials {
   readonly identity: Identity;
   /** Returns the PEM strings. This is a method so that printing the object cannot show the key. */
   pem(): { readonly key: string; readonly cert: string; readonly ca: readonly string[] };
+}
+
+/** Whether this is the name of an authority that omnikv created, and not of one that an operator added. */
+export function isAuthorityName(name: string): boolean {
+  return name.startsWith('omnikv ');
 }
 
 export function isClientName(text: string): boolean {

@@ -80,7 +80,11 @@ describe('a caller with a certificate', () => {
   it('reaches any node through a seed, and has the identity of its certificate', async () => {
     const node = await firstNode();
     expect(await world.client(node.endpoint, keys.writer)).toMatchObject({ pid: 1, leader: 3 });
-    expect(node.clients[0]?.caller).toEqual({ ...WRITER, isLocal: false });
+    expect(node.clients[0]?.caller).toEqual({
+      ...WRITER,
+      isLocal: false,
+      issuer: `omnikv ${WRITER.clusterId}`,
+    });
   });
 
   it('reaches a node by its host name', async () => {
@@ -214,7 +218,11 @@ describe('a connection that node 1 is asked to forward to node 2 (N30)', () => {
   it('arrives with the identity of the client, and node 1 can be the target itself', async () => {
     const { first, second, connect } = await setUp();
     expect(await connect(2)).toMatchObject({ pid: 2 });
-    expect(second.clients[0]?.caller).toEqual({ ...WRITER, isLocal: false });
+    expect(second.clients[0]?.caller).toEqual({
+      ...WRITER,
+      isLocal: false,
+      issuer: `omnikv ${WRITER.clusterId}`,
+    });
     expect(first.clients).toEqual([]);
     expect(await connect(1)).toMatchObject({ pid: 1 });
   });

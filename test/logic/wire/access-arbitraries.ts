@@ -37,6 +37,43 @@ const offer: fc.Arbitrary<Offer> = fc.oneof(
 
 const user = { ...client, db: maybe(fc.nat(15)) };
 
+const authority = fc.record({ id: keyHash, name, certificate: address });
+const ofRenewal = { nextId: keyHash, serial: uint };
+const step = fc.oneof(
+  fc.record({
+    kind: kind('rotate'),
+    phaseIdx: uint,
+    current: authority,
+    next: authority,
+    nowMs: uint,
+  }),
+  fc.record({ kind: kind('confirm'), phaseIdx: uint, pid }),
+  fc.record({ kind: kind('switch'), phaseIdx: uint, isForced: fc.boolean() }),
+  fc.record({ kind: kind('back'), phaseIdx: uint }),
+  fc.record({ kind: kind('finish'), phaseIdx: uint }),
+  fc.record({ kind: kind('issue'), ...ofRenewal, keyHash }),
+  fc.record({ kind: kind('renewed'), ...ofRenewal }),
+  fc.record({ kind: kind('lapsed'), ...ofRenewal, renewedIdx: uint }),
+);
+const keyHolders = fc.record({ pids: few(pid), abovePid: pid });
+const authorityState = fc.record({
+  phase: maybe(
+    fc.record({ idx: uint, name: kind('both'), current: authority, next: maybe(authority) }),
+  ),
+  confirmed: few(pid),
+  rotation: maybe(
+    fc.record({
+      startedAtMs: uint,
+      isReady: fc.boolean(),
+      renewals: few(fc.record({ serial: uint, keyHash, status: kind('lapsed'), idx: uint })),
+      nextKeyHolders: keyHolders,
+    }),
+  ),
+  keyHolders,
+  retired: few(keyHash),
+  inheritedId: maybe(keyHash),
+});
+
 const change: fc.Arbitrary<AccessChange> = fc.oneof(
   fc.record({ kind: kind('invite'), id, offer, nowMs: uint, expiresAtMs: uint }),
   fc.record({
@@ -69,6 +106,16 @@ const change: fc.Arbitrary<AccessChange> = fc.oneof(
   }),
   fc.record({ kind: kind('revokePassword'), name, which: fc.constantFrom('old', 'new') }),
   fc.record({ kind: kind('revoke'), name }),
+  fc.record({ kind: kind('authority'), step }),
+  fc.record({
+    kind: kind('redeemUnder'),
+    id,
+    keyHash,
+    nowMs: uint,
+    address: maybe(address),
+    abovePid: pid,
+    authorityId: keyHash,
+  }),
   fc.record({ kind: kind('withdraw'), id }),
   fc.record({ kind: kind('address'), pid, address }),
   fc.record({ kind: kind('roster'), members: few(pid) }),
@@ -105,6 +152,9 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     notice: fc.record({ host: name, place: fc.constant('1'), failureCount: uint }),
   }),
   fc.record({ kind: kind('archiveAssertion') }),
+  fc.record({ kind: kind('authorityState') }),
+  fc.record({ kind: kind('rotateAuthority'), phaseIdx: uint }),
+  fc.record({ kind: kind('renewalStatus') }),
   fc.record({ kind: kind('forgetArchive') }),
   fc.record({
     kind: kind('abandon'),
@@ -156,6 +206,12 @@ export const accessResponse: fc.Arbitrary<ServerReplyBody> = fc.oneof(
   fc.record({
     kind: kind('users'),
     users: few(fc.record({ ...user, serial: uint, sinceMs: uint })),
+  }),
+  fc.record({ kind: kind('renewalStatus'), phaseIdx: uint, isAwaited: fc.boolean() }),
+  fc.record({
+    kind: kind('authorityState'),
+    state: fc.constant({ lastPid: 1, nodes: [], grants: [], invitations: [] }),
+    authority: maybe(authorityState),
   }),
   fc.record({ kind: kind('invited'), invitation: address, expiresAtMs: uint }),
   fc.record({

@@ -103,7 +103,9 @@ class Cluster {
       commandBytes: undefined,
     });
     // The client service answers these kinds asynchronously, unless it rejects them.
-    const isAsynchronous = body.kind === 'invite' || body.kind === 'snapshotBytes';
+    const isAsynchronous = ['invite', 'snapshotBytes', 'rotateAuthority', 'renewalStatus'].includes(
+      body.kind,
+    );
     if (!isAsynchronous) this.world.until(() => replies.length > 0);
     return replies[0]?.body;
   }
@@ -255,6 +257,9 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
     () => [{ kind: 'reconfigure', ends: 0, members: [1], flexibleQuorum: undefined }],
   ],
   users: ['admin', 'no data', () => [{ kind: 'users' }]],
+  authorityState: ['admin', 'no data', () => [{ kind: 'authorityState' }]],
+  rotateAuthority: ['admin', 'no data', () => [{ kind: 'rotateAuthority', phaseIdx: 0 }]],
+  renewalStatus: ['reader', 'no data', () => [{ kind: 'renewalStatus' }]],
   accessState: ['admin', 'no data', () => [{ kind: 'accessState' }]],
   invite: [
     'admin',

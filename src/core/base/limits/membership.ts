@@ -43,3 +43,18 @@ export const ABANDON_SILENCE_MS = 30_000;
 export const NARROWING_MS = 60_000;
 /** How long `member abandon` waits by default until the survivors serve. */
 export const ABANDON_TIMEOUT_MS = 30_000;
+
+/** How long a step of a rotation of the authority waits by default for nodes and clients. */
+export const DEFAULT_ROTATION_TIMEOUT_MS = 30_000;
+/** `status` warns of a rotation that has been open for this long. */
+export const ROTATION_WARNING_MS = 7 * 86_400_000;
+/** How soon a node or a client repeats its part of a rotation after a failure. */
+export const ROTATION_RETRY_MS = 250;
+/** How long a node waits for another node that is changing their common `tls/`. */
+export const AUTHORITY_LOCK_MS = 5_000;
+/** How often a gateway or an archiver asks whether it must renew its credentials. */
+export const RENEWAL_POLL_MS = 2_000;
+/** How often it renews again, while another copy of its credentials has the old certificate. */
+export const RENEWAL_REPEAT_MS = 60_000;
+/** How long a client waits for one node to renew its certificate. */
+export const RENEWAL_CALL_TIMEOUT_MS = 5_000;

@@ -6,11 +6,12 @@
  *     data/nodeN/node.pem   the node's key and certificate, which are lost with its data (M16)
  *
  * Several nodes of one directory may start at once, and any of them may be killed. Each file is
- * therefore created atomically and never replaced, and all nodes use the one that came first.
+ * therefore created atomically, and all nodes use the one that came first. Only a
+ * rotation of the authority replaces them, under a lock (authority-directory.ts).
  */
 
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
-import { existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, linkSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import type { ClusterLayout } from '../config/cluster-layout.js';
@@ -18,6 +19,7 @@ import { OmnikvError, reasonOf } from '../../base/errors.js';
 import type { Credentials } from '../../base/identity.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { systemError } from '../../base/system-error.js';
+import { isRotationFile } from './authority-directory.js';
 import { decode, pemBlocks, readCredentials, readPemFile, unusable } from './credentials.js';
 import { createAuthority, createKey, issueCertificates, type Authority } from './issue.js';
 
@@ -89,7 +91,10 @@ export function authorityFiles(layout: ClusterLayout): readonly string[] {
   } catch {
     return [];
   }
-  return [layout.authorityKeyFile, layout.authorityFile].filter((path) => existsSync(path));
+  const directory = dirname(layout.authorityFile);
+  const rotated = readdirSync(directory).filter(isRotationFile);
+  const paths = [...rotated.map((name) => join(directory, name)), layout.authorityKeyFile];
+  return [...paths, layout.authorityFile].filter((path) => existsSync(path));
 }
 
 function ownAuthorities({ authorityFile }: AuthorityPaths): readonly X509Certificate[] {

@@ -1,5 +1,7 @@
 /** The entry point of the certificates module, which creates, stores and reads keys. */
 
+export { AuthorityDirectory, readText, replaceText } from './authority-directory.js';
+export { describeAuthority, isOwnAuthority, issuerOf, keyIdOf } from './authority-names.js';
 export {
   authorityFiles,
   createKeyFile,
@@ -22,10 +24,19 @@ export {
 export { messageCodec } from './message-codec.js';
 export type { RedeemRequest, Welcome } from './redemption.js';
 export { redeemRequestCodec, welcomeCodec } from './redemption.js';
+export type { RenewalAnswer } from './renewal.js';
+export {
+  RENEWAL_PROTOCOL,
+  renewalAnswerCodec,
+  renewalRequestCodec,
+  renewedFile,
+} from './renewal.js';
 export type { Authority, CertificateRequest, KeyPair } from './issue.js';
 export {
   createAuthority,
   createKey,
+  createNextAuthority,
+  firstNameOf,
   isPublicKey,
   issueCertificate,
   issueCertificates,

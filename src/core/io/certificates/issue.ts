@@ -64,13 +64,25 @@ export function isPublicKey(pem: string): boolean {
   }
 }
 
+/** The name of the authority with which a cluster was created. */
+export function firstNameOf(clusterId: string): string {
+  return `omnikv ${clusterId}`;
+}
+
+/** Each authority has its own name, so that no TLS library picks the wrong one of two. */
+export async function createNextAuthority(clusterId: string): Promise<Authority> {
+  const name = `${firstNameOf(clusterId)} ${randomBytes(6).toString('hex')}`;
+  return await createAuthority(clusterId, createKey().privateKey, name);
+}
+
 export async function createAuthority(
   clusterId: string,
   privateKey: string = createKey().privateKey,
+  commonName = firstNameOf(clusterId),
 ): Promise<Authority> {
   const own: CertificateOrder = {
     usage: 'authority',
-    commonName: `omnikv ${clusterId}`,
+    commonName,
     alternativeNames: [{ type: 'url', value: `omnikv://${clusterId}` }],
     serialNumber: newSerialNumber(0),
     publicKey: publicKeyOf(privateKey),

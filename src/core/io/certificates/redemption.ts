@@ -32,6 +32,7 @@ export interface Welcome {
   readonly clusterId: string;
   readonly offer: Offer;
   readonly certificate: string;
+  /** During a rotation, the certificates of both authorities. */
   readonly authorityCertificate: string;
   /** The nodes, as the answering node knew them at log index `idx`. */
   readonly roster: Roster & { readonly idx: number };

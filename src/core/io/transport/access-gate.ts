@@ -6,9 +6,17 @@ import type { Rejection } from '../../logic/wire/index.js';
 
 /**
  * `tryAgain` means that this node has not applied the entry that granted the certificate yet.
- * `revoked` is for a client's certificate, and `removed` for that of a former member.
+ * `revoked` is for a client's certificate, and `removed` for that of a former member. `oldAuthority`
+ * means that a rotation has ended the certificate's authority, and `renewed` that an open connection
+ * is to come back with its new certificate.
  */
-export type GateDecision = 'accept' | 'tryAgain' | 'revoked' | 'removed';
+export type GateDecision =
+  | 'accept'
+  | 'tryAgain'
+  | 'revoked'
+  | 'removed'
+  | 'oldAuthority'
+  | 'renewed';
 
 /** Called for every handshake, and for every open connection by `SocketServer.recheck`. */
 export type AccessGate = (caller: Caller) => GateDecision;
@@ -24,7 +32,11 @@ export function rejectionOf(
     tryAgain: 'it does not know this certificate yet',
     revoked: 'its access was revoked',
     removed: 'it was removed from the cluster',
+    oldAuthority:
+      'its certificate is from an authority that was rotated out; renew it after omnikv authority switch --back, or invite it again',
+    renewed: 'its certificate was renewed',
   }[decision];
   const message = `node ${pid} rejects ${describeIdentity(caller)}: ${why}`;
-  return { kind: 'rejected', reason: decision, message };
+  const reason = decision === 'oldAuthority' || decision === 'renewed' ? 'certificate' : decision;
+  return { kind: 'rejected', reason, message };
 }

@@ -17,7 +17,7 @@ import type { Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
 
 import { hexOf } from '../../base/bytes.js';
-import type { Caller, Identity } from '../../base/identity.js';
+import type { Caller, CertifiedIdentity } from '../../base/identity.js';
 import {
   ACCEPT_PAUSE_MS,
   HANDSHAKE_TIMEOUT_MS,
@@ -82,7 +82,7 @@ export interface SocketServerCounters {
 
 /** Where a connection over TCP comes from. */
 interface TlsOrigin {
-  readonly identity: Identity;
+  readonly identity: CertifiedIdentity;
   readonly address: string | undefined;
 }
 
@@ -199,7 +199,7 @@ export class SocketServer {
   }
 
   /** Takes over a TLS connection whose certificate is valid, and waits for its hello. */
-  acceptAuthenticated(socket: Socket, identity: Identity): void {
+  acceptAuthenticated(socket: Socket, identity: CertifiedIdentity): void {
     this.#accept(socket, { identity, address: socket.remoteAddress });
   }
 

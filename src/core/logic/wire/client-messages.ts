@@ -12,6 +12,7 @@ import type { ClientCommand, CommandReply } from '../kv/operations/command.js';
 import type { VersionedValue } from '../kv/model/value.js';
 import type { FlexibleQuorum } from '../../base/membership.js';
 import type { CertificateAccess, Offer, User } from '../kv/model/access.js';
+import type { AuthorityState } from '../kv/model/authority.js';
 import type { KeySelector } from '../kv/model/change.js';
 import type { RowPage, RowRange, ScanRange } from '../kv/model/scan.js';
 import type { Ticket, TicketState } from '../kv/model/ticket.js';
@@ -96,6 +97,12 @@ export type ClientRequestBody =
   | { readonly kind: 'forgetArchive' }
   /** Raises the cluster to a feature level, which ends the chance of a rollback (O8). */
   | { readonly kind: 'finishUpgrade'; readonly level: number }
+  /** Reads the access state together with the rotation of the authority. The read is linearizable. */
+  | { readonly kind: 'authorityState' }
+  /** Creates the next authority and begins a rotation, unless the phase at `phaseIdx` is over. */
+  | { readonly kind: 'rotateAuthority'; readonly phaseIdx: number }
+  /** Asks whether the caller's credentials may need a renewal. */
+  | { readonly kind: 'renewalStatus' }
   /** Tells the node that a backup has just been stored, for the metric of its age. */
   | { readonly kind: 'backupStored'; readonly backup: BackupKind }
   /** Reads the node's recent log lines about elections, links and members. */
@@ -319,6 +326,16 @@ export type ServerReplyBody =
       readonly members: readonly MemberAddress[];
     }
   | { readonly kind: 'accessState'; readonly state: CertificateAccess }
+  | {
+      readonly kind: 'authorityState';
+      readonly state: CertificateAccess;
+      readonly authority: AuthorityState | undefined;
+    }
+  /**
+   * `phaseIdx` identifies the phase of the rotation, and is 0 while there is nothing to renew.
+   * `isAwaited` says that the caller's credential does not count as renewed.
+   */
+  | { readonly kind: 'renewalStatus'; readonly phaseIdx: number; readonly isAwaited: boolean }
   | { readonly kind: 'users'; readonly users: readonly User[] }
   /** `invitation` is the argument of `omnikv join`, and is secret. `expiresAtMs` is a Unix time. */
   | { readonly kind: 'invited'; readonly invitation: string; readonly expiresAtMs: number }

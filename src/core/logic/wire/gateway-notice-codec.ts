@@ -3,7 +3,7 @@
 import { oneOf, optional, record, text, uint } from '../../base/codec/fields.js';
 import type { AssertionNotice, GatewayNotice, GatewayReport } from './node-status.js';
 
-const report = record<Omit<GatewayReport, 'assertionFailureCount'>>({
+const report = record<Omit<GatewayReport, 'assertionFailureCount' | 'issuer'>>({
   state: oneOf({ ready: 1, noQuorum: 2, waiting: 3 }, 'state of a gateway'),
   version: optional(text(64, 'version')),
   osPid: uint,

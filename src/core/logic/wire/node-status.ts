@@ -88,6 +88,8 @@ export interface NodeStatus {
   readonly reportedGateways?: readonly ReportedGateway[] | undefined;
   /** The assertions that have failed since the node started (G76). Older nodes omit this field. */
   readonly assertionFailureCount?: number;
+  /** Absent if there is nothing to say about the certificate authority. */
+  readonly authority?: AuthorityStatus | undefined;
   /** Conditions that an operator should know about, as sentences. Absent in earlier versions. */
   readonly warnings?: readonly string[];
   /**
@@ -268,6 +270,19 @@ export interface GatewayReport {
   readonly memoryBytes: number;
   /** Absent unless the operator has supplied the certificate. */
   readonly certificateExpiresAtEpochMs?: number | undefined;
+  /** The cluster's authority that issued the certificate, if one did. Only a report in a file has it. */
+  readonly issuer?: string | undefined;
+}
+
+export interface AuthorityStatus {
+  /** The former nodes that had the key of the current authority. */
+  readonly formerKeyHolders: readonly number[];
+  /** The open rotation, with the former nodes that may have its new key. */
+  readonly rotation?:
+    | { readonly startedAtMs: number; readonly formerKeyHolders: readonly number[] }
+    | undefined;
+  /** Why this node has not reached the current phase of the rotation. */
+  readonly problem?: string | undefined;
 }
 
 /** The Redis gateway of a node's directory. */

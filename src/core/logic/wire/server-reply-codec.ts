@@ -61,12 +61,9 @@ import {
   writeValue,
   writeKey,
 } from '../kv/model/value-codec.js';
-import {
-  addressField,
-  certificateAccessField,
-  MAX_LISTED_NODES,
-  usersField,
-} from '../kv/model/access.js';
+import { addressField, certificateAccessField, usersField } from '../kv/model/access.js';
+import { authorityStateField } from '../kv/model/authority.js';
+import { MAX_LISTED_NODES } from '../kv/model/format-constants.js';
 import { TICKET_FIELDS } from '../kv/model/ticket.js';
 
 const MAX_ERROR_ID_BYTES = 64;
@@ -225,6 +222,11 @@ export const REPLIES: ReplyTable = {
     members: list(member, MAX_LISTED_NODES),
   }),
   accessState: declared('accessState', 21, { state: certificateAccessField }),
+  authorityState: declared('authorityState', 56, {
+    state: certificateAccessField,
+    authority: optional(authorityStateField),
+  }),
+  renewalStatus: declared('renewalStatus', 58, { phaseIdx: uint, isAwaited: bool }),
   users: declared('users', 33, { users: usersField }),
   invited: declared('invited', 23, {
     invitation: text(MAX_CLIENT_FRAME_BYTES, 'invitation'),

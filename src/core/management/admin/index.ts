@@ -54,6 +54,18 @@ export {
   upgradeOf,
   type UpgradeOverview,
 } from './status/upgrade-overview.js';
+export {
+  awaitSwitchable,
+  finishRotation,
+  readAuthorityOverview,
+  rotateAuthority,
+  switchAuthority,
+  switchBack,
+  whyNodesAreBehind,
+  type AuthorityOverview,
+  type StepOptions,
+  type StepReport,
+} from './members/rotate-authority.js';
 export { moveLeader } from './members/move-leader.js';
 export { whoRuns } from './nodes/current-members.js';
 export { allPids, type ManagedCluster, type NodeState } from './nodes/managed-cluster.js';

@@ -28,6 +28,10 @@ const TRANSIENT: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_UNKNOWN_OUTCOME',
 ]);
 
+export function isTransient(code: ErrorId): boolean {
+  return TRANSIENT.has(code);
+}
+
 /** These errors prove that an attempt did not redeem the invitation. After others, it may have. */
 const REJECTIONS: ReadonlySet<ErrorId | undefined> = new Set([
   'OMNIKV_ACCESS_UNCHANGED',

@@ -38,6 +38,7 @@ import {
 } from '../../logic/wire/handshake-codec.js';
 import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
+import type { NodeAuthority } from './authority/node-authority.js';
 import { BusyNotices } from './busy-notices.js';
 import type { BackupWatch } from './monitor/backup-watch.js';
 import type { ReportedGateways } from './monitor/reported-gateways.js';
@@ -57,6 +58,8 @@ export interface ClientServiceOptions {
   readonly members: () => AnswerTo<'members'>;
   /** Rejects with an `OmnikvError` if no invitation was created. */
   readonly invite: (invitation: NewInvitation) => Promise<Invited>;
+  /** Undefined for an embedded node, whose authority cannot be rotated. */
+  readonly authority?: Pick<NodeAuthority, 'rotate' | 'renewalStatus'> | undefined;
   readonly meter: RequestMeter;
   /** Fits the advice in rejections to the way the node runs. */
   readonly supervision?: Supervision | undefined;
@@ -93,6 +96,13 @@ const ANSWERS_WAIT: ServerReplyBody = {
   kind: 'refused',
   code: 'OMNIKV_OVERLOADED',
   message: 'too many responses are waiting to be read',
+  leader: 0,
+};
+
+const NO_ROTATION: ServerReplyBody = {
+  kind: 'refused',
+  code: 'OMNIKV_USAGE',
+  message: 'the authority of an embedded cluster cannot be rotated',
   leader: 0,
 };
 
@@ -225,10 +235,9 @@ export class ClientService {
         reply(options.members());
         return;
       case 'invite':
-        void options.invite(body).then(
-          (invited) => reply({ kind: 'invited', ...invited }),
-          (error: unknown) => reply({ kind: 'refused', ...refusalOf(error) }),
-        );
+      case 'rotateAuthority':
+      case 'renewalStatus':
+        void this.#serveAccess(body, serial).catch(asRefused).then(reply);
         return;
       case 'ping':
         break;
@@ -272,6 +281,18 @@ export class ClientService {
         unreachable(body);
     }
     reply({ kind: 'pong' });
+  }
+
+  async #serveAccess(
+    body: RequestOf<'invite' | 'rotateAuthority' | 'renewalStatus'>,
+    serial: number | undefined,
+  ): Promise<ServerReplyBody> {
+    const { authority, invite } = this.#options;
+    if (body.kind === 'invite') return { kind: 'invited', ...(await invite(body)) };
+    if (authority === undefined) return NO_ROTATION;
+    if (body.kind === 'renewalStatus') return authority.renewalStatus(serial);
+    await authority.rotate(body.phaseIdx);
+    return { kind: 'pong' };
   }
 
   #noteReport(connection: AcceptedClient, body: RequestOf<ReportKind>): void {
@@ -326,6 +347,10 @@ export class ClientService {
     // Consecutive responses usually go to the same connection, so this avoids most duplicates.
     if (this.#answered.at(-1) !== connection) this.#answered.push(connection);
   }
+}
+
+function asRefused(error: unknown): ServerReplyBody {
+  return { kind: 'refused', ...refusalOf(error) };
 }
 
 function unlessRefused(refusal: Refusal | undefined, answer: ServerReplyBody): ServerReplyBody {

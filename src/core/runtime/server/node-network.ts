@@ -23,6 +23,7 @@ import type { SocketServer } from '../../io/transport/socket-server.js';
 import type { ForwarderOptions } from '../../io/transport/port/forwarder.js';
 import {
   callNode,
+  type CallService,
   type NodeAnswer,
   type NodeCall,
   type NodeService,
@@ -42,6 +43,7 @@ export interface NodeNetworkOptions {
   readonly socketServer: Pick<SocketServer, 'acceptAuthenticated'>;
   readonly routeTo: ForwarderOptions['routeTo'];
   readonly nodeService: NodeService;
+  readonly callServices: readonly CallService[];
   readonly onLockedOut: (caller: string, reason: string) => void;
   readonly logger: Logger;
 }
@@ -92,6 +94,7 @@ export class NodeNetwork {
         onAuthenticated: (socket, identity) => socketServer.acceptAuthenticated(socket, identity),
         routeTo: this.#options.routeTo,
         service: this.#options.nodeService,
+        callServices: this.#options.callServices,
         onLockedOut: this.#options.onLockedOut,
       },
       pskServices,
@@ -108,32 +111,40 @@ export class NodeNetwork {
     this.#checkLater();
   }
 
-  /** Reads the files again. If they are unusable, the node keeps the credentials that it has. */
-  reload(): void {
+  /** Reads the files again. If they are unusable, the node keeps its credentials, and this returns why. */
+  reload(): string | undefined {
     const { layout, clusterId, pid, logger } = this.#options;
-    if (this.#listener === undefined) return;
+    if (this.#listener === undefined) return undefined;
     try {
       const credentials = readNodeCredentials(layout, clusterId, pid);
       this.#lastProblem = '';
-      if (JSON.stringify(credentials.pem()) === JSON.stringify(this.#credentials?.pem())) return;
+      if (JSON.stringify(credentials.pem()) === JSON.stringify(this.#credentials?.pem()))
+        return undefined;
       // This throws for a key that OpenSSL rejects, before the listener is changed.
       contextOf(credentials);
       this.#listener.setCredentials(credentials);
       this.#credentials = credentials;
       logger.info('certificates-reloaded');
+      return undefined;
     } catch (error) {
       const problem = reasonOf(error);
       if (problem !== this.#lastProblem) logger.warn('certificates-not-reloaded', { problem });
       this.#lastProblem = problem;
+      return problem;
     }
   }
 
-  /** Calls the `NodeService` at this address. The credentials must be loaded. */
-  async call(address: string, requestFor: NodeCall['requestFor']): Promise<NodeAnswer | undefined> {
+  /** Calls a service of the node at this address. The credentials must be loaded. */
+  async call(
+    address: string,
+    requestFor: NodeCall['requestFor'],
+    protocol?: string,
+  ): Promise<NodeAnswer | undefined> {
     return await callNode({
       endpoint: parseTcpEndpoint(address),
       credentials: this.#credentials!,
       requestFor,
+      protocol,
       scheduler: nodeScheduler,
       timeoutMs: SUCCESSOR_CALL_TIMEOUT_MS,
     });

@@ -36,6 +36,7 @@ import { NodeAccess } from './access/node-access.js';
 import { admitByAddress } from './access/founding-admission.js';
 import { FoundingService, type FoundingSettings } from './access/founding-service.js';
 import { PeerSearch } from './access/peer-search.js';
+import { NodeAuthority } from './authority/node-authority.js';
 import { CurrentDigest } from './current-digest.js';
 import { FaultLoader } from './fault-loader.js';
 import { FaultyDisk } from './faulty-disk.js';
@@ -91,6 +92,7 @@ export class ServerNode {
   readonly monitor: NodeMonitor;
   readonly gateway: GatewayWatch;
   readonly access: NodeAccess;
+  readonly #authority: NodeAuthority;
   readonly #reportedGateways = new ReportedGateways(nodeClock);
   readonly #lockouts = new Lockouts(nodeClock);
   readonly #options: ServerNodeOptions;
@@ -181,6 +183,7 @@ export class ServerNode {
     this.#replica = this.#host.replica;
     // A node that is alone in its directory has no serving node to yield to.
     if (!this.#replica.isMember && options.layout.pids().length > 1) this.#lowPriorityStart.begin();
+    this.#authority = this.#buildAuthority();
     this.access = this.#buildAccess();
     this.#pskServices.push(this.access.invitations);
     this.#founding = options.founding && this.#buildFounding(options.founding);
@@ -229,6 +232,7 @@ export class ServerNode {
     this.#search?.start();
     this.#writeRunFile();
     this.#watchdog.start();
+    this.#authority.keeper.start();
     return true;
   }
 
@@ -263,6 +267,7 @@ export class ServerNode {
     this.#watchdog.stop();
     this.#memory.held.stop();
     this.#search?.stop();
+    this.#authority.keeper.stop();
     this.#succession?.stop();
     await this.#host.stop();
     this.#network?.close();
@@ -307,6 +312,8 @@ export class ServerNode {
         const decision = this.access.gate(caller);
         if (decision === 'revoked')
           this.#lockouts.record(describeIdentity(caller), 'its access was revoked');
+        if (decision === 'oldAuthority' && caller.role !== 'node')
+          this.#lockouts.record(describeIdentity(caller), 'its certificate was not renewed');
         return decision;
       },
       services: {
@@ -317,6 +324,10 @@ export class ServerNode {
         whyWaiting: () => this.#founding?.whyWaiting,
         members: () => this.access.members(),
         invite: (invitation) => this.access.invitations.create(invitation),
+        authority: {
+          rotate: (phaseIdx) => this.#authority.rotate(phaseIdx),
+          renewalStatus: (serial) => this.#authority.renewalStatus(serial),
+        },
         exceedsQuota: (operation) =>
           this.#stateMachine.store.exceedsQuota(operation, this.#stateMachine.appliedIdx) &&
           this.#replica.status().isServing,
@@ -365,7 +376,38 @@ export class ServerNode {
       stateMachine: this.#stateMachine,
       links: this.#host.links,
       admission: founding && admitByAddress(founding.members),
-      onChange: () => this.#host.socketServer.recheck(),
+      issuerGate: (caller) => this.#authority.gate(caller),
+      lacksKey: () => this.#authority.keeper.lacksKey,
+      onChange: () => {
+        this.#host.socketServer.recheck();
+        nodeScheduler.defer(() => this.#authority.keeper.poll());
+      },
+      logger,
+    });
+  }
+
+  #buildAuthority(): NodeAuthority {
+    const { layout, clusterId, config, logger } = this.#options;
+    return new NodeAuthority({
+      layout,
+      clusterId,
+      pid: config.omniPaxos.pid,
+      replica: this.#replica,
+      stateMachine: this.#stateMachine,
+      network: () => this.#network,
+      addressOf: (peer) => {
+        const endpoint = this.access.endpointOf(peer);
+        return endpoint && formatEndpoint(endpoint);
+      },
+      gatewayReport: () => this.gateway.status()?.report,
+      onFilesChanged: (hasLostTrust) => {
+        this.access.invitations.forgetAuthority();
+        if (!hasLostTrust) return;
+        this.#host.socketServer.recheck();
+        // The gate sees only inbound connections, and the old authority admitted outbound ones too.
+        for (const { pid } of this.access.loggedMembers())
+          if (this.access.endpointOf(pid) !== undefined) this.#host.links.reset(pid);
+      },
       logger,
     });
   }
@@ -459,6 +501,7 @@ export class ServerNode {
       socketServer: this.#host.socketServer,
       routeTo: (pid, caller) => this.access.routeTo(pid, caller),
       nodeService: this.#succession!,
+      callServices: this.#authority.services,
       onLockedOut: (caller, reason) => this.#lockouts.record(caller, reason),
       logger,
     });
@@ -603,6 +646,7 @@ export class ServerNode {
       redis: this.gateway.status(),
       reportedGateways: seesAll ? this.#reportedGateways.list() : undefined,
       assertionFailureCount: this.#replica.assertions.count,
+      authority: this.#authority.status(),
       warnings: [
         ...(whyNotListening === undefined ? [] : [whyNotListening]),
         ...(this.#succession?.warnings ?? []),

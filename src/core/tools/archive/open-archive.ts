@@ -3,7 +3,7 @@
 import { readdirSync } from 'node:fs';
 
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import type { StoredUser } from '../../logic/kv/model/access.js';
+import type { AccessState, StoredUser } from '../../logic/kv/model/access.js';
 import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.js';
 import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
 import { nextTurn } from '../backup/ended.js';
@@ -93,6 +93,7 @@ export async function searchArchive(
 }
 
 export interface LatestUsers {
+  readonly authority: AccessState['authority'];
   readonly users: readonly StoredUser[];
   /** Says if the archive shows that the cluster went on after that state. */
   readonly warnings: readonly string[];
@@ -109,11 +110,15 @@ export async function latestUsers(catalog: Catalog): Promise<LatestUsers> {
       ]);
     },
   );
-  const users = stateMachine.access.users ?? [];
+  const { users = [], authority } = stateMachine.access;
   const gapTime = timeOfOpenGap(catalog.contents);
-  if (gapTime === undefined) return { users, warnings: [] };
+  if (gapTime === undefined) return { users, authority, warnings: [] };
   const reason = `the users are those of ${gapTime}, because no snapshot follows the gap there`;
-  return { users, warnings: [`${reason}; any that were revoked since then must be revoked again`] };
+  return {
+    users,
+    authority,
+    warnings: [`${reason}; any that were revoked since then must be revoked again`],
+  };
 }
 
 /** When the last range ends, if the log continues after a gap without a snapshot. */

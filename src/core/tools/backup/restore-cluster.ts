@@ -28,6 +28,11 @@ import { bytesCodec, PersistentStorage } from '../../io/storage/index.js';
 import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.js';
 import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
 import { ended, stopIfAborted } from './ended.js';
+import {
+  checkKeptAuthority,
+  type KeptAuthority,
+  type KeptAuthorityOptions,
+} from './kept-authority.js';
 import { findPredecessors, type ReplacementOptions } from './replaced-clusters.js';
 import { RestoredState } from './restored-state.js';
 import type { StateSource } from './state-source.js';
@@ -42,7 +47,7 @@ const RESTORED_DISTANCE = 2 ** 40;
 /** Leaves 2^52 entries before an index stops being a safe integer. The clock gets there in 2109. */
 const MAX_CLOCK_IDX = 2 ** 52;
 
-export interface RestoreOptions extends ReplacementOptions {
+export interface RestoreOptions extends ReplacementOptions, KeptAuthorityOptions {
   readonly source: StateSource;
   readonly nodeCount: number;
   /** The addresses of node 1, as for `initCluster`. Default: no port is open. */
@@ -72,6 +77,8 @@ export interface RestoreReport extends InitReport {
   readonly predecessors: readonly Predecessor[];
   /** The old members had addresses, and the new nodes advertise none of them, so the two never meet. */
   readonly isOutOfReach: boolean;
+  /** How the kept authority compares with that of the source. */
+  readonly authorityMatch: KeptAuthority['match'];
   /** The feature level of the source. */
   readonly sourceLevel: number;
   readonly state: Readonly<Omit<RestoredState, 'convert' | 'addedParts'>>;
@@ -90,6 +97,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   let state!: RestoredState;
   const [head] = source.parts();
   const level = (head?.kind === 'head' ? head.coordination?.level : undefined) ?? BASE_LEVEL;
+  const kept = checkKeptAuthority(options);
   const predecessors = findPredecessors(options, nowMs);
   let lacksGateway = level >= REDIS_LEVEL && options.hasRedis !== true;
   const report = await initCluster({
@@ -110,6 +118,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
           keepsDeadlines,
           users,
           predecessors,
+          authority: kept.state,
         });
         await fillNode(cluster, pid, { snapshotIdx, state }, options);
       }
@@ -119,6 +128,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
     predecessors,
     isOutOfReach: isOutOfReach(state, options),
     sourceLevel: level,
+    authorityMatch: kept.match,
   };
   return { ...report, hasUniqueVersions, lacksGateway, ...succession, state };
 }

@@ -12,6 +12,7 @@
 import { INHERITED_STAMP_MS } from '../../logic/kv/archive-state.js';
 import type { Coordination } from '../../logic/kv/frozen-state.js';
 import { levelOfUsers, NO_ACCESS, type StoredUser } from '../../logic/kv/model/access.js';
+import type { AuthorityState } from '../../logic/kv/model/authority.js';
 import { ENDLESS, isDue, NO_EXPIRY, type Expiry } from '../../logic/kv/model/expiry.js';
 import {
   OPERATOR_LEVEL,
@@ -38,6 +39,8 @@ export interface RestoredStateOptions {
   readonly users?: readonly StoredUser[] | undefined;
   /** The clusters that the new one replaces. Default: none. */
   readonly predecessors?: readonly Predecessor[] | undefined;
+  /** The retired authorities, and the one that is kept. Only feature level 7 can record them. */
+  readonly authority?: AuthorityState | undefined;
 }
 
 /** One instance converts one state. Its counts are complete after the last part. */
@@ -107,6 +110,8 @@ export class RestoredState {
     this.oldAccess = head.access ?? NO_ACCESS;
     const coordination = withLevelFor(this.#options, head.coordination);
     this.ageing = ageingOf(coordination, keepsDeadlines ? undefined : wallMs);
+    const authority = (coordination?.level ?? 0) >= OPERATOR_LEVEL && this.#options.authority;
+    const kept = { ...(users.length > 0 && { users }), ...(authority && { authority }) };
     return {
       ...head,
       clusterId,
@@ -115,7 +120,7 @@ export class RestoredState {
       // The new cluster inherits that it should have an archive, but not a time that may be wrong (Y11).
       stampMs: head.stampMs === undefined ? undefined : INHERITED_STAMP_MS,
       // A credential that was revoked after the backup must not return (D40).
-      access: users.length === 0 ? undefined : { ...NO_ACCESS, users },
+      access: Object.keys(kept).length === 0 ? undefined : { ...NO_ACCESS, ...kept },
       coordination: coordination && {
         ...coordination,
         nowMs: this.ageing.logMs,

@@ -1,11 +1,13 @@
 /**
- * One request and one response between two nodes that have the same certificate authority, whatever
- * their clusters. This is how the nodes of a replaced cluster learn of its successor (N34). The
- * caller selects it by ALPN, and the frames are those of a `PskService`.
+ * One request to a node, and its response, between two ends that have the same certificate authority,
+ * whatever their clusters. This is how the nodes of a replaced cluster learn of its successor (N34),
+ * and how keys and certificates travel in a rotation. The caller selects the service by ALPN, and the
+ * frames are those of a `PskService`.
  */
 
 import type { TcpEndpoint } from '../../../base/endpoint.js';
-import type { Credentials, NodeIdentity } from '../../../base/identity.js';
+import type { OmnikvError } from '../../../base/errors.js';
+import type { CertifiedIdentity, Credentials, NodeIdentity } from '../../../base/identity.js';
 import { MAX_PSK_FRAME_BYTES } from '../../../base/limits.js';
 import { FRAME_KIND } from '../../../logic/wire/index.js';
 import { decodePskReply, encodePskRequest } from '../../../logic/wire/psk-codec.js';
@@ -21,7 +23,25 @@ export interface NodeService {
   respond(caller: NodeIdentity, request: Uint8Array): Uint8Array;
 }
 
+export interface ServiceCaller {
+  /** The service must check the cluster and the role itself. */
+  readonly identity: CertifiedIdentity;
+  /** In PEM. The handshake has proved that the caller has its private key. */
+  readonly publicKey: string;
+}
+
+export interface CallService {
+  /** The ALPN protocol that selects this service. */
+  readonly protocol: string;
+  /** If this rejects with an `OmnikvError`, the caller gets its code and message. */
+  handle(caller: ServiceCaller, request: Uint8Array): Promise<Uint8Array>;
+}
+
 export interface NodeCall {
+  /** Default: that of the `NodeService`. */
+  readonly protocol?: string | undefined;
+  /** Called if the node answers with an error. */
+  readonly onRejected?: (error: OmnikvError) => void;
   readonly endpoint: TcpEndpoint;
   readonly credentials: Credentials;
   /** Returns the request for the node that has answered, or undefined to close the connection. */
@@ -38,7 +58,7 @@ export interface NodeAnswer {
 
 /** Resolves to undefined unless a node with a certificate of the same authority has responded. */
 export function callNode(call: NodeCall): Promise<NodeAnswer | undefined> {
-  const { endpoint, credentials, scheduler } = call;
+  const { endpoint, credentials, scheduler, protocol = NODE_SERVICE_PROTOCOL } = call;
   return new Promise((resolve) => {
     const finish = (answer?: NodeAnswer): void => {
       resolve(answer);
@@ -46,7 +66,7 @@ export function callNode(call: NodeCall): Promise<NodeAnswer | undefined> {
       abort();
     };
     const timer = scheduler.after(call.timeoutMs, () => finish());
-    const tls = { secureContext: contextOf(credentials), ALPNProtocols: [NODE_SERVICE_PROTOCOL] };
+    const tls = { secureContext: contextOf(credentials), ALPNProtocols: [protocol] };
     let abort = connectTls({ endpoint, scheduler }, tls, {
       onFailed: () => finish(),
       onSecure(socket) {
@@ -68,6 +88,7 @@ export function callNode(call: NodeCall): Promise<NodeAnswer | undefined> {
           onFrame(kind, body) {
             const reply = kind === FRAME_KIND.pskReply ? decodePskReply(body) : undefined;
             const response = reply?.ok === true ? reply.value : undefined;
+            if (response instanceof Error) call.onRejected?.(response);
             finish(response instanceof Uint8Array ? { node, response } : undefined);
           },
           onClose: () => finish(),

@@ -7,15 +7,18 @@
  *     the key of a `PskService`             one request is answered, and nothing else
  *     a node's certificate, and asks by     one request is answered, even for another cluster of
  *     ALPN for the `NodeService`            this authority
+ *     any certificate, and asks by ALPN     the same, and the service decides whom it serves
+ *     for a `CallService`
  *     none of these                         its first frame is answered with a rejection
  */
 
 import { createServer, type Server } from 'node:net';
 import type { Server as TlsServer, TLSSocket } from 'node:tls';
 
+import { hasEqualBytes } from '../../../base/bytes.js';
 import type { TcpEndpoint } from '../../../base/endpoint.js';
-import { errorIdOf } from '../../../base/errors.js';
-import type { Credentials, Identity } from '../../../base/identity.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.js';
+import type { CertifiedIdentity, Credentials } from '../../../base/identity.js';
 import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES, PSK_TIMEOUT_MS } from '../../../base/limits.js';
 import { NODE_PORT_ADVICE } from '../../../base/supervision.js';
 import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
@@ -25,7 +28,7 @@ import { LogThrottle } from '../log-throttle.js';
 import { AddressWait, bind } from './bind.js';
 import { Forwarder, type ForwarderOptions } from './forwarder.js';
 import { HandshakeQueue } from './handshake-queue.js';
-import { NODE_SERVICE_PROTOCOL, type NodeService } from './node-service.js';
+import { NODE_SERVICE_PROTOCOL, type CallService, type NodeService } from './node-service.js';
 import { servePskRequest, type PskService } from './psk-service.js';
 import { TCP_OPTIONS } from '../tls/tcp-connect.js';
 import { describeTlsError } from '../tls/tls-connect.js';
@@ -33,6 +36,8 @@ import {
   authenticate,
   contextOptions,
   forwardingTarget,
+  holderOfAuthority,
+  issuerOfPeer,
   loadTls,
   nodeOfAuthority,
   type CertificateProblem,
@@ -46,10 +51,11 @@ export interface TlsListenerOptions {
    */
   readonly node?: {
     readonly credentials: Credentials;
-    onAuthenticated(socket: TLSSocket, identity: Identity): void;
+    onAuthenticated(socket: TLSSocket, identity: CertifiedIdentity): void;
     /** Without this, the node forwards no connection to another node. */
     readonly routeTo?: ForwarderOptions['routeTo'];
     readonly service?: NodeService | undefined;
+    readonly callServices?: readonly CallService[] | undefined;
     /** Called for a caller whose certificate is one of omnikv, but is not valid in this cluster. */
     readonly onLockedOut?: (caller: string, reason: string) => void;
   };
@@ -173,7 +179,7 @@ export class TlsListener {
       for (const service of this.#options.pskServices) {
         const key = service.keyOf(name);
         if (key === undefined) continue;
-        this.#offers.set(socket, { name, service });
+        this.#offers.set(socket, { name, service: whileKeyIs(key, service) });
         return key;
       }
     } catch (error) {
@@ -198,14 +204,16 @@ export class TlsListener {
       return;
     }
     if (node.service !== undefined && this.#servesNode(socket, node.service)) return;
+    if (this.#servesCall(socket, node.callServices ?? [])) return;
     const result = authenticate(socket, node.credentials.identity.clusterId);
     if (!('problem' in result)) {
       this.#queue.release(socket, { isNode: result.role === 'node' });
       const target = forwardingTarget(socket);
       const own = node.credentials.identity;
       const isForThisNode = target === undefined || (own.role === 'node' && own.pid === target);
-      if (isForThisNode) node.onAuthenticated(socket, result);
-      else this.#forwarder.forward(socket, target, result);
+      const caller = { ...result, issuer: issuerOfPeer(socket) };
+      if (isForThisNode) node.onAuthenticated(socket, caller);
+      else this.#forwarder.forward(socket, target, caller);
     } else if (offer === undefined) {
       if (result.problem === 'otherCluster' || result.problem === 'untrusted')
         node.onLockedOut?.(`a caller at ${socket.remoteAddress}`, result.detail);
@@ -232,6 +240,21 @@ export class TlsListener {
       scheduler,
       logger,
     });
+    return true;
+  }
+
+  /** Returns false unless a caller with a trusted certificate has asked for one of the services. */
+  #servesCall(socket: TLSSocket, services: readonly CallService[]): boolean {
+    const { scheduler, logger } = this.#options;
+    const service = services.find(({ protocol }) => protocol === socket.alpnProtocol);
+    const holder = service && holderOfAuthority(socket);
+    if (service === undefined || holder === undefined) return false;
+    const identity = { ...holder, issuer: issuerOfPeer(socket) };
+    const key = socket.getPeerX509Certificate()!.publicKey;
+    const caller = { identity, publicKey: key.export({ type: 'spki', format: 'pem' }).toString() };
+    this.#queue.holdFor(socket, PSK_TIMEOUT_MS);
+    const handle = (_name: string, request: Uint8Array) => service.handle(caller, request);
+    servePskRequest(socket, { name: service.protocol, service: { handle }, scheduler, logger });
     return true;
   }
 
@@ -275,4 +298,17 @@ export class TlsListener {
     this.#tally[cause]++;
     this.#log.warn(cause, 'connection-dropped', { source: 'tls', address, reason: detail });
   }
+}
+
+/** A rotation of the authority may change a key between the handshake and the request. */
+function whileKeyIs(proved: Uint8Array, service: PskService): PskService {
+  return {
+    keyOf: (name) => service.keyOf(name),
+    handle: async (name, request) => {
+      const key = service.keyOf(name);
+      if (key !== undefined && hasEqualBytes(key, proved))
+        return await service.handle(name, request);
+      throw new OmnikvError('OMNIKV_CERTIFICATE', 'the invitation or token is no longer valid');
+    },
+  };
 }

@@ -72,10 +72,22 @@ export function authenticate(
   return { problem: 'untrusted', detail: `${whose} ${fault} (${code})` };
 }
 
+/** The common name of the authority that the other end's certificate names as its issuer. */
+export function issuerOfPeer(socket: Tls.TLSSocket): string | undefined {
+  const certificate = socket.getPeerCertificate() as Partial<Tls.PeerCertificate> | null;
+  const name: unknown = certificate?.issuer?.CN;
+  return typeof name === 'string' ? name : undefined;
+}
+
 /** Returns the other end if a trusted authority has certified it as a node, of whichever cluster. */
 export function nodeOfAuthority(socket: Tls.TLSSocket): NodeIdentity | undefined {
+  const identity = holderOfAuthority(socket);
+  return identity?.role === 'node' ? identity : undefined;
+}
+
+/** Returns the other end if a trusted authority has certified it, for whichever cluster. */
+export function holderOfAuthority(socket: Tls.TLSSocket): Identity | undefined {
   const certificate = socket.getPeerCertificate() as Partial<Tls.PeerCertificate> | null;
   if (!socket.authorized || certificate?.serialNumber === undefined) return undefined;
-  const identity = identityOfCertificate(certificate.subjectaltname, certificate.serialNumber);
-  return identity?.role === 'node' ? identity : undefined;
+  return identityOfCertificate(certificate.subjectaltname, certificate.serialNumber);
 }

@@ -18,6 +18,7 @@ import {
 } from '../model/format-constants.js';
 import type { Access, AccessChange } from '../operations/access.js';
 import type { ReplyTo } from '../operations/index.js';
+import { afterAccessChange, afterGrant, executeStep, isPresented } from './execute-authority.js';
 
 export interface AccessContext {
   /** The log index of the entry. */
@@ -38,11 +39,25 @@ export function executeAccess(
   change: AccessChange,
   context: AccessContext,
 ): AccessResult {
+  const result = executeChange(state, change, context);
+  return result.state === state ? result : { ...result, state: afterAccessChange(result.state) };
+}
+
+function executeChange(
+  state: AccessState,
+  change: AccessChange,
+  context: AccessContext,
+): AccessResult {
   switch (change.kind) {
     case 'invite':
       return invite(state, change, context);
     case 'redeem':
+    case 'redeemUnder':
       return redeem(state, change, context);
+    case 'authority': {
+      const next = executeStep(state, change.step, context.index);
+      return typeof next === 'string' ? denied(state, next) : changed(next);
+    }
     case 'password':
     case 'chosenPassword':
       return addUser(state, change, context);
@@ -111,11 +126,13 @@ function isFinished(invitation: Invitation, nowMs: number, context: AccessContex
 
 function redeem(
   state: AccessState,
-  change: ChangeOf<'redeem'>,
+  change: ChangeOf<'redeem' | 'redeemUnder'>,
   context: AccessContext,
 ): AccessResult {
   const invitation = state.invitations.find(({ id }) => id === change.id);
   if (invitation === undefined) return denied(state, 'unknownInvitation');
+  const authorityId = change.kind === 'redeem' ? undefined : change.authorityId;
+  if (!isPresented(state, authorityId)) return denied(state, 'otherAuthority');
   const { offer, redemption } = invitation;
   const { keyHash, address, nowMs } = change;
   if (redemption !== undefined && !isRetry(redemption, keyHash, context)) {
@@ -130,7 +147,8 @@ function redeem(
     if (hasName(state, offer.name)) return denied(state, 'nameTaken');
     if (state.grants.length === MAX_GRANTS) return denied(state, 'tooManyGrants');
     const grants = [...state.grants, { ...offer, serial, sinceMs: nowMs }];
-    return redeemed({ ...state, grants }, invitation, { keyHash, serial, pid: 0 });
+    const granted = afterGrant({ ...state, grants }, serial, keyHash);
+    return redeemed(granted, invitation, { keyHash, serial, pid: 0 });
   }
   const added = withNewNode(state, change.abovePid, { address, standing: 'invited' });
   if (typeof added === 'string') return denied(state, added);

@@ -22,12 +22,14 @@ import {
   type Fields,
 } from '../../../base/codec/fields.js';
 import { utf8SizeBytes } from '../../../base/codec/utf8.js';
+import { authorityStateField, type AuthorityState } from './authority.js';
 import {
   MAX_ADDRESS_BYTES,
   MAX_GRANT_PREFIX_BYTES,
   MAX_GRANT_PREFIXES,
   MAX_GRANTS,
   MAX_INVITATIONS,
+  MAX_LISTED_NODES,
   MAX_USERS,
   OPERATOR_LEVEL,
   RECOVERY_LEVEL,
@@ -144,6 +146,8 @@ export interface CertificateAccess extends Roster {
 export interface AccessState extends CertificateAccess {
   /** In order of serial, with one record for each password (N33). There are none below feature level 4. */
   readonly users?: readonly StoredUser[] | undefined;
+  /** Undefined below feature level 7, and until a rotation or a restore has something to record. */
+  readonly authority?: AuthorityState | undefined;
 }
 
 /** Why a change had no effect, with the number that encodes each reason. */
@@ -165,6 +169,11 @@ const DENIALS = {
   unknownUser: 14,
   hasTwoPasswords: 15,
   hasOnePassword: 16,
+  phaseChanged: 20,
+  nodesBehind: 21,
+  clientsBehind: 22,
+  otherKey: 23,
+  otherAuthority: 24,
 } as const;
 
 export type Denial = keyof typeof DENIALS;
@@ -315,9 +324,6 @@ export const offerField = checked<Offer>(
   checkOffer,
 );
 
-/** Only joining nodes are limited, because a stop sign may name any number of members. */
-export const MAX_LISTED_NODES = 65_536;
-
 export const ROSTER_FIELDS: Fields<Roster> = {
   lastPid: pid,
   nodes: list(
@@ -403,15 +409,17 @@ const optionalSalt = optional(saltField);
 
 /**
  * The users are omitted if there are none, so that such a state has the bytes and the digest that it
- * has in older versions. So are their salts. This field must therefore be the last of its input.
+ * has in older versions. So are their salts and the authority. This field must therefore be the
+ * last of its input.
  */
 export const accessStateField: Field<AccessState> = {
   write: (writer, state) => {
-    const { users = [] } = state;
+    const { users = [], authority } = state;
     certificateAccessField.write(writer, state);
-    if (users.length > 0) storedUsersField.write(writer, users);
-    if (users.every(({ salt }) => salt === undefined)) return;
+    if (users.length > 0 || authority !== undefined) storedUsersField.write(writer, users);
+    if (authority === undefined && users.every(({ salt }) => salt === undefined)) return;
     for (const { salt } of users) optionalSalt.write(writer, salt);
+    if (authority !== undefined) authorityStateField.write(writer, authority);
   },
   read: (reader) => {
     const state = certificateAccessField.read(reader);
@@ -422,6 +430,8 @@ export const accessStateField: Field<AccessState> = {
       const salt = optionalSalt.read(reader);
       return salt === undefined ? user : { ...user, salt };
     };
-    return { ...state, users: users.map(withSalt) };
+    const salted = users.length === 0 ? state : { ...state, users: users.map(withSalt) };
+    if (reader.remainingBytes === 0) return salted;
+    return { ...salted, authority: authorityStateField.read(reader) };
   },
 };

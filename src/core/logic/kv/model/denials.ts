@@ -26,6 +26,17 @@ const ERRORS: Record<Denial, readonly [ErrorId, string]> = {
   tooManyNodes: ['OMNIKV_ACCESS_UNCHANGED', `the cluster has ${MAX_ROSTER_NODES} nodes`],
   needsAddress: ['OMNIKV_USAGE', 'the invitation is for a node, so join needs --listen HOST:PORT'],
   needsNoAddress: ['OMNIKV_USAGE', 'the invitation is for a client, so join takes no --listen'],
+  phaseChanged: ['OMNIKV_ROTATION_PENDING', 'the rotation of the authority is in another phase'],
+  nodesBehind: ['OMNIKV_ROTATION_PENDING', 'not every node has the new authority yet'],
+  clientsBehind: ['OMNIKV_ROTATION_PENDING', 'not every credential is renewed'],
+  otherKey: [
+    'OMNIKV_NOT_ALLOWED',
+    'this credential was renewed for another key, so the old authority may be in the wrong hands',
+  ],
+  otherAuthority: [
+    'OMNIKV_INVITATION_REJECTED',
+    'the invitation is from an authority that the cluster no longer presents',
+  ],
   noRoster: ['OMNIKV_NOT_LEADER', 'the leader has not recorded the members yet'],
 };
 

@@ -95,6 +95,11 @@ export const MAX_GRANT_PREFIXES = 16;
 export const MAX_INVITATIONS = 64;
 /** No id is given to a new node while the access state lists this many nodes. */
 export const MAX_ROSTER_NODES = 128;
+/** Only joining nodes are limited, because a stop sign may name any number of members. */
+export const MAX_LISTED_NODES = 65_536;
+/** The state remembers this many retired certificate authorities, and forgets the oldest first. */
+export const MAX_RETIRED_AUTHORITIES = 256;
+export const MAX_AUTHORITY_CERTIFICATE_BYTES = 4 * KiB;
 /** A host name of 253 characters, a colon and a port. */
 export const MAX_ADDRESS_BYTES = 259;
 

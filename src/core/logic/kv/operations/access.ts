@@ -24,20 +24,32 @@ import {
   sha256Field,
   userField,
   type UserOffer,
-  MAX_LISTED_NODES,
   nameField,
   offerField,
   type Offer,
 } from '../model/access.js';
+import { hashField } from '../model/authority.js';
 import {
   LARGE_DATA_LEVEL,
+  MAX_LISTED_NODES,
   NETWORK_LEVEL,
   OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_LEVEL,
 } from '../model/format-constants.js';
 import { refuse, type Violation } from '../model/validate.js';
-import type { Declaration, Encoding } from '../model/declaration.js';
+import { decoded, type Declaration, type Encoding } from '../model/declaration.js';
+import { authorityStepField, checkKeyId, checkStep, type AuthorityStep } from './authority.js';
+
+interface Redeem {
+  readonly id: string;
+  readonly keyHash: string;
+  readonly nowMs: number;
+  /** The address of a new node; undefined for a client. */
+  readonly address: string | undefined;
+  /** A new node gets an id above this one, which the proposer knows to be in use. */
+  readonly abovePid: number;
+}
 
 export type AccessChange =
   | {
@@ -47,16 +59,10 @@ export type AccessChange =
       readonly nowMs: number;
       readonly expiresAtMs: number;
     }
-  | {
-      readonly kind: 'redeem';
-      readonly id: string;
-      readonly keyHash: string;
-      readonly nowMs: number;
-      /** The address of a new node; undefined for a client. */
-      readonly address: string | undefined;
-      /** A new node gets an id above this one, which the proposer knows to be in use. */
-      readonly abovePid: number;
-    }
+  | ({ readonly kind: 'redeem' } & Redeem)
+  /** Once the cluster has rotated, a redemption names the authority that derived the invitation's key. */
+  | ({ readonly kind: 'redeemUnder'; readonly authorityId: string } & Redeem)
+  | { readonly kind: 'authority'; readonly step: AuthorityStep }
   /** Creates a Redis user. See `StoredUser`. */
   | {
       readonly kind: 'password';
@@ -118,19 +124,25 @@ const changeKind = oneOf<ChangeKind>(
     chosenPassword: 10,
     secondPassword: 11,
     revokePassword: 12,
+    authority: 20,
+    redeemUnder: 21,
   },
   'access change',
 );
 
+const REDEEM_FIELDS = {
+  id: invitationIdField,
+  keyHash: sha256Field,
+  nowMs: uint,
+  address: optional(addressField),
+  abovePid: pid,
+};
+
 const FIELDS: { readonly [Kind in ChangeKind]: Field<FieldsOf<Kind>> } = {
   invite: record({ id: invitationIdField, offer: offerField, nowMs: uint, expiresAtMs: uint }),
-  redeem: record({
-    id: invitationIdField,
-    keyHash: sha256Field,
-    nowMs: uint,
-    address: optional(addressField),
-    abovePid: pid,
-  }),
+  redeem: record(REDEEM_FIELDS),
+  redeemUnder: record({ ...REDEEM_FIELDS, authorityId: hashField }),
+  authority: record({ step: authorityStepField }),
   password: record({ user: userField({}), passwordHash: sha256Field, nowMs: uint }),
   chosenPassword: record({
     user: userField({}),
@@ -163,7 +175,8 @@ const ofCertificates: Encoding<Access> = {
   },
   read: (reader) => {
     const kind = changeKind.read(reader);
-    return { kind: 'access', change: { kind, ...FIELDS[kind].read(reader) } as AccessChange };
+    const change = { kind, ...FIELDS[kind].read(reader) } as AccessChange;
+    return decoded({ kind: 'access', change }, checkChange(change));
   },
 };
 
@@ -174,14 +187,16 @@ const ofChosenPasswords: Encoding<Access> = {
   level: LARGE_DATA_LEVEL,
 };
 const ofRecoveryLevel: Encoding<Access> = { ...ofCertificates, code: 52, level: RECOVERY_LEVEL };
+const ofAuthority: Encoding<Access> = { ...ofCertificates, code: 56, level: OPERATOR_LEVEL };
 const ofPrefixes: Encoding<Access> = { ...ofCertificates, code: 58, level: OPERATOR_LEVEL };
 
 export const access: Declaration<Access> = {
-  encodings: [ofCertificates, ofUsers, ofChosenPasswords, ofRecoveryLevel, ofPrefixes],
+  encodings: [ofCertificates, ofUsers, ofChosenPasswords, ofRecoveryLevel, ofPrefixes, ofAuthority],
   encodingOf: ({ change }) => {
     const { kind } = change;
     if (kind === 'invite' && hasSeveralPrefixes(change.offer)) return ofPrefixes;
     if ('user' in change && hasSeveralPrefixes(change.user)) return ofPrefixes;
+    if (kind === 'authority' || kind === 'redeemUnder') return ofAuthority;
     if ('user' in change && change.user.isFlushDenied === true) return ofRecoveryLevel;
     if (kind === 'secondPassword' || kind === 'revokePassword') return ofRecoveryLevel;
     if (kind === 'chosenPassword') return ofChosenPasswords;
@@ -203,6 +218,10 @@ function checkChange(change: AccessChange): Violation | undefined {
       const { id, address } = change;
       return checkInvitationId(id) ?? (address === undefined ? undefined : checkAddress(address));
     }
+    case 'redeemUnder':
+      return checkKeyId(change.authorityId) ?? checkChange({ ...change, kind: 'redeem' });
+    case 'authority':
+      return checkStep(change.step);
     case 'password':
       return checkUser(change.user) ?? checkHash(change.passwordHash);
     case 'chosenPassword':

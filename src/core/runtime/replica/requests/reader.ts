@@ -318,6 +318,11 @@ export class Reader {
       case 'accessState':
         sink.reply(requestId, { kind: 'accessState', state: stateMachine.access });
         return;
+      case 'authorityState': {
+        const { access: state } = stateMachine;
+        sink.reply(requestId, { kind: 'authorityState', state, authority: state.authority });
+        return;
+      }
       case 'users':
         // The encoding of this reply has no field for the hash of a password.
         sink.reply(requestId, { kind: 'users', users: stateMachine.access.users ?? [] });

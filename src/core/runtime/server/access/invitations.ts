@@ -14,6 +14,7 @@ import {
   invitationKey,
   isPublicKey,
   issueCertificate,
+  keyIdOf,
   redeemRequestCodec,
   welcomeCodec,
   type Authority,
@@ -25,6 +26,9 @@ import { parseTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { describeIdentity, type Identity } from '../../../base/identity.js';
 import { executeAccess } from '../../../logic/kv/execute/execute-access.js';
+import { isPresented } from '../../../logic/kv/execute/execute-authority.js';
+import type { AccessState } from '../../../logic/kv/model/access.js';
+import { trustedIn } from '../../../logic/kv/model/authority.js';
 import { denialError } from '../../../logic/kv/model/denials.js';
 import { MAX_INVITATION_MS, MAX_INVITATION_SEEDS } from '../../../base/limits.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
@@ -38,7 +42,9 @@ export interface InvitationsOptions {
   readonly pid: number;
   readonly clusterId: string;
   readonly replica: Pick<Replica, 'configuration'>;
-  readonly requests: Pick<OwnRequests, 'readState' | 'change'>;
+  readonly requests: Pick<OwnRequests, 'readState' | 'readAuthority' | 'change'>;
+  /** Whether the log has a feature level at which the authority can be rotated. */
+  readonly mayRotate: () => boolean;
   readonly book: AddressBook;
   /** Throws `OMNIKV_NO_CREDENTIALS`. */
   readonly readAuthority: () => Authority;
@@ -72,9 +78,12 @@ export class Invitations implements PskService {
       const message = `an invitation is valid for 1 ms to ${MAX_INVITATION_MS / 86_400_000} days`;
       throw new OmnikvError('OMNIKV_USAGE', message);
     }
-    const state = await requests.readState();
+    const state = await this.#readState();
     const seeds = this.#seeds(offer.role === 'node' ? offer.replaces : undefined);
-    const key = invitationKey(this.#readAuthority(), id);
+    const authority = this.#readAuthority();
+    if (!isPresented(state, keyIdOf(authority.privateKey)))
+      throw new OmnikvError('OMNIKV_OVERLOADED', 'this node is switching to another authority');
+    const key = invitationKey(authority, id);
     if (offer.role === 'node') this.#requireAddresses(offer.replaces);
     if (state.lastPid === 0) throw denialError('noRoster');
     const known = state.invitations.find((invitation) => invitation.id === id);
@@ -114,16 +123,21 @@ export class Invitations implements PskService {
       throw new OmnikvError('OMNIKV_CERTIFICATE', 'the public key is not a P-256 key in PEM');
     }
     if (address !== undefined) parseTcpEndpoint(address);
-    const change = {
-      kind: 'redeem',
+    // This is the authority that derived the key which the caller has proved.
+    const authority = this.#readAuthority();
+    const state = await this.#readState();
+    const fields = {
       id,
       keyHash: createHash('sha256').update(publicKey).digest('hex'),
       nowMs: this.#options.wallMs(),
       address,
       abovePid: Math.max(0, ...this.#options.localPids()),
-    } as const;
+    };
+    const change =
+      state.authority?.phase === undefined
+        ? ({ kind: 'redeem', ...fields } as const)
+        : ({ kind: 'redeemUnder', ...fields, authorityId: keyIdOf(authority.privateKey) } as const);
     // Try the change first, so that the holder of an old invitation cannot make the log grow.
-    const state = await requests.readState();
     const trial = executeAccess(state, change, { index: 0, configuration: replica.configuration });
     if (trial.reply.kind === 'accessDenied') throw denialError(trial.reply.reason);
     const reply = await requests.change(change);
@@ -133,7 +147,9 @@ export class Invitations implements PskService {
       offer.role === 'node'
         ? { clusterId, serial, role: 'node', pid }
         : { clusterId, serial, role: offer.role, name: offer.name };
-    const authority = this.#readAuthority();
+    // Only a state from after the redemption names every authority that other nodes may present (N41).
+    const phase = (await this.#readState()).authority?.phase;
+    const trusted = phase === undefined ? [authority] : trustedIn(phase);
     const certificate = await issueCertificate(authority, { identity, publicKey });
     logger.info('invitation-redeemed', { invitation: id, by: describeIdentity(identity) });
     // The roster (the nodes and their addresses) is the leader's, because this node may lag.
@@ -144,10 +160,20 @@ export class Invitations implements PskService {
       clusterId,
       offer,
       certificate,
-      authorityCertificate: authority.certificate,
+      authorityCertificate: trusted.map((each) => each.certificate).join(''),
       roster: { idx: serial, lastPid: state.lastPid, nodes },
       node: offer.role === 'node' ? { pid, authorityKey: authority.privateKey, timing } : undefined,
     };
+  }
+
+  /** Makes the next call read the authority's files again. */
+  forgetAuthority(): void {
+    this.#authority = undefined;
+  }
+
+  #readState(): Promise<AccessState> {
+    const { requests, mayRotate } = this.#options;
+    return mayRotate() ? requests.readAuthority() : requests.readState();
   }
 
   /** A new node must be able to dial every member that stays. */

@@ -13,6 +13,7 @@ import type { NodeConfig } from '../../../io/config/node-config.js';
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 import type { Caller, Identity } from '../../../base/identity.js';
 import { isRemoved, NO_ACCESS, type AccessState } from '../../../logic/kv/model/access.js';
+import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { ROSTER_POLL_MS } from '../../../base/limits.js';
 import { CacheWriter } from '../../../io/platform/cache-writer.js';
 import { nodeAsyncFiles } from '../../../io/platform/node/node-async-files.js';
@@ -45,6 +46,10 @@ export interface NodeAccessOptions {
   readonly links: Pick<PeerLinks, 'send' | 'versionOf' | 'rejectFrame' | 'addressChanged'>;
   /** Decides when invited nodes enter, and which members they replace. Default: `admitInOrder`. */
   readonly admission?: AdmissionPolicy | undefined;
+  /** The check of the authority behind a caller's certificate. */
+  readonly issuerGate: (caller: Caller) => GateDecision;
+  /** Whether this node still has to fetch a key of a rotation. */
+  readonly lacksKey: () => boolean;
   /** Called when `gate` may decide differently about a caller that is connected. */
   readonly onChange: () => void;
   readonly logger: Logger;
@@ -89,6 +94,7 @@ export class NodeAccess {
       stateMachine,
       book,
       requests,
+      lacksKey: options.lacksKey,
       policy: options.admission ?? admitInOrder,
       send: (to, announcement) => {
         if (links.versionOf(to) >= NETWORK_VERSION)
@@ -103,6 +109,7 @@ export class NodeAccess {
       replica,
       requests,
       book,
+      mayRotate: () => stateMachine.level >= OPERATOR_LEVEL,
       readAuthority: () => readAuthority(layout),
       localPids: () => layout.pids(),
       timing: { tickMs, electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout },
@@ -160,6 +167,11 @@ export class NodeAccess {
 
   /** A node with an unknown higher id is accepted, because this one may have missed its arrival. */
   gate(caller: Caller): GateDecision {
+    const decision = this.#gateByName(caller);
+    return decision === 'accept' ? this.#options.issuerGate(caller) : decision;
+  }
+
+  #gateByName(caller: Caller): GateDecision {
     const { replica } = this.#options;
     if (caller.role === 'node') {
       const isMember = replica.configuration?.members.includes(caller.pid) === true;

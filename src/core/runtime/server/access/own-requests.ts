@@ -48,8 +48,22 @@ export class OwnRequests {
     return answer.state;
   }
 
+  /** Like `readState`, with the rotation of the authority. The leader must know that request. */
+  async readAuthority(): Promise<AccessState> {
+    const answer = await this.#send({ kind: 'authorityState' });
+    assert(answer.kind === 'authorityState', 'a response has the kind of its request');
+    return { ...answer.state, authority: answer.authority };
+  }
+
   /** Rejects with an `OmnikvError` if the change was not served, or was denied. */
   async change(change: AccessChange): Promise<OperationReply> {
+    const reply = await this.attempt(change);
+    if (reply.kind === 'accessDenied') throw denialError(reply.reason);
+    return reply;
+  }
+
+  /** Like `change`, but a denial is a reply. */
+  async attempt(change: AccessChange): Promise<OperationReply> {
     const nonce = this.#random.bytes(NONCE_BYTES);
     const floorIdx = this.#replica.appliedIdx;
     const operation = { kind: 'access', change } as const;
@@ -59,9 +73,7 @@ export class OwnRequests {
     if (answer.reply.kind !== 'executed') {
       throw new NotServedError({ kind: 'unknown', message: 'this node lags behind the leader' });
     }
-    const { reply } = answer.reply;
-    if (reply.kind === 'accessDenied') throw denialError(reply.reason);
-    return reply;
+    return answer.reply.reply;
   }
 
   /** A follower relays the request to the leader. */

@@ -29,6 +29,8 @@ export interface RosterKeeperOptions {
   readonly book: AddressBook;
   readonly requests: Pick<OwnRequests, 'change'>;
   readonly policy: AdmissionPolicy;
+  /** A node is not admitted while this is true, because it may replace the last holder of a key. */
+  readonly lacksKey?: () => boolean;
   /** Does nothing if the peer is not connected, or is too old to know announcements. */
   readonly send: (to: number, announcement: Announcement) => void;
   readonly clock: Clock;
@@ -82,7 +84,8 @@ export class RosterKeeper {
     this.#announcedAtMs = nowMs;
     // Under load there are always newer entries to apply, so those do not count. The leader checks
     // for itself how much of the log is on this node's disk (M2).
-    const hasCaughtUp = stateMachine.appliedIdx >= Math.max(1, this.#earlierDecidedIdx);
+    const hasApplied = stateMachine.appliedIdx >= Math.max(1, this.#earlierDecidedIdx);
+    const hasCaughtUp = hasApplied && this.#options.lacksKey?.() !== true;
     this.#earlierDecidedIdx = decidedIdx;
     const known = book.roster.nodes.map((node) => node.pid);
     for (const peer of new Set([...known, ...(replica.configuration?.members ?? [])])) {

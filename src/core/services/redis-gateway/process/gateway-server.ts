@@ -187,6 +187,7 @@ export class GatewayServer {
       rejectedConnectionCount: gateway.totals.rejectedConnections,
       failedHandshakeCount: network?.failedHandshakes ?? 0,
       certificateExpiresAtEpochMs: network?.certificateExpiresAt,
+      issuer: network?.issuer,
     } as const;
   }
 

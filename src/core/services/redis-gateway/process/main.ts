@@ -8,7 +8,11 @@ import type {
   GatewayReadyMessage,
   GatewayStartMessage,
 } from '../../../management/cluster/redis/gateway-process.js';
-import { gatewayDirectoryOf } from '../../../management/cluster/redis/gateway-record.js';
+import {
+  gatewayDirectoryOf,
+  type GatewayRecord,
+} from '../../../management/cluster/redis/gateway-record.js';
+import { whileRenewing } from '../../../management/cluster/renew-credentials.js';
 import { EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
 import { FileLogger } from '../../../io/platform/node/file-logger.js';
@@ -35,18 +39,19 @@ async function run(): Promise<void> {
   const client = await connectToCluster(location);
   const server = new GatewayServer({ ...settings, client, cluster, logger });
   process.on('SIGHUP', () => server.reloadSecrets());
-  await serveDirectory({
+  const served = {
     cluster,
     server,
     logger,
     isManaged: !isSupervised,
     isSupervised,
     signal: stopping.signal,
-    onReady(record) {
+    onReady(record: GatewayRecord) {
       isDetached = !settings.isForeground;
       void report({ record });
     },
-  });
+  };
+  await whileRenewing(location, logger, () => serveDirectory(served));
 }
 
 function report(message: GatewayReadyMessage): Promise<unknown> {

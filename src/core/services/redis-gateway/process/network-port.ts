@@ -1,11 +1,13 @@
 /** The port at which a gateway serves other hosts, with or without TLS. */
 
+import { readFile } from 'node:fs/promises';
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Server as TlsServer, TLSSocket } from 'node:tls';
 
 import {
   ensureAuthority,
   expiryOf,
+  issuerOf,
   issueServerCertificate,
   readAuthority,
   readServerCertificate,
@@ -41,6 +43,7 @@ export interface NetworkPortOptions {
 const TCP_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
 /** A JVM that has just started can need many seconds for its first handshake, if it has little CPU. */
 const HANDSHAKE_TIMEOUT_MS = 20_000;
+const AUTHORITY_CHECK_MS = 1_000;
 const NOT_TLS = '-ERR this port needs TLS: use a rediss:// URL, or redis-cli --tls\r\n';
 
 export class NetworkPort {
@@ -48,6 +51,8 @@ export class NetworkPort {
   failedHandshakes = 0;
   /** When the certificate expires, in milliseconds since 1970. Undefined unless it was supplied. */
   certificateExpiresAt: number | undefined;
+  /** The name of the cluster's authority that issued the certificate. Undefined if none did. */
+  issuer: string | undefined;
 
   readonly #options: NetworkPortOptions;
   readonly #log: LogThrottle;
@@ -58,6 +63,8 @@ export class NetworkPort {
   #tls: TlsServer | undefined;
   /** The certificates that new connections get, in PEM. */
   #chain: string | undefined;
+  /** The key with which `issuer` signed the certificate. */
+  #authorityKey: string | undefined;
   #isClosed = false;
 
   constructor(options: NetworkPortOptions) {
@@ -88,6 +95,7 @@ export class NetworkPort {
   async listen(): Promise<void> {
     const { network, logger } = this.#options;
     if (network.tls !== undefined) this.#secureWith(await this.#certificate(network.tls));
+    if (network.tls?.kind === 'authority') this.#followAuthority(network.tls);
     await this.#wait.begin(async () => {
       const bound = await bind(this.#server, network.listen, {
         remedy: 'Stop the other program, or give the Redis gateway another port.',
@@ -125,7 +133,31 @@ export class NetworkPort {
     if (source.kind === 'files') return readServerCertificate(source);
     const { layout, clusterId } = this.#options.cluster!;
     await ensureAuthority(layout, clusterId);
-    return await issueServerCertificate(readAuthority(layout), source.hosts);
+    const authority = readAuthority(layout);
+    const certificate = await issueServerCertificate(authority, source.hosts);
+    this.#authorityKey = authority.privateKey;
+    this.issuer = issuerOf(certificate.cert);
+    return certificate;
+  }
+
+  /** Issues a new certificate when a rotation has replaced `tls/ca.key`. Open connections stay. */
+  #followAuthority(source: CertificateSource): void {
+    const { cluster, logger } = this.#options;
+    const check = async (): Promise<void> => {
+      const key = await readFile(cluster!.layout.authorityKeyFile, 'latin1');
+      if (key === this.#authorityKey || this.#isClosed) return;
+      this.#secureWith(await this.#certificate(source));
+      logger.info('certificate-reissued', { issuer: this.issuer });
+    };
+    const timer = realScheduler.after(AUTHORITY_CHECK_MS, () => {
+      if (this.#isClosed) return;
+      void check()
+        .catch((error: unknown) => {
+          this.#log.warn('authority', 'certificate-not-reissued', { reason: reasonOf(error) });
+        })
+        .then(() => this.#followAuthority(source));
+    });
+    timer.unref?.();
   }
 
   #secureWith(certificate: ServerCertificate): void {

@@ -13,6 +13,7 @@ import {
   type GatewayAddress,
 } from '../../../management/cluster/redis/gateway-record.js';
 import { gatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
+import { whileRenewing } from '../../../management/cluster/renew-credentials.js';
 import { REDIS_SOCKET_NAME } from '../../../io/config/cluster-layout.js';
 import type { RedisConfig } from '../../../io/config/redis-config.js';
 import { reasonOf } from '../../../base/errors.js';
@@ -53,16 +54,11 @@ export async function runGateway(
     const client = await connectToCluster(location);
     const server = new GatewayServer({ ...settings, client, cluster: directory, logger });
     if (settings.network?.tls !== undefined) options.onReloadable(() => server.reloadSecrets());
-    if (cluster === undefined) await serveSocket(server, options);
-    else
-      await serveDirectory({
-        ...options,
-        cluster,
-        server,
-        logger,
-        isManaged: false,
-        isSupervised: false,
-      });
+    await whileRenewing(location, logger, () => {
+      if (cluster === undefined) return serveSocket(server, options);
+      const served = { ...options, cluster, server, logger };
+      return serveDirectory({ ...served, isManaged: false, isSupervised: false });
+    });
   } finally {
     file?.flushNow();
   }

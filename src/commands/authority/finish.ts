@@ -1,0 +1,35 @@
+import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.js';
+import { authorityToJson, keyHolderNotes } from '../../cli/views/render-authority.js';
+import { finishRotation } from '../../core/management/admin/index.js';
+
+export default class AuthorityFinish extends AuthorityCommand {
+  static override summary = 'Retire the old authority, and delete its key.';
+  static override description =
+    'This cannot be undone. Each node closes the connections that the old authority admitted, and ' +
+    'credentials that were not renewed are revoked. It waits for all nodes, and needs an admin.';
+  static override examples = [
+    '<%= config.bin %> authority finish',
+    '<%= config.bin %> authority finish --timeout 2m --json',
+  ];
+  static override flags = { timeout: rotationTimeoutFlag() };
+
+  async run(): Promise<void> {
+    const { flags } = await this.parse(AuthorityFinish);
+    const { before, after } = await this.take(flags, finishRotation);
+    const revoked = before?.clientsBehind ?? [];
+    this.output.line('the old authority is retired: no node trusts it or has its key');
+    if (revoked.length > 0) this.output.warn(`revoked, because not renewed: ${revoked.join(', ')}`);
+    if (before === undefined || before.formerKeyHolders.length > 0) {
+      this.output.note(
+        'a former member that is still away can no longer be told to exit, so wipe its disk',
+      );
+    }
+    for (const note of keyHolderNotes(after.formerKeyHolders, undefined)) this.output.warn(note);
+    this.output.note('save tls/ again: restore --keep-authority rejects the earlier copy');
+    this.output.note(
+      'clients still trust the old key until they run omnikv authority renew again, or get the new tls/ca.pem',
+    );
+    const outcome = before === undefined ? 'alreadyFinished' : 'finished';
+    this.output.success({ outcome, revoked, ...authorityToJson(after) });
+  }
+}

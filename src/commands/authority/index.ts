@@ -1,0 +1,34 @@
+import { timeoutFlag } from '../../cli/base/flags.js';
+import { StoreCommand } from '../../cli/operations/store-command.js';
+import {
+  authorityLines,
+  authorityToJson,
+  keyHolderNotes,
+  nextRotationStep,
+} from '../../cli/views/render-authority.js';
+import { readAuthorityOverview, whyNodesAreBehind } from '../../core/management/admin/index.js';
+
+export default class Authority extends StoreCommand {
+  static override readonly effect = 'reads';
+  static override summary = "Show the certificate authority's rotation.";
+  static override description =
+    'Shows the phase, and the nodes and clients for which the next step waits. A rotation takes four ' +
+    'commands: authority rotate, renew, switch and finish. It needs an admin.';
+  static override examples = ['<%= config.bin %> authority', '<%= config.bin %> authority --json'];
+  static override flags = { timeout: timeoutFlag() };
+
+  async run(): Promise<void> {
+    const { flags } = await this.parse(Authority);
+    const { overview, reasons } = await this.withClient(flags, async (client) => {
+      const read = await readAuthorityOverview(client);
+      return { overview: read, reasons: await whyNodesAreBehind(client, read.nodesBehind) };
+    });
+    for (const line of authorityLines(overview, reasons)) this.output.line(line);
+    const { phase, formerKeyHolders, formerNextKeyHolders } = overview;
+    for (const note of keyHolderNotes(formerKeyHolders, phase?.next && formerNextKeyHolders))
+      this.output.note(note);
+    const next = nextRotationStep(overview);
+    if (next !== undefined) this.output.note(next);
+    this.output.success(authorityToJson(overview));
+  }
+}

@@ -1,0 +1,56 @@
+import { boolean } from '@oclif/core/flags';
+import { rotationTimeoutFlag } from '../../cli/authority-command.js';
+import { StoreCommand } from '../../cli/operations/store-command.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import {
+  fetchRenewedFile,
+  isRemote,
+  renewCredentials,
+} from '../../core/management/cluster/index.js';
+
+export default class AuthorityRenew extends StoreCommand {
+  static override summary = "Renew this client's certificate for a new authority.";
+  static override description =
+    "Run it in a client's directory or with --url, once for each copy of the credentials. The client keeps " +
+    'its key and rights, and running programs read the file at their next connection. After authority ' +
+    'finish, it removes the old authority from the file. Any role may run it.';
+  static override examples = [
+    '<%= config.bin %> authority renew',
+    '<%= config.bin %> authority renew --print',
+  ];
+  static override flags = {
+    print: boolean({
+      description: 'write the new file, with its private key, to standard output instead',
+      exclusive: ['json'],
+    }),
+    timeout: rotationTimeoutFlag(),
+  };
+
+  async run(): Promise<void> {
+    const { flags } = await this.parse(AuthorityRenew);
+    const cluster = this.reachCluster(flags);
+    if (!isRemote(cluster)) {
+      const message = "this is a node's directory, and nodes renew their certificates themselves";
+      throw new OmnikvError('OMNIKV_USAGE', message, {
+        suggestions: ["Run omnikv authority renew in a client's directory, or with --url."],
+      });
+    }
+    // An ordinary request finds the current members, and explains a rejected certificate.
+    await this.withClient(flags, (client) => client.send({ kind: 'renewalStatus' }));
+    const options = { timeoutMs: flags.timeout };
+    if (flags.print) {
+      const { content } = await this.step('renewing', () => fetchRenewedFile(cluster, options));
+      for (const line of content.trimEnd().split('\n')) this.output.line(line);
+      this.output.note('the credential counts as renewed once a client has used this file');
+      return;
+    }
+    const file = cluster.credentialsPath;
+    const report = await this.step('renewing', () => renewCredentials(cluster, options));
+    const { outcome, isRotating } = report;
+    if (outcome === 'renewed') this.output.line(`${file} has a certificate of the new authority`);
+    else if (outcome === 'trustUpdated')
+      this.output.line(`${file} trusts only the cluster's authorities`);
+    else this.output.line(`${file} is up to date${isRotating ? '' : ', and no rotation is open'}`);
+    this.output.success({ outcome, isRotating, file });
+  }
+}

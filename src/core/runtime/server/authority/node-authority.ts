@@ -1,0 +1,248 @@
+/** Connects the rotation of the authority to a node's real files, port, gateway and log. */
+
+import { existsSync } from 'node:fs';
+
+import { errorIdOf, OmnikvError } from '../../../base/errors.js';
+import type { Caller } from '../../../base/identity.js';
+import { AUTHORITY_LOCK_MS, ROTATION_RETRY_MS } from '../../../base/limits.js';
+import {
+  AuthorityDirectory,
+  createKey,
+  createNextAuthority,
+  describeAuthority,
+  isOwnAuthority,
+  issueCertificate,
+  issuerOf,
+  keyIdOf,
+  readAuthority,
+  readNodeCredentials,
+} from '../../../io/certificates/index.js';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { machine } from '../../../io/platform/machine.js';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
+import { nodeRandom } from '../../../io/platform/node/node-random.js';
+import { nodeScheduler } from '../../../io/platform/node/node-scheduler.js';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
+import type { GateDecision } from '../../../io/transport/access-gate.js';
+import type { CallService } from '../../../io/transport/port/node-service.js';
+import { formerHolders } from '../../../logic/kv/execute/execute-authority.js';
+import {
+  NEVER_ROTATED,
+  renewalOf,
+  type PublicAuthority,
+} from '../../../logic/kv/model/authority.js';
+import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import type { AuthorityStep } from '../../../logic/kv/operations/authority.js';
+import type { AuthorityStatus, GatewayReport } from '../../../logic/wire/node-status.js';
+import type { AnswerTo } from '../../../logic/wire/requests.js';
+import type { StateMachine } from '../../replica/ports/state-machine.js';
+import type { Replica } from '../../replica/replica.js';
+import { OwnRequests } from '../access/own-requests.js';
+import type { NodeNetwork } from '../node-network.js';
+import { AuthorityKeeper } from './authority-keeper.js';
+import { IssuerGate, type Sighting } from './issuer-gate.js';
+import { KEY_PROTOCOL, keyAnswerCodec, keyRequestCodec, KeyService } from './key-service.js';
+import { Renewals } from './renewals.js';
+
+export interface NodeAuthorityOptions {
+  readonly layout: ClusterLayout;
+  readonly clusterId: string;
+  readonly pid: number;
+  readonly replica: Replica;
+  readonly stateMachine: StateMachine;
+  /** Undefined if the node opens no port. */
+  readonly network: () => Pick<NodeNetwork, 'call' | 'reload' | 'credentials'> | undefined;
+  /** The address of a node on another host. */
+  readonly addressOf: (pid: number) => string | undefined;
+  readonly gatewayReport: () => GatewayReport | undefined;
+  /** Called when the files may have changed. `hasLostTrust` says that an authority was dropped. */
+  readonly onFilesChanged: (hasLostTrust: boolean) => void;
+  readonly logger: Logger;
+}
+
+const LOCK_POLL_MS = 10;
+
+export class NodeAuthority {
+  /** What the node's port offers to other nodes and to clients. */
+  readonly services: readonly CallService[];
+  readonly keeper: AuthorityKeeper;
+  readonly #options: NodeAuthorityOptions;
+  readonly #directory: AuthorityDirectory;
+  readonly #requests: OwnRequests;
+  readonly #gate: IssuerGate;
+  /** The serials of the credentials about which an entry is being proposed. */
+  readonly #sighted = new Set<number>();
+  #rotating: Promise<void> | undefined;
+
+  constructor(options: NodeAuthorityOptions) {
+    const { layout, clusterId, pid, replica, stateMachine, logger } = options;
+    const fileSystem = nodeFileSystem;
+    const names = { keyIdOf, isOwnAuthority };
+    const directory = new AuthorityDirectory({ layout, clusterId, fileSystem, ...names });
+    const requests = new OwnRequests(replica, nodeRandom);
+    const state = () => stateMachine.access;
+    this.#options = options;
+    this.#directory = directory;
+    this.#requests = requests;
+    this.keeper = new AuthorityKeeper({
+      pid,
+      directory,
+      nodeFile: layout.nodeCredentialsFile(pid),
+      fileSystem,
+      signer: {
+        keyIdOf,
+        issuerOf,
+        reissue: async (authority) => {
+          const { identity } = readNodeCredentials(layout, clusterId, pid);
+          const { privateKey, publicKey } = createKey();
+          return privateKey + (await issueCertificate(authority, { identity, publicKey }));
+        },
+      },
+      state,
+      locked: (work) => this.#locked(work),
+      fetchKey: (from, id) => this.#fetchKey(from, id),
+      activate: () => this.#activate(),
+      whyGatewayLags: (presented) => whyGatewayLags(options.gatewayReport(), presented),
+      propose: (step) => this.#propose(step),
+      scheduler: nodeScheduler,
+      logger,
+    });
+    this.#gate = new IssuerGate({
+      phase: () => this.keeper.phase,
+      stateMachine,
+      onSighting: (sighting) => this.#report(sighting),
+    });
+    this.services = [
+      new KeyService({ clusterId, state, configuration: () => replica.configuration, directory }),
+      new Renewals({ clusterId, requests, directory, logger }),
+    ];
+  }
+
+  gate(caller: Caller): GateDecision {
+    return this.#gate.check(caller);
+  }
+
+  /** Begins a rotation, unless the phase that began at `phaseIdx` is over. A retry is harmless. */
+  rotate(phaseIdx: number): Promise<void> {
+    return (this.#rotating ??= this.#rotate(phaseIdx).finally(() => (this.#rotating = undefined)));
+  }
+
+  /** What a client needs to know in order to renew by itself. `serial` is that of its credential. */
+  renewalStatus(serial: number | undefined): AnswerTo<'renewalStatus'> {
+    const { phase, rotation } = this.#options.stateMachine.access.authority ?? {};
+    const isOpen = rotation !== undefined && serial !== undefined;
+    return {
+      kind: 'renewalStatus',
+      phaseIdx: rotation?.isReady === false ? 0 : (phase?.idx ?? 0),
+      isAwaited: isOpen && renewalOf(rotation, serial)?.status !== 'renewed',
+    };
+  }
+
+  status(): AuthorityStatus | undefined {
+    const { access } = this.#options.stateMachine;
+    const { keyHolders, rotation } = access.authority ?? NEVER_ROTATED;
+    const { problem } = this.keeper;
+    const formerKeyHolders = formerHolders(access, keyHolders);
+    if ((rotation ?? problem ?? formerKeyHolders[0]) === undefined) return undefined;
+    return {
+      formerKeyHolders,
+      rotation: rotation && {
+        startedAtMs: rotation.startedAtMs,
+        formerKeyHolders: formerHolders(access, rotation.nextKeyHolders),
+      },
+      problem,
+    };
+  }
+
+  async #rotate(phaseIdx: number): Promise<void> {
+    const { layout, clusterId, replica, stateMachine, logger } = this.#options;
+    const requests = this.#requests;
+    const { lastPid, authority } = await requests.readAuthority();
+    if ((authority?.phase?.idx ?? 0) !== phaseIdx) return;
+    if (stateMachine.level < OPERATOR_LEVEL) {
+      const message = `a rotation needs feature level ${OPERATOR_LEVEL}, but the upgrade is not finished. When you no longer want to roll back, run: omnikv upgrade finish`;
+      throw new OmnikvError('OMNIKV_UPGRADE_PENDING', message);
+    }
+    if (!existsSync(layout.authorityFile))
+      throw new OmnikvError('OMNIKV_USAGE', 'this cluster uses no TLS, and so has no authority');
+    const current =
+      authority?.phase?.current ?? describeAuthority(readAuthority(layout).certificate);
+    // A cluster whose only port is that of its Redis gateway has not listed its nodes yet.
+    const members = replica.configuration?.members ?? [];
+    if (lastPid === 0) await requests.change({ kind: 'roster', members });
+    const { certificate, privateKey } = await createNextAuthority(clusterId);
+    // The log must never name a key that no disk has.
+    await this.#locked(() => this.#directory.storeKey(privateKey, phaseIdx));
+    const next = describeAuthority(certificate);
+    await this.#propose({ kind: 'rotate', phaseIdx, current, next, nowMs: Date.now() });
+    logger.info('rotation-began', { authority: next.name });
+  }
+
+  #propose(step: AuthorityStep): Promise<unknown> {
+    return this.#requests.change({ kind: 'authority', step });
+  }
+
+  /** Repeats the proposal until the log has accepted or denied it. */
+  #report(step: Sighting): void {
+    if (this.#sighted.has(step.serial)) return;
+    this.#sighted.add(step.serial);
+    const attempt = (): void => {
+      this.#requests.attempt({ kind: 'authority', step }).then(
+        () => this.#sighted.delete(step.serial),
+        () => nodeScheduler.after(ROTATION_RETRY_MS, attempt).unref?.(),
+      );
+    };
+    // The gate is also called inside a turn of the replica.
+    nodeScheduler.defer(attempt);
+  }
+
+  async #locked<Result>(work: () => Result): Promise<Result> {
+    const { path } = this.#directory;
+    const identity = nodeFileSystem.status(path)?.identity;
+    if (identity === undefined) throw new OmnikvError('OMNIKV_IO', `${path} does not exist`);
+    const untilMs = nowMs() + AUTHORITY_LOCK_MS;
+    for (;;) {
+      const guard = await machine.guard.acquire(identity, path).catch((error: unknown) => {
+        if (errorIdOf(error) !== 'OMNIKV_DATA_IN_USE') throw error;
+        if (nowMs() < untilMs) return undefined;
+        throw new OmnikvError('OMNIKV_IO', `another node of this directory has locked ${path}`);
+      });
+      try {
+        if (guard !== undefined) return work();
+      } finally {
+        await guard?.release();
+      }
+      await sleep(LOCK_POLL_MS * (1 + nodeRandom.fraction()));
+    }
+  }
+
+  async #fetchKey(from: number, id: string): Promise<string | undefined> {
+    const address = this.#options.addressOf(from);
+    const network = this.#options.network();
+    if (address === undefined || network === undefined) return undefined;
+    const answer = await network.call(address, () => keyRequestCodec.encode(id), KEY_PROTOCOL);
+    return answer && keyAnswerCodec.decode(answer.response);
+  }
+
+  #activate(): void {
+    const network = this.#options.network();
+    const trusted = () => network?.credentials?.pem().ca ?? [];
+    const before = trusted();
+    const problem = network?.reload();
+    this.#options.onFilesChanged(before.some((authority) => !trusted().includes(authority)));
+    if (problem !== undefined) throw new OmnikvError('OMNIKV_NO_CREDENTIALS', problem);
+  }
+}
+
+function whyGatewayLags(
+  report: GatewayReport | undefined,
+  presented: PublicAuthority,
+): string | undefined {
+  const isIssuedHere =
+    report?.url?.startsWith('rediss:') === true && report.certificateExpiresAtEpochMs === undefined;
+  if (!isIssuedHere || report.issuer === presented.name) return undefined;
+  return report.issuer === undefined
+    ? 'the Redis gateway runs an older omnikv; run omnikv restart redis'
+    : 'the Redis gateway has not replaced its certificate yet';
+}

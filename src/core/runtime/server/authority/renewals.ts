@@ -1,0 +1,101 @@
+/**
+ * Renews the certificates of clients during a rotation. A client gets a certificate of the next
+ * authority for the key, name and serial that it has, so its rights and sessions stay (N19, N24).
+ *
+ * A client calls twice. The first call returns the certificate. The second presents it, which shows
+ * that the client has stored it, and only then does the credential count as renewed (N43).
+ */
+
+import { OmnikvError } from '../../../base/errors.js';
+import { describeIdentity } from '../../../base/identity.js';
+import {
+  issueCertificate,
+  keyIdOf,
+  RENEWAL_PROTOCOL,
+  renewalAnswerCodec,
+  renewalRequestCodec,
+  type AuthorityDirectory,
+  type RenewalAnswer,
+} from '../../../io/certificates/index.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
+import type { CallService, ServiceCaller } from '../../../io/transport/port/node-service.js';
+import { renewalOf, trustedIn, type PublicAuthority } from '../../../logic/kv/model/authority.js';
+import { denialError } from '../../../logic/kv/model/denials.js';
+import type { OwnRequests } from '../access/own-requests.js';
+import { isRetired } from './issuer-gate.js';
+
+export interface RenewalsOptions {
+  readonly clusterId: string;
+  readonly requests: Pick<OwnRequests, 'readAuthority' | 'change'>;
+  readonly directory: Pick<AuthorityDirectory, 'keyOf'>;
+  readonly logger: Logger;
+}
+
+export class Renewals implements CallService {
+  readonly protocol = RENEWAL_PROTOCOL;
+  readonly #options: RenewalsOptions;
+  /** The certificates of one authority by serial, so that a client cannot keep the signer busy. */
+  #issued = { authorityId: '', certificates: new Map<number, Promise<string>>() };
+
+  constructor(options: RenewalsOptions) {
+    this.#options = options;
+  }
+
+  async handle(caller: ServiceCaller, request: Uint8Array): Promise<Uint8Array> {
+    renewalRequestCodec.decode(request);
+    return renewalAnswerCodec.encode(await this.#renew(caller));
+  }
+
+  async #renew(caller: ServiceCaller): Promise<RenewalAnswer> {
+    const { clusterId, requests, logger } = this.#options;
+    const { identity } = caller;
+    const { serial } = identity;
+    const who = describeIdentity(identity);
+    if (identity.clusterId !== clusterId || identity.role === 'node')
+      throw new OmnikvError('OMNIKV_CERTIFICATE', `${who} is not a client of this cluster`);
+    const { grants, authority } = await requests.readAuthority();
+    const grant = grants.find((each) => each.serial === serial);
+    if (grant?.name !== identity.name || grant.role !== identity.role)
+      throw new OmnikvError('OMNIKV_NOT_ALLOWED', `the access of ${who} was revoked`);
+    const { phase, rotation } = authority ?? {};
+    if (phase === undefined) return { certificate: undefined, authorities: [], isRotating: false };
+    if (isRetired(identity, phase)) {
+      const message = `${who} has a certificate of an authority that the cluster no longer uses`;
+      throw new OmnikvError('OMNIKV_CERTIFICATE', message);
+    }
+    const { next } = phase;
+    const authorities = trustedIn(phase).map(({ certificate }) => certificate);
+    const answer = { certificate: undefined, authorities, isRotating: next !== undefined };
+    if (next === undefined) return answer;
+    if (!rotation!.isReady) throw denialError('nodesBehind');
+    const keyHash = keyIdOf(caller.publicKey);
+    const known = renewalOf(rotation, serial);
+    if (known !== undefined && known.keyHash !== keyHash) {
+      logger.warn('renewal-rejected', { credential: who, reason: 'it has another key' });
+      throw denialError('otherKey');
+    }
+    const about = { nextId: next.id, serial };
+    if (known === undefined)
+      await requests.change({ kind: 'authority', step: { kind: 'issue', ...about, keyHash } });
+    if (identity.issuer !== next.name)
+      return { ...answer, certificate: await this.#issue(caller, next) };
+    await requests.change({ kind: 'authority', step: { kind: 'renewed', ...about } });
+    logger.info('credential-renewed', { credential: who });
+    return answer;
+  }
+
+  #issue({ identity, publicKey }: ServiceCaller, next: PublicAuthority): Promise<string> {
+    if (this.#issued.authorityId !== next.id)
+      this.#issued = { authorityId: next.id, certificates: new Map() };
+    const { certificates } = this.#issued;
+    const earlier = certificates.get(identity.serial);
+    if (earlier !== undefined) return earlier;
+    const privateKey = this.#options.directory.keyOf(next.id);
+    if (privateKey === undefined)
+      throw new OmnikvError('OMNIKV_OVERLOADED', 'this node does not have the new key yet');
+    const issued = issueCertificate({ ...next, privateKey }, { identity, publicKey });
+    certificates.set(identity.serial, issued);
+    issued.catch(() => certificates.delete(identity.serial));
+    return issued;
+  }
+}

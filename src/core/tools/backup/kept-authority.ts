@@ -1,0 +1,52 @@
+/**
+ * Checks the authority that `restore --keep-authority` is given. A stale copy of `tls/` would
+ * otherwise give a retired key its power back, without a word (N45).
+ */
+
+import { OmnikvError } from '../../base/errors.js';
+import { describeAuthority, firstNameOf, type Authority } from '../../io/certificates/index.js';
+import { NEVER_ROTATED, trustedIn, type AuthorityState } from '../../logic/kv/model/authority.js';
+import { MAX_RETIRED_AUTHORITIES } from '../../logic/kv/model/format-constants.js';
+import type { StateSource } from './state-source.js';
+
+export interface KeptAuthorityOptions {
+  readonly source: Pick<StateSource, 'parts'>;
+  /** The certificate authority of the new cluster. Default: a new one. */
+  readonly authority?: Authority | undefined;
+  /** From the latest state of the source's cluster, if that is later than the source. */
+  readonly latestAuthority?: AuthorityState | undefined;
+}
+
+export interface KeptAuthority {
+  /** What the new cluster knows about authorities, if anything. */
+  readonly state: AuthorityState | undefined;
+  /** `other` and `unknown` mean that the authority was not the source's, or may not have been. */
+  readonly match: 'same' | 'other' | 'unknown' | undefined;
+}
+
+/** Throws `OMNIKV_NO_CREDENTIALS` if a rotation has retired the authority. */
+export function checkKeptAuthority(options: KeptAuthorityOptions): KeptAuthority {
+  const [head] = options.source.parts();
+  const { clusterId = '', access } = head?.kind === 'head' ? head : {};
+  const known = options.latestAuthority ?? access?.authority ?? NEVER_ROTATED;
+  const all = new Set([...(access?.authority?.retired ?? []), ...known.retired]);
+  const retired = [...all].slice(-MAX_RETIRED_AUTHORITIES);
+  if (options.authority === undefined) {
+    const state = retired.length === 0 ? undefined : { ...NEVER_ROTATED, retired };
+    return { state, match: undefined };
+  }
+  const { id, name } = describeAuthority(options.authority.certificate);
+  if (all.has(id)) {
+    const message = `--keep-authority names the authority "${name}", which a rotation has retired; former hosts may have its key`;
+    throw new OmnikvError('OMNIKV_NO_CREDENTIALS', message, {
+      suggestions: [
+        'Name a copy of tls/ from after omnikv authority finish.',
+        'Omit --keep-authority to get a new authority.',
+      ],
+    });
+  }
+  const state = { ...NEVER_ROTATED, retired, inheritedId: id };
+  const ids = known.phase ? trustedIn(known.phase).map((each) => each.id) : [known.inheritedId];
+  if (ids[0] !== undefined) return { state, match: ids.includes(id) ? 'same' : 'other' };
+  return { state, match: name === firstNameOf(clusterId) ? 'same' : 'unknown' };
+}
