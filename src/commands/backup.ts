@@ -1,16 +1,25 @@
+import { resolve } from 'node:path';
+
 import { string } from '@oclif/core/args';
-import { boolean, custom } from '@oclif/core/flags';
-import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
+import { boolean, custom, string as stringFlag } from '@oclif/core/flags';
+import {
+  checkDirectoryFlag,
+  ClusterCommand,
+  type DirectoryFlags,
+} from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.js';
 import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.js';
 import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { parseRetention, parseSize } from '../cli/base/units.js';
+import { readToken } from '../cli/operations/read-token.js';
 import { renderArchiveEvent } from '../cli/views/render-archive.js';
 import { detectSupervision } from '../core/io/platform/supervisor.js';
-import { whileRenewing } from '../core/management/cluster/index.js';
-import { followCluster } from '../core/tools/archive/index.js';
+import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
+import { whileRenewing, type ClusterLocation } from '../core/management/cluster/index.js';
+import { followCluster, followEnrolled } from '../core/tools/archive/index.js';
 import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
 import { resolveLocation } from '../core/tools/object-store/index.js';
@@ -27,13 +36,15 @@ const sizeFlag = custom<number | 'none'>({
   parse: async (text) => await Promise.resolve(parseSize(text)),
 });
 
-const FOLLOW_FLAGS = ['keep', 'interval', 'max-size', 'append-only'] as const;
+const FOLLOW_FLAGS = ['keep', 'interval', 'max-size', 'append-only', 'members'] as const;
 
 interface FollowFlags extends DirectoryFlags, KeyFileFlags {
   readonly interval?: number | undefined;
   readonly 'max-size'?: number | 'none' | undefined;
   readonly 'append-only'?: boolean | undefined;
   readonly keep?: number | undefined;
+  readonly members?: string | undefined;
+  readonly 'token-file'?: string | undefined;
   readonly timeout: number;
 }
 
@@ -70,6 +81,16 @@ export default class Backup extends ClusterCommand {
     'append-only': boolean({
       description: 'with --follow, delete nothing; a lifecycle rule ends old objects',
       exclusive: ['max-size'],
+    }),
+    members: stringFlag({
+      description: "with --follow, get a credential from these nodes, with the nodes' token",
+      helpValue: 'LIST',
+      exclusive: ['url'],
+    }),
+    'token-file': stringFlag({
+      description: 'read the token from this file instead of OMNIKV_TOKEN',
+      helpValue: 'FILE',
+      dependsOn: ['members'],
     }),
     'no-archive': boolean({
       description: 'tell the nodes that the cluster has no archive any more',
@@ -142,12 +163,13 @@ export default class Backup extends ClusterCommand {
   }
 
   async #follow(directory: string, flags: FollowFlags): Promise<void> {
-    const cluster = this.reachCluster(flags);
-    const key = await keyOf(flags);
-    this.interruption.begin();
+    const source =
+      flags.members === undefined
+        ? { cluster: this.reachCluster(flags) }
+        : await this.#enrolmentOf(flags.members, flags);
     const options: Parameters<typeof followCluster>[1] = {
       location: directory,
-      key,
+      key: await keyOf(flags),
       intervalMs: flags.interval,
       maxBytes: typeof flags['max-size'] === 'number' ? flags['max-size'] : Infinity,
       keepMs: flags.keep ?? parseRetention(DEFAULT_KEEP),
@@ -162,8 +184,26 @@ export default class Backup extends ClusterCommand {
       info: () => output.note('the credentials were renewed for a rotation of the authority'),
       warn: (_event: string, fields = {}) => output.warn(Object.values(fields).join('; ')),
     };
-    const follow = () => followCluster(cluster, options);
-    await whileRenewing(cluster, renewals, follow).finally(() => this.interruption.end());
+    const follow = (cluster: ClusterLocation, run = {}) =>
+      whileRenewing(cluster, renewals, () => followCluster(cluster, { ...options, ...run }));
+    this.interruption.begin();
+    const following =
+      'cluster' in source
+        ? follow(source.cluster)
+        : followEnrolled({ ...options, ...source }, follow);
+    await following.finally(() => this.interruption.end());
     this.output.success({ directory });
+  }
+
+  /** As for `run --members`, the parents of the directory are not searched. */
+  async #enrolmentOf(list: string, flags: FollowFlags) {
+    checkDirectoryFlag(flags);
+    const members = parseMemberList(list);
+    const file = flags['token-file'];
+    const token = await readToken('backup', file, () => {
+      this.output.warn(`every user can read ${file ?? ''}; run chmod o-r on it`);
+    });
+    const directory = resolve(workingDirectory(), flags.dir ?? '');
+    return { directory, members, key: keyOfToken(token) };
   }
 }

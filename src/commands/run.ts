@@ -1,4 +1,4 @@
-import { constants, existsSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 
@@ -10,7 +10,7 @@ import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
 import { startCommand } from '../cli/base/own-start.js';
 import { placementFlags, placementFlagsOf } from '../cli/base/placement-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { readInput } from '../cli/operations/read-input.js';
+import { readToken } from '../cli/operations/read-token.js';
 import {
   findCluster,
   foundOrJoin,
@@ -135,7 +135,10 @@ export default class Run extends ClusterCommand {
     const own = findOwnEntry(members, { advertise: flags.advertise, hostName: hostname() });
     const address = formatEndpoint(own);
     const network = parseNetwork(flags.listen ?? formatEndpoint(defaultListen(own)), address);
-    const token = await readToken(flags['token-file'], logger);
+    const file = flags['token-file'];
+    const token = await readToken('run', file, () => {
+      logger.warn('token-readable-by-all', { file, remedy: 'chmod o-r' });
+    });
     makePrivate(directory);
     const [key, isListenGiven] = [keyOfToken(token), flags.listen !== undefined];
     await foundOrJoin({ directory, members, network, isListenGiven, key, http, logger });
@@ -173,19 +176,4 @@ async function initIfAbsent(
   }
   const { clusterId } = await initCluster({ directory, nodeCount: 1, mode: 'new' });
   logger.info('founded', { clusterId });
-}
-
-async function readToken(file: string | undefined, logger: Logger): Promise<string> {
-  const inherited = process.env.OMNIKV_TOKEN;
-  // No child process needs the token.
-  delete process.env.OMNIKV_TOKEN;
-  if (file !== undefined) {
-    const token = new TextDecoder().decode(await readInput(file));
-    const status = statSync(file, { throwIfNoEntry: false });
-    const isPublic = status?.isFile() === true && (status.mode & constants.S_IROTH) !== 0;
-    if (isPublic) logger.warn('token-readable-by-all', { file, remedy: 'chmod o-r' });
-    return token;
-  }
-  if (inherited !== undefined) return inherited;
-  throw usageError('run', '--members needs a token, in OMNIKV_TOKEN or --token-file');
 }

@@ -8,6 +8,14 @@ export {
   wait,
   type Step,
 } from './decisions.js';
+export {
+  archiverName,
+  ENROLMENT_PSK_NAME,
+  enrolmentOffer,
+  enrolmentRequestCodec,
+  enrolmentResponseCodec,
+  SMOKE_TEST_OFFER,
+} from './enrolment.js';
 export { defaultListen, findOwnEntry, parseMemberList } from './member-list.js';
 export { answerCodec, questionCodec, type Answer, type Question } from './messages.js';
 export { createToken, FOUNDING_PSK_NAME, keyOfToken } from './token.js';

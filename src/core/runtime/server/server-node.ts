@@ -425,7 +425,7 @@ export class ServerNode {
       wallMs: () => Date.now(),
       logger: this.#options.logger,
     });
-    this.#pskServices.push(service);
+    this.#pskServices.push(service, this.access.enrolmentService(settings.key));
     return service;
   }
 

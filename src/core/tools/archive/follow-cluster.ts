@@ -11,7 +11,7 @@ import { openStore, withKey, type EncryptionKey } from '../object-store/index.js
 import { directoryLock } from './directory-lock.js';
 import type { ArchivedCluster, Host } from './model/ports.js';
 import { Catalog } from './read/catalog.js';
-import { RealCluster } from './real-cluster.js';
+import { RealCluster, type RealClusterOptions } from './real-cluster.js';
 import { archiveStoreOf, awaited, runTask } from './real-store.js';
 import { Archiver } from './write/archiver.js';
 import { BucketLease } from './write/bucket-lease.js';
@@ -23,6 +23,7 @@ export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
   readonly intervalMs?: number | undefined;
   readonly signal: AbortSignal;
   readonly pace?: typeof PACE;
+  readonly onClusterError?: RealClusterOptions['onError'];
 }
 
 /** Each request to a bucket costs money. */
@@ -42,8 +43,8 @@ export async function followCluster(
   try {
     await runArchiver((signal, path) => {
       const archive = { path, host: hostname(), isEncrypted: options.key !== undefined };
-      const snapshotTimeoutMs = options.timeoutMs;
-      return (cluster = new RealCluster(location, { archive, snapshotTimeoutMs, signal }));
+      const { timeoutMs: snapshotTimeoutMs, onClusterError: onError } = options;
+      return (cluster = new RealCluster(location, { archive, snapshotTimeoutMs, signal, onError }));
     }, options);
   } finally {
     cluster?.close();

@@ -1,5 +1,6 @@
 /** Archives: snapshots and the decided log after them, from which any moment can be restored. */
 
+export { followEnrolled } from './enrolled-archiver.js';
 export { followCluster } from './follow-cluster.js';
 export { describeRange, formatTime, objectsOf, sizeOf } from './model/contents.js';
 export { numberOf } from './model/names.js';

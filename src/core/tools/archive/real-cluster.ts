@@ -33,6 +33,12 @@ export interface RealClusterOptions {
   readonly archive: ArchiveLocation;
   readonly snapshotTimeoutMs: number;
   readonly signal: AbortSignal;
+  /** Called after a failed request. Rejects with the error that the archiver is to see. */
+  readonly onError?: ((error: unknown) => Promise<never>) | undefined;
+}
+
+function rethrow(error: unknown): never {
+  throw error;
 }
 
 export class RealCluster implements ArchivedCluster {
@@ -41,6 +47,7 @@ export class RealCluster implements ArchivedCluster {
   readonly #archive: ArchiveLocation;
   readonly #snapshotTimeoutMs: number;
   readonly #signal: AbortSignal;
+  readonly #onError: (error: unknown) => Promise<never>;
   #client: Promise<Client> | undefined;
   /** Reports go to every node, whose connections say nothing about the log. */
   #reporter: Promise<Client> | undefined;
@@ -49,13 +56,14 @@ export class RealCluster implements ArchivedCluster {
 
   constructor(
     location: ClusterLocation,
-    { archive, snapshotTimeoutMs, signal }: RealClusterOptions,
+    { archive, snapshotTimeoutMs, signal, onError = rethrow }: RealClusterOptions,
   ) {
     this.#archive = archive;
     this.clusterId = location.clusterId;
     this.#location = location;
     this.#snapshotTimeoutMs = snapshotTimeoutMs;
     this.#signal = signal;
+    this.#onError = onError;
     // Only the leader serves the log, and no node relays the request.
     addressBookOf(location).allowForwarders('anyNode');
   }
@@ -69,13 +77,15 @@ export class RealCluster implements ArchivedCluster {
     } catch (error) {
       // A new client finds the nodes that were added to the directory meanwhile.
       this.close();
-      throw error;
+      return yield* awaited(this.#onError(error));
     }
   }
 
   *openSnapshot() {
     const options = { deadlineMs: this.#snapshotTimeoutMs, signal: this.#signal };
-    const { file, name } = yield* awaited(openNewSnapshot(this.#location, options));
+    const { file, name } = yield* awaited(
+      openNewSnapshot(this.#location, options).catch(this.#onError),
+    );
     let position = 0;
     try {
       const [head] = readOpenSnapshot(file, name);

@@ -32,6 +32,7 @@ import type { MemberAddress } from '../../../logic/wire/client-messages.js';
 import { NETWORK_VERSION } from '../../../logic/wire/handshake-codec.js';
 import type { AnswerTo } from '../../../logic/wire/requests.js';
 import { AddressBook } from './address-book.js';
+import { EnrolmentService } from './enrolment-service.js';
 import { Invitations } from './invitations.js';
 import { OwnRequests } from './own-requests.js';
 import { RosterKeeper } from './roster-keeper.js';
@@ -57,6 +58,7 @@ export interface NodeAccessOptions {
 
 export class NodeAccess {
   readonly invitations: Invitations;
+  readonly #requests: OwnRequests;
   readonly #options: NodeAccessOptions;
   readonly #pid: number;
   readonly #book: AddressBook;
@@ -85,6 +87,7 @@ export class NodeAccess {
     const requests = new OwnRequests(replica, nodeRandom);
     this.#options = options;
     this.#pid = pid;
+    this.#requests = requests;
     this.#book = book;
     this.#usesNetwork = address !== undefined;
     this.#keeper = new RosterKeeper({
@@ -116,6 +119,12 @@ export class NodeAccess {
       wallMs: () => Date.now(),
       logger,
     });
+  }
+
+  /** Creates the service at which a holder of the token, whose key this is, gets a credential. */
+  enrolmentService(key: Uint8Array): EnrolmentService {
+    const { invitations } = this;
+    return new EnrolmentService({ key, requests: this.#requests, invitations, random: nodeRandom });
   }
 
   /** Resolves when `addresses.json` is no longer being written. */

@@ -1,0 +1,68 @@
+/**
+ * Invites an archiver or a smoke test that holds the token of `omnikv run --members` (N61). The
+ * token's holder gains no right by this, because it could also join as a node.
+ */
+
+import { hexOf } from '../../../base/bytes.js';
+import { OmnikvError } from '../../../base/errors.js';
+import {
+  ENROLMENT_PSK_NAME,
+  enrolmentOffer,
+  enrolmentRequestCodec,
+  enrolmentResponseCodec,
+} from '../../../io/founding/index.js';
+import type { Random } from '../../../io/platform/ports/index.js';
+import type { PskService } from '../../../io/transport/port/psk-service.js';
+import { INVITATION_ID_BYTES } from '../../../logic/kv/model/access.js';
+import type { Invitations } from './invitations.js';
+import type { OwnRequests } from './own-requests.js';
+
+export interface EnrolmentServiceOptions {
+  /** Derived from the token. */
+  readonly key: Uint8Array;
+  readonly requests: Pick<OwnRequests, 'readState' | 'change'>;
+  readonly invitations: Pick<Invitations, 'create'>;
+  readonly random: Pick<Random, 'bytes'>;
+}
+
+/** The caller redeems the invitation at once, so this only has to cover unequal clocks. */
+const VALID_FOR_MS = 60 * 60 * 1_000;
+
+export class EnrolmentService implements PskService {
+  readonly #options: EnrolmentServiceOptions;
+
+  constructor(options: EnrolmentServiceOptions) {
+    this.#options = options;
+  }
+
+  keyOf(name: string): Uint8Array | undefined {
+    return name === ENROLMENT_PSK_NAME ? this.#options.key : undefined;
+  }
+
+  async handle(_name: string, request: Uint8Array): Promise<Uint8Array> {
+    const { invitations, random } = this.#options;
+    const { name } = enrolmentRequestCodec.decode(request);
+    const offer = enrolmentOffer(name);
+    if (offer === undefined) {
+      throw new OmnikvError('OMNIKV_NOT_ALLOWED', `the token cannot enrol a client named ${name}`);
+    }
+    await this.#release(name);
+    const id = hexOf(random.bytes(INVITATION_ID_BYTES));
+    const { invitation } = await invitations.create({ id, offer, validForMs: VALID_FOR_MS });
+    return enrolmentResponseCodec.encode({ invitation });
+  }
+
+  /** Revokes the name's earlier credential and invitations, so that neither piles up. */
+  async #release(name: string): Promise<void> {
+    const { requests } = this.#options;
+    const { grants, invitations, users = [] } = await requests.readState();
+    if (users.some((user) => user.name === name)) {
+      throw new OmnikvError('OMNIKV_NOT_ALLOWED', `a Redis user has the name ${name}`, {
+        suggestions: [`If no application needs that user, run omnikv access revoke ${name}.`],
+      });
+    }
+    const holders = [...grants, ...invitations.map(({ offer }) => offer)];
+    if (holders.some((holder) => holder.role !== 'node' && holder.name === name))
+      await requests.change({ kind: 'revoke', name });
+  }
+}

@@ -1,0 +1,37 @@
+/** The enrolment service of a member, on a state machine without a cluster. */
+
+import { enrolmentRequestCodec, enrolmentResponseCodec } from '../../src/core/io/founding/index.js';
+import { denialError } from '../../src/core/logic/kv/model/denials.js';
+import { EnrolmentService } from '../../src/core/runtime/server/access/enrolment-service.js';
+import { AccessLog } from './access-state.js';
+
+export class EnrollingMember {
+  readonly log = new AccessLog();
+  readonly #service = new EnrolmentService({
+    key: new Uint8Array(32),
+    random: { bytes: (length) => new Uint8Array(length) },
+    requests: {
+      readState: async () => this.log.state,
+      change: async (change) => this.log.change(change),
+    },
+    invitations: {
+      create: async ({ offer }) => {
+        const { id, reply } = this.log.tryInvite(offer);
+        if (reply.kind === 'accessDenied') throw denialError(reply.reason);
+        return { invitation: id, expiresAtMs: 0 };
+      },
+    },
+  });
+
+  /** Returns the id of the invitation. */
+  async ask(name: string): Promise<string> {
+    const response = await this.#service.handle('', enrolmentRequestCodec.encode({ name }));
+    return enrolmentResponseCodec.decode(response).invitation;
+  }
+
+  addUser(name: string): void {
+    this.log.apply({ kind: 'level', level: 4 });
+    const user = { role: 'writer', name, prefix: '', db: undefined } as const;
+    this.log.change({ kind: 'password', user, passwordHash: '0'.repeat(64), nowMs: 0 });
+  }
+}
