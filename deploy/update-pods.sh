@@ -1,13 +1,13 @@
 #!/bin/sh
 # Replaces the pods that do not have the StatefulSet's current template, one at a time.
 #
-#   kubectl apply -f deploy/kubernetes.yaml && deploy/update-pods.sh [NAMESPACE]
+#   kubectl apply -f deploy/kubernetes.yaml && deploy/update-pods.sh [NAMESPACE [STATEFULSET]]
 #
 # Each pod is evicted, so the disruption budget holds it back while another pod is not ready. The
 # script can be interrupted and run again.
 set -eu
 
-name=omnikv
+name=${2:-omnikv}
 namespace=${1:-$(kubectl get statefulset $name --output 'jsonpath={.metadata.namespace}')}
 
 field() { kubectl --namespace "$namespace" get "$1" --ignore-not-found --output "jsonpath=$2"; }

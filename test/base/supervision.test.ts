@@ -34,6 +34,14 @@ describe('advice for a node under omnikv run', () => {
     expect([SYSTEMD, POD].map((way) => fitText(text, way))).toEqual(fitted);
   });
 
+  it('names the namespace and the release of a pod', () => {
+    const pod = { ...POD, namespace: 'shop' };
+    expect(adviceFor('OMNIKV_DATA_MISSING', pod)).toContain('kubectl -n shop delete pvc data-kv-1');
+    expect(fitText('omnikv restart --rolling', pod)).toMatch(
+      /^helm upgrade -n shop kv .*update-pods.sh shop kv\)$/,
+    );
+  });
+
   it('replaces lost data by an invitation, or with --members by an empty volume', () => {
     const damaged = 'Replace this node with a new one. The other nodes have its data.';
     expect(adviceFor('OMNIKV_CORRUPT_DATA', SYSTEMD, damaged)).toContain('invite node --replace 2');

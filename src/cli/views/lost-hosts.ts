@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../core/base/endpoint.js';
-import { fitText, type Supervision } from '../../core/base/supervision.js';
+import { fitText, kubectlFor, type Supervision } from '../../core/base/supervision.js';
 import { commandLine } from '../../core/base/text.js';
 import type { ArchiveLocation } from '../../core/logic/wire/node-status.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
@@ -115,10 +115,11 @@ function joinSteps(host: Host, invite: string, { supervision }: Surroundings): R
   }
   const text = `Start ${name} with its usual command line and an empty directory. It joins by itself.`;
   if (supervision.supervisor !== 'kubernetes') return [{ text }];
+  const kubectl = kubectlFor(supervision);
   return [
     {
       text,
-      commands: [`kubectl delete pvc data-${pod} --wait=false`, `kubectl delete pod ${pod}`],
+      commands: [`${kubectl} delete pvc data-${pod} --wait=false`, `${kubectl} delete pod ${pod}`],
     },
   ];
 }
@@ -201,14 +202,14 @@ function whileStopped(
     return [stop, `docker run --rm --volumes-from CONTAINER ${command}`, start];
   }
   if (supervision?.supervisor !== 'kubernetes') return [stop, command, start];
-  const pod = supervision.name;
+  const [pod, kubectl] = [supervision.name, kubectlFor(supervision)];
   return [
-    `kubectl debug ${pod} --copy-to=rescue --same-node --container=omnikv -- sleep infinity`,
+    `${kubectl} debug ${pod} --copy-to=rescue --same-node --container=omnikv -- sleep infinity`,
     stop,
-    `kubectl wait --for=delete pod/${pod} && kubectl wait --for=condition=Ready pod/rescue`,
-    `kubectl exec rescue -- ${command}`,
-    'kubectl delete pod rescue',
-    `kubectl delete pvc ${replaced.map((host) => `data-${host.pod}`).join(' ')}`,
+    `${kubectl} wait --for=delete pod/${pod} && ${kubectl} wait --for=condition=Ready pod/rescue`,
+    `${kubectl} exec rescue -- ${command}`,
+    `${kubectl} delete pod rescue`,
+    `${kubectl} delete pvc ${replaced.map((host) => `data-${host.pod}`).join(' ')}`,
     stop.replace(/0$/, String(replaced.length + 1)),
   ];
 }

@@ -15,6 +15,8 @@ export interface Supervision {
   readonly supervisor: (typeof SUPERVISORS)[number];
   /** The name of the unit, the pod or the container. */
   readonly name: string;
+  /** The Kubernetes namespace of the pod, if it is known. */
+  readonly namespace?: string | undefined;
   /** With `--members`, a node without data joins by itself. */
   readonly hasMembers: boolean;
   readonly pid?: number | undefined;
@@ -45,7 +47,13 @@ interface Ways {
   readonly makeWritable?: string;
 }
 
-function waysOf({ supervisor, name, hasMembers }: Supervision): Ways {
+/** Another namespace may have pods and claims of the same names, so commands name the pod's own. */
+export function kubectlFor({ namespace }: Supervision): string {
+  return namespace === undefined ? 'kubectl' : `kubectl -n ${namespace}`;
+}
+
+function waysOf(supervision: Supervision): Ways {
+  const { supervisor, name, hasMembers } = supervision;
   switch (supervisor) {
     case 'systemd':
       return {
@@ -58,17 +66,21 @@ function waysOf({ supervisor, name, hasMembers }: Supervision): Ways {
         raiseLimits: `Raise LimitNOFILE or LimitFSIZE with sudo systemctl edit ${name}, and start the unit again.`,
         makeWritable: `The unit can write only to its own directory: add ReadWritePaths= with sudo systemctl edit ${name}.`,
       };
-    case 'kubernetes':
+    case 'kubernetes': {
+      const [kubectl, release] = [kubectlFor(supervision), name.replace(/-\d+$/, '')];
+      const namespace = supervision.namespace ?? 'NAMESPACE';
       return {
-        start: `kubectl delete pod ${name}`,
-        stop: `kubectl scale statefulset ${name.replace(/-\d+$/, '')} --replicas=0`,
-        restart: `kubectl delete pod ${name}`,
-        upgrade: 'deploy/update-pods.sh (after you have applied the new image)',
-        setFlag: (flag) => `NODE_OPTIONS=${flag} under env in the StatefulSet`,
-        empty: `run kubectl delete pvc data-${name} --wait=false, and then kubectl delete pod ${name}`,
-        raiseLimits: `Raise the limit in the container runtime of the pod's machine, and run kubectl delete pod ${name}.`,
+        start: `${kubectl} delete pod ${name}`,
+        stop: `${kubectl} scale statefulset ${release} --replicas=0`,
+        restart: `${kubectl} delete pod ${name}`,
+        upgrade: `helm upgrade -n ${namespace} ${release} deploy/helm --reset-then-reuse-values --set image=IMAGE (without Helm, apply the new image, and run deploy/update-pods.sh ${namespace} ${release})`,
+        setFlag: (flag) =>
+          `NODE_OPTIONS=${flag} under env in the chart's values or in the StatefulSet`,
+        empty: `run ${kubectl} delete pvc data-${name} --wait=false, and then ${kubectl} delete pod ${name}`,
+        raiseLimits: `Raise the limit in the container runtime of the pod's machine, and run ${kubectl} delete pod ${name}.`,
         makeWritable: 'Only the volumes of the pod are writable: use a path in one of them.',
       };
+    }
     case 'container':
       return {
         start: 'docker start CONTAINER',

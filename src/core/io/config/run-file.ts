@@ -58,6 +58,7 @@ const SUPERVISOR_FILE = z.object({
   supervisor: z.enum(SUPERVISORS),
   // The name becomes a word of commands that the user is advised to run.
   name: z.string().check(z.regex(/^[\w@.-]+$/)),
+  namespace: z.catch(z.optional(z.string().check(z.regex(/^[a-z0-9-]+$/))), undefined),
   hasMembers: z.catch(z.boolean(), false),
   pid: PID,
 });

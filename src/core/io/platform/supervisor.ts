@@ -15,7 +15,11 @@ export function detectSupervision(hasMembers: boolean, pid?: number): Supervisio
     return { ...node, supervisor: 'systemd', name: unit ?? 'omnikv' };
   }
   const name = hostname().split('.')[0]!;
-  if (KUBERNETES_SERVICE_HOST !== undefined) return { ...node, supervisor: 'kubernetes', name };
+  if (KUBERNETES_SERVICE_HOST !== undefined) {
+    // The chart sets this variable from the pod's metadata.
+    const namespace = /^[a-z0-9-]+$/.exec(process.env.NAMESPACE ?? '')?.[0];
+    return { ...node, supervisor: 'kubernetes', name, namespace };
+  }
   const isContainer = process.pid === 1 || (process.ppid === 1 && existsSync('/.dockerenv'));
   return { ...node, supervisor: isContainer ? 'container' : 'other', name };
 }
