@@ -1,25 +1,35 @@
-# Keeps an encrypted archive of the cluster in deploy/kubernetes.yaml in a bucket. Set the image and
-# the bucket below, and create the Secrets as docs/operate/buckets-and-encryption.md says.
-
+# Keeps an encrypted archive of the cluster in deploy/kubernetes.yaml in a bucket. Set the image
+# and the bucket below, and create the Secrets as docs/operate/kubernetes.md says.
+#
+# This file is output of the chart in deploy/helm; npm run docs:manifests writes it.
+---
+# The archiver has a pod of its own, so that a wrong bucket cannot make the nodes unready.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: omnikv-backup
+  labels:
+    app.kubernetes.io/name: "omnikv-backup"
+    app.kubernetes.io/instance: "omnikv"
+    app.kubernetes.io/part-of: omnikv
 spec:
   serviceName: omnikv-backup
   # An archive has one writer.
   replicas: 1
+  podManagementPolicy: OrderedReady
   selector:
     matchLabels:
       app.kubernetes.io/name: omnikv-backup
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: omnikv-backup
+        app.kubernetes.io/name: "omnikv-backup"
+        app.kubernetes.io/instance: "omnikv"
+        app.kubernetes.io/part-of: omnikv
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false
       terminationGracePeriodSeconds: 30
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -28,20 +38,34 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: "omnikv"
       containers:
         - name: omnikv-backup
-          image: registry.example/omnikv:0.6.0
+          image: "registry.example/omnikv:0.6.0"
           args:
             - backup
-            - s3://BUCKET/omnikv
+            - "s3://BUCKET/omnikv"
             - --follow
             - --keep=7d
             - --key-file=/etc/omnikv/backup.key
-            - --url=omnikv://omnikv-0.omnikv,omnikv-1.omnikv,omnikv-2.omnikv?credentials=/etc/omnikv/client.pem
-          # With a role, set serviceAccountName, and leave the access keys out of this Secret.
+            - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc
+            - --token-file=/etc/omnikv/token
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
           envFrom:
             - secretRef:
-                name: omnikv-backup-bucket
+                name: "omnikv-backup-bucket"
           resources:
             requests:
               cpu: 100m
@@ -55,21 +79,32 @@ spec:
             capabilities:
               drop: [ALL]
           volumeMounts:
-            - name: credentials
+            # The archiver keeps its credential here, where other commands in this pod find it.
+            - name: archive
+              mountPath: /var/lib/omnikv
+            - name: secrets
               mountPath: /etc/omnikv
               readOnly: true
             - name: tmp
               mountPath: /tmp
       volumes:
-        - name: credentials
+        - name: secrets
           projected:
             sources:
               - secret:
-                  name: omnikv-backup
+                  name: "omnikv"
+                  items:
+                    - key: token
+                      path: token
               - secret:
-                  name: omnikv-backup-key
+                  name: "omnikv-backup-key"
+                  items:
+                    - key: backup.key
+                      path: backup.key
             # This is 0440: only root and the fsGroup can read the files.
             defaultMode: 288
         # A snapshot is downloaded here before it is verified.
         - name: tmp
+          emptyDir: {}
+        - name: archive
           emptyDir: {}

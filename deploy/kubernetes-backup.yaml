@@ -1,25 +1,35 @@
-# Keeps an archive of the cluster in deploy/kubernetes.yaml. Set the image and the size of the volume
-# below, and create the Secret as docs/operate/back-up-and-restore.md says.
-
+# Keeps an archive of the cluster in deploy/kubernetes.yaml in a volume. Set the image and the
+# size of the volume below.
+#
+# This file is output of the chart in deploy/helm; npm run docs:manifests writes it.
+---
+# The archiver has a pod of its own, so that a wrong bucket cannot make the nodes unready.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: omnikv-backup
+  labels:
+    app.kubernetes.io/name: "omnikv-backup"
+    app.kubernetes.io/instance: "omnikv"
+    app.kubernetes.io/part-of: omnikv
 spec:
   serviceName: omnikv-backup
   # An archive has one writer.
   replicas: 1
+  podManagementPolicy: OrderedReady
   selector:
     matchLabels:
       app.kubernetes.io/name: omnikv-backup
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: omnikv-backup
+        app.kubernetes.io/name: "omnikv-backup"
+        app.kubernetes.io/instance: "omnikv"
+        app.kubernetes.io/part-of: omnikv
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false
       terminationGracePeriodSeconds: 30
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -36,18 +46,24 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels:
-                    app.kubernetes.io/name: omnikv
+                    app.kubernetes.io/name: "omnikv"
       containers:
         - name: omnikv-backup
-          image: registry.example/omnikv:0.6.0
+          image: "registry.example/omnikv:0.6.0"
           args:
             - backup
-            - /var/lib/omnikv/archive
+            - "/var/lib/omnikv/archive"
             - --follow
             - --keep=7d
-            # Keep this below the size of the volume.
-            - --max-size=40GiB
-            - --url=omnikv://omnikv-0.omnikv,omnikv-1.omnikv,omnikv-2.omnikv?credentials=/etc/omnikv/client.pem
+            # This is four fifths of the volume.
+            - --max-size=40960MiB
+            - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc
+            - --token-file=/etc/omnikv/token
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
           resources:
             requests:
               cpu: 100m
@@ -61,18 +77,24 @@ spec:
             capabilities:
               drop: [ALL]
           volumeMounts:
+            # The archiver keeps its credential here, where other commands in this pod find it.
             - name: archive
               mountPath: /var/lib/omnikv
-            - name: credentials
+            - name: secrets
               mountPath: /etc/omnikv
               readOnly: true
             - name: tmp
               mountPath: /tmp
       volumes:
-        - name: credentials
-          secret:
-            secretName: omnikv-backup
-            # This is 0440: only root and the fsGroup can read the file.
+        - name: secrets
+          projected:
+            sources:
+              - secret:
+                  name: "omnikv"
+                  items:
+                    - key: token
+                      path: token
+            # This is 0440: only root and the fsGroup can read the files.
             defaultMode: 288
         # A snapshot is downloaded here before it is verified.
         - name: tmp

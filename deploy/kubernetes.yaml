@@ -1,20 +1,38 @@
-# Three omnikv nodes. Set the image below, and see docs/operate/deploy.md.
+# Three omnikv nodes. Set the image below, and see docs/operate/kubernetes.md.
 #
 #   omnikv token | kubectl create secret generic omnikv --from-file=token=/dev/stdin
 #   kubectl apply -f deploy/kubernetes.yaml
-
+#
+# This file is output of the chart in deploy/helm; npm run docs:manifests writes it.
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: "omnikv"
+  labels:
+    app.kubernetes.io/name: "omnikv"
+    app.kubernetes.io/instance: "omnikv"
+    app.kubernetes.io/part-of: omnikv
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "omnikv"
+---
 apiVersion: v1
 kind: Service
 metadata:
-  name: omnikv
+  name: "omnikv"
   labels:
-    app.kubernetes.io/name: omnikv
+    app.kubernetes.io/name: "omnikv"
+    app.kubernetes.io/instance: "omnikv"
+    app.kubernetes.io/part-of: omnikv
 spec:
   clusterIP: None
   # The nodes must find each other before any of them can be ready.
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: omnikv
+    app.kubernetes.io/name: "omnikv"
   ports:
     - name: omnikv
       port: 16664
@@ -27,49 +45,54 @@ kind: Service
 metadata:
   name: omnikv-redis
   labels:
-    app.kubernetes.io/name: omnikv
+    app.kubernetes.io/name: "omnikv"
+    app.kubernetes.io/instance: "omnikv"
+    app.kubernetes.io/part-of: omnikv
 spec:
+  # The order between two connections of one client holds only within one gateway.
+  sessionAffinity: ClientIP
+  sessionAffinityConfig:
+    clientIP:
+      timeoutSeconds: 86400
   selector:
-    app.kubernetes.io/name: omnikv
+    app.kubernetes.io/name: "omnikv"
   ports:
     - name: redis
       port: 6379
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: omnikv
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: omnikv
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: omnikv
+  name: "omnikv"
+  labels:
+    app.kubernetes.io/name: "omnikv"
+    app.kubernetes.io/instance: "omnikv"
+    app.kubernetes.io/part-of: omnikv
+  annotations:
+    omnikv/template: "08e197a93cec3235"
 spec:
-  serviceName: omnikv
+  serviceName: "omnikv"
   # --members must list exactly this many pods.
   replicas: 3
   # No pod is ready without a quorum, so the pods cannot start one after another.
   podManagementPolicy: Parallel
-  # A rolling update would delete a pod even while another one is down, and so end the quorum. After
-  # you have applied a change, deploy/update-pods.sh replaces the pods within the disruption budget.
+  # A rolling update would delete a pod even while another one is down, and so end the quorum. The
+  # chart's Job or deploy/update-pods.sh replaces the pods within the disruption budget instead.
   updateStrategy:
     type: OnDelete
   selector:
     matchLabels:
-      app.kubernetes.io/name: omnikv
+      app.kubernetes.io/name: "omnikv"
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: omnikv
+        app.kubernetes.io/name: "omnikv"
+        app.kubernetes.io/instance: "omnikv"
+        app.kubernetes.io/part-of: omnikv
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false
       terminationGracePeriodSeconds: 15
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -80,16 +103,23 @@ spec:
           type: RuntimeDefault
       affinity:
         podAntiAffinity:
-          # Two pods on one machine would fail together. Remove this on a one-machine test cluster.
+          # Two pods on one machine would fail together.
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels:
-                  app.kubernetes.io/name: omnikv
+                  app.kubernetes.io/name: "omnikv"
+          # A volume binds its pod to a zone for good, so the first placement matters.
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: "omnikv"
       containers:
         - name: omnikv
-          # omnikv publishes no image. Build deploy/Dockerfile and push it to your own registry.
-          image: registry.example/omnikv:0.6.0
+          image: "registry.example/omnikv:0.6.0"
           args:
             - run
             - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc
@@ -102,6 +132,17 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            - name: OMNIKV_REDIS_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  name: "omnikv"
+                  key: password
+                  optional: true
+            # Kubernetes 1.35 and newer copy this label from the machine. Before that, the value is empty.
+            - name: OMNIKV_ZONE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
           ports:
             - name: omnikv
               containerPort: 16664
@@ -132,7 +173,7 @@ spec:
             timeoutSeconds: 2
           resources:
             requests:
-              cpu: 500m
+              cpu: "500m"
               memory: 1Gi
             # The node derives from this limit how much data it accepts.
             limits:
@@ -153,7 +194,7 @@ spec:
       volumes:
         - name: token
           secret:
-            secretName: omnikv
+            secretName: "omnikv"
             # This is 0440: only root and the fsGroup can read the token.
             defaultMode: 288
         # Backup, restore and import keep their temporary files here, and not on the data volume.

@@ -24,6 +24,7 @@ import { GATEWAY_MUTANTS } from './mutants/gateway.js';
 import { IMPORT_MUTANTS } from './mutants/import.js';
 import { KEPT_LOG_MUTANTS } from './mutants/kept-log.js';
 import { PREFIX_MUTANTS } from './mutants/prefixes.js';
+import { KUBERNETES_MUTANTS } from './mutants/kubernetes.js';
 import { KEY_EVENT_MUTANTS } from './mutants/key-events.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
 import { FUNCTION_MUTANTS } from './mutants/functions.js';
@@ -76,6 +77,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...KEPT_LOG_MUTANTS,
   ...KEY_EVENT_MUTANTS,
   ...PREFIX_MUTANTS,
+  ...KUBERNETES_MUTANTS,
   ...ARRIVAL_ORDER_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
   ...RIDER_MUTANTS,

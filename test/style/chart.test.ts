@@ -1,0 +1,29 @@
+/** The chart agrees with the files that it repeats. `npm run check:kubernetes` checks the rest with Helm. */
+
+import { expect, it } from 'vitest';
+
+import { readRoot } from './sources.js';
+
+it('the chart has the current alerts; npm run docs:manifests copies them', () => {
+  expect(readRoot('deploy/helm/files/alerts.yaml')).toBe(readRoot('deploy/alerts.yaml'));
+});
+
+it('the chart and the plain manifests have the version of the package', () => {
+  const { version } = JSON.parse(readRoot('package.json')) as { version: string };
+  expect(readRoot('deploy/helm/Chart.yaml')).toContain(
+    `version: ${version}\nappVersion: ${version}\n`,
+  );
+  expect(readRoot('deploy/kubernetes.yaml')).toContain(`/omnikv:${version}"`);
+});
+
+it('the guide describes each value', () => {
+  const guide = readRoot('docs/operate/kubernetes.md');
+  let parent = '';
+  const values = readRoot('deploy/helm/values.yaml').matchAll(/^( *)(\w+):(.*)/gm);
+  const names = [...values].flatMap(([, indent, name, value]) => {
+    if (indent === '') parent = value === '' ? `${name}.` : '';
+    return value === '' ? [] : [parent + name!];
+  });
+  expect(names.filter((name) => !guide.includes(`\`${name}\``))).toEqual([]);
+  expect(names).toContain('archive.url');
+});
