@@ -59,7 +59,8 @@ export default class Import extends BatchCommand {
     "Redis's dump.rdb, or the redis:// or rediss:// URL of a running Redis or Valkey, is copied " +
     'with all its types, databases and deadlines, and so is a backup or a moment of an archive. ' +
     'If something cannot be copied, the command names it and writes nothing. ' +
-    '--replace also removes the keys that the source lacks, changes all keys in one step, and saves the previous ones.';
+    '--replace also removes the keys that the source lacks, changes all keys in one step, and saves the previous ones. ' +
+    'To take back a flush, use omnikv undo.';
   static override examples = [
     '<%= config.bin %> import data.ndjson --dir other',
     "printf 'key,value\\ncity,Berlin\\n' | <%= config.bin %> import --prefix places/",

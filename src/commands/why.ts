@@ -34,7 +34,7 @@ import {
 } from '../core/management/cluster/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import type { TcpEndpoint } from '../core/base/endpoint.js';
-import { printable } from '../core/base/text.js';
+import { commandLine, printable } from '../core/base/text.js';
 import { readBackupsFile } from '../core/io/config/backups-file.js';
 import { loadNodeConfig } from '../core/io/config/node-config.js';
 import { defaultListen } from '../core/io/founding/index.js';
@@ -74,9 +74,32 @@ export default class Why extends ClusterCommand {
     for (const line of renderWhy(why)) this.output.prose(this.output.fit(line), '    ');
     for (const line of renderPast(past, shownCount)) this.output.prose(line, AGO_INDENT);
     const lately = past.events.slice(-shownCount).map(pastEventToJson);
+    if (lately.some(({ kind }) => kind === 'flushed')) this.#adviseOnFlush(why);
     const answer = flags['as-leader'] ? whyLeaderCommandToJson(why) : whyToJson(why);
     const recovery = this.#adviseOnLostHosts(why, cluster);
     this.conclude({ ...answer, lately, recovery }, errorOf(why, dataDirectoryOf(cluster)));
+  }
+
+  #adviseOnFlush({ archive }: ClusterExplanation): void {
+    const { output } = this;
+    output.line('');
+    if (archive === null || archive === undefined || archive.isInherited) {
+      output.prose(
+        'omnikv undo takes a flush back if the cluster has an archive. Without one, omnikv import FILE --replace goes back to a backup file.',
+      );
+      return;
+    }
+    const { path = 'ARCHIVE', host = hostname(), isEncrypted = false } = archive.location ?? {};
+    const where = host === hostname() || isBucketUrl(path) ? '' : ` on ${host}`;
+    const command = commandLine([
+      'omnikv',
+      'undo',
+      path,
+      ...(isEncrypted ? ['--key-file', 'FILE'] : []),
+    ]);
+    output.prose(printable(`If that flush was a mistake, take it back${where}:`));
+    // The directory of this host means nothing on another one.
+    output.line(printable(`  ${where === '' ? output.advise(command) : command}`));
   }
 
   #adviseOnLostHosts(why: ClusterExplanation, cluster: ReachedCluster): readonly RecoveryStep[] {

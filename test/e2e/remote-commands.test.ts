@@ -11,6 +11,7 @@ import { connect } from '../../src/core/entry-points/api/connect.js';
 import type { ActionRecord, ScenesAnswer } from '../../src/core/services/dashboard/scene.js';
 import { packagePath } from '../../src/core/base/package-path.js';
 import { cliEnvironment, envelopeOf, outputOf, RUN_JS } from '../support/cli.js';
+import { ArchiverProcess } from '../support/archiver-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -109,7 +110,7 @@ const FROM_INPUT = [
   ['shell', 'put b 1\nget b\n'],
   ['import', '{"b":"1"}'],
 ] as const;
-const TESTED_BELOW = ['backup', 'dashboard', 'member abandon', 'member remove', 'redis'];
+const TESTED_BELOW = ['backup', 'dashboard', 'member abandon', 'member remove', 'redis', 'undo'];
 /** test/e2e/authority.test.ts runs these in a guest directory. */
 const ROTATING = ['authority finish', 'authority renew', 'authority rotate', 'authority switch'];
 
@@ -147,6 +148,19 @@ describe('in a guest directory', () => {
     const { stderr } = await nowhere.run([...args, '--dir', 'will'], { input });
     expect(stderr).toMatch(/OMNIKV_NOT_ALLOWED .* needs the role admin/);
     await one.ok('access', 'revoke', 'will');
+  });
+
+  it('undo works on an archive that this host writes', async () => {
+    const archiver = new ArchiverProcess(guest.path('archive'), ['--dir', guest.directory]);
+    try {
+      await archiver.upToDate();
+      const { version } = await guest.json('put', 'undone', '1');
+      const undo = ['undo', 'archive', '--before', String(version), '--yes', ...PATIENT];
+      expect(await guest.json(...undo)).toMatchObject({ ok: true, removed: 1 });
+    } finally {
+      await archiver.stop('SIGTERM');
+      await guest.ok('backup', '--no-archive');
+    }
   });
 
   const NEEDED: Readonly<Record<string, readonly string[]>> = {

@@ -1,26 +1,45 @@
-/** The drill of docs/operate/undo.md: a flush is undone under BullMQ, while the command and leaders die. */
+/**
+ * The drill of docs/operate/undo.md: a flush is undone from an encrypted bucket under BullMQ, while the command
+ * and leaders die. The release check uses a real S3 server, and CI a mock.
+ */
 
 import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
 import { execa } from 'execa';
 import Redis from 'ioredis';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { codeBlocks } from '../support/console-examples.js';
 import { holdAt } from '../support/held-command.js';
+import { MockBucket } from '../support/mock-bucket.js';
+import { BUCKET, S3Server, useS3Endpoint } from '../support/s3-server.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { pace, until } from '../support/until.js';
 
-const [FIND, UNDO, IMPORT_LATER] = codeBlocks('docs/operate/undo.md', 'sh').flatMap((block) =>
+const [UNDO, IMPORT_LATER] = codeBlocks('docs/operate/undo.md', 'sh').flatMap((block) =>
   block.trim().split('\n'),
 );
+const ARCHIVE = `s3://${BUCKET}/shop`;
+const KEY = ['--key-file', 'backup.key'];
 const PATIENT = ['--timeout', '60s'];
 /** Short locks let BullMQ find the jobs soon that were active at the flush or at the undo. */
 const WORKER = { lockDuration: 2_000, stalledInterval: 500, maxStalledCount: 100, drainDelay: 1 };
 
 const wordsOf = (line) => line.split(' ').slice(1);
+
+async function startBucket() {
+  if (IS_WHOLE_SWEEP) {
+    const server = await S3Server.create();
+    onTestFinished(() => server.dispose());
+    await server.start();
+  } else {
+    useS3Endpoint(await new MockBucket({}).start());
+    onTestFinished(() => void vi.unstubAllEnvs());
+  }
+}
 
 /** A producer that never stops, and workers that are slower than it until `hurry` is called. */
 function startApplication(connection) {
@@ -56,23 +75,29 @@ it(
   'runs every job from before a flush, and every later one from the saved file',
   { timeout: 300_000 },
   async () => {
+    await startBucket();
     const cluster = new TempCluster();
     onTestFinished(() => cluster.dispose());
     await cluster.ok('init', '--redis');
     await cluster.ok('start', ...PATIENT);
+    await cluster.ok('keygen', 'backup.key');
     const options = {
       cwd: cluster.directory,
       env: cliEnvironment(),
       extendEnv: false,
       reject: false,
     };
-    const archiver = execa(process.execPath, [RUN_JS, 'backup', 'archive', '--follow'], options);
+    const archiver = execa(
+      process.execPath,
+      [RUN_JS, 'backup', ARCHIVE, '--follow', ...KEY],
+      options,
+    );
     onTestFinished(async () => {
       archiver.kill();
       await archiver;
     });
     await until(
-      async () => (await cluster.run(['entries', 'archive', '--check'])).status === 0,
+      async () => (await cluster.run(['entries', ARCHIVE, '--check', ...KEY])).status === 0,
       'a state that can be restored',
     );
     const killLeader = async () => {
@@ -86,11 +111,14 @@ it(
     const beforeFlush = [...acknowledged];
     const redis = new Redis(connection);
     await redis.flushall().finally(() => redis.disconnect());
-    const index = await until(
-      async () => /index (\d+)/.exec(await cluster.ok(...wordsOf(FIND)))?.[1],
-      'the flush',
+    // Without a terminal, the command waits for the flush, and prints the command that undoes it.
+    const { error } = await cluster.json(
+      ...wordsOf(UNDO.replace('archive', ARCHIVE)),
+      ...KEY,
+      ...PATIENT,
     );
-    const undo = [...wordsOf(UNDO.replace('INDEX', index)), '--yes', ...PATIENT];
+    expect(error.code, error.message).toBe('OMNIKV_USAGE');
+    const undo = wordsOf(error.suggestions[0]);
 
     const staged = await holdAt(cluster, 'to remove', undo);
     await Promise.all([staged.kill(), killLeader()]);
@@ -107,7 +135,11 @@ it(
     );
     const files = readdirSync(cluster.directory).filter((name) => name.startsWith('replaced-'));
     expect(files).toHaveLength(1);
-    await cluster.ok(...wordsOf(IMPORT_LATER.replace('replaced-*.omnikv', files[0])), ...PATIENT);
+    await cluster.ok(
+      ...wordsOf(IMPORT_LATER.replace('replaced-*.omnikv', files[0])),
+      ...KEY,
+      ...PATIENT,
+    );
     startWorker('later:bull');
     await until(() => acknowledged.every((name) => ran.has(name)), 'the newer jobs');
   },

@@ -23,6 +23,7 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
   ["omnikv transaction 'put a 1; put b 2'", 'commit mset multi'],
   ['omnikv batch FILE', 'bulk pipe'],
   ['omnikv import FILE', 'load'],
+  ['omnikv undo ARCHIVE', 'revert rewind undelete unflush'],
   ['omnikv shell', 'cli console repl'],
   ['omnikv init', 'bootstrap create new setup'],
   ['omnikv start', 'boot begin launch serve up'],

@@ -185,10 +185,8 @@ async function confirm(
 ): Promise<boolean> {
   if (flags.yes === true) return true;
   const current = counted(keys.replace.count + keys.remove.count, 'current key');
-  output.note(
-    `the cluster loses what was written to the selection, which is now ${current}; ` +
-      `a copy goes to ${printable(file)}`,
-  );
+  output.note(`the cluster loses the ${current} of the selection, with every write to them so far`);
+  output.note(`a copy of them is saved in ${printable(file)}`);
   if (!(await ask('Replace them? [y/N] ', signal))) return false;
   // The question may have been open for long.
   await checkNewFile(file, signal);

@@ -112,15 +112,23 @@ export async function renderChanges(
   for (const warning of new Set([...catalog.warnings, ...losses])) output.warn(warning);
   const changes: JsonObject[] = [];
   let count = 0;
-  await searchArchive(catalog, search, ({ history, index, timeMs, db, change }) => {
+  await searchArchive(catalog, search, ({ history, index, timeMs, db, change, user }) => {
     const time = formatTime(timeMs);
     const suffix = hasHistories ? `  history ${history}` : '';
     count += 1;
-    if (output.isJson) changes.push({ time, index, db, change, history });
+    if (output.isJson) changes.push({ time, index, db, change, history, ...(user && { user }) });
     else output.line(`${time}  index ${index}  db ${db}  ${change}${suffix}`);
   });
   if (ranges.length > 1) output.note('the archive has gaps, whose changes are unknown');
   const what = key === undefined ? 'flushed a database' : `changed ${quoteForMessage(key)}`;
   if (count === 0) output.note(`no archived entry ${what}`);
-  return key === undefined ? { changes } : { key, changes };
+  // An archiver stores a write some seconds late, so the search may have missed what has just happened.
+  const last = ranges.at(-1);
+  const end = last === undefined ? null : { time: formatTime(last.toMs), index: last.toIdx };
+  if (end !== null)
+    output.note(
+      `the archive ends at ${end.time}, before index ${end.index}; it lacks later writes`,
+    );
+  if (key === undefined) output.note('omnikv undo waits for the latest flush, and takes it back');
+  return key === undefined ? { changes, end } : { key, changes, end };
 }

@@ -24,7 +24,7 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
     'lock list', 'member abandon',
     'member list', 'member remove', 'member replace', 'metrics', 'mget', 'put', 'queues', 'quota',
     'redis', 'replaced', 'scan', 'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch',
-    'upgrade', 'upgrade finish', 'usage', 'why',
+    'undo', 'upgrade', 'upgrade finish', 'usage', 'why',
   ],
   /**
    * These act on the processes and files of the nodes in the cluster directory. When they act only

@@ -1,15 +1,23 @@
-/** Mutants of `import --replace` (G48 to G50). */
+/** Mutants of `omnikv undo` and `import --replace` (G48 to G51, G78, G79, Y33). */
 
 import { FIRST_REPLACEMENT_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as Scenarios from '../../runtime/replica/replacement-scenarios.js';
+import type * as Flushes from '../../tools/archive/flush-scenarios.js';
+import type * as Interrupted from '../../tools/import/interrupted-replacement.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const APPLIER = 'src/core/logic/kv/apply-exchange.ts';
 const COMMANDS = 'src/core/logic/redis-commands/commands/replacement.ts';
+const QUOTA = 'src/core/logic/redis-commands/execution/exchange.ts';
+const NO_COMMAND = 'the seeds send the steps of a replacement themselves, and run no command';
+const NO_CACHE = 'no seed replaces keys beside a cache that is nearly too small for them';
 const firstSeed = FIRST_REPLACEMENT_SEED;
 
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/runtime/replica/replacement-scenarios.ts');
+
+const interruptedOf = (load: Load) =>
+  load<typeof Interrupted>('test/tools/import/interrupted-replacement.ts');
 
 export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
   {
@@ -71,5 +79,72 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     edits: [{ file: APPLIER, find: 'kept.has(key)', replace: 'false' }],
     firstSeed,
     kill: async (load) => (await scenariosOf(load)).staysWithinItsSelection(),
+  },
+  {
+    id: 295,
+    title: 'a replacement drops the replaced keys before it has saved them',
+    takenFrom: 'rule G78',
+    edits: [
+      {
+        file: 'src/core/tools/import/replace-keys.ts',
+        find: 'const saved = await save(id);',
+        replace: "await replacements.end(id, 'exchanged'); const saved = await save(id);",
+      },
+    ],
+    unseenBySimulator: NO_COMMAND,
+    kill: async (load) => {
+      await (await interruptedOf(load)).runScenario({ step: 0, fault: 'none', ending: 'survives' });
+    },
+  },
+  {
+    id: 296,
+    title: 'one slow reply discards the staged keys',
+    takenFrom: 'rule G79',
+    edits: [
+      {
+        file: 'src/core/tools/import/replacement-client.ts',
+        find: '?? this.#deadlineMs, STAGING_LEASE_MS)',
+        replace: '?? this.#deadlineMs, 0)',
+      },
+    ],
+    unseenBySimulator: NO_COMMAND,
+    kill: async (load) => {
+      await (
+        await interruptedOf(load)
+      ).runScenario({ step: 10, fault: 'stall', ending: 'survives' });
+    },
+  },
+  {
+    id: 297,
+    title: 'a key that an exchange replaces also counts as evictable',
+    takenFrom: 'rule G51',
+    edits: [{ file: QUOTA, find: 'evictableBytes -= saving.value.evictableBytes;', replace: '' }],
+    unseenBySimulator: NO_CACHE,
+    kill: async (load) => (await scenariosOf(load)).countsNoReplacedKeyTwice(),
+  },
+  {
+    id: 298,
+    title: 'an exchange counts keys without a TTL as free under a volatile policy',
+    takenFrom: 'rule G51',
+    edits: [
+      { file: QUOTA, find: 'overlay.expiringBytesOf(db)', replace: 'overlay.usedBytesOf(db)' },
+    ],
+    unseenBySimulator: NO_CACHE,
+    kill: async (load) => (await scenariosOf(load)).countsOnlyWhatCanBeEvicted(),
+  },
+  {
+    id: 299,
+    title: 'an undo assumes that the entries which it cannot read have no flush',
+    takenFrom: 'rule Y33',
+    edits: [
+      {
+        file: 'src/core/tools/archive/recent-flushes.ts',
+        find: 'idx < range.toIdx ? range.toIdx : neededIdx',
+        replace: 'neededIdx',
+      },
+    ],
+    unseenBySimulator: NO_COMMAND,
+    kill: async (load) =>
+      (await load<typeof Flushes>('test/tools/archive/flush-scenarios.ts')).waitsOnlyForFlushes(),
   },
 ];

@@ -106,6 +106,14 @@ describe('G50: the staging area', () => {
 });
 
 describe('G51: a full store', () => {
+  it.each([
+    ['evicts from a cache for the result, also under a new leader', scenarios.evictsForItsResult],
+    ['counts only the keys that a policy can evict', scenarios.countsOnlyWhatCanBeEvicted],
+    ['counts neither a replaced nor a staged key as evictable', scenarios.countsNoReplacedKeyTwice],
+  ])('%s', (_, scenario) => {
+    expect(scenario).not.toThrow();
+  });
+
   it.each(['', 'a'])(
     'accepts a result under "%s" that fits the quota, and no larger one',
     (prefix) => {

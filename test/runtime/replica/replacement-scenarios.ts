@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { replacementStatusOf } from '../../../src/core/logic/kv/redis/replacement.js';
 import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { CacheWorld } from './cache-world.js';
+import { CacheWorld, range } from './cache-world.js';
 import { repliesOf } from './redis-world.js';
 
 /** An empty prefix is the empty word between two spaces. */
@@ -98,4 +98,46 @@ export function staysWithinItsSelection(): void {
   assert.deepEqual(world.keys(2), ['a:kept', 'a:old', 'a:set', 'b', 'c']);
   assert.deepEqual(world.run(0, 'GET a:kept'), ['$1\r\n1']);
   assert.equal(world.status?.keys, 4);
+}
+
+const PAGE = 'x'.repeat(1_000);
+
+/** A cache of 20 pages in database 1 fills the quota, and a queue of `pageCount` pages is staged. */
+function besideCache(policy: 'allkeys-lru' | 'volatile-lru', pageCount: number): ReplacingWorld {
+  const world = new ReplacingWorld();
+  world.run(1, ...range(20).map((at) => `SET page${at} ${PAGE}${at < 10 ? ' EX 999' : ''}`));
+  world.setPolicy(policy, 1, world.usedBytes);
+  world.begin();
+  world.stage(0, ...range(pageCount).map(() => `RPUSH jobs ${PAGE}`));
+  return world;
+}
+
+export function evictsForItsResult(): void {
+  const world = besideCache('allkeys-lru', 15);
+  const quotaBytes = world.usedBytes;
+  assert.equal(world.evictedCount, 0);
+  assert.deepEqual(world.run(0, exchangeOf('', 'all 0')), ['+OK']);
+  world.failOver();
+  world.until(() => world.usedBytes <= quotaBytes);
+  assert.deepEqual(world.run(0, 'LLEN jobs'), [':15']);
+  assert(world.sizeOf(1) > 0);
+}
+
+export function countsOnlyWhatCanBeEvicted(): void {
+  const exchange = (world: ReplacingWorld) => world.run(0, exchangeOf('', 'all 0'))[0]!;
+  assert.equal(exchange(besideCache('volatile-lru', 8)), '+OK');
+  assert.match(exchange(besideCache('volatile-lru', 15)), /^OOM the result/);
+  // The TTLs end in the round of the exchange, which the applied state does not show yet.
+  const world = besideCache('volatile-lru', 8);
+  const persists = range(10).map((at) => `PERSIST page${at}`);
+  assert.match(world.run(1, ...persists, exchangeOf('', 'all 0')).at(-1)!, /^OOM the result/);
+  assert.equal(world.evictedCount, 0);
+}
+
+export function countsNoReplacedKeyTwice(): void {
+  for (const prefix of ['', 'page']) {
+    const world = besideCache('allkeys-lru', 1);
+    world.stage(1, ...range(25).map((at) => `SET page${at} ${PAGE}`));
+    assert.match(world.run(0, exchangeOf(prefix))[0]!, /^OOM the result/);
+  }
 }

@@ -19,6 +19,7 @@ const KEPT_EVENTS: ReadonlySet<string> = new Set([
   'quorum-lost',
   'quorum-back',
   'leader-ready',
+  'redis-flushed',
   ...Object.values(SYMPTOM_EVENTS).flatMap((event) => [event, `${event}-ended`]),
 ]);
 
@@ -57,6 +58,10 @@ export class RecentEvents implements Logger {
 
   #keep(event: string, fields: Fields | undefined): void {
     if (!KEPT_EVENTS.has(event)) return;
+    // Frequent flushes must not push out the other events, so only the last one is kept.
+    const isFlush = event === 'redis-flushed';
+    const at = isFlush ? this.#lines.findIndex((line) => line.fields.event === event) : -1;
+    if (at !== -1) this.#lines.splice(at, 1);
     this.#lines.push({ atMs: this.#clock.nowMs(), fields: { ...fields, event } });
     if (this.#lines.length > MAX_RECENT_EVENTS) this.#lines.shift();
   }

@@ -18,5 +18,12 @@ export {
   type ArchiveSource,
 } from './open-archive.js';
 export type { Catalog } from './read/catalog.js';
-export type { Search } from './read/search.js';
+export type { Change, Search } from './read/search.js';
+export {
+  awaitArchive,
+  findFlushAt,
+  findRecentFlushes,
+  indexAfterLastFlush,
+  type Flush,
+} from './recent-flushes.js';
 export type { ArchiveEvent, GapCause } from './write/context.js';

@@ -32,6 +32,12 @@ export function clusterExchange(client: Sender, options: SendOptions): Exchange 
   };
 }
 
+/** Returns an index that is beyond every write that the cluster has acknowledged so far. */
+export async function readAppliedIdx(client: Sender, options: SendOptions): Promise<number> {
+  const batch = encodeBatch([unitOf(0, [['DBSIZE']], true)]);
+  return decodeResults(await readWhole(client, batch, options)).sinceIdx;
+}
+
 /** Whether an exchange failed because the leader is older than Redis's data types, and so has none. */
 export function lacksRedisReads(error: unknown): boolean {
   return errorIdOf(error) === 'OMNIKV_UPGRADE_PENDING';

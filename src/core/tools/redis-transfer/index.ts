@@ -4,6 +4,7 @@ export {
   clusterExchange,
   firstRedisCursor,
   lacksRedisReads,
+  readAppliedIdx,
   runWrites,
   unitOf,
 } from './cluster-exchange.js';

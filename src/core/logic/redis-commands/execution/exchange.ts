@@ -1,7 +1,10 @@
 /** Checks the result of a replacement against the quota, and creates its effects (G51). */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
+import { isVolatile } from '../../kv/model/eviction.js';
+import { NO_EXPIRY } from '../../kv/model/expiry.js';
 import { MAX_REDIS_KEY_BYTES, REPLACEMENT_DATABASE } from '../../kv/model/format-constants.js';
+import { parsePolicies, POLICIES_SETTING, type Policies } from '../../kv/redis/eviction.js';
 import { keptNoteOf, KINDS_NOTE, stagingOf, type Selection } from '../../kv/redis/replacement.js';
 import type { Context } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
@@ -9,6 +12,13 @@ import { keyTooLong, type ViewOwner } from './database-view.js';
 import { isNative, usageIn } from './redis-overlay.js';
 
 type Owner = ViewOwner & Pick<Context, 'usage' | 'database'>;
+
+/** An amount by which the result is smaller than the live and the staged keys together. */
+interface Saving {
+  readonly sizeBytes: number;
+  /** The part of it that a policy could have evicted. */
+  readonly evictableBytes: number;
+}
 
 const PAGE_KEYS = 1_024;
 const EXAMINED_KEY_WORK = 50;
@@ -24,48 +34,72 @@ export function emitExchange(owner: Owner, selection: Selection): void {
   }
 }
 
-/** A store above its quota may still shrink. Keys are examined only until the result is known to fit. */
+/**
+ * The keys that stay and that a policy can evict count as free, because the leader evicts an excess over
+ * the quota once the exchange is applied. The staged keys do not, just as no write evicts its own key
+ * (G37). A store above its quota may still shrink. Keys are examined only until the result is known to fit.
+ */
 function checkQuota(owner: Owner, selection: Selection): void {
   const { overlay, usage } = owner;
   const { quotaBytes = Infinity } = usage;
+  const policies = parsePolicies(overlay.setting(POLICIES_SETTING));
   const usedBytes = usage.usedBytes + overlay.growthBytes;
   let resultBytes = usedBytes;
   for (const db of selection.databases) resultBytes += overlay.usedBytesOf(stagingOf(db));
-  const savings = savingsOf(owner, selection);
-  while (resultBytes > Math.max(quotaBytes, usedBytes)) {
+  let evictableBytes = 0;
+  for (const db of policies.keys()) evictableBytes += evictableBytesOf(owner, db, policies);
+  const savings = savingsOf(owner, selection, policies);
+  while (resultBytes > usedBytes && resultBytes - evictableBytes > quotaBytes) {
     const saving = savings.next();
     if (saving.done === true) {
+      const rest = evictableBytes > 0 ? ' besides the keys that can be evicted' : '';
       throw new DiscardError(
-        `OOM the result would take ${resultBytes} bytes, and the quota is ${quotaBytes}`,
+        `OOM the result would take ${resultBytes - evictableBytes} bytes${rest}, and the quota is ${quotaBytes}`,
       );
     }
-    resultBytes -= saving.value;
+    resultBytes -= saving.value.sizeBytes;
+    evictableBytes -= saving.value.evictableBytes;
   }
 }
 
-/** Yields the amounts by which the result is smaller than the live and the staged keys together. */
-function* savingsOf(owner: Owner, selection: Selection): Generator<number, void> {
+function evictableBytesOf({ overlay }: Owner, db: number, policies: Policies): number {
+  const policy = policies.get(db);
+  if (policy === undefined) return 0;
+  return isVolatile(policy) ? overlay.expiringBytesOf(db) : overlay.usedBytesOf(db);
+}
+
+function* savingsOf(
+  owner: Owner,
+  selection: Selection,
+  policies: Policies,
+): Generator<Saving, void> {
   const { overlay } = owner;
   const { databases, prefix, isNativeOnly } = selection;
   for (const db of databases) {
     const kept = owner.database(REPLACEMENT_DATABASE).collection(keptNoteOf(db), 'set');
     if (prefix === '' && !isNativeOnly && kept === undefined) {
-      yield overlay.usedBytesOf(db);
+      const evictableBytes = evictableBytesOf(owner, db, policies);
+      yield { sizeBytes: overlay.usedBytesOf(db), evictableBytes };
       continue;
     }
+    const policy = policies.get(db);
     for (const key of keysOf(owner, db, prefix)) {
-      const { value } = overlay.find(db, key)!;
+      const { value, expiry } = overlay.find(db, key)!;
       const hasSelectedType =
         !isNativeOnly || isNative(db, key, value) || overlay.find(stagingOf(db), key) !== undefined;
-      if (hasSelectedType && kept?.has(key) !== true) yield usageIn(db, key, value);
+      if (!hasSelectedType || kept?.has(key) === true) continue;
+      const sizeBytes = usageIn(db, key, value);
+      const isEvictable = policy !== undefined && (expiry !== NO_EXPIRY || !isVolatile(policy));
+      yield { sizeBytes, evictableBytes: isEvictable ? sizeBytes : 0 };
     }
   }
   // The digits of a number count in the staging area, but not in the native table.
   const kinds = owner.database(REPLACEMENT_DATABASE).collection(KINDS_NOTE, 'hash');
   for (const key of keysOf(owner, stagingOf(0), '')) {
+    if (kinds?.get(key) !== undefined) continue;
     const { value } = overlay.find(stagingOf(0), key)!;
-    if (kinds?.get(key) === undefined)
-      yield usageIn(stagingOf(0), key, value) - usageIn(0, key, value);
+    const sizeBytes = usageIn(stagingOf(0), key, value) - usageIn(0, key, value);
+    yield { sizeBytes, evictableBytes: 0 };
   }
 }
 

@@ -240,6 +240,18 @@ export class RedisOverlay {
     return { redis: base?.poolOf(isExpiringOnly), native };
   }
 
+  /** What the keys with a TTL count under the quota. */
+  expiringBytesOf(db: number): number {
+    const layer = this.#layerOf(db);
+    const bytesOf = (key: ByteString, entry: RedisEntry | null | undefined): number =>
+      entry && entry.expiry !== NO_EXPIRY ? usageIn(db, key, entry.value) : 0;
+    const { redis, native } = this.poolsOf(db, true);
+    let sizeBytes = (redis?.sizeBytes ?? 0) + (native?.sizeBytes ?? 0);
+    for (const [key, slot] of layer.changes)
+      sizeBytes += bytesOf(key, slot) - bytesOf(key, this.#findInBase(layer, key));
+    return sizeBytes;
+  }
+
   /** The keys that the effects have written or deleted. */
   changedKeys(db: number): Iterable<ByteString> {
     return this.#layerOf(db).changes.keys();

@@ -11,6 +11,7 @@ import {
   REDIS_DATABASES,
   SETTINGS_DATABASE,
 } from '../../kv/model/format-constants.js';
+import { flushNoteOf } from '../../kv/redis/flush-note.js';
 import type { Collection, Effect } from '../../kv/redis/model/effect.js';
 import { belongsToReplacement, type Selection } from '../../kv/redis/replacement.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
@@ -310,8 +311,11 @@ export class UnitContext implements Context, ViewOwner {
   /** A flush begins its own entry, so that the state before that entry has every earlier write (Y12). */
   #flush(command: Command, args: Arguments): Reply {
     if (this.followsEffects) throw new Postponed('none');
+    const { sizeBytes } = this.#scope.draft;
     const reply = command.run(new ArgumentCursor(args), this);
     this.flushCommand = command.name;
+    if (this.#scope.draft.sizeBytes > sizeBytes)
+      for (const effect of flushNoteOf(this.#rights.userName ?? 'default')) this.emit(effect);
     return reply;
   }
 

@@ -1,6 +1,6 @@
 /** Formats cluster events as single lines of text and as JSON. */
 
-import { formatDuration } from '../../../base/text.js';
+import { formatDuration, printableLine } from '../../../base/text.js';
 import type { ClusterEvent, LeaderChangeReason } from './cluster-events.js';
 import { faultWords } from './describe-fault.js';
 import { inBallot, nodeList } from '../diagnosis/describe-diagnosis.js';
@@ -105,6 +105,8 @@ export function describePastEvent(event: PastEvent): string {
     case 'symptomBegan':
     case 'symptomEnded':
       return describeEvent(event);
+    case 'flushed':
+      return printableLine(`the Redis user ${event.user} ran ${event.command}`);
     case 'quorumLost':
       return `node ${event.pid}, the leader, lost its quorum`;
     case 'quorumBack':

@@ -30,6 +30,7 @@ export type PastEvent = { readonly atEpochMs: number } & (
   | (LinkChange & { readonly links: readonly Direction[] })
   | { readonly kind: 'membersChanged'; readonly members: readonly number[] }
   | { readonly kind: 'symptomBegan' | 'symptomEnded'; readonly symptom: SickNode }
+  | { readonly kind: 'flushed'; readonly command: string; readonly user: string }
   | { readonly kind: 'quorumLost'; readonly pid: number }
   | { readonly kind: 'quorumBack'; readonly pid: number; readonly gapMs: number }
   | {
@@ -163,6 +164,9 @@ class PastReader {
       case 'link-faults':
         this.#linkFaults(entry);
         break;
+      case 'redis-flushed':
+        this.#flushed(entry);
+        break;
       case 'quorum-lost':
         this.#quorumLost(entry, index);
         break;
@@ -175,17 +179,9 @@ class PastReader {
           gapMs: this.#endGap(atEpochMs) ?? 0,
         });
         return;
-      case 'leader-ready': {
-        const n = parseBallot(String(fields.ballot))?.n;
-        const before = this.#leader;
-        const pausedAtMs = this.#pausedAtMs(before, atEpochMs);
-        this.#lostAtMs ??= pausedAtMs;
-        const gapMs = this.#endGap(atEpochMs);
-        const wasPaused = pausedAtMs !== undefined;
-        this.#events.push({ kind: 'leads', pid, n, before, wasPaused, gapMs, atEpochMs });
-        this.#leader = pid;
-        return;
-      }
+      case 'leader-ready':
+        this.#leaderReady(entry);
+        break;
       default:
         this.#events.push(...symptomEventsOf(entry));
     }
@@ -205,6 +201,27 @@ class PastReader {
     this.#configurationId = configurationId;
     const members = String(fields.members).split(',').map(Number);
     this.#events.push({ kind: 'membersChanged', members, atEpochMs });
+  }
+
+  #leaderReady({ pid, atEpochMs, fields }: Entry): void {
+    const n = parseBallot(String(fields.ballot))?.n;
+    const before = this.#leader;
+    const pausedAtMs = this.#pausedAtMs(before, atEpochMs);
+    this.#lostAtMs ??= pausedAtMs;
+    const gapMs = this.#endGap(atEpochMs);
+    const wasPaused = pausedAtMs !== undefined;
+    this.#events.push({ kind: 'leads', pid, n, before, wasPaused, gapMs, atEpochMs });
+    this.#leader = pid;
+  }
+
+  /** Only the last flush is kept, because an application that flushes often would hide all other events. */
+  #flushed({ atEpochMs, fields }: Entry): void {
+    const command = String(fields.command).toUpperCase();
+    // The leader logs a replacement under the same name.
+    if (!command.startsWith('FLUSH')) return;
+    const at = this.#events.findIndex(({ kind }) => kind === 'flushed');
+    if (at !== -1) this.#events.splice(at, 1);
+    this.#events.push({ kind: 'flushed', command, user: String(fields.user), atEpochMs });
   }
 
   #endGap(atEpochMs: number): number | undefined {

@@ -4,6 +4,7 @@ import { bytesOfText } from '../../../base/codec/byte-string.js';
 import { CommandParts } from '../../../logic/kv/command-parts.js';
 import { REDIS_DATABASES, REPLACEMENT_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import { readEffects } from '../../../logic/kv/redis/effect-codec.js';
+import { flushUserOf } from '../../../logic/kv/redis/flush-note.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 import { keptNoteOf } from '../../../logic/kv/redis/replacement.js';
 import { NO_OBSERVER } from '../../../logic/kv/state-observer.js';
@@ -19,6 +20,8 @@ export interface Change {
   readonly index: number;
   readonly timeMs: number;
   readonly db: number;
+  /** The Redis user of a flush, if the search has no key. A leader before 0.6.0 has recorded none. */
+  readonly user?: string;
   readonly change:
     | 'created'
     | 'changed'
@@ -74,13 +77,18 @@ function findFlushes(catalog: Catalog, from: Place, toIdx: number, onChange: OnC
     const effects = isEffective ? parts.effectsOf(command) : undefined;
     if (command.kind === 'part') parts.add(index, command);
     else parts.discard();
+    const changes: Change[] = [];
+    let user: string | undefined;
     for (const effect of effects === undefined ? [] : readEffects(effects)) {
+      user ??= flushUserOf(effect);
       if (effect.kind !== 'clear' && effect.kind !== 'swap' && effect.kind !== 'exchange') continue;
       const change = WHOLE_CHANGES[effect.kind];
       for (const db of effect.kind === 'swap' ? [effect.db, effect.otherDb] : [effect.db]) {
-        if (db < REDIS_DATABASES) onChange({ history, index, timeMs, db, change });
+        if (db < REDIS_DATABASES) changes.push({ history, index, timeMs, db, change });
       }
     }
+    for (const each of changes)
+      onChange(each.change === 'flushed' && user !== undefined ? { ...each, user } : each);
   });
 }
 

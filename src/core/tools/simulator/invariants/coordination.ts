@@ -375,6 +375,9 @@ export class CoordinationCheck {
     }
     if (used <= usedBefore || used <= this.#quotaBytes + (mayUseReserve ? RESERVE_BYTES : 0))
       return;
+    // The leader evicts the excess of an exchange in later entries (G51).
+    const isExchange = this.#effects.some(({ kind }) => kind === 'exchange');
+    if (isExchange && used - this.#machine.store.evictable.sizeBytes <= this.#quotaBytes) return;
     const what = `grew the state to ${used} bytes, the quota is ${this.#quotaBytes}`;
     throw new InvariantViolation(25, `entry ${index} ${what}`);
   }

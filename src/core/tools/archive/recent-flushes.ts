@@ -1,0 +1,177 @@
+/** Finds the flushes that `omnikv undo` offers, and waits for an archive that lacks them yet. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
+import { readEffects } from '../../logic/kv/redis/effect-codec.js';
+import { readLogPages } from '../../runtime/client/archive-calls.js';
+import type { Client } from '../../runtime/client/index.js';
+import type { Range } from './model/contents.js';
+import { numberOf } from './model/names.js';
+import { inHistory, placeOfIndex, rangeAt } from './model/plan-restore.js';
+import { searchArchive } from './open-archive.js';
+import type { Catalog } from './read/catalog.js';
+import type { Change } from './read/search.js';
+import { runTask } from './real-store.js';
+
+export interface Flush extends Pick<Change, 'history' | 'index' | 'timeMs' | 'user'> {
+  /** The databases that had keys before this entry emptied them. */
+  readonly databases: readonly number[];
+}
+
+export interface RecentFlushes {
+  /** Oldest first. The list has every flush of the `NEARBY_MS` before the last one, and may have more. */
+  readonly flushes: readonly Flush[];
+  /** Whether another flush is in that time, so that the last one may only repeat the mistake. */
+  readonly isRepeated: boolean;
+  /** The swaps and replacements in the part of the archive that was searched. */
+  readonly otherChanges: readonly Change[];
+  /** Whether that part has a gap, whose flushes are unknown. */
+  readonly hasGap: boolean;
+}
+
+const NEARBY_MS = 15 * 60_000;
+const POLL_MS = 500;
+
+/**
+ * Searches backwards, from one snapshot to the next, so that a recent flush is found without reading days
+ * of log. With `db`, only the flushes of that database count.
+ */
+export async function findRecentFlushes(
+  catalog: Catalog,
+  { history, db }: { readonly history?: number | undefined; readonly db?: number | undefined },
+): Promise<RecentFlushes> {
+  const { ranges, snapshots } = inHistory(catalog.contents, history);
+  const windows = ranges.flatMap((range) => {
+    const starts = snapshots.filter(
+      (each) =>
+        each.history === range.history && each.idx >= range.fromIdx && each.idx <= range.toIdx,
+    );
+    return starts.map(({ idx, timeMs }, at) => {
+      return { range, fromMs: timeMs, fromIdx: idx, toIdx: starts[at + 1]?.idx ?? range.toIdx };
+    });
+  });
+  let changes: Change[] = [];
+  let flushes: Flush[] = [];
+  let hasGap = false;
+  for (const { range, fromMs, fromIdx, toIdx } of windows.toReversed()) {
+    hasGap ||= range !== ranges.at(-1);
+    changes = [...(await changesIn(catalog, numberOf(range.history), fromIdx, toIdx)), ...changes];
+    flushes = flushesOf(changes).filter((each) => db === undefined || each.databases.includes(db));
+    if (flushes.length > 0 && fromMs < flushes.at(-1)!.timeMs - NEARBY_MS) break;
+  }
+  const [previous, last] = [flushes.at(-2), flushes.at(-1)];
+  return {
+    flushes,
+    isRepeated: previous !== undefined && previous.timeMs >= last!.timeMs - NEARBY_MS,
+    otherChanges: changes.filter(({ change }) => change !== 'flushed'),
+    hasGap,
+  };
+}
+
+/** Returns undefined if the entry is not a flush. Throws OMNIKV_NOT_ARCHIVED if it is outside the archive or in a gap. */
+export async function findFlushAt(
+  catalog: Catalog,
+  idx: number,
+  history: number | undefined,
+): Promise<Flush | undefined> {
+  const contents = inHistory(catalog.contents, history);
+  const place = placeOfIndex(contents, idx);
+  const range = rangeAt(contents, place);
+  if (range?.toIdx === idx && range !== catalog.contents.ranges.at(-1)) {
+    const message = `entry ${idx} is in a gap of the archive, so it is not known which databases it changed`;
+    throw new OmnikvError('OMNIKV_NOT_ARCHIVED', message, {
+      suggestions: [
+        'omnikv import --replace goes back to the state before it, in the databases that you select.',
+      ],
+    });
+  }
+  // A large transaction spans several entries, of which a search must see the first.
+  const start = contents.snapshots.findLast(
+    (each) => each.history === place.history && each.idx <= idx,
+  );
+  const changes = await changesIn(catalog, numberOf(place.history), start?.idx ?? idx, idx + 1);
+  return flushesOf(changes).find(({ index }) => index === idx);
+}
+
+/**
+ * Returns the index that an archive must reach to have every flush, swap and replacement among these
+ * entries of the cluster (Y33). An entry that the cluster cannot show counts as one of them.
+ */
+export async function indexAfterLastFlush(
+  client: Pick<Client, 'send'>,
+  range: { readonly fromIdx: number; readonly toIdx: number },
+  signal: AbortSignal,
+): Promise<number> {
+  let [idx, neededIdx] = [range.fromIdx, range.fromIdx];
+  try {
+    for await (const entries of readLogPages(
+      (request) => client.send(request, { signal }),
+      range,
+    )) {
+      for (const entry of entries) {
+        idx += 1;
+        if (mayChangeWholeDatabase(entry)) neededIdx = idx;
+      }
+    }
+  } catch (error) {
+    if (signal.aborted || errorIdOf(error) === undefined) throw error;
+  }
+  return idx < range.toIdx ? range.toIdx : neededIdx;
+}
+
+/** Lists the archive again until its last range is long enough. Returns false if the time runs out. */
+export async function awaitArchive(
+  catalog: Catalog,
+  isEnough: (last: Range) => boolean,
+  { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal },
+): Promise<boolean> {
+  const untilMs = performance.now() + timeoutMs;
+  for (;;) {
+    const last = catalog.contents.ranges.at(-1);
+    if (last !== undefined && isEnough(last)) return true;
+    if (performance.now() >= untilMs) return false;
+    await sleep(POLL_MS, undefined, { signal });
+    await runTask(catalog.refresh());
+  }
+}
+
+async function changesIn(
+  catalog: Catalog,
+  history: number,
+  fromIdx: number,
+  toIdx: number,
+): Promise<Change[]> {
+  const changes: Change[] = [];
+  const search = { key: undefined, history, fromIdx, toIdx };
+  await searchArchive(catalog, search, (change) => changes.push(change));
+  return changes;
+}
+
+/** Joins the databases that one entry has emptied. */
+function flushesOf(changes: readonly Change[]): Flush[] {
+  const flushes = new Map<string, Flush>();
+  for (const { change, db, ...place } of changes) {
+    if (change !== 'flushed') continue;
+    const id = `${place.history} ${place.index}`;
+    const databases = new Set(flushes.get(id)?.databases).add(db);
+    flushes.set(id, { ...place, databases: [...databases].sort((a, b) => a - b) });
+  }
+  return [...flushes.values()];
+}
+
+function mayChangeWholeDatabase(entry: Uint8Array): boolean {
+  const decoded = decodeCommand(entry);
+  if (!decoded.ok) return true;
+  const command = decoded.value;
+  if (command.kind !== 'effects') return false;
+  // The effects of a large command are in earlier entries, which may precede the range.
+  if (command.partBytes !== undefined) return true;
+  for (const effect of readEffects(command.effects)) {
+    const isWhole = effect.kind === 'clear' || effect.kind === 'swap' || effect.kind === 'exchange';
+    if (isWhole && effect.db < REDIS_DATABASES) return true;
+  }
+  return false;
+}
