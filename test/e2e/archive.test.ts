@@ -76,6 +76,7 @@ it('explains each misuse', async () => {
     [['export', archive, '--at', '2999-01-01'], 4, 'after the end of the archive'],
     [['export', archive, '--at', 'noon'], 64, 'is not a time'],
     [['export', archive, '--at', '1s ago', '--before', '5'], 64, 'use one of them'],
+    [['export', archive, '--clock', 'leader'], 64, '--clock is only for --at'],
     [['export', '--at', '1s ago'], 64, '--at needs the directory of an archive'],
     [['restore', 'absent', '--before', '5'], 64, 'absent is not a directory'],
     [['entries', empty], 65, 'not an archive'],

@@ -42,7 +42,7 @@ async function archivedCluster(commit: string) {
       () => `${value} in the archive:\n${said.output}`,
     );
   };
-  return { cluster, archiver, ended, archive, said };
+  return { cluster, archiver, ended, archive, said, old };
 }
 
 it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at level 6', async () => {
@@ -87,7 +87,7 @@ it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at lev
 }, 600_000);
 
 it('an upgrade is not finished before the archiver of 0.5.0 is replaced', async () => {
-  const { cluster, archiver, ended, archive } = await archivedCluster(SIXTH_RELEASE);
+  const { cluster, archiver, ended, archive, old } = await archivedCluster(SIXTH_RELEASE);
   const archiverIs = (release: string) =>
     until(async () => (await cluster.json('upgrade')).archiver === release, `${release} archiver`);
   await archive('before the upgrade');
@@ -113,6 +113,8 @@ it('an upgrade is not finished before the archiver of 0.5.0 is replaced', async 
     await current;
   });
   await archiverIs('current');
+  await archive('in format 3');
+  await expect(old('export', '../archive')).rejects.toThrow('version 3 of archives is not known');
   expect(await cluster.json('upgrade', 'finish', '--yes')).toMatchObject({ from: 6, level: 7 });
   await archive('at level 7');
   expect(await cluster.statusOnce(0)).toMatchObject({ archive: { error: null, gapCount: 0 } });

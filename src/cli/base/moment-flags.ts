@@ -1,15 +1,17 @@
 /** The flags that select a moment in an archive. */
 
-import { custom } from '@oclif/core/flags';
+import { custom, option } from '@oclif/core/flags';
 import type { Moment } from '../../core/tools/archive/index.js';
 import { isArchiveLocation, isBucketUrl } from '../../core/tools/object-store/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
+import { shellQuote } from '../../core/base/text.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { indexFlag } from './flags.js';
 import { usageError } from './to-omnikv-error.js';
 
 const ISO_TIME =
   /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i;
+const TIME_FLAG = /^--(?:at|clock|history)$/;
 const AMOUNT = /(\d{1,9}(?:\.\d{1,9})?) ?([a-z]+) ?/gy;
 const UNITS: readonly (readonly [RegExp, number])[] = [
   [/^ms$/, 1],
@@ -69,6 +71,9 @@ export function historyFlag() {
 export function momentFlags() {
   return {
     at: timeFlag({ description: 'of an archive, the state at this time: ISO 8601, or "10m ago"' }),
+    clock: option({ options: ['both', 'leader'] as const })({
+      description: "with --at, leader ignores the archiver's clock; by default both must agree",
+    }),
     before: indexFlag({
       description: 'of an archive, the state just before the entry at this index',
     }),
@@ -78,6 +83,7 @@ export function momentFlags() {
 
 export interface MomentFlags {
   readonly at?: number | undefined;
+  readonly clock?: 'both' | 'leader' | undefined;
   readonly before?: number | undefined;
   readonly history?: number | undefined;
 }
@@ -88,7 +94,9 @@ export async function momentOf(
   path: string | undefined,
   flags: MomentFlags,
 ): Promise<Moment | undefined> {
-  const { at, before, history } = flags;
+  const { at, clock, before, history } = flags;
+  if (at === undefined && clock !== undefined)
+    throw usageError(command, '--clock is only for --at');
   if (at !== undefined && before !== undefined)
     throw usageError(command, '--at and --before both select a moment: use one of them');
   if (path === undefined || !(await isArchiveLocation(path))) {
@@ -100,8 +108,17 @@ export async function momentOf(
         : `, and ${path} is ${isBucketUrl(path) ? 'a file' : 'not a directory'}`;
     throw usageError(command, `--${flag} needs the directory of an archive${found}`);
   }
-  if (at !== undefined) return { kind: 'at', timeMs: at, history };
+  if (at !== undefined)
+    return { kind: 'at', timeMs: at, clock, history, command: withoutTime(process.argv.slice(2)) };
   return before === undefined
     ? { kind: 'latest', history }
     : { kind: 'before', idx: before, history };
+}
+
+/** Returns the command line without the flags that select a time, or undefined if it has none. */
+function withoutTime(words: readonly string[]): string | undefined {
+  const kept = words.filter((word, at) => {
+    return !TIME_FLAG.test(word.split('=')[0]!) && !TIME_FLAG.test(words[at - 1] ?? '');
+  });
+  return kept.length < words.length ? ['omnikv', ...kept.map(shellQuote)].join(' ') : undefined;
 }

@@ -469,7 +469,7 @@ const registry = {
   },
   OMNIKV_NOT_ARCHIVED: {
     exit: EXIT.notFound,
-    meaning: 'The time or index is outside the archive, or in one of its gaps.',
+    meaning: 'The time or index is outside the archive or in a gap, or a clock was wrong then.',
     next: 'omnikv entries DIRECTORY shows the ranges that can be restored.',
   },
   OMNIKV_KEY_FILE: {

@@ -111,8 +111,8 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/tools/archive/read/place-time.ts',
-        find: 'withFalls(eras, at, step)',
-        replace: 'step',
+        find: 'if (isUnbounded || (yield* mayDiffer(catalog, candidates)))',
+        replace: 'if (false)',
       },
     ],
     firstSeed: FIRST_ARCHIVER_SEED,
@@ -152,9 +152,9 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y7',
     edits: [
       {
-        file: 'src/core/tools/archive/read/place-time.ts',
-        find: 'if (isHeld) this',
-        replace: 'if (isHeld && position.stampMs >= this.#timeMs) this',
+        file: 'src/core/tools/archive/model/position.ts',
+        find: 'if (isHeld) position.isDisputed = true;',
+        replace: '',
       },
     ],
     unseenBySimulator: 'whole runs are too few, but the sweep of the archiver alone exposes it',
@@ -162,16 +162,74 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 223,
-    title: 'a time that one jump of the clock skipped is placed at another jump',
+    title: 'with one clock, a time is placed at a jump that a later fall has shown',
     takenFrom: 'rule Y7',
     edits: [
       {
         file: 'src/core/tools/archive/read/place-time.ts',
-        find: 'if (timeMs <= step.peakMs',
-        replace: 'if (steps.length === 0 && timeMs <= step.peakMs',
+        find: 'peakMs - fromMs > AGREEMENT_MS',
+        replace: 'false',
       },
     ],
-    unseenBySimulator: 'it needs three wrong clocks in a certain order, which a run too seldom has',
-    kill: story('places no time at the correction of a clock that was ahead and then behind (Y7)'),
+    unseenBySimulator: 'the simulated archives have both clocks',
+    kill: story('takes no jump for a pause if only the stamps count (Y7)'),
+  },
+  {
+    id: 285,
+    title: "a leader's clock that is behind counts as agreeing with the archiver's",
+    takenFrom: 'omnikv 0.5.0, rule Y20',
+    edits: [
+      {
+        file: 'src/core/tools/archive/model/clocks.ts',
+        find: 'Math.abs(leadOf(reading)) <=',
+        replace: 'leadOf(reading) <=',
+      },
+    ],
+    unseenBySimulator:
+      'a whole run has no clock that is slow from the start, but the seeds of wrong clocks do',
+    kill: story('places no time at the correction of a slow leader (Y20)'),
+  },
+  {
+    id: 286,
+    title: 'agreement before and after an absence counts although the time fell in between',
+    takenFrom: 'rule Y21',
+    edits: [
+      {
+        file: 'src/core/tools/archive/model/position.ts',
+        find: 'position.isDisputed ||= position.timeMs - timeMs > AGREEMENT_MS;',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: 'a wrong clock too seldom begins and ends within one absence',
+    kill: story('places no time in an absence during which the time fell (Y21)'),
+  },
+  {
+    id: 287,
+    title: 'the archiver does not record a step of its own clock',
+    takenFrom: 'rule Y22',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/log-copier.ts',
+        find: 'history.buffer.addStep(step);',
+        replace: 'void step;',
+      },
+    ],
+    unseenBySimulator:
+      "the archiver's clock is right in a whole run, unlike in the seeds of wrong clocks",
+    kill: story('doubts the times before a step of the clock that it shares with the leader (Y22)'),
+  },
+  {
+    id: 288,
+    title: "the leader's time at the start of a backlog is compared with the archiver's at its end",
+    takenFrom: 'rule Y20',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/log-copier.ts',
+        find: 'if (page.isContinued === true) return page;',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: 'the played cluster answers every page anew',
+    kill: story("does not take the leader's time in a backlog for a new one (Y20)"),
   },
 ];

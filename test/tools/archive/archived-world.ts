@@ -108,6 +108,7 @@ export class ArchivedWorld extends StampedWorld {
       signal: stop.signal,
       onEvent,
       pace: { ...PACE, pollMs: 2 },
+      clocks: { wallMs: () => this.wallMs, uptimeMs: () => this.wallMs - START_MS },
       ...changes,
     };
     let hasEnded = false;

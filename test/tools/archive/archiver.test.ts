@@ -35,13 +35,77 @@ describe('the archiver', () => {
     STORIES['places the times after a clock that was ahead, and none during it (Y7)'](s);
   });
 
-  it('rejects a time that the clock has shown twice', () => {
+  it("places a time that the leader's clock has shown twice only with the archiver's", () => {
     const s = new Scenario();
     s.start();
     const twice = s.write(5);
     s.cluster.clockErrorMs = -5_000;
     s.write(5);
-    expect(() => s.at(twice)).toThrow('cannot be placed');
+    expect(s.at(twice)).toBe(twice.digest);
+    expect(() => s.at(twice, 'leader')).toThrow('cannot be placed');
+  });
+
+  it("names a command for each clock's state, and --clock leader (Y23)", () => {
+    const s = new Scenario();
+    s.world.clockErrorMs = 6_000;
+    s.start();
+    const [byArchiver, byLeader] = [s.write(3), s.write(4)];
+    s.write(2);
+    const moment = { kind: 'at', timeMs: byLeader.trueMs, command: 'omnikv export a' } as const;
+    const line = (idx: number): unknown =>
+      expect.stringMatching(
+        `^\\S+Z by the leader's clock, \\S+Z by the archiver's: omnikv export a --before ${idx}$`,
+      );
+    expect(() => s.world.restore(moment)).toThrow(
+      expect.objectContaining({
+        code: 'OMNIKV_NOT_ARCHIVED',
+        suggestions: [
+          line(byArchiver.idx),
+          line(byLeader.idx),
+          expect.stringContaining('omnikv entries'),
+          expect.stringContaining('--clock leader'),
+        ],
+      }),
+    );
+    expect(s.at(byLeader, 'leader')).toBe(byLeader.digest);
+  });
+
+  it('places a time between wrong clocks if no write lies between them (Y23)', () => {
+    const s = new Scenario();
+    s.cluster.clockErrorMs = 5_000;
+    s.start();
+    s.write(2);
+    s.world.run(10_000);
+    const idle = { trueMs: s.cluster.trueMs };
+    s.world.run(10_000);
+    const { digest } = s.write(1);
+    expect(s.at(idle)).toBe(digest);
+  });
+
+  it('says whether both clocks have placed a time (Y21)', () => {
+    const s = new Scenario();
+    const first = s.start();
+    const seen = s.write(2);
+    first.isAlive = false;
+    const unseen = s.write(2);
+    s.start();
+    const isConfirmed = ({ trueMs: timeMs }: typeof seen) =>
+      atOnce(replayMoment(s.world.catalog(), { kind: 'at', timeMs })).isTimeConfirmed;
+    expect([seen, unseen].map(isConfirmed)).toEqual([true, false]);
+  });
+
+  it.each([
+    [3_000, 'ahead of'],
+    [-3_000, 'behind'],
+  ])("reports a leader's clock that is off by %i ms, until it is corrected", (errorMs, words) => {
+    const s = new Scenario();
+    s.start();
+    s.cluster.clockErrorMs = errorMs;
+    s.world.run(5_000);
+    expect(s.report!.error).toContain(`${words} the archiver's`);
+    s.cluster.clockErrorMs = 0;
+    s.world.run(5_000);
+    expect(s.report!.error).toBeUndefined();
   });
 
   it('gives no new state for a pruned time after a clock was ahead and then behind (Y7)', () => {
@@ -84,7 +148,26 @@ describe('the archiver', () => {
   });
 
   it('gives no later state if a held stamp before the first snapshot was pruned (Y7)', () => {
-    expect(() => new ArchiveRun({ prng: new Prng(2_855) }).run()).not.toThrow();
+    const s = new Scenario();
+    s.cluster.holdsStamps = true;
+    const openSnapshot = s.cluster.openSnapshot.bind(s.cluster);
+    s.cluster.openSnapshot = function* () {
+      yield 20_000;
+      return yield* openSnapshot();
+    };
+    s.start();
+    s.cluster.clockErrorMs = -YEAR_MS;
+    const during = s.write(3);
+    s.write(2);
+    s.cluster.clockErrorMs = 0;
+    const { appliedIdx } = s.cluster.stateMachine;
+    s.world.run(20_000);
+    for (const { name, firstIdx, form } of s.world.catalog().contents.logs) {
+      expect(firstIdx === appliedIdx || form === 'early').toBe(true);
+      if (firstIdx < appliedIdx) s.store.delete(name);
+    }
+    for (const clock of [undefined, 'leader'] as const)
+      expect(() => s.at(during, clock)).toThrow('cannot be placed');
   });
 
   it('claims no time for a snapshot that has lost the writes during its transfer (Y9)', () => {

@@ -3,7 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { archiveSource, checkArchive, openCatalog } from '../../../src/core/tools/archive/index.js';
+import {
+  archiveSource,
+  checkArchive,
+  openCatalog,
+  type Moment,
+} from '../../../src/core/tools/archive/index.js';
+import type { OmnikvError } from '../../../src/core/base/errors.js';
 import { crc32 } from '../../../src/core/base/codec/checksum.js';
 import { readKeyFile } from '../../../src/core/tools/object-store/key-file.js';
 import { load } from '../backup/recorded-state.js';
@@ -11,6 +17,7 @@ import { restored, START_MS } from './archived-world.js';
 
 const FIXTURE = join(import.meta.dirname, '../../fixtures/archive-1');
 const FORMAT_2 = join(import.meta.dirname, '../../fixtures/archive-2');
+const FORMAT_3 = join(import.meta.dirname, '../../fixtures/archive-3');
 
 it('reads an archive of version 1, with its gap', async () => {
   const catalog = await openCatalog(FIXTURE);
@@ -39,17 +46,31 @@ it.each(['plain', 'encrypted'])('reads the %s archive of version 2, in both eras
   expect(new Set(catalog.contents.logs.map(({ era, form }) => `${era} ${form}`))).toEqual(
     new Set(['0 early', '0 plain', '0 merged', '1 plain']),
   );
-  const contentAt = async (seconds: number) => {
-    const timeMs = START_MS + seconds * 1_000;
-    const { store } = load(await archiveSource(catalog, { kind: 'at', timeMs }));
+  const contentOf = async (moment: Moment) => {
+    const { store } = load(await archiveSource(catalog, moment));
     return [store.get('note')?.value.value, store.redis.keyCount];
+  };
+  const contentAt = (seconds: number) =>
+    contentOf({ kind: 'at', timeMs: START_MS + seconds * 1_000 });
+  /** The state of the last candidate that the error names. */
+  const lastCandidateAt = async (seconds: number) => {
+    const error = (await contentAt(seconds).catch((thrown: unknown) => thrown)) as OmnikvError;
+    expect(error.code).toBe('OMNIKV_NOT_ARCHIVED');
+    const idx = Number(
+      error.suggestions
+        .findLast((line) => line.includes('--before'))!
+        .split(' ')
+        .at(-1),
+    );
+    return await contentOf({ kind: 'before', idx });
   };
   expect(await contentAt(1)).toEqual([undefined, 1]);
   expect(await contentAt(5)).toEqual(['at 4', 1]);
-  // The leader's clock jumped to second 100, and was then corrected to second 20.
-  expect(await contentAt(21)).toEqual(['at 20', 1]);
-  expect(await contentAt(22)).toEqual([undefined, 0]);
-  expect(await contentAt(23)).toEqual(['at 22', 0]);
+  // The leader's clock jumped to second 100, and was then corrected to second 20, so it has
+  // passed these times twice.
+  expect(await lastCandidateAt(21)).toEqual(['at 20', 1]);
+  expect(await lastCandidateAt(22)).toEqual([undefined, 0]);
+  expect(await lastCandidateAt(23)).toEqual(['at 22', 0]);
 });
 
 it('rejects the encrypted archive without its key', async () => {
@@ -69,4 +90,24 @@ it('rejects a later version instead of calling it damaged', async () => {
   bytes.writeUInt32LE(crc32(bytes.subarray(0, 8)), 8);
   writeFileSync(path, bytes);
   await expect(openCatalog(directory)).rejects.toThrow('version 3 of archives is not known');
+});
+
+it("reads an archive of version 3, with a slow leader and a step of the archiver's clock", async () => {
+  const catalog = await openCatalog(FORMAT_3);
+  expect([...catalog.warnings, ...(await checkArchive(catalog, true))]).toEqual([]);
+  const noteAt = async (seconds: number, clock?: 'leader') => {
+    const source = await archiveSource(catalog, {
+      kind: 'at',
+      timeMs: START_MS + seconds * 1_000,
+      clock,
+    });
+    return [load(source).store.get('note')?.value.value, source.isTimeConfirmed];
+  };
+  // Both clocks were 4 s slow until second 10, and the leader's was 5 s slow from 20 to before 26.
+  await expect(noteAt(8)).rejects.toThrow('cannot be placed');
+  await expect(noteAt(3)).rejects.toThrow("the archiver's clock was set forward");
+  expect(await noteAt(3, 'leader')).toEqual(['at 6', false]);
+  expect(await noteAt(13)).toEqual(['at 12', true]);
+  await expect(noteAt(23)).rejects.toThrow("behind the archiver's");
+  expect(await noteAt(29)).toEqual(['at 28', true]);
 });

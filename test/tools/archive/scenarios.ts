@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 
 import type { ArchiveReport } from '../../../src/core/logic/wire/client-messages.js';
+import type { LogPage } from '../../../src/core/tools/archive/model/ports.js';
 import { PACE, type ArchiveEvent } from '../../../src/core/tools/archive/write/context.js';
 import { StoreError } from '../../../src/core/tools/object-store/store.js';
 import {
@@ -70,8 +71,8 @@ export class Scenario {
     return this.events.flatMap((event) => (event.kind === 'gap' ? event.cause : []));
   }
 
-  at({ trueMs }: { readonly trueMs: number }): string {
-    return this.world.restore({ kind: 'at', timeMs: trueMs });
+  at({ trueMs }: { readonly trueMs: number }, clock?: 'leader'): string {
+    return this.world.restore({ kind: 'at', timeMs: trueMs, clock });
   }
 
   assertLatest(): void {
@@ -119,13 +120,16 @@ export const STORIES = {
 
   'places no time among the writes whose stamps stood still while it was away (Y7)'(s: Scenario) {
     s.cluster.holdsStamps = true;
-    s.start().isAlive = false;
+    const first = s.start();
     const before = s.write(2);
+    first.isAlive = false;
+    s.write(2);
     s.cluster.clockErrorMs = -YEAR_MS;
     const during = s.write(3);
     s.cluster.clockErrorMs = 0;
-    const after = s.write(2);
+    s.write(2);
     s.start();
+    const after = s.write(2);
     assert.throws(() => s.at(during), /cannot be placed/);
     for (const instant of [before, after]) assert.equal(s.at(instant), instant.digest);
   },
@@ -138,6 +142,66 @@ export const STORIES = {
     });
     assert.throws(() => s.at(instants[0]!), /cannot be placed/);
     assert.equal(s.at(instants[4]!), instants[4]!.digest);
+  },
+
+  'takes no jump for a pause if only the stamps count (Y7)'(s: Scenario) {
+    s.start();
+    s.write(2);
+    s.cluster.clockErrorMs = YEAR_MS;
+    const during = s.write(3);
+    s.cluster.clockErrorMs = 0;
+    s.write(2);
+    assert.throws(() => s.at(during, 'leader'), /cannot be placed/);
+  },
+
+  'places no time at the correction of a slow leader (Y20)'(s: Scenario) {
+    s.cluster.clockErrorMs = -600_000;
+    s.start();
+    const during = s.write(3);
+    s.write(2);
+    s.cluster.clockErrorMs = 0;
+    const after = s.write(3);
+    assert.throws(() => s.at(during), /cannot be placed: the leader's clock was .* behind/);
+    assert.equal(s.at(after), after.digest);
+  },
+
+  'places no time in an absence during which the time fell (Y21)'(s: Scenario) {
+    s.start().isAlive = false;
+    s.cluster.clockErrorMs = -YEAR_MS;
+    const slow = s.write(2);
+    s.write(3);
+    s.cluster.clockErrorMs = 0;
+    s.start();
+    assert.throws(() => s.at(slow), /cannot be placed/);
+  },
+
+  'doubts the times before a step of the clock that it shares with the leader (Y22)'(s: Scenario) {
+    s.cluster.clockErrorMs = s.world.clockErrorMs = -6_000;
+    s.start();
+    const during = s.write(3);
+    s.write(8);
+    s.cluster.clockErrorMs = s.world.clockErrorMs = 0;
+    const after = s.write(3);
+    assert.throws(() => s.at(during), /cannot be placed: the archiver's clock was set forward/);
+    assert.equal(s.at(after), after.digest);
+  },
+
+  "does not take the leader's time in a backlog for a new one (Y20)"(s: Scenario) {
+    s.start().isAlive = false;
+    const unseen = s.write(4);
+    const readLog = s.cluster.readLog.bind(s.cluster);
+    let last: (LogPage & { readonly nextIdx: number }) | undefined;
+    s.cluster.readLog = function* (fromIdx) {
+      const page = yield* readLog(fromIdx);
+      const isContinued = last?.nextIdx === fromIdx && fromIdx < last.decidedIdx;
+      if (isContinued) yield 1_000;
+      const entries = page.entries.slice(0, 1);
+      last = { ...(isContinued ? last! : page), entries, isContinued, nextIdx: fromIdx + 1 };
+      return last;
+    };
+    s.start();
+    s.world.run(20_000);
+    assert.equal(s.at(unseen), unseen.digest);
   },
 
   'notices a deleted snapshot within 20 s, and begins again (Y9)'(s: Scenario) {
@@ -217,6 +281,6 @@ export const STORIES = {
     const after = { trueMs: s.cluster.trueMs - 1_000, digest: s.cluster.stateMachine.digest() };
     s.write(1);
     for (const instant of [before, after]) assert.equal(s.at(instant), instant.digest);
-    assert.throws(() => s.at(during), /cannot be placed: .* index \d+ and index \d+/);
+    assert.throws(() => s.at(during), /cannot be placed: the leader's clock was .* ahead/);
   },
 };

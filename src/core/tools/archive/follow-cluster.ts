@@ -1,7 +1,7 @@
 /** Runs the archiver in real time, on a directory or a bucket. */
 
 import { randomBytes } from 'node:crypto';
-import { hostname } from 'node:os';
+import { hostname, uptime } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { AssertionCounter } from '../../base/assert.js';
@@ -24,6 +24,7 @@ export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
   readonly signal: AbortSignal;
   readonly pace?: typeof PACE;
   readonly onClusterError?: RealClusterOptions['onError'];
+  readonly clocks?: Pick<Host, 'wallMs' | 'uptimeMs'>;
 }
 
 /** Each request to a bucket costs money. */
@@ -69,7 +70,7 @@ export async function runArchiver(
     pace: options.pace ?? DEFAULT_PACE[store.kind],
     cluster: connect(clusterCalls.signal, store.location),
     catalog: new Catalog(archiveStoreOf(store, storeCalls.signal)),
-    host: realHost(stopping),
+    host: { ...realHost(stopping), ...options.clocks },
   };
   const lease = store.kind === 'bucket' ? new BucketLease(context) : directoryLock(store.location);
   const archiver = new Archiver(context, lease);
@@ -124,6 +125,7 @@ function realHost(signal: AbortSignal): Host {
   return {
     nowMs: () => performance.now(),
     wallMs: () => Date.now(),
+    uptimeMs: () => uptime() * 1_000,
     randomId: () => randomBytes(4).toString('hex'),
     isStopping: () => signal.aborted,
     sleep: (durationMs) => awaited(sleep(durationMs, undefined, { signal }).catch(() => undefined)),

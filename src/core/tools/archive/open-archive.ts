@@ -25,6 +25,8 @@ export interface ArchiveSource extends StateSource {
   readonly history: number;
   /** The time of the state's last entry. */
   readonly timeMs: number;
+  /** For the state of a time, whether the archiver's clock has confirmed the leader's. */
+  readonly isTimeConfirmed: boolean | undefined;
   /** What the user must know about the archive's files. */
   readonly warnings: readonly string[];
 }
@@ -56,7 +58,7 @@ export async function openCatalog(location: string, key?: EncryptionKey): Promis
 /** The state is held in memory. Throws OMNIKV_NOT_ARCHIVED, OMNIKV_CORRUPT_DATA or OMNIKV_IO. */
 export async function archiveSource(catalog: Catalog, moment: Moment): Promise<ArchiveSource> {
   const gapTime = timeOfOpenGap(inHistory(catalog.contents, moment.history));
-  const { stateMachine, loggedBytes, timeMs, history } = await runTask(
+  const { stateMachine, loggedBytes, timeMs, history, isTimeConfirmed } = await runTask(
     replayMoment(catalog, moment),
   ).catch((error: unknown) => {
     if (failureOf(error) !== 'cold') throw error;
@@ -67,7 +69,7 @@ export async function archiveSource(catalog: Catalog, moment: Moment): Promise<A
   const { warnings } = catalog;
   if (moment.kind === 'latest' && gapTime !== undefined) warnings.push(describeOpenGap(gapTime));
   const source = memorySource(stateMachine, { clusterId: catalog.clusterId!, loggedBytes });
-  return { ...source, history: numberOf(history), timeMs, warnings };
+  return { ...source, history: numberOf(history), timeMs, isTimeConfirmed, warnings };
 }
 
 /**

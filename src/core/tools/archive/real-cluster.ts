@@ -128,7 +128,7 @@ export class RealCluster implements ArchivedCluster {
     ) {
       const { leader } = this.#backlog;
       const entries = await this.#continue(this.#backlog);
-      if (entries.length > 0) return { ...leader, entries };
+      if (entries.length > 0) return { ...leader, entries, isContinued: true };
     }
     const leader = await client.send({ kind: 'decidedLog', fromIdx });
     const unpacked = unpackEntries(leader.entries);

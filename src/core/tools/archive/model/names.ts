@@ -20,7 +20,7 @@ export interface LogObject extends StoredObject {
   readonly history: string;
   readonly firstIdx: number;
   readonly endIdx: number;
-  /** How often the time has fallen in the history before this object, within which it never does. */
+  /** How often a clock has changed in the history before this object. No time falls within an era. */
   readonly era: number;
   readonly fromMs: number;
   /** The object ends with every write that was acknowledged before this Unix time. */
@@ -69,7 +69,7 @@ export function nameOf(object: Unnamed<SnapshotObject> | Unnamed<LogObject>): st
   return `${fields.join('-')}${form === 'plain' ? '' : `-${form}`}.log`;
 }
 
-/** Returns undefined unless the name is that of a snapshot or a log object of format 2. */
+/** Returns undefined unless the name is that of a snapshot or a log object of format 2 or 3. */
 export function parseObject(stored: StoredObject): ArchiveObject | undefined {
   const { name, sizeBytes, isCold } = stored;
   const match = LOG_NAME.exec(name) ?? SNAPSHOT_NAME.exec(name);

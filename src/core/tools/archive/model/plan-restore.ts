@@ -16,7 +16,14 @@ import { partsOf } from './runs.js';
 export type Moment = { readonly history?: number | undefined } & (
   | { readonly kind: 'latest' }
   /** The state with the writes that the leader began before this Unix time. */
-  | { readonly kind: 'at'; readonly timeMs: number }
+  | {
+      readonly kind: 'at';
+      readonly timeMs: number;
+      /** `leader` ignores the archiver's clock. */
+      readonly clock?: 'both' | 'leader' | undefined;
+      /** The user's command without its time, from which an error builds the commands to try. */
+      readonly command?: string | undefined;
+    }
   | { readonly kind: 'before'; readonly idx: number }
 );
 

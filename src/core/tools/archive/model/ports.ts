@@ -37,6 +37,8 @@ export interface LogPage {
   readonly decidedIdx: number;
   /** Every write that was acknowledged before this time of the leader is below `decidedIdx`. */
   readonly wallMs: number;
+  /** Set if the page repeats `decidedIdx` and `wallMs` of the previous one, without asking again. */
+  readonly isContinued?: boolean;
   /** Changes with every new connection, before which the nodes may have got other disks. */
   readonly connectionCount: number;
 }
@@ -54,6 +56,8 @@ export interface Host {
   /** A monotonic clock. */
   nowMs(): number;
   wallMs(): number;
+  /** The time since the host booted. Unlike `nowMs`, it includes a suspension. */
+  uptimeMs(): number;
   /** Eight random hex digits. */
   randomId(): string;
   isStopping(): boolean;

@@ -2,6 +2,7 @@
 
 import { crc32 } from '../../../base/codec/checksum.js';
 import { isClockEntry, wallTimeOf } from '../../../logic/kv/operations/command-codec.js';
+import { AGREEMENT_MS, clocksAgree, type ClockStep, type Reading } from './clocks.js';
 
 /** Identifies the end of a log. */
 export interface Tail {
@@ -14,7 +15,7 @@ export interface Tail {
 }
 
 export interface Position extends Tail {
-  /** How often the time has fallen. */
+  /** How often the time has fallen, or the archiver's clock has changed. */
   era: number;
   /** The time from which it last fell, or 0. The objects that show the fall may be pruned. */
   peakMs: number;
@@ -24,6 +25,12 @@ export interface Position extends Tail {
   entryMs: number;
   /** The time in the last stamp. */
   stampMs: number;
+  /** The last reading of the two clocks. Formats 1 and 2 have none. */
+  reading?: Reading | undefined;
+  /** Whether the clocks have disagreed, or one was seen to change, from that reading on (Y21). */
+  isDisputed: boolean;
+  /** The last step of the archiver's clock. Each one begins an era. */
+  step?: ClockStep | undefined;
   /**
    * If the log ends with held stamps, the tail before them. Another log may have the same held stamp
    * at the same index, so this tail must agree too. Objects do not store it.
@@ -37,7 +44,17 @@ export const CLOCK_TOLERANCE_MS = 100;
 const MAX_DECISION_MS = 60_000;
 
 export function positionAt(idx: number, timeMs = 0): Position {
-  return { idx, anchorIdx: 0, tailCrc: 0, era: 0, peakMs: 0, timeMs, entryMs: 0, stampMs: 0 };
+  return {
+    idx,
+    anchorIdx: 0,
+    tailCrc: 0,
+    era: 0,
+    peakMs: 0,
+    timeMs,
+    entryMs: 0,
+    stampMs: 0,
+    isDisputed: false,
+  };
 }
 
 /**
@@ -61,6 +78,7 @@ export function fallOf(position: Position, entry: Uint8Array): number | undefine
 
 export function beginEra(position: Position, timeMs: number): void {
   position.era += 1;
+  position.isDisputed ||= position.timeMs - timeMs > AGREEMENT_MS;
   position.peakMs = position.timeMs;
   position.timeMs = timeMs;
   position.entryMs = 0;
@@ -71,6 +89,7 @@ export function pass(position: Position, entry: Uint8Array): void {
   const isHeld = timeMs > 0 && isHeldStamp(position, entry);
   const { idx, anchorIdx, tailCrc, beforeHeld } = position;
   position.beforeHeld = isHeld ? (beforeHeld ?? { idx, anchorIdx, tailCrc }) : undefined;
+  if (isHeld) position.isDisputed = true;
   if (timeMs > 0) {
     position.anchorIdx = position.idx;
     position.tailCrc = 0;
@@ -82,6 +101,17 @@ export function pass(position: Position, entry: Uint8Array): void {
   }
   position.tailCrc = crc32(entry, position.tailCrc);
   position.idx += 1;
+}
+
+/** Whether the reading casts doubt on the times of the entries up to the position. */
+export function disputes(reading: Reading, { timeMs }: Position): boolean {
+  return !clocksAgree(reading) || timeMs > reading.leaderMs + AGREEMENT_MS;
+}
+
+/** Passes the reading at the end of a block. It is of a later index if the archiver was behind. */
+export function passReading(position: Position, reading: Reading): void {
+  if (reading.idx > position.idx) position.isDisputed ||= disputes(reading, position);
+  else [position.reading, position.isDisputed] = [reading, !clocksAgree(reading)];
 }
 
 export function isSameLog(one: Tail, other: Tail): boolean {

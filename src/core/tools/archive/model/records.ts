@@ -4,13 +4,14 @@ import { bytesOfHex, hexOf } from '../../../base/bytes.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { crc32, crc32OfRange } from '../../../base/codec/checksum.js';
 import { decodeAll } from '../../../base/codec/decoded.js';
-import { bool, record, uint, type Field } from '../../../base/codec/fields.js';
+import { bool, noFields, optional, record, uint, type Field } from '../../../base/codec/fields.js';
 import { readU32, writeU32 } from '../../../base/codec/fixed-width.js';
 import { MAX_REDIS_FRAME_BYTES } from '../../../base/limits.js';
 import { unsupportedFormat } from '../../../io/storage/format/storage-errors.js';
+import type { ClockStep, Reading } from './clocks.js';
 import type { Position } from './position.js';
 
-const ARCHIVE_VERSION = 2;
+const ARCHIVE_VERSION = 3;
 export const RECORD_HEADER_BYTES = 12;
 
 /** Every record of a log object after the first. */
@@ -20,6 +21,8 @@ export interface Block {
   readonly untilMs: number;
   /** See `unpackEntries`. */
   readonly entries: Uint8Array;
+  /** The response that the entries came with. Absent in a block that was written before format 3. */
+  readonly reading?: Reading | undefined;
 }
 
 /** How far a log file of format 1 reaches. */
@@ -38,12 +41,15 @@ interface FirstRecord<T> {
   readonly magic: string;
   readonly version: number;
   readonly fields: Field<T>;
+  /** The earlier versions that are still read. */
+  readonly earlier?: Readonly<Record<number, Field<T>>>;
 }
 
 const clusterId: Field<string> = {
   write: (writer, id) => writer.fixedBytes(bytesOfHex(id)),
   read: (reader) => hexOf(reader.fixedBytes(16)),
 };
+const reading = record<Reading>({ idx: uint, leaderMs: uint, askedMs: uint, answeredMs: uint });
 const block = record<Block>({
   firstIdx: uint,
   untilMs: uint,
@@ -51,8 +57,12 @@ const block = record<Block>({
     write: (writer, entries) => writer.bytes(entries),
     read: (reader) => reader.view(MAX_REDIS_FRAME_BYTES, 'entries'),
   },
+  reading: {
+    write: (writer, value) => value && reading.write(writer, value),
+    read: (reader) => (reader.remainingBytes === 0 ? undefined : reading.read(reader)),
+  },
 });
-const start = record<Omit<Position, 'beforeHeld'>>({
+const START_2 = {
   idx: uint,
   anchorIdx: uint,
   tailCrc: uint,
@@ -61,12 +71,31 @@ const start = record<Omit<Position, 'beforeHeld'>>({
   timeMs: uint,
   entryMs: uint,
   stampMs: uint,
+};
+const start2 = record<Omit<Position, 'beforeHeld' | 'reading' | 'step'>>({
+  ...START_2,
+  isDisputed: { write: noFields, read: () => false },
+});
+const start = record<Omit<Position, 'beforeHeld'>>({
+  ...START_2,
+  reading: optional(reading),
+  isDisputed: bool,
+  step: optional(record<ClockStep>({ fromMs: uint, toMs: uint, newMs: uint })),
 });
 
+interface LogHead {
+  readonly clusterId: string;
+  readonly start: Position;
+}
+
+/** omnikv 0.5.0 reads the newest log object first, and rejects the archive at this version (Y24). */
 export const LOG_HEAD = {
   magic: 'OMNIKVAL',
   version: ARCHIVE_VERSION,
-  fields: record<{ clusterId: string; start: Position }>({ clusterId, start }),
+  fields: record<LogHead>({ clusterId, start }),
+  earlier: {
+    2: record<LogHead>({ clusterId, start: start2 }),
+  },
 };
 export const LOG_HEAD_1 = {
   magic: 'OMNIKVAL',
@@ -87,13 +116,13 @@ export const LOG_END_1 = {
 };
 
 /**
- * An end file of a version that omnikv 0.4.0 rejects. That release sees no object of format 2, and
+ * An end file of a version that omnikv 0.4.0 rejects. That release sees no later object, and
  * would restore an old state from a directory that was continued.
  */
 export const VERSION_MARK = {
   name: '0000000000000000.end',
   magic: 'OMNIKVAE',
-  version: ARCHIVE_VERSION,
+  version: 2,
   fields: clusterId,
 };
 
@@ -131,7 +160,8 @@ export function decodeFirst<T>(kind: FirstRecord<T>, body: Uint8Array, path: str
     if (String.fromCharCode(...reader.fixedBytes(kind.magic.length)) !== kind.magic)
       return undefined;
     const version = reader.uint();
-    if (version === kind.version) return kind.fields.read(reader);
+    const fields = version === kind.version ? kind.fields : kind.earlier?.[version];
+    if (fields !== undefined) return fields.read(reader);
     throw unsupportedFormat(path, `version ${version} of archives is not known`);
   });
   return decoded.ok ? decoded.value : undefined;

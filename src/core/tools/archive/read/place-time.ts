@@ -1,223 +1,242 @@
 /**
- * Finds the index at which a time begins (Y7).
+ * Decides at which index a time begins (Y7).
  *
- * The times in a log rise in steps, and fall when a clock is set back. A time belongs to the step that
- * passes it. If a later fall lands within a step, or an earlier one began there, that step is taken
- * for the jump of a wrong clock, and places nothing. Exactly one other step must pass the time.
+ * The leader's stamps give the place, and the archiver's clock confirms it. Without that, every place
+ * that either clock suggests is a candidate, and no write may lie between the candidates.
  */
 
 import { OmnikvError } from '../../../base/errors.js';
-import { wallTimeOf } from '../../../logic/kv/operations/command-codec.js';
-import { byEnd, formatTime, type Contents } from '../model/contents.js';
-import { isFormat1, numberOf, type LogObject } from '../model/names.js';
+import { formatDuration } from '../../../base/text.js';
+import { mayChangeData } from '../model/changes-data.js';
+import {
+  AGREEMENT_MS,
+  areClose,
+  clocksAgree,
+  describeLead,
+  type Reading,
+} from '../model/clocks.js';
+import { formatTime, historiesOf, type Contents } from '../model/contents.js';
+import { numberOf } from '../model/names.js';
 import {
   inHistory,
   inSeveralHistories,
+  logFor,
   outside,
   rangeAt,
   type Moment,
   type Place,
 } from '../model/plan-restore.js';
-import { findReplaced } from '../model/plan-upkeep.js';
 import type { Task } from '../model/ports.js';
-import { CLOCK_TOLERANCE_MS, fallOf, isHeldStamp, type Position } from '../model/position.js';
 import type { Catalog } from './catalog.js';
+import {
+  erasOf,
+  findClockSteps,
+  findCrossing,
+  findReadings,
+  type Candidate,
+  type Crossing,
+  type Era,
+} from './find-time.js';
 import { scanLog } from './read-entries.js';
 
-/** A shorter step is never taken for a jump. */
-const MIN_JUMP_MS = 2_000;
+type At = Extract<Moment, { kind: 'at' }>;
 
-/** The objects between two falls of the time, within one history. */
-type Era = readonly LogObject[];
-
-interface Step extends Place {
-  readonly fromMs: number;
-  readonly toMs: number;
-  /** The time from which the log last fell before the step, or 0. */
-  readonly peakMs: number;
-  /** If set, the time may begin anywhere between the step and this place. */
-  doubt?: Place | undefined;
-  /** Whether the doubt is a fall that shows the step to be a jump, so that another step may count. */
-  readonly isJump: boolean;
+export interface TimedPlace extends Place {
+  /** False if the place rests on the leader's clock alone. */
+  readonly isConfirmed: boolean;
 }
 
-export function* placeTime(catalog: Catalog, moment: Extract<Moment, { kind: 'at' }>): Task<Place> {
+/** The other places that the time may mean. */
+interface Doubt {
+  readonly candidates: readonly Candidate[];
+  /** Set if the time may also mean a state that the archive lacks. */
+  readonly isUnbounded?: boolean;
+  /** Set if the doubt comes from the archiver's clock. */
+  readonly reason?: string | undefined;
+}
+
+/** Throws OMNIKV_NOT_ARCHIVED, OMNIKV_CORRUPT_DATA, or an error of the store. */
+export function* placeTime(catalog: Catalog, moment: At): Task<TimedPlace> {
+  for (;;) {
+    const { contents } = catalog;
+    const result = yield* decide(catalog, moment);
+    // An object was damaged, or the writer has replaced it by a merged one.
+    if (catalog.contents !== contents) yield* catalog.refresh();
+    else if (result instanceof OmnikvError) throw result;
+    else return result;
+  }
+}
+
+function* decide(catalog: Catalog, moment: At): Task<TimedPlace | OmnikvError> {
   const { timeMs } = moment;
   const contents = inHistory(catalog.contents, moment.history);
   const eras = erasOf(contents);
-  const steps: Step[] = [];
-  for (const [at, era] of eras.entries()) {
-    if (timeMs <= era[0]!.fromMs || era.every(({ toMs }) => toMs < timeMs)) continue;
-    const step = yield* findStep(catalog, era, timeMs);
-    if (step === undefined) {
-      yield* catalog.refresh();
-      return yield* placeTime(catalog, moment);
-    }
-    if (step === 'gap') throw outside(contents, moment);
-    // The log has passed the time before. Even if that was a jump, this step may be another one.
-    if (timeMs <= step.peakMs && mayCorrectFall(era, step))
-      step.doubt ??= { history: step.history, idx: era[0]!.firstIdx };
-    steps.push(withFalls(eras, at, step));
+  const usesBoth = moment.clock !== 'leader';
+  const isAgreed = ({ before, after, isDisputed }: Crossing): boolean =>
+    usesBoth && before !== undefined && after !== undefined && !isDisputed;
+  const all: Crossing[] = [];
+  const doubts: Doubt[] = [];
+  for (const at of eras.keys()) {
+    const crossing = yield* findCrossing(catalog, eras.slice(at), timeMs);
+    if (crossing === 'gap') return outside(contents, moment);
+    if (crossing === undefined) continue;
+    all.push(crossing);
+    if (!usesBoth || crossing.before === undefined) doubts.push(byFalls(eras, at, crossing));
   }
-  const [first, ...others] = steps.filter(({ isJump }) => !isJump);
-  const other = others.find(({ history, idx }) => history !== first!.history || idx !== first!.idx);
+  // If both clocks show the time at one place, a place where only the leader's does is wrong (Y20).
+  const agreed = all.filter(isAgreed);
+  const crossings = agreed.length > 0 ? agreed : all;
+  if (agreed.length > 0) doubts.length = 0;
+  else if (usesBoth) doubts.push(yield* byArchiver(catalog, eras, timeMs, crossings));
+  if (usesBoth) doubts.push(...(yield* byClockSteps(catalog, eras, timeMs, agreed.length > 0)));
+  const candidates = [
+    ...crossings,
+    ...crossings.flatMap((crossing) => (isAgreed(crossing) ? [] : (crossing.held ?? []))),
+    ...doubts.flatMap((doubt) => doubt.candidates),
+  ];
+  const reason = doubts.find((doubt) => doubt.reason !== undefined)?.reason;
+  const [first] = crossings;
+  if (first === undefined) {
+    if (reason !== undefined) return uncertain(contents, moment, candidates, reason);
+    const lone = contents.ranges.find(({ fromMs, toMs }) => fromMs === timeMs && toMs === timeMs);
+    if (lone?.isDated !== true) return outside(contents, moment);
+    return { history: lone.history, idx: lone.toIdx, isConfirmed: false };
+  }
+  const { history, idx, before, after } = first;
+  const twin = crossings.find((other) => other.idx === idx && other.history !== history);
   // Two writers can leave histories that overlap although the clock was right.
-  if (other !== undefined && other.idx === first!.idx)
-    throw inSeveralHistories(contents, formatTime(timeMs), [first!, other]);
-  if (other !== undefined) throw uncertain(timeMs, first!, other);
-  const best = first ?? steps.at(-1);
-  if (best?.doubt !== undefined) throw uncertain(timeMs, best, best.doubt);
-  if (best !== undefined && rangeAt(contents, best) !== undefined) return best;
-  const lone = contents.ranges.find(({ fromMs, toMs }) => fromMs === timeMs && toMs === timeMs);
-  if (lone?.isDated !== true) throw outside(contents, moment);
-  return { history: lone.history, idx: lone.toIdx };
+  if (twin !== undefined) return inSeveralHistories(contents, formatTime(timeMs), [first, twin]);
+  // A jump of a clock also passes times that were pruned, or that the archive never had.
+  const isCovered = contents.ranges.some(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs);
+  const wasPassedBefore = timeMs + AGREEMENT_MS < first.peakMs;
+  const isSuspect = agreed.length === 0 && (wasPassedBefore || (first.isDisputed && !isCovered));
+  const isUnbounded = doubts.some((doubt) => doubt.isUnbounded) || isSuspect;
+  if (isUnbounded || (yield* mayDiffer(catalog, candidates)))
+    return uncertain(contents, moment, candidates, reason);
+  if (rangeAt(contents, first) === undefined) return outside(contents, moment);
+  const isConfirmed =
+    agreed.length > 0 && (areClose(before!, after!) || before!.idx === after!.idx);
+  return { history, idx, isConfirmed };
 }
 
-function erasOf(contents: Contents): Era[] {
-  const eras = new Map<string, LogObject[]>();
-  for (const log of findReplaced(contents).rest) {
-    const key = `${log.history} ${log.era}`;
-    if (!eras.has(key)) eras.set(key, []);
-    eras.get(key)!.push(log);
-  }
-  // If two objects have the same start, the contents list the longer one first.
-  return [...eras.values()].map((logs) =>
-    logs.sort((a, b) => a.firstIdx - b.firstIdx || a.fromMs - b.fromMs || byEnd(a, b)),
+/** With one clock, a rise may be a jump if the time falls over any part of it, earlier or later. */
+function byFalls(eras: readonly Era[], crossingAt: number, crossing: Crossing): Doubt {
+  const starts = eras.filter((era, at) => {
+    const peakMs = at === crossingAt ? crossing.peakMs : (eras[at - 1]?.at(-1)!.toMs ?? 0);
+    const { fromMs } = era[0]!;
+    return peakMs - fromMs > AGREEMENT_MS && fromMs < crossing.toMs && crossing.leaderMs < peakMs;
+  });
+  const falls = starts.map(([log]) => ({
+    history: log!.history,
+    idx: log!.firstIdx,
+    leaderMs: log!.fromMs,
+  }));
+  return { candidates: crossing.fall === undefined ? falls : [crossing.fall, ...falls] };
+}
+
+/** The places of the time by the archiver's clock, if the clocks do not agree on one (Y21). */
+function* byArchiver(
+  catalog: Catalog,
+  eras: readonly Era[],
+  timeMs: number,
+  crossings: readonly Crossing[],
+): Task<Doubt> {
+  const { candidates, readings } = yield* findByArchiver(catalog, eras, timeMs);
+  const apart = [...readings, ...crossings.flatMap(({ before, after }) => [before, after])].find(
+    (reading) => reading !== undefined && !clocksAgree(reading),
   );
+  // The archive may end before the reading that would confirm a place.
+  const isUndisputed = crossings.every((each) => each.before !== undefined && !each.isDisputed);
+  if (isUndisputed && apart === undefined) return { candidates: [] };
+  const isDisputed = crossings.some((each) => each.before !== undefined && each.isDisputed);
+  return {
+    candidates,
+    isUnbounded: isDisputed && candidates.length === 0,
+    reason: apart && `the leader's clock was ${describeLead(apart)}`,
+  };
 }
 
-/** Returns undefined if an object turns out to be missing or damaged. */
-function* findStep(catalog: Catalog, era: Era, timeMs: number): Task<Step | 'gap' | undefined> {
-  const at = era.findIndex(({ toMs }) => toMs >= timeMs);
-  const [previous, log] = [era[at - 1], era[at]!];
-  if (timeMs <= log.fromMs && previous?.endIdx !== log.firstIdx) return 'gap';
-  // Every held stamp since the time last rose concerns the step too.
-  const riseAt = era.slice(0, at).findLastIndex(({ fromMs }) => fromMs < log.fromMs);
-  const logs = era.slice(Math.max(0, riseAt));
-  const startMs = timeMs <= log.fromMs ? previous!.toMs : logs[0]!.fromMs;
-  const search = new StepSearch(log.history, timeMs, startMs);
-  let position: Position | undefined;
-  for (const next of logs) {
-    search.isCutOff = search.step === undefined && followsLostEntries(catalog.contents, next);
-    // No name shows where the time falls in a file of format 1, so all of it is read.
-    const visit = (here: Position, entry: Uint8Array | undefined): boolean =>
-      search.visit(here, entry) && !isFormat1(next.name);
-    position = yield* scanLog(catalog, next, visit, position);
-    if (position === undefined || search.isOver(position)) break;
+/**
+ * The places of the time if the archiver's clock was wrong until it was set (Y22). A step that has
+ * skipped the time does not matter if `isShown` says that both clocks showed it elsewhere.
+ */
+function* byClockSteps(
+  catalog: Catalog,
+  eras: readonly Era[],
+  timeMs: number,
+  isShown: boolean,
+): Task<Doubt[]> {
+  const doubts: Doubt[] = [];
+  for (const { fromMs, toMs, newMs } of yield* findClockSteps(catalog, timeMs)) {
+    const shownMs = timeMs - (newMs - toMs);
+    const isSkipped = !isShown && toMs < timeMs && timeMs <= newMs;
+    if (!isSkipped && ![timeMs, shownMs].some((each) => fromMs <= each && each <= toMs)) continue;
+    const { candidates } = yield* findByArchiver(catalog, eras, shownMs);
+    const change = `${newMs > toMs ? 'forward' : 'back'} by ${formatDuration(Math.abs(newMs - toMs))}`;
+    const reason = `the archiver's clock was set ${change}, to ${formatTime(newMs)}`;
+    doubts.push({ candidates, isUnbounded: candidates.length === 0, reason });
   }
-  return search.step;
+  return doubts;
 }
 
-/** Whether the entry before the object was pruned or lost. */
-function followsLostEntries({ logs }: Contents, { history, firstIdx }: LogObject): boolean {
-  const precedes = (log: LogObject): boolean =>
-    log.firstIdx === firstIdx
-      ? beginsHistory(log) || isFormat1(log.name)
-      : log.firstIdx < firstIdx && firstIdx <= log.endIdx;
-  return !logs.some((log) => log.history === history && precedes(log));
-}
-
-/** The first object of a history has neither entries nor a duration. */
-function beginsHistory({ form, firstIdx, endIdx, fromMs, toMs }: LogObject): boolean {
-  return form === 'early' && firstIdx === endIdx && fromMs === toMs;
-}
-
-/** Finds the step, and reads on for as long as a clock could have been wrong by its length. */
-class StepSearch {
-  step: Step | undefined;
-  /** Set if the entries before the next position are unknown, and so may include a held stamp. */
-  isCutOff = false;
-  readonly #history: string;
-  readonly #timeMs: number;
-  #lastMs: number;
-  /** The first held stamp since the time last rose. Its writes may be of any time in the step. */
-  #held: Place | undefined;
-
-  constructor(history: string, timeMs: number, lastMs: number) {
-    this.#history = history;
-    this.#timeMs = timeMs;
-    this.#lastMs = lastMs;
-  }
-
-  /** Returns true if the search is over. */
-  visit(position: Position, entry: Uint8Array | undefined): boolean {
-    const here = { history: this.#history, idx: position.idx };
-    const isHeld = entry !== undefined && isHeldStamp(position, entry);
-    const { step } = this;
-    if (step !== undefined) {
-      const landingMs = (entry && fallOf(position, entry)) ?? Infinity;
-      const mayBeJump = !this.isOver(position) && (isHeld || landingMs < step.toMs);
-      if (mayBeJump || landingMs < this.#timeMs) step.doubt ??= here;
-      return this.isOver(position);
+function* findByArchiver(catalog: Catalog, eras: readonly Era[], timeMs: number) {
+  const [candidates, readings]: [Candidate[], Reading[]] = [[], []];
+  for (const era of eras) {
+    const around = yield* findReadings(catalog, era, timeMs);
+    if (around === undefined) continue;
+    readings.push(...around);
+    for (const [at, { idx, leaderMs, answeredMs: archiverMs }] of around.entries()) {
+      const isMinor = at === 1 && areClose(...around);
+      candidates.push({ history: era[0]!.history, idx, leaderMs, archiverMs, isMinor });
     }
-    if (this.isCutOff && position.stampMs >= this.#lastMs) this.#held ??= here;
-    this.isCutOff = false;
-    const entryMs = entry === undefined || isHeld ? 0 : wallTimeOf(entry);
-    for (const toMs of [position.timeMs, entryMs]) {
-      const fromMs = this.#lastMs;
-      const isCorrection = position.peakMs > 0 && isJumpOver({ fromMs, toMs }, position.peakMs);
-      const doubt = this.#held ?? (isCorrection ? { ...here, idx: position.anchorIdx } : undefined);
-      if (toMs >= this.#timeMs)
-        this.step ??= {
-          ...here,
-          fromMs,
-          toMs,
-          peakMs: position.peakMs,
-          doubt,
-          isJump: isCorrection,
-        };
-      else if (toMs > this.#lastMs) [this.#lastMs, this.#held] = [toMs, undefined];
-    }
-    if (isHeld) this.#held ??= here;
-    return this.isOver(position);
   }
+  return { candidates, readings };
+}
 
-  isOver({ timeMs }: Position): boolean {
-    if (this.step === undefined) return false;
-    const { fromMs, toMs, doubt } = this.step;
-    return doubt !== undefined || toMs - fromMs < MIN_JUMP_MS || timeMs - toMs > toMs - fromMs;
+/** False only if the archive shows that no write lies between the places (Y23). */
+function* mayDiffer(catalog: Catalog, places: readonly Place[]): Task<boolean> {
+  const { history } = places[0]!;
+  if (places.some((place) => place.history !== history)) return true;
+  const indices = places.map(({ idx }) => idx);
+  const toIdx = Math.max(...indices);
+  for (let idx = Math.min(...indices); idx < toIdx;) {
+    const log = logFor(catalog.contents, { history, idx });
+    if (log === undefined) return true;
+    const fromIdx = idx;
+    const end = yield* scanLog(catalog, log, (position, entry) => {
+      if (position.idx >= toIdx) return true;
+      return entry !== undefined && position.idx >= fromIdx && mayChangeData(entry);
+    });
+    if (end === undefined || end.idx < Math.min(toIdx, log.endIdx)) return true;
+    idx = end.idx;
   }
+  return false;
 }
 
-/** Adds what the falls between the eras show about a step in the era `stepAt`. */
-function withFalls(eras: readonly Era[], stepAt: number, step: Step): Step {
-  let { doubt } = step;
-  const lengthMs = step.toMs - step.fromMs;
-  for (let at = 1; at < eras.length; at++) {
-    const [peakMs, { history, firstIdx, fromMs }] = [eras[at - 1]!.at(-1)!.toMs, eras[at]![0]!];
-    if (fromMs >= peakMs - CLOCK_TOLERANCE_MS) continue;
-    const fall = { history, idx: firstIdx };
-    if (isJumpOver(step, at > stepAt ? fromMs : peakMs))
-      return { ...step, doubt: fall, isJump: true };
-    // The correction of a jump may have gone too far.
-    const isSoon = at > stepAt && lengthMs >= MIN_JUMP_MS && peakMs - step.toMs < lengthMs;
-    if (isSoon && fromMs < step.fromMs) doubt ??= fall;
+function uncertain(
+  contents: Contents,
+  moment: At,
+  candidates: readonly Candidate[],
+  reason: string | undefined,
+): OmnikvError {
+  const namesHistory = moment.history !== undefined || historiesOf(contents).length > 1;
+  const lines = new Map<string, string>();
+  const ordered = candidates
+    .filter((candidate) => candidate.isMinor !== true && rangeAt(contents, candidate) !== undefined)
+    .sort((a, b) => numberOf(a.history) - numberOf(b.history) || a.idx - b.idx);
+  for (const { history, idx, leaderMs, archiverMs } of ordered) {
+    const flags = `--before ${idx}${namesHistory ? ` --history ${numberOf(history)}` : ''}`;
+    const other = archiverMs === undefined ? '' : `, ${formatTime(archiverMs)} by the archiver's`;
+    const times = `${formatTime(leaderMs)} by the leader's clock${other}`;
+    if (!lines.has(flags)) lines.set(flags, `${times}: ${moment.command ?? 'use'} ${flags}`);
   }
-  return { ...step, doubt };
-}
-
-/** Whether the step comes soon enough to be the correction of a fall that went too far. */
-function mayCorrectFall(era: Era, { fromMs, toMs }: Step): boolean {
-  return toMs - fromMs >= Math.max(MIN_JUMP_MS, fromMs - era[0]!.fromMs);
-}
-
-function isJumpOver({ fromMs, toMs }: Pick<Step, 'fromMs' | 'toMs'>, trueMs: number): boolean {
-  return toMs - fromMs >= MIN_JUMP_MS && fromMs <= trueMs && trueMs < toMs;
-}
-
-function uncertain(timeMs: number, ...places: [Place, Place]): OmnikvError {
-  const isOneHistory = places[0].history === places[1].history;
-  const [one, other] = places
-    .sort((a, b) => numberOf(a.history) - numberOf(b.history) || a.idx - b.idx)
-    .map(
-      ({ history, idx }) => `index ${idx}${isOneHistory ? '' : ` of history ${numberOf(history)}`}`,
-    );
-  const reason = `the leader's clock was changed between ${one} and ${other}`;
-  return new OmnikvError(
-    'OMNIKV_NOT_ARCHIVED',
-    `${formatTime(timeMs)} cannot be placed: ${reason}`,
-    {
-      suggestions: ['Use --before INDEX. omnikv entries finds an index with --flushes or --key.'],
-    },
-  );
+  const suggestions = [
+    ...lines.values(),
+    'omnikv entries finds the index of a write with --flushes or --key.',
+    ...(reason === undefined
+      ? []
+      : ["If the archiver's clock was the wrong one, add --clock leader."]),
+  ];
+  const message = `${formatTime(moment.timeMs)} cannot be placed: ${reason ?? "the leader's clock was changed"}`;
+  return new OmnikvError('OMNIKV_NOT_ARCHIVED', message, { suggestions });
 }

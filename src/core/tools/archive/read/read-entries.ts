@@ -1,15 +1,23 @@
 /** Reads the entries of a history across its objects. */
 
 import { assertRule } from '../../../base/assert.js';
+import type { Reading } from '../model/clocks.js';
 import { isFormat1, type LogObject } from '../model/names.js';
 import { damaged, logFor, outside, type Place } from '../model/plan-restore.js';
 import type { Task } from '../model/ports.js';
-import { isSameLog, pass, type Position } from '../model/position.js';
+import { isSameLog, pass, passReading, type Position } from '../model/position.js';
 import { partsOf } from '../model/runs.js';
 import type { Catalog } from './catalog.js';
 
-/** Sees the position before each entry, and without an entry after each block. True ends the scan. */
-export type Visitor = (position: Position, entry: Uint8Array | undefined) => boolean;
+/**
+ * Sees the position before each entry, and without an entry at the end of each block, before that
+ * block's reading. True ends the scan.
+ */
+export type Visitor = (
+  position: Position,
+  entry: Uint8Array | undefined,
+  reading?: Reading,
+) => boolean;
 
 /**
  * Returns the position at which the scan ended, or undefined if the object is missing or damaged.
@@ -32,7 +40,8 @@ export function* scanLog(
         pass(position, entry);
       }
       position.timeMs = Math.max(position.timeMs, block.untilMs);
-      if (visit(position, undefined)) return;
+      if (visit(position, undefined, block.reading)) return;
+      if (block.reading !== undefined) passReading(position, block.reading);
     }
     position.timeMs = Math.max(position.timeMs, log.toMs);
     visit(position, undefined);

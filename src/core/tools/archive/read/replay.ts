@@ -25,7 +25,12 @@ import { readEntries } from './read-entries.js';
 
 /** Throws OMNIKV_NOT_ARCHIVED, OMNIKV_CORRUPT_DATA, or an error of the store. */
 export function* replayMoment(catalog: Catalog, moment: Moment): Task<Replay> {
-  if (moment.kind === 'at') return yield* replayTo(catalog, yield* placeTime(catalog, moment));
+  if (moment.kind === 'at') {
+    const place = yield* placeTime(catalog, moment);
+    const replay = yield* replayTo(catalog, place);
+    replay.isTimeConfirmed = place.isConfirmed;
+    return replay;
+  }
   const contents = inHistory(catalog.contents, moment.history);
   const place =
     moment.kind === 'latest' ? latestPlace(contents) : placeOfIndex(contents, moment.idx);
@@ -57,6 +62,8 @@ export class Replay {
   loggedBytes = 0;
   /** The time of the last applied entry. */
   timeMs = 0;
+  /** For the state of a time, whether the archiver's clock has confirmed the leader's. */
+  isTimeConfirmed: boolean | undefined;
   /** Called after each applied entry. */
   onApplied: ((index: number) => void) | undefined;
   readonly #catalog: Catalog;

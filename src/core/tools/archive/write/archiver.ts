@@ -8,9 +8,10 @@
 import { assertRule, type AssertionError } from '../../../base/assert.js';
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/errors.js';
 import { LOG_PAGE_BYTES } from '../../../base/limits.js';
-import { formatBytes, formatDuration } from '../../../base/text.js';
+import { formatBytes } from '../../../base/text.js';
 import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
 import { failureOf } from '../../object-store/store.js';
+import { clocksAgree, describeLead } from '../model/clocks.js';
 import { formatTime, historiesOf, objectsOf, sizeOf } from '../model/contents.js';
 import { isArchiveName, isFormat1 } from '../model/names.js';
 import { describeCold } from '../model/plan-thaw.js';
@@ -45,8 +46,6 @@ interface Problem {
   readonly sinceMs: number;
   readonly lastMs: number;
 }
-
-const MAX_CLOCK_DIFFERENCE_MS = 5_000;
 
 /** The errors that a retry cannot resolve. Undefined stands for an error that has no id. */
 const FATAL: ReadonlySet<ErrorId | undefined> = new Set([
@@ -290,7 +289,7 @@ export class Archiver {
     const { host, catalog } = this.#context;
     return Math.min(
       host.wallMs(),
-      this.#copier.clusterMs ?? catalog.contents.ranges.at(-1)?.toMs ?? 0,
+      this.#copier.reading?.leaderMs ?? catalog.contents.ranges.at(-1)?.toMs ?? 0,
     );
   }
 
@@ -340,7 +339,7 @@ export class Archiver {
   }
 
   #checkLimits(): void {
-    const { host, catalog, keepMs, maxBytes } = this.#context;
+    const { catalog, keepMs, maxBytes } = this.#context;
     const { ranges, snapshots } = catalog.contents;
     const fromMs = ranges[0]?.fromMs ?? 0;
     const sizeBytes = sizeOf(objectsOf(catalog.contents));
@@ -361,11 +360,16 @@ export class Archiver {
     const cold = describeCold(catalog.contents.unusable, this.#earlierTime() - keepMs);
     if (cold === undefined) this.#problems.delete('cold');
     else this.#note('cold', cold, 'cold');
-    const leadMs = (this.#copier.clusterMs ?? 0) - host.wallMs();
-    if (leadMs > MAX_CLOCK_DIFFERENCE_MS) {
-      const lead = `the leader's clock is ${formatDuration(leadMs)} ahead of this host's clock`;
-      this.#note('clock', `${lead}; --at refers to the times in the log`, 'ahead');
-    } else this.#problems.delete('clock');
+    const { reading } = this.#copier;
+    if (reading === undefined || clocksAgree(reading)) this.#problems.delete('clock');
+    else {
+      const lead = `the leader's clock is ${describeLead(reading)}`;
+      this.#note(
+        'clock',
+        `${lead}, so --at may fail for these times: correct the wrong clock`,
+        'lead',
+      );
+    }
   }
 
   *#every(pauseMs: number, step: () => Task<unknown>): Task {

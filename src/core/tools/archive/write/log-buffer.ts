@@ -2,14 +2,20 @@
 
 import { assertRule } from '../../../base/assert.js';
 import { LOG_PAGE_BYTES } from '../../../base/limits.js';
-import { SUBSCRIPTIONS_DATABASE } from '../../../logic/kv/model/format-constants.js';
-import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { readEffects } from '../../../logic/kv/redis/effect-codec.js';
 import { packEntries } from '../../../logic/wire/packed-entries.js';
-import { beginEra, CLOCK_TOLERANCE_MS, fallOf, pass, type Position } from '../model/position.js';
+import { mayChangeData } from '../model/changes-data.js';
+import { AGREEMENT_MS, clocksAgree, type ClockStep, type Reading } from '../model/clocks.js';
+import {
+  beginEra,
+  CLOCK_TOLERANCE_MS,
+  fallOf,
+  pass,
+  passReading,
+  type Position,
+} from '../model/position.js';
 import { encodeBlock } from '../model/records.js';
 
-/** The leader's time is recorded this often without entries, so that no pause looks like a jump (Y7). */
+/** The clocks are recorded this often without entries, so that no pause looks like an absence. */
 const TIME_RECORD_MS = 1_000;
 
 export interface ClosedLog {
@@ -32,6 +38,8 @@ export class LogBuffer {
   /** The index after the entries of the last block. */
   #packedIdx: number;
   #recordedMs: number;
+  /** The latest reading, which the next block will have. */
+  #reading: Reading | undefined;
 
   constructor(start: Position) {
     this.#start = { ...start };
@@ -44,7 +52,9 @@ export class LogBuffer {
     return this.end.idx === this.#start.idx && this.end.timeMs === this.#start.timeMs;
   }
 
-  add(entries: readonly Uint8Array[]): void {
+  /** Adds the entries that came with the reading. */
+  add(entries: readonly Uint8Array[], reading: Reading): void {
+    this.#reading = reading;
     let blockBytes = 0;
     for (const entry of entries) {
       const fallenMs = fallOf(this.end, entry);
@@ -58,16 +68,16 @@ export class LogBuffer {
       this.hasWrites ||= mayChangeData(entry);
       blockBytes += entry.length;
     }
-    if (entries.length > 0) this.#endBlock();
+    if (this.end.idx === reading.idx) this.#caughtUp(reading);
+    else this.#endBlock();
   }
 
-  /** Records that no write from before this time of the leader is missing. */
-  caughtUp(wallMs: number): void {
-    if (wallMs < this.end.timeMs - CLOCK_TOLERANCE_MS) this.#fall(wallMs);
-    this.end.timeMs = Math.max(this.end.timeMs, wallMs);
-    // Writes after a held stamp have no other time than this one.
-    const isHeld = this.end.stampMs > this.end.timeMs;
-    if (isHeld || this.end.timeMs - this.#recordedMs >= TIME_RECORD_MS) this.#endBlock();
+  /** Closes an object with the step at once, because the step concerns times that are stored. */
+  addStep(step: ClockStep): void {
+    this.#beginEra(() =>
+      Object.assign(this.end, { era: this.end.era + 1, isDisputed: true, step }),
+    );
+    this.close();
   }
 
   close(): void {
@@ -84,40 +94,46 @@ export class LogBuffer {
     this.hasWrites = false;
   }
 
-  #fall(timeMs: number): void {
-    this.close();
-    beginEra(this.end, timeMs);
-    this.#start = { ...this.end };
-    this.#recordedMs = timeMs;
+  /** Records that no write from before the leader's time in the reading is missing. */
+  #caughtUp(reading: Reading): void {
+    const { end } = this;
+    const { era, reading: last = reading } = end;
+    if (reading.leaderMs < end.timeMs - CLOCK_TOLERANCE_MS) this.#fall(reading.leaderMs);
+    // A reader searches an era by the archiver's time too, so that time must not fall in one either.
+    else if (reading.answeredMs < last.answeredMs - AGREEMENT_MS)
+      this.#beginEra(() => (end.era += 1));
+    end.timeMs = Math.max(end.timeMs, reading.leaderMs);
+    const hasChanged =
+      end.reading === undefined || end.era !== era || end.isDisputed === clocksAgree(reading);
+    // Writes after a held stamp have no other time than this one.
+    const isHeld = end.stampMs > end.timeMs;
+    const isDue = isHeld || end.timeMs - this.#recordedMs >= TIME_RECORD_MS;
+    if (hasChanged || isDue || this.#entries.length > 0) this.#endBlock(hasChanged);
   }
 
-  #endBlock(): void {
+  #fall(timeMs: number): void {
+    this.#beginEra(() => beginEra(this.end, timeMs));
+  }
+
+  #beginEra(changeEnd: () => void): void {
+    this.close();
+    changeEnd();
+    this.#start = { ...this.end };
+    this.#recordedMs = this.end.timeMs;
+  }
+
+  #endBlock(isForced = false): void {
     const { idx, timeMs: untilMs } = this.end;
-    if (this.#entries.length === 0 && untilMs === this.#recordedMs) return;
+    if (this.#entries.length === 0 && untilMs === this.#recordedMs && !isForced) return;
     const firstIdx = idx - this.#entries.length;
     assertRule(firstIdx === this.#packedIdx, 'Y4', 'a block does not continue the previous one');
     this.#packedIdx = idx;
-    const block = encodeBlock({ firstIdx, untilMs, entries: packEntries(this.#entries) });
+    const reading = this.#reading;
+    const block = encodeBlock({ firstIdx, untilMs, entries: packEntries(this.#entries), reading });
+    if (reading !== undefined) passReading(this.end, reading);
     this.#blocks.push(block);
     this.sizeBytes += block.length;
     this.#entries = [];
     this.#recordedMs = untilMs;
   }
-}
-
-/** False for times, new sessions, published messages, and what gateways record about themselves. */
-function mayChangeData(entry: Uint8Array): boolean {
-  const decoded = decodeCommand(entry);
-  if (!decoded.ok) return true;
-  const command = decoded.value;
-  if (command.kind !== 'effects') return !['stamp', 'clock', 'register'].includes(command.kind);
-  try {
-    for (const effect of readEffects(command.effects)) {
-      if (effect.kind !== 'publish' && effect.db !== SUBSCRIPTIONS_DATABASE) return true;
-    }
-  } catch {
-    // The nodes may be of a later version than the archiver.
-    return true;
-  }
-  return command.partBytes !== undefined;
 }

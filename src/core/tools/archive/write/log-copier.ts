@@ -4,6 +4,7 @@
  */
 
 import { assertRule } from '../../../base/assert.js';
+import type { Reading } from '../model/clocks.js';
 import { byEnd, endOf, historiesOf } from '../model/contents.js';
 import { FORMAT_1_HISTORY, historyAfter, nameOf, numberOf } from '../model/names.js';
 import { logFor } from '../model/plan-restore.js';
@@ -12,12 +13,14 @@ import {
   CLOCK_TOLERANCE_MS,
   isSameLog,
   pass,
+  passReading,
   positionAt,
   type Position,
 } from '../model/position.js';
 import { encodeFirst, LOG_HEAD } from '../model/records.js';
 import { scanLog } from '../read/read-entries.js';
 import type { Context, GapCause } from './context.js';
+import { HostClock } from './host-clock.js';
 import { LogBuffer } from './log-buffer.js';
 
 /** An object is closed at this size before compression, which bounds the archiver's memory. */
@@ -41,10 +44,11 @@ export interface History {
 
 export class LogCopier {
   history: History | undefined;
-  /** The leader's time in its last answer. */
-  clusterMs: number | undefined;
+  /** Both clocks at the leader's last answer. */
+  reading: Reading | undefined;
   fetchedBytes = 0;
   readonly #context: Context;
+  readonly #clock: HostClock;
   /** The `connectionCount` at which the cluster's log was last known to continue the history. */
   #provenCount: number | undefined;
   /** These three are readings of the monotonic clock. */
@@ -54,6 +58,7 @@ export class LogCopier {
 
   constructor(context: Context) {
     this.#context = context;
+    this.#clock = new HostClock(context.host);
     this.#writtenAtMs = context.host.nowMs();
   }
 
@@ -122,9 +127,9 @@ export class LogCopier {
     }
     const isNext = this.history === history && buffer.end.idx === fromIdx;
     assertRule(isNext, 'Y6', 'the history has changed while its next entries were fetched');
-    buffer.add(page.entries);
+    this.#addSteps();
+    buffer.add(page.entries, this.reading!);
     for (const entry of page.entries) this.fetchedBytes += entry.length;
-    if (buffer.end.idx === page.decidedIdx) buffer.caughtUp(page.wallMs);
     if (buffer.end.idx >= page.decidedIdx) this.#caughtUpAtMs = askedAtMs;
     if (isCloseWanted || this.#isCloseDue(buffer, askedAtMs)) {
       if (buffer.hasWrites) this.#writtenAtMs = askedAtMs;
@@ -169,7 +174,14 @@ export class LogCopier {
 
   /** Closes the open object unless it adds nothing. */
   close(): void {
+    this.#addSteps();
     if (this.history?.buffer.isEmpty === false) this.history.buffer.close();
+  }
+
+  #addSteps(): void {
+    const { history } = this;
+    if (history === undefined || history.endCause !== undefined) return;
+    for (const step of this.#clock.steps.splice(0)) history.buffer.addStep(step);
   }
 
   /** After the last write the pauses double, so the times just after it can soon be restored. */
@@ -212,8 +224,10 @@ export class LogCopier {
   *#beginHistory(): Task {
     const { catalog, host, onEvent } = this.#context;
     const { decidedIdx, wallMs, connectionCount } = yield* this.#read(Number.MAX_SAFE_INTEGER);
+    const reading = this.reading!;
     // The earlier times of this log may have belonged to another history.
     const start = { ...(yield* this.#findTail(decidedIdx)), timeMs: wallMs, entryMs: 0 };
+    passReading(start, reading);
     const old = this.history;
     const { timeMs: lastMs = 0, peakMs = 0 } = old?.buffer.end ?? {};
     start.peakMs = lastMs > wallMs + CLOCK_TOLERANCE_MS ? lastMs : peakMs;
@@ -266,8 +280,13 @@ export class LogCopier {
   }
 
   *#read(fromIdx: number): Task<LogPage> {
+    const asked = this.#clock.read();
     const page = yield* this.#context.cluster.readLog(fromIdx);
-    this.clusterMs = page.wallMs;
+    if (page.isContinued === true) return page;
+    const { wallMs: answeredMs, uptimeMs } = this.#clock.read();
+    // A step of the wall clock during the request must not widen the interval.
+    const askedMs = Math.max(0, answeredMs - (uptimeMs - asked.uptimeMs));
+    this.reading = { idx: page.decidedIdx, leaderMs: page.wallMs, askedMs, answeredMs };
     return page;
   }
 }

@@ -36,6 +36,8 @@ export class ArchiveWorld {
   readonly queue = new EventQueue();
   readonly store = new SimulatedStore();
   readonly cluster: PlayedCluster;
+  /** How far the clock of the archiver's host is ahead. */
+  clockErrorMs = 0;
   readonly #prng: Prng;
   readonly #assertions = new AssertionCounter();
 
@@ -68,7 +70,8 @@ export class ArchiveWorld {
       },
       host: {
         nowMs: () => queue.nowUs / 1_000,
-        wallMs: () => cluster.trueMs,
+        wallMs: () => cluster.trueMs + this.clockErrorMs,
+        uptimeMs: () => queue.nowUs / 1_000,
         randomId: () => this.#prng.next().toString(16).padStart(8, '0'),
         isStopping: () => false,
         *sleep(durationMs) {
