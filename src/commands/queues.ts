@@ -4,7 +4,7 @@ import { countFlag, databaseFlag, timeoutFlag } from '../cli/base/flags.js';
 import { withExchange } from '../cli/operations/database-reads.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import { runStep } from '../cli/terminal/progress.js';
-import { queuesToJson, renderQueues, type QueueReport } from '../cli/views/render-queues.js';
+import { queuesToJson, renderQueues, type QueueReport } from '../cli/operations/queue-report.js';
 import { bytesOfText } from '../core/base/codec/byte-string.js';
 import { ALL_DATABASES } from '../core/tools/redis-transfer/index.js';
 import { QueueFinder } from '../core/tools/survey/index.js';

@@ -1,7 +1,7 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
 import type { Notice } from './draw/notice-line.js';
-import { linkTo, parseAddress, type Address, type View } from './state/address.js';
+import { linkTo, parseAddress, type Address, type Go, type View } from './state/address.js';
 import type { ActionRecord } from './state/scene.js';
 import type { Server } from './state/server.js';
 import { NOTHING_YET, watch, type Watched } from './watch.js';
@@ -11,9 +11,6 @@ export function useWatched(server: Server): Watched {
   useEffect(() => watch(server, setWatched), [server]);
   return watched;
 }
-
-/** With `isReplacing`, Back skips the address that was shown before. */
-export type Go = (address: Address, isReplacing?: boolean) => void;
 
 /** `firstView` is shown if the address names no view. */
 export function useAddress(firstView: View): { readonly address: Address; readonly go: Go } {

@@ -4,25 +4,13 @@
  * The token is removed from the address bar at once, so that it is not left on screen or in the
  * history, and is kept in this tab's session storage. A browser that the command opened gets a
  * single-use code instead, and exchanges it for the token.
- *
- * A link has no token, and a new tab has no session storage. The tabs therefore share the key that is
- * derived from the token, which is worthless once this run of the dashboard has ended.
  */
 
 import type { CodeRequest, TokenResponse } from '../core/services/dashboard/scene.js';
 import { isAddress } from './state/address.js';
 
 const KEPT_AS = 'omnikv.token';
-const KEY_KEPT_AS = 'omnikv.key';
 const CODE = /^code=(.+)$/;
-
-export function sharedKey(): string | undefined {
-  return localStorage.getItem(KEY_KEPT_AS) ?? undefined;
-}
-
-export function shareKey(key: string): void {
-  localStorage.setItem(KEY_KEPT_AS, key);
-}
 
 /** Replaces a token in the address by `fragment`. Returns undefined if this tab has never had one. */
 export async function takeToken(fragment = ''): Promise<string | undefined> {

@@ -151,8 +151,8 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
     const [wait, failed] = ['wait', 'failed'].map((state) => `${ODD_QUEUE}:${state}`);
     await redis.multi().rpush(wait!, 'a', 'b').zadd(failed!, 1, 'c').exec();
     await textOf('.queues li:nth-child(2)').toContain(`${ODD_QUEUE} database 32 waiting`);
-    await redis.rpush(wait!, 'd');
-    await textOf('.queues li:nth-child(2) .parts').toBe('wait 3 ▲ 1failed 1');
+    await redis.rpush(wait!, 'd', 'e');
+    await textOf('.queues li:nth-child(2) .parts').toBe('wait 4 ▲ 2failed 1');
     await follow('failed 1');
     await textOf('.pane h2').toContain(failed);
     await textOf('.keys tbody th').toBe(failed);

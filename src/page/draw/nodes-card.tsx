@@ -21,11 +21,7 @@ export function NodesCard({ overview }: { readonly overview: ClusterOverview }):
             <b>{pid}</b>
             <code>{address ?? (isRemote === true ? 'another host' : 'this host')}</code>
             {zone !== undefined && <code class="zone">{`zone ${zone}`}</code>}
-            <span>
-              {memory === undefined
-                ? '–'
-                : `${bytesText(memory.usedBytes)} of ${bytesText(memory.budgetBytes)}`}
-            </span>
+            <span>{memory === undefined ? '–' : bytesText(memory.usedBytes)}</span>
           </li>
         ))}
       </ul>

@@ -5,8 +5,7 @@ import { useState } from 'preact/hooks';
 
 import { bytesText, countText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
-import type { Go } from '../hooks.js';
-import type { Address } from '../state/address.js';
+import type { Address, Go } from '../state/address.js';
 import type { Server } from '../state/server.js';
 import { usePolled } from '../state/use-polled.js';
 import { filterOfPrefix } from './filter.js';

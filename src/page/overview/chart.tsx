@@ -18,6 +18,8 @@ export interface ChartProps {
 /** The line breaks if nothing was measured for this long. */
 const GAP_MS = 10_000;
 const MIN_SPAN_MS = 30_000;
+/** A chart in a row has no scale, so a single job must not fill it. */
+const MIN_ROW_RANGE = 10;
 const POWERS_OF_TWO = Array.from({ length: 48 }, (_, power) => 2 ** power);
 
 export function Chart({ points, format, isBinary }: ChartProps): JSX.Element {
@@ -41,7 +43,9 @@ export function Chart({ points, format, isBinary }: ChartProps): JSX.Element {
       cursor: { show: false },
       scales: {
         x: { range: (_plot, min, max) => [Math.min(min, max - MIN_SPAN_MS), max] },
-        y: { range: (_plot, _min, max) => [0, max * 1.15 || 1] },
+        y: {
+          range: (_plot, _min, max) => [0, Math.max(max * 1.15, format ? 0 : MIN_ROW_RANGE) || 1],
+        },
       },
       axes: [
         {

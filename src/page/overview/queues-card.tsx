@@ -14,6 +14,9 @@ import { Preview } from '../keys/previews.js';
 import { linkTo } from '../state/address.js';
 import { Chart } from './chart.js';
 
+/** A healthy queue changes by this much whenever a job passes through it. */
+const PASSING_JOBS = 1;
+
 export function QueuesCard({ figures }: { figures: OverviewFigures | undefined }): JSX.Element {
   const queues = figures?.queues;
   return (
@@ -55,7 +58,9 @@ function rowOf(row: QueueRow): JSX.Element {
         <b>{countText(waitingCount)}</b> <small>waiting</small>
       </span>
       <Chart points={trend} />
-      <small class={change.by > 0 ? 'change growing' : 'change'}>{changeText(change)}</small>
+      <small class={change.by > PASSING_JOBS ? 'change growing' : 'change'}>
+        {changeText(change)}
+      </small>
       <p class="parts">
         {parts.map((part, at) => (
           <a
@@ -65,7 +70,7 @@ function rowOf(row: QueueRow): JSX.Element {
             title={`${part.type}, ${changeText(part.change)}`}
           >
             <Preview value={part.name} isQuoted={false} /> <b>{countText(part.count)}</b>
-            {part.change.by !== 0 && <small> {arrowText(part.change)}</small>}
+            {Math.abs(part.change.by) > PASSING_JOBS && <small> {arrowText(part.change)}</small>}
           </a>
         ))}
         {partCount > parts.length && (

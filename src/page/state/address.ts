@@ -17,6 +17,9 @@ export interface Address {
   readonly opened?: KeyPageQuery | undefined;
 }
 
+/** With `isReplacing`, Back skips the address that was shown before. */
+export type Go = (address: Address, isReplacing?: boolean) => void;
+
 /** Every other fragment is a token, or a code for one. */
 export function isAddress(fragment: string): boolean {
   return fragment.startsWith('#/');

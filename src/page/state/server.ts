@@ -16,7 +16,12 @@ import type {
   ScenesAnswer,
   WritersRequest,
 } from '../../core/services/dashboard/scene.js';
-import { sharedKey, shareKey } from '../token.js';
+
+/**
+ * A link has no token, and a new tab has no session storage. The tabs therefore share the key that is
+ * derived from the token, which is worthless once this run of the dashboard has ended.
+ */
+const SHARED_KEY = 'omnikv.key';
 
 /** The routes that read the cluster's data. */
 export interface Reads {
@@ -86,7 +91,7 @@ export class Server {
     const hadKey = this.#key !== undefined;
     const response = await this.#send(path, body);
     if (response.ok) {
-      if (!hadKey) void this.#key?.then(shareKey);
+      if (!hadKey) void this.#key?.then((key) => localStorage.setItem(SHARED_KEY, key));
       return response;
     }
     if (response.status === 403) {
@@ -101,7 +106,9 @@ export class Server {
 
   async #send(path: string, body: object | undefined): Promise<Response> {
     this.#key ??=
-      this.#token === undefined ? Promise.resolve(sharedKey() ?? '') : keyOf(this.#token);
+      this.#token === undefined
+        ? Promise.resolve(localStorage.getItem(SHARED_KEY) ?? '')
+        : keyOf(this.#token);
     try {
       const headers = new Headers({ authorization: `Bearer ${await this.#key}` });
       if (body !== undefined) headers.set('content-type', 'application/json');

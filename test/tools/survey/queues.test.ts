@@ -1,7 +1,7 @@
 /** Queues are found by the shapes of their keys. The keys here are those that each library writes. */
 
 import { expect, it } from 'vitest';
-import { queuesToJson, renderQueues } from '../../../src/cli/views/render-queues.js';
+import { queuesToJson, renderQueues } from '../../../src/cli/operations/queue-report.js';
 import { RejectionError } from '../../../src/core/logic/redis-commands/batch/answers.js';
 import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';

@@ -1,7 +1,7 @@
 /** The table and the JSON of `omnikv queues`. */
 
 import type { Queue, QueuePart, QueueReading } from '../../core/tools/survey/index.js';
-import { bytesToJson, keyToLine } from '../operations/database-reads.js';
+import { bytesToJson, keyToLine } from './database-reads.js';
 import { renderTable, type JsonObject } from '../terminal/output.js';
 
 export interface QueueReport extends QueueReading {
