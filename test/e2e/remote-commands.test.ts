@@ -154,6 +154,7 @@ describe('in a guest directory', () => {
     const archiver = new ArchiverProcess(guest.path('archive'), ['--dir', guest.directory]);
     try {
       await archiver.upToDate();
+      await guest.ok('put', 'kept', '1');
       const { version } = await guest.json('put', 'undone', '1');
       const undo = ['undo', 'archive', '--before', String(version), '--yes', ...PATIENT];
       expect(await guest.json(...undo)).toMatchObject({ ok: true, removed: 1 });
