@@ -10,6 +10,7 @@ import { ARCHIVE_MUTANTS } from './mutants/archive.js';
 import { BUCKET_MUTANTS } from './mutants/buckets.js';
 import { ARRIVAL_ORDER_MUTANTS } from './mutants/arrival-order.js';
 import { ASSERTION_MUTANTS } from './mutants/assertions.js';
+import { AUTHORITY_MUTANTS } from './mutants/authority.js';
 import { CHOSEN_PASSWORD_MUTANTS } from './mutants/chosen-passwords.js';
 import { CLIENT_MUTANTS } from './mutants/client.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
@@ -63,6 +64,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COORDINATION_MUTANTS,
   ...COST_MUTANTS,
   ...ACCESS_MUTANTS,
+  ...AUTHORITY_MUTANTS,
   ...CHOSEN_PASSWORD_MUTANTS,
   ...ARCHIVE_MUTANTS,
   ...BUCKET_MUTANTS,

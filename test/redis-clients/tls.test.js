@@ -4,7 +4,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { TempCluster } from '../support/temp-cluster.js';
-import { startTlsGateway } from '../support/tls-gateway.js';
+import { ROTATION_STEPS, startTlsGateway, takeStep } from '../support/tls-gateway.js';
 import { PYTHON } from './programs.js';
 
 const NODE_PROGRAM = `
@@ -35,23 +35,30 @@ describe('with a rediss:// URL and tls/ca.pem', () => {
   beforeAll(async () => void (gateway = await startTlsGateway(cluster)));
   afterAll(() => cluster.dispose());
 
-  it('ioredis and node-redis connect, and do not without the file', async () => {
-    const words = ['--input-type=module', '-e', NODE_PROGRAM, ...gateway.urls];
-    const run = (env) =>
-      execa(process.execPath, words, { cwd: import.meta.dirname, env, reject: false });
-    expect(await run({ NODE_EXTRA_CA_CERTS: gateway.authorityFile })).toMatchObject({
-      stdout: '1 2\n3 4',
-    });
-    expect((await run({})).stderr).toContain('UNABLE_TO_VERIFY_LEAF_SIGNATURE');
-  });
+  describe.each(ROTATION_STEPS.map((step, round) => [...step, round]))(
+    '%s',
+    (_name, step, round) => {
+      beforeAll(() => takeStep(cluster, step));
 
-  it.skipIf(!PYTHON)('redis-py connects under strict X.509 checks', async () => {
-    const { stdout } = await execa(PYTHON, [
-      '-c',
-      PYTHON_PROGRAM,
-      gateway.authorityFile,
-      ...gateway.urls,
-    ]);
-    expect(stdout).toBe('1\n2');
-  });
+      it('ioredis and node-redis connect, and do not without the file', async () => {
+        const words = ['--input-type=module', '-e', NODE_PROGRAM, ...gateway.urls];
+        const run = (env) =>
+          execa(process.execPath, words, { cwd: import.meta.dirname, env, reject: false });
+        expect(await run({ NODE_EXTRA_CA_CERTS: gateway.authorityFile })).toMatchObject({
+          stdout: `${4 * round + 1} ${4 * round + 2}\n${4 * round + 3} ${4 * round + 4}`,
+        });
+        expect((await run({})).stderr).toContain('UNABLE_TO_VERIFY_LEAF_SIGNATURE');
+      });
+
+      it.skipIf(!PYTHON)('redis-py connects under strict X.509 checks', async () => {
+        const { stdout } = await execa(PYTHON, [
+          '-c',
+          PYTHON_PROGRAM,
+          gateway.authorityFile,
+          ...gateway.urls,
+        ]);
+        expect(stdout).toBe(`${2 * round + 1}\n${2 * round + 2}`);
+      });
+    },
+  );
 });

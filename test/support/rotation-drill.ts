@@ -19,6 +19,8 @@ export const PATIENT = ['--timeout', '90s'];
 
 export class RotationDrill {
   readonly db1: TempCluster;
+  /** The directory from which the operator works. */
+  admin: TempCluster;
   /** The port of db1's gateway, whose certificate comes from the cluster's authority. */
   redisPort = 0;
   readonly #directories: TempCluster[] = [];
@@ -28,7 +30,7 @@ export class RotationDrill {
 
   /** `host` is a loopback address that no other test uses. */
   constructor(readonly host: string) {
-    this.db1 = this.newDirectory();
+    this.admin = this.db1 = this.newDirectory();
   }
 
   newDirectory(): TempCluster {
@@ -51,8 +53,16 @@ export class RotationDrill {
     await db1.ok('start', ...PATIENT);
   }
 
+  /** Waits until every node has confirmed the phase, and returns the state of the rotation. */
+  async settled() {
+    return await until(async () => {
+      const state = await this.admin.json('authority');
+      return state.ok && String(state.waitingNodes) === '' && state;
+    }, 'all nodes to confirm');
+  }
+
   async invite(...offer: readonly string[]): Promise<string> {
-    return String((await this.db1.json('invite', ...offer, ...PATIENT)).invitation);
+    return String((await this.admin.json('invite', ...offer, ...PATIENT)).invitation);
   }
 
   async addNode(...flags: readonly string[]): Promise<TempCluster> {

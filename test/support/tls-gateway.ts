@@ -13,6 +13,17 @@ export interface TlsGateway {
   readonly authorityFile: string;
 }
 
+/** Steps of a rotation after which clients must accept the gateway, given the current `tls/ca.pem`. */
+export const ROTATION_STEPS = [
+  ['before a rotation', []],
+  ['with both authorities, before the switch', ['rotate']],
+  ['with both authorities, after the switch', ['switch', '--yes']],
+] as const;
+
+export async function takeStep(cluster: TempCluster, words: readonly string[]): Promise<void> {
+  if (words.length > 0) await cluster.ok('authority', ...words, '--timeout', '60s');
+}
+
 export async function startTlsGateway(cluster: TempCluster): Promise<TlsGateway> {
   const [port] = await freePorts(1);
   await cluster.ok('init', '--nodes', '1');

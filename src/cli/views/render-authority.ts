@@ -1,9 +1,9 @@
 /** Describes the certificate authority and its rotation. */
 
 import { ROTATION_WARNING_MS } from '../../core/base/limits.js';
-import type { AuthorityStatus } from '../../core/logic/wire/node-status.js';
 import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { AuthorityOverview, ClusterStatus } from '../../core/management/admin/index.js';
+import { authorityOf } from '../../core/management/admin/status/authority-status.js';
 import type { JsonObject } from '../terminal/output.js';
 
 const PHASES = {
@@ -74,12 +74,6 @@ export function keyHolderNotes(
   return [
     `${subject(current)} had the authority's key, with which a host can act as any node; ${remedy} retires it`,
   ];
-}
-
-/** What the node with the most recent state says about the authority. */
-function authorityOf({ nodes }: ClusterStatus): AuthorityStatus | undefined {
-  const statuses = nodes.flatMap(({ status }) => (status?.isLoading === false ? status : []));
-  return statuses.toSorted((a, b) => b.appliedIdx - a.appliedIdx)[0]?.authority;
 }
 
 /** The notes of `status`. They say nothing about whether the cluster serves. */

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import {
   chmodSync,
   chownSync,
+  existsSync,
   realpathSync,
   renameSync,
   rmSync,
@@ -12,6 +13,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 
+import { AssertionError } from '../../base/assert.js';
 import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { Credentials } from '../../base/identity.js';
@@ -35,6 +37,7 @@ import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js
 import type { Logger } from '../../io/platform/ports/index.js';
 import { callNode } from '../../io/transport/port/node-service.js';
 import type { Client } from '../../runtime/client/index.js';
+import { fileVersionOf } from './directory/cluster-addresses.js';
 import { connectToCluster } from './directory/connect-to-cluster.js';
 import { isRemote, type ClusterLocation, type RemoteCluster } from './directory/find-cluster.js';
 import { knownAddresses } from './reach-cluster.js';
@@ -128,7 +131,7 @@ function replaceFile(given: string, content: string): void {
     nodeFileSystem.syncDirectory(dirname(path));
   } catch (error) {
     const { code, message } = systemError(error, `${given} cannot be replaced`);
-    if (temporary !== undefined && nodeFileSystem.status(temporary)) rmSync(temporary);
+    if (temporary !== undefined && existsSync(temporary)) rmSync(temporary);
     throw new OmnikvError(code, message, {
       suggestions: ['omnikv authority renew --print writes the new file to standard output.'],
     });
@@ -163,6 +166,7 @@ async function keepRenewed(
 ): Promise<void> {
   let last = { phaseIdx: 0, atMs: -Infinity };
   let lastProblem = '';
+  let failed = { version: '', untilMs: -Infinity };
   const hasEnded = (): boolean => signal.aborted;
   while (!hasEnded()) {
     await sleep(RENEWAL_POLL_MS, signal).catch(() => undefined);
@@ -172,13 +176,19 @@ async function keepRenewed(
     // Another copy of the file may keep the credential awaited, and each renewal disconnects it.
     const isRepeated = status.isAwaited && nowMs() - last.atMs >= RENEWAL_REPEAT_MS;
     if (status.phaseIdx <= last.phaseIdx && !isRepeated) continue;
+    // Many processes may share a read-only file, and must not keep the nodes busy until it changes.
+    const version = fileVersionOf(cluster.credentialsPath) ?? '';
+    if (version === failed.version && nowMs() < failed.untilMs) continue;
     try {
       const { outcome } = await renewCredentials(cluster, { timeoutMs: 0, signal });
       if (outcome !== 'unchanged') logger.info('credentials-renewed', { outcome });
       last = { phaseIdx: status.phaseIdx, atMs: nowMs() };
     } catch (error) {
       if (hasEnded()) return;
-      if (errorIdOf(error) === undefined) throw error;
+      // The work must go on whatever has failed here (N42).
+      if (error instanceof AssertionError) throw error;
+      if (!isTransient(errorIdOf(error) ?? 'OMNIKV_INTERNAL'))
+        failed = { version, untilMs: nowMs() + RENEWAL_REPEAT_MS };
       const problem = reasonOf(error);
       const remedy = 'run omnikv authority renew, with --print if the file is read-only';
       if (problem !== lastProblem) logger.warn('credentials-not-renewed', { problem, remedy });

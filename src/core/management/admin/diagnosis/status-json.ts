@@ -7,6 +7,7 @@ import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
 import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.js';
 import { isStale } from '../status/staleness.js';
+import { authorityOf } from '../status/authority-status.js';
 import { storeOf } from '../status/store-usage.js';
 import { symptomsOf } from '../status/symptoms.js';
 import { describeDiagnosis } from './describe-diagnosis.js';
@@ -34,6 +35,7 @@ export function statusToJson(status: ClusterStatus): Json {
     store: storeToJson(status),
     archive: archiveOf(status) ?? null,
     zones: overviewOf(status).zones ?? null,
+    authority: authorityOf(status),
     gateways: gatewaysOf(status.nodes).map(gatewayToJson),
     nodes: status.nodes.map((node) => nodeToJson(node, status)),
   };

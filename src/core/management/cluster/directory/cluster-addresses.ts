@@ -76,7 +76,7 @@ function credentialsReader(): typeof readCredentials {
 }
 
 /** Undefined if the file is missing or inaccessible. */
-function fileVersionOf(path: string): string | undefined {
+export function fileVersionOf(path: string): string | undefined {
   try {
     const status = fileSystem.status(path);
     return status && `${status.identity} ${status.changedAt}`;

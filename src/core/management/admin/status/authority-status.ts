@@ -1,0 +1,13 @@
+import type { AuthorityStatus } from '../../../logic/wire/node-status.js';
+import type { ClusterStatus } from './cluster-status.js';
+
+/** What the node with the most recent state says about the certificate authority, if anything. */
+export function authorityOf({
+  nodes,
+}: ClusterStatus): Omit<AuthorityStatus, 'problem'> | undefined {
+  const statuses = nodes.flatMap(({ status }) => (status?.isLoading === false ? status : []));
+  const authority = statuses.toSorted((a, b) => b.appliedIdx - a.appliedIdx)[0]?.authority;
+  return (
+    authority && { formerKeyHolders: authority.formerKeyHolders, rotation: authority.rotation }
+  );
+}
