@@ -294,11 +294,11 @@ async function* manifests(world) {
   );
   yield 'applying the plain manifests replaces no pod, and update-pods.sh replaces one at a time';
   await release.takeDown(2);
-  const why = await release
-    .pod(0)
-    .sandbox.exec('omnikv', 'why')
-    .catch(({ stdout }) => stdout);
-  assert.match(why, /kubectl -n manifests delete pvc data-omnikv-2/);
+  await until('the advice of omnikv why', async () => {
+    const why = release.pod(0).sandbox.exec('omnikv', 'why');
+    const advice = await why.catch(({ stdout }) => stdout);
+    return advice.includes('kubectl -n manifests delete pvc data-omnikv-2');
+  });
   release.revive();
   yield 'omnikv why names the namespace and the claim of a lost pod';
   for (const text of texts) await release.kubectl(['delete', '--filename=-'], text);
