@@ -1,12 +1,13 @@
 /**
- * The table of request kinds: how each is encoded, routed, relayed and dispatched, and which rights
- * it needs.
+ * The table of request kinds: how each is encoded, routed, relayed and dispatched, which rights it
+ * needs, and whether it is audited.
  *
  * To add a kind, add its body to `ClientRequestBody`. The compiler then asks for its entry here,
  * and for its implementation in the component that the entry names as `handler`.
  */
 
 import { assert } from '../../base/assert.js';
+import type { AuditDetails } from '../../base/audit.js';
 import type { ByteReader } from '../../base/codec/byte-reader.js';
 import type { ByteWriter } from '../../base/codec/byte-writer.js';
 import { DecodeFailure } from '../../base/codec/decode-failure.js';
@@ -45,6 +46,7 @@ import type {
   Reconfiguration,
   ScanRange,
 } from './client-messages.js';
+import { auditOfOperation, detailsOfOffer, type AuditedRequest } from './audit-details.js';
 import { assertionNotice, gatewayNotice } from './gateway-notice-codec.js';
 import {
   COORDINATION_VERSION,
@@ -94,15 +96,25 @@ export type RequestSpec<Body> = {
   readonly route: 'leader' | 'anyNode' | (Body extends HasConsistency ? 'byConsistency' : never);
   /** The kind of a successful response. */
   readonly reply: AnswerBody['kind'];
-  /** The least role that may send the request. The operation of a write may need a higher one. */
-  readonly role: Role;
   /** The data that the request reads or changes, which a credential's prefix must cover (N23). */
   reachOf(body: Body): Reach;
   /** Writes the fields that follow the code. */
   write(writer: ByteWriter, body: Body): void;
   /** Reads the fields that follow the code. Throws `DecodeFailure`. */
   read(reader: ByteReader): Body;
-} & Dispatch;
+  /** What the audit line says about the request. Name each field, so that no secret gets in (N54). */
+  detailsOf?(body: Body): AuditDetails;
+} & Dispatch &
+  Authorization;
+
+/**
+ * `role` is the least role that may send the request; the operation of a write may need a higher one.
+ * `audit` says how often the request gets a line in the audit log. `hourly` is for requests that
+ * programs repeat all the time. An admin's request must be audited (N53).
+ */
+type Authorization =
+  | { readonly role: 'admin'; readonly audit: 'always' | 'hourly' }
+  | { readonly role: Exclude<Role, 'admin'>; readonly audit: 'always' | 'hourly' | 'never' };
 
 interface HasConsistency {
   readonly consistency: Consistency;
@@ -220,6 +232,8 @@ export const REQUESTS = {
     handler: 'proposer',
     reply: 'executed',
     role: 'writer',
+    // `auditOf` decides by the operation.
+    audit: 'never',
     reachOf: ({ command }) => (command.kind === 'register' ? NO_DATA : reachOf(command.operation)),
     write: (writer, body) => writeCommand(writer, body.command),
     read: (reader) => ({ kind: 'execute', command: readClientCommand(reader) }),
@@ -232,6 +246,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'value',
     role: 'reader',
+    audit: 'never',
     reachOf: ({ key }) => ({ names: [key] }),
     write: (writer, body) => {
       consistency.write(writer, body.consistency);
@@ -251,6 +266,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'items',
     role: 'reader',
+    audit: 'never',
     reachOf: (body) => ({ names: [body.range.prefix] }),
     write: (writer, body) => {
       consistency.write(writer, body.consistency);
@@ -270,6 +286,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'status',
     role: 'reader',
+    audit: 'never',
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'status' }),
@@ -282,6 +299,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'metrics',
     role: 'reader',
+    audit: 'never',
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'metrics' }),
@@ -294,6 +312,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'pong',
     role: 'reader',
+    audit: 'never',
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'ping' }),
@@ -306,6 +325,8 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'handedOver',
     role: 'admin',
+    audit: 'always',
+    detailsOf: ({ to }) => ({ to }),
     reachOf: () => NO_DATA,
     write: (writer, body) => pid.write(writer, body.to),
     read: (reader) => ({ kind: 'handOver', to: pid.read(reader) }),
@@ -318,6 +339,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'faultsReloaded',
     role: 'admin',
+    audit: 'always',
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'reloadFaults' }),
@@ -330,6 +352,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'snapshotMade',
     role: 'admin',
+    audit: 'always',
     reachOf: () => ALL_DATA,
     write: noFields,
     read: () => ({ kind: 'snapshot' }),
@@ -342,6 +365,8 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'pong',
     role: 'admin',
+    audit: 'always',
+    detailsOf: ({ survivors, isCheck }) => ({ survivors, isCheck }),
     reachOf: () => NO_DATA,
     write: (writer, body) => abandonment.write(writer, body),
     read: (reader) => ({ kind: 'abandon', ...abandonment.read(reader) }),
@@ -354,6 +379,8 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'reconfiguring',
     role: 'admin',
+    audit: 'always',
+    detailsOf: (body) => ({ members: body.members, ...body.flexibleQuorum }),
     reachOf: () => NO_DATA,
     write: (writer, body) => reconfiguration.write(writer, body),
     read: (reader) => ({ kind: 'reconfigure', ...reconfiguration.read(reader) }),
@@ -366,6 +393,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'pong',
     role: 'admin',
+    audit: 'hourly',
     reachOf: () => ALL_DATA,
     write: (writer, body) => writer.uint(body.atIdx),
     read: (reader) => ({ kind: 'digest', atIdx: reader.uint() }),
@@ -378,6 +406,7 @@ export const REQUESTS = {
     handler: 'longPolls',
     reply: 'changes',
     role: 'reader',
+    audit: 'never',
     reachOf: (body) => ({ names: [body.selector.key] }),
     write: (writer, body) => {
       selector.write(writer, body.selector);
@@ -399,6 +428,7 @@ export const REQUESTS = {
     handler: 'longPolls',
     reply: 'ticket',
     role: 'reader',
+    audit: 'never',
     reachOf: ({ ticket }) => ({ names: [], tickets: [ticket] }),
     write: (writer, body) => {
       writer.uint(body.ticket);
@@ -414,6 +444,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'values',
     role: 'reader',
+    audit: 'never',
     reachOf: (body) => ({ names: body.keys }),
     write: (writer, body) => {
       if (body.keys.length > MAX_KEYS_PER_READ) {
@@ -439,6 +470,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'tickets',
     role: 'reader',
+    audit: 'never',
     reachOf: (body) => ({ names: [body.prefix] }),
     write: (writer, body) => {
       consistency.write(writer, body.consistency);
@@ -458,6 +490,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'snapshotBytes',
     role: 'admin',
+    audit: 'hourly',
     reachOf: () => ALL_DATA,
     write: (writer, body) => {
       writer.uint(body.snapshotIdx);
@@ -477,6 +510,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'decidedLog',
     role: 'admin',
+    audit: 'hourly',
     reachOf: () => ALL_DATA,
     write: (writer, body) => writer.uint(body.fromIdx),
     read: (reader) => ({ kind: 'decidedLog', fromIdx: reader.uint() }),
@@ -489,6 +523,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'decidedLog',
     role: 'admin',
+    audit: 'hourly',
     reachOf: () => ALL_DATA,
     write: (writer, body) => {
       writer.uint(body.fromIdx);
@@ -504,6 +539,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'pong',
     role: 'admin',
+    audit: 'hourly',
     reachOf: () => ALL_DATA,
     write: (writer, body) => archiveReport.write(writer, body.report),
     read: (reader) => ({ kind: 'archiveReport', report: archiveReport.read(reader) }),
@@ -516,6 +552,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'pong',
     role: 'admin',
+    audit: 'hourly',
     reachOf: () => ALL_DATA,
     write: (writer, body) => archiveLocation.write(writer, body.location),
     read: (reader) => ({ kind: 'archiveLocation', location: archiveLocation.read(reader) }),
@@ -528,6 +565,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'pong',
     role: 'reader',
+    audit: 'never',
     reachOf: () => NO_DATA,
     write: (writer, body) => gatewayNotice.write(writer, body.notice),
     read: (reader) => ({ kind: 'gatewayReport', notice: gatewayNotice.read(reader) }),
@@ -540,6 +578,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'pong',
     role: 'reader',
+    audit: 'never',
     reachOf: () => NO_DATA,
     write: (writer, body) => assertionNotice.write(writer, body.notice),
     read: (reader) => ({ kind: 'gatewayAssertions', notice: assertionNotice.read(reader) }),
@@ -552,6 +591,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'pong',
     role: 'admin',
+    audit: 'always',
     reachOf: () => ALL_DATA,
     write: noFields,
     read: () => ({ kind: 'archiveAssertion' }),
@@ -564,6 +604,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'pong',
     role: 'admin',
+    audit: 'always',
     reachOf: () => ALL_DATA,
     write: noFields,
     read: () => ({ kind: 'forgetArchive' }),
@@ -576,6 +617,8 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'pong',
     role: 'admin',
+    audit: 'always',
+    detailsOf: ({ level }) => ({ level }),
     reachOf: () => ALL_DATA,
     write: (writer, body) => writer.uint(body.level),
     read: (reader) => ({ kind: 'finishUpgrade', level: reader.uint() }),
@@ -588,6 +631,8 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'pong',
     role: 'admin',
+    audit: 'hourly',
+    detailsOf: ({ backup }) => ({ backup }),
     // A credential that cannot take a backup must not silence the alert.
     reachOf: () => ALL_DATA,
     write: (writer, body) => backupKind.write(writer, body.backup),
@@ -601,6 +646,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'events',
     role: 'reader',
+    audit: 'never',
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'events' }),
@@ -613,6 +659,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'rows',
     role: 'reader',
+    audit: 'never',
     reachOf: (body) => ({ names: [body.prefix] }),
     write: (writer, body) => rowRange.write(writer, body),
     read: (reader) => ({ kind: 'rows', ...rowRange.read(reader) }),
@@ -625,6 +672,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'members',
     role: 'reader',
+    audit: 'never',
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'members' }),
@@ -637,6 +685,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'accessState',
     role: 'admin',
+    audit: 'hourly',
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'accessState' }),
@@ -649,6 +698,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'users',
     role: 'admin',
+    audit: 'hourly',
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'users' }),
@@ -661,6 +711,8 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'invited',
     role: 'admin',
+    audit: 'always',
+    detailsOf: ({ id, offer, validForMs }) => ({ id, ...detailsOfOffer(offer), validForMs }),
     reachOf: () => NO_DATA,
     write: (writer, body) => invitation.write(writer, body),
     read: (reader) => ({ kind: 'invite', ...invitation.read(reader) }),
@@ -673,6 +725,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'authorityState',
     role: 'admin',
+    audit: 'hourly',
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'authorityState' }),
@@ -685,6 +738,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'pong',
     role: 'admin',
+    audit: 'always',
     reachOf: () => NO_DATA,
     write: (writer, body) => writer.uint(body.phaseIdx),
     read: (reader) => ({ kind: 'rotateAuthority', phaseIdx: reader.uint() }),
@@ -697,6 +751,7 @@ export const REQUESTS = {
     handler: 'clientService',
     reply: 'renewalStatus',
     role: 'reader',
+    audit: 'never',
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'renewalStatus' }),
@@ -709,6 +764,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'redisPart',
     role: 'reader',
+    audit: 'never',
     // The node checks each access to a key while it executes the batch.
     reachOf: () => NO_DATA,
     write: (writer, { batch, isShort = false }) => {
@@ -731,6 +787,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'redisPart',
     role: 'reader',
+    audit: 'never',
     // Only the credential that sent the read gets its parts.
     reachOf: () => NO_DATA,
     write: (writer, body) => writer.uint(body.id),
@@ -744,6 +801,7 @@ export const REQUESTS = {
     handler: 'longPolls',
     reply: 'changes',
     role: 'reader',
+    audit: 'never',
     // The node leaves out the events outside the credential's prefix.
     reachOf: () => NO_DATA,
     write: (writer, body) => {
@@ -767,6 +825,7 @@ export const REQUESTS = {
     handler: 'longPolls',
     reply: 'changes',
     role: 'reader',
+    audit: 'never',
     // The node leaves out the messages outside the credential's prefix.
     reachOf: () => NO_DATA,
     write: (writer, body) => messagesPiece.write(writer, body),
@@ -780,6 +839,7 @@ export const REQUESTS = {
     handler: 'reader',
     reply: 'pong',
     role: 'reader',
+    audit: 'never',
     // The node checks the rights when it executes the batch.
     reachOf: () => NO_DATA,
     write: (writer, body) => uploadPiece.write(writer, body),
@@ -833,6 +893,15 @@ export function bodyForVersion(body: ClientRequestBody, version: number): Client
 export function roleOfRequest(body: ClientRequestBody): Role {
   if (body.kind !== 'execute' || body.command.kind === 'register') return REQUESTS[body.kind].role;
   return roleOf(body.command.operation);
+}
+
+/** Returns undefined if the request gets no line in the audit log. */
+export function auditOf(body: ClientRequestBody): AuditedRequest | undefined {
+  if (body.kind === 'execute' && body.command.kind !== 'register')
+    return auditOfOperation(body.command.operation);
+  const spec: RequestSpec<ClientRequestBody> = REQUESTS[body.kind];
+  if (spec.audit === 'never') return undefined;
+  return { action: body.kind, details: spec.detailsOf?.(body), isHourly: spec.audit === 'hourly' };
 }
 
 /** Whether the request is one of those that only a Redis gateway sends. */

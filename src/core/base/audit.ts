@@ -1,0 +1,21 @@
+/** What a line of the audit log says. */
+
+/** Who has sent a request. Every field comes from the connection, and none from the request (N55). */
+export interface Actor {
+  /**
+   * The role and the name in a certificate, such as `admin alice` or `node 2`. Callers without one are
+   * `local`, `token` or `invitation`, which no certificate can spell because they have no space.
+   */
+  readonly credential: string;
+  /** The Redis user that has logged in, if any. */
+  readonly user?: string | undefined;
+  /** The IP address of the other end, or `local` for a Unix socket. */
+  readonly address: string;
+}
+
+type Scalar = string | number | boolean | null;
+
+export type AuditDetails = Readonly<Record<string, Scalar | readonly Scalar[] | undefined>>;
+
+/** The credential and the address of a client of a Unix socket. */
+export const LOCAL = 'local';
