@@ -235,6 +235,10 @@ describe('Z6, Z7: fail recovery', () => {
     for (const { storage } of cluster.values()) await storage.close();
   });
 
+  test("the tutorial's LogOptions of a path has the defaults", () => {
+    expect(new LogOptions('/my_path_before_crash/')).toEqual(new LogOptions());
+  });
+
   test('entries are decided on disk', async () => {
     await runUntil(cluster, () => leaderOf(cluster) !== undefined);
     leaderOf(cluster)!.omniPaxos.appendAll(first);

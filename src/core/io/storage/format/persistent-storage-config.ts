@@ -36,8 +36,12 @@ export class LogOptions implements LogOptionFields {
   readonly segmentBytes: number;
   readonly sync: 'always' | 'never';
 
-  /** Omitted fields get their defaults. */
-  constructor(fields: LogOptionFields = {}) {
+  /**
+   * Omitted fields get their defaults. A path, which the Rust crate's tutorial passes, gives all
+   * defaults: the log is always stored in the path of its `PersistentStorageConfig`.
+   */
+  constructor(fieldsOrPath: LogOptionFields | string = {}) {
+    const fields = typeof fieldsOrPath === 'string' ? {} : fieldsOrPath;
     this.segmentBytes = fields.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
     // A JavaScript program may pass any value, such as `true`. Only `never` gives up durability.
     this.sync = fields.sync === 'never' ? 'never' : 'always';
