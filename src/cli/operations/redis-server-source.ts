@@ -1,4 +1,4 @@
-/** Connects to the running Redis that `omnikv import` is to copy. */
+/** Connects to the running Redis or Redis Cluster that `omnikv import` is to copy. */
 
 import { OmnikvError } from '../../core/base/errors.js';
 import { openRawInput, readError } from '../../core/tools/files/index.js';
@@ -6,10 +6,15 @@ import {
   ALL_DATABASES,
   parseRedisUrl,
   SourceConnection,
+  RedisClusterSource,
   RedisSource,
   writesBetween,
+  type ConnectOptions,
   type Finding,
   type ImportSource,
+  type Overview,
+  type RedisAddress,
+  type Writes,
 } from '../../core/tools/redis-transfer/index.js';
 
 export interface ServerOptions {
@@ -18,6 +23,15 @@ export interface ServerOptions {
   readonly signal: AbortSignal;
 }
 
+/** One server, or all primaries of a cluster. */
+interface Servers {
+  readonly keyCount: number;
+  read(): AsyncIterable<readonly Finding[]>;
+  writes(): Promise<Writes>;
+}
+
+const HIDDEN_NODES =
+  'the keys on the other nodes of this Redis Cluster: the user needs the rights +cluster|slots and +cluster|nodes';
 const SILENCE_MS = 30_000;
 const MAX_OPTION_LENGTH = 1_024 * 1_024;
 const REMEDY = 'stop its clients and import again with --replace';
@@ -39,48 +53,89 @@ export async function openServerSource(url: string, options: ServerOptions): Pro
       ? (address.password ?? passwordOfEnvironment())
       : (await readOption('--password-file', passwordFile)).replace(/\r?\n$/, '');
   const authority = authorityFile === undefined ? undefined : await readAuthority(authorityFile);
-  const connection = await SourceConnection.open(
-    { ...address, password },
-    { authority, timeoutMs: SILENCE_MS },
-  );
-  const close = (): void => connection.close();
+  const seed = { ...address, password };
+  // The nodes of a cluster often announce IP addresses, and share a certificate for the URL's host.
+  const connections = new Connections({ authority, alias: seed.host, timeoutMs: SILENCE_MS });
+  const close = (): void => connections.close();
   options.signal.addEventListener('abort', close);
   try {
     const databases = ALL_DATABASES.filter((db) => db === (address.db ?? db));
-    return await sourceOf(new RedisSource(connection.exchange, address), databases, close);
+    return sourceOf(await openServers(seed, connections), databases, close);
   } catch (error) {
     close();
     throw error;
   }
 }
 
-async function sourceOf(
-  server: RedisSource,
-  databases: readonly number[],
-  close: () => void,
-): Promise<ImportSource> {
+/** The connections of one import, which end together. */
+class Connections {
+  readonly #options: ConnectOptions;
+  readonly #opened: SourceConnection[] = [];
+  #isClosed = false;
+
+  constructor(options: ConnectOptions) {
+    this.#options = options;
+  }
+
+  readonly open = async (address: RedisAddress): Promise<SourceConnection> => {
+    if (this.#isClosed) throw new OmnikvError('OMNIKV_INTERRUPTED', 'the import has been stopped');
+    const connection = await SourceConnection.open(address, this.#options);
+    this.#opened.push(connection);
+    if (this.#isClosed as boolean) connection.close();
+    return connection;
+  };
+
+  close(): void {
+    this.#isClosed = true;
+    for (const connection of this.#opened) connection.close();
+  }
+}
+
+async function openServers(seed: RedisAddress, connections: Connections): Promise<Servers> {
+  const { exchange } = await connections.open(seed);
+  const server = new RedisSource(exchange, seed);
   const overview = await server.overview();
+  const cluster = overview.isClusterNode
+    ? await RedisClusterSource.discover(seed, exchange, connections.open)
+    : undefined;
+  return cluster ?? singleServer(server, overview);
+}
+
+function singleServer(server: RedisSource, overview: Overview): Servers {
+  return {
+    keyCount: overview.keyCount,
+    async *read(): AsyncGenerator<readonly Finding[], void> {
+      yield overview.notes.map((note) => ({ note }));
+      yield overview.obstacles.map((obstacle) => ({ obstacle }));
+      if (overview.isClusterNode) yield [{ obstacle: HIDDEN_NODES }];
+      if (overview.isPartial || overview.isClusterNode) yield [{ isPartial: true }];
+      yield await server.libraries(overview);
+      yield* server.read(overview.databases);
+    },
+    writes: async () => writesBetween(overview, await server.overview()),
+  };
+}
+
+function sourceOf(servers: Servers, databases: readonly number[], close: () => void): ImportSource {
   let keyCount = 0;
   return {
     databases,
     isLive: true,
     get checkedShare() {
-      return keyCount / overview.keyCount;
+      return keyCount / servers.keyCount;
     },
     async *read(): AsyncGenerator<readonly Finding[], void> {
-      yield overview.notes.map((note) => ({ note }));
-      yield overview.obstacles.map((obstacle) => ({ obstacle }));
-      if (overview.isPartial) yield [{ isPartial: true }];
-      yield await server.libraries(overview);
-      for await (const run of server.read(overview.databases)) {
-        keyCount += run.filter((finding) => 'reason' in finding || finding.isLast).length;
+      for await (const run of servers.read()) {
+        keyCount += run.filter(
+          (each) => 'reason' in each || ('isLast' in each && each.isLast),
+        ).length;
         yield run;
       }
     },
     // The copy is complete even if the server has stopped, or has closed the idle connection.
     changeWarning: () =>
-      server.overview().then(
-        (latest) => WARNINGS[writesBetween(overview, latest)],
+      servers.writes().then(
+        (writes) => WARNINGS[writes],
         () => WARNINGS.unknown,
       ),
     close,

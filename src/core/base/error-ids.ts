@@ -537,6 +537,11 @@ const registry = {
       'The operation was not sent: the run ended before its turn, or an earlier operation on the same key has an unknown outcome.',
     next: 'Resolve the first error, then rerun the operations that were not sent.',
   },
+  OMNIKV_SOURCE_CHANGED: {
+    exit: EXIT.failed,
+    meaning: 'A slot of a Redis Cluster has moved during its import, so nothing was written.',
+    next: 'Wait until the resharding or failover has ended, and import again.',
+  },
   OMNIKV_OPERATIONS_FAILED: {
     exit: EXIT.failed,
     meaning:

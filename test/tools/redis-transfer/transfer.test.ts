@@ -89,12 +89,16 @@ describe('a source', () => {
     ]);
   });
 
+  it('that is a replica without its primary cannot be copied whole', async () => {
+    const overview = await scripted({ INFO: 'master_link_status:down\r\n' }).overview();
+    expect(overview.obstacles).toEqual([expect.stringContaining('replica')]);
+  });
+
   it.each([
-    ['cluster_enabled:1', 'other nodes'],
-    ['master_link_status:down', 'replica'],
-  ])('with %s cannot be copied whole', async (line, obstacle) => {
-    const overview = await scripted({ INFO: `# Section\r\n${line}\r\n` }).overview();
-    expect(overview.obstacles).toEqual([expect.stringContaining(obstacle)]);
+    ['cluster_enabled:1', true],
+    ['cluster_enabled:1\r\nomnikv_version:0.6.0', false],
+  ])('with %j lacks the keys of other nodes: %s', async (INFO, isClusterNode) => {
+    expect(await scripted({ INFO }).overview()).toMatchObject({ isClusterNode });
   });
 
   it.each([

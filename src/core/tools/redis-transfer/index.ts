@@ -8,6 +8,7 @@ export {
   runWrites,
   unitOf,
 } from './cluster-exchange.js';
+export { RedisClusterSource } from './cluster-source.js';
 export { DatabaseReader, scanCommand, scanKeys, type KeyFacts } from './database-reader.js';
 export {
   accepted,
@@ -33,6 +34,6 @@ export {
 } from './import-source.js';
 export { RdbSource } from './rdb-source.js';
 export { pairsOf } from './read-key.js';
-export { isUrl, parseRedisUrl } from './redis-address.js';
-export { SourceConnection } from './source-connection.js';
-export { RedisSource, writesBetween } from './redis-source.js';
+export { isUrl, parseRedisUrl, type RedisAddress } from './redis-address.js';
+export { SourceConnection, type ConnectOptions } from './source-connection.js';
+export { RedisSource, writesBetween, type Overview, type Writes } from './redis-source.js';

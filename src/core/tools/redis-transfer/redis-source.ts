@@ -18,8 +18,10 @@ export interface Overview {
   readonly keyCount: number;
   /** What cannot be copied, apart from single keys. */
   readonly obstacles: readonly string[];
-  /** Whether other servers may have keys that this one lacks. */
+  /** Whether the server is a replica that may lack keys of its primary. */
   readonly isPartial: boolean;
+  /** Whether the server is a node of a Redis Cluster, and so has only the keys of its own slots. */
+  readonly isClusterNode: boolean;
   readonly notes: readonly string[];
   readonly hasLibraries: boolean;
   /** omnikv does not count its libraries, and some of them may be private (G62). */
@@ -41,15 +43,18 @@ const OMNIKV_URL =
   'a URL leaves out private function libraries, and may miss what native clients write meanwhile; a backup has neither limit';
 const OLD_GATEWAY =
   'this gateway is older than 0.5.0, so the copy lacks any TTLs of hash fields and function libraries; upgrade the gateway, or import a backup';
+const DETACHED_REPLICA = 'what this replica has not received: its link to the primary is down';
 /** The commands of this import, of monitoring, and of saving. None of them changes a key. */
 const HARMLESS_COMMAND =
-  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|httl|eval_ro|h?pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|function\|list|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
+  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|httl|eval_ro|h?pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|cluster|command|config|latency|slowlog|function\|list|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
+
+export type Writes = 'none' | 'some' | 'unknown';
 
 /** Says whether the server accepted writes between two overviews. */
 export function writesBetween(
   { activity: before }: Overview,
   { activity: after }: Overview,
-): 'none' | 'some' | 'unknown' {
+): Writes {
   if (before.writes !== undefined && before.saves === after.saves)
     return before.writes === after.writes ? 'none' : 'some';
   return before.calls !== undefined && before.calls === after.calls ? 'none' : 'unknown';
@@ -80,7 +85,8 @@ export class RedisSource {
       });
     }
     const databases: number[] = [];
-    const obstacles = obstaclesOfServer(info);
+    const isPartial = info.get('master_link_status') === 'down';
+    const obstacles = isPartial ? [DETACHED_REPLICA] : [];
     const notes: string[] = [];
     const skewMs = Number(info.get('server_time_usec')) / 1_000 - Date.now();
     if (Math.abs(skewMs) > MAX_SKEW_MS) {
@@ -90,7 +96,7 @@ export class RedisSource {
       );
     }
     let keyCount = 0;
-    // omnikv does not report how many hashes have expiring fields.
+    // Release 0.5.0 of omnikv does not report how many hashes have expiring fields.
     const isUncounted = info.has('omnikv_version') && (await this.#knowsFieldTtls());
     if (isUncounted) notes.push(OMNIKV_URL);
     else if (info.has('omnikv_version') && (await this.#mayHaveNewerNodes()))
@@ -110,13 +116,13 @@ export class RedisSource {
           this.#withFieldTtls.add(db);
       }
     }
-    const isPartial =
-      info.get('cluster_enabled') === '1' || info.get('master_link_status') === 'down';
     return {
       databases,
       keyCount,
       obstacles,
       isPartial,
+      // Every gateway of omnikv has all keys, also in cluster mode.
+      isClusterNode: info.get('cluster_enabled') === '1' && !info.has('omnikv_version'),
       notes,
       hasOwners: isUncounted,
       hasLibraries: Number(info.get('number_of_libraries')) > 0,
@@ -192,13 +198,4 @@ export class RedisSource {
       ],
     });
   }
-}
-
-function obstaclesOfServer(info: ReadonlyMap<string, string>): string[] {
-  return [
-    info.get('cluster_enabled') === '1' &&
-      'the keys on the other nodes of this Redis Cluster: import each primary in turn',
-    info.get('master_link_status') === 'down' &&
-      'what this replica has not received: its link to the primary is down',
-  ].filter((obstacle) => obstacle !== false);
 }

@@ -14,6 +14,8 @@ import type { RedisAddress } from './redis-address.js';
 export interface ConnectOptions {
   /** The certificates to trust in PEM, instead of the system's. */
   readonly authority: string | undefined;
+  /** The certificate may name this host instead of the one that is dialled. */
+  readonly alias?: string;
   /** How long the server may stay silent. */
   readonly timeoutMs: number;
 }
@@ -55,10 +57,7 @@ export class SourceConnection {
   /** The caller closes the connection. */
   static async open(address: RedisAddress, options: ConnectOptions): Promise<SourceConnection> {
     const { host, port, isTls } = address;
-    const tls = { ca: options.authority, ...(isIP(host) === 0 && { servername: host }) };
-    const socket = isTls
-      ? (await import('node:tls')).connect({ host, port, ...tls })
-      : connect({ host, port });
+    const socket = isTls ? await connectWithTls(address, options) : connect({ host, port });
     const connection = new SourceConnection(socket, address, options.timeoutMs);
     try {
       // The password must not be written before the certificate has been verified.
@@ -147,6 +146,21 @@ export class SourceConnection {
       suggestions: [`Check the host and the port; ${scheme}.`],
     });
   }
+}
+
+async function connectWithTls(
+  { host, port }: RedisAddress,
+  { authority, alias = host }: ConnectOptions,
+): Promise<Socket> {
+  const tls = await import('node:tls');
+  return tls.connect({
+    host,
+    port,
+    ca: authority,
+    ...(isIP(host) === 0 && { servername: host }),
+    checkServerIdentity: (_name, certificate) =>
+      tls.checkServerIdentity(alias, certificate) && tls.checkServerIdentity(host, certificate),
+  });
 }
 
 function encodeCommands(commands: readonly Arguments[]): Uint8Array {
