@@ -16,7 +16,7 @@ const SWEEPS = {
   simulator: { pattern: /^(tools\/simulator\/|long\/bugbank)/, programs: [] },
   backups: {
     pattern: /^(long\/.*(archive|s3|undo|drill|import|transfer)|tools\/archive|e2e\/backup)/,
-    programs: ['redis-server', 'weed', 'age', 'ip', 'nft'],
+    programs: ['redis-server', 'weed', 'age', 'ip', 'nft', 'openssl'],
   },
   libraries: {
     pattern: /^(redis-clients\/|long\/redis-(events|tls))/,
@@ -24,7 +24,7 @@ const SWEEPS = {
   },
   hosts: {
     pattern: /^(long|e2e)\/.*(hosts|addresses|network|one-url|sentinel|link|alerts)/,
-    programs: ['redis-server', 'ip', 'nft', 'haproxy', 'promtool', 'openssl'],
+    programs: ['redis-server', 'ip', 'nft', 'haproxy', 'promtool', 'openssl', 'go', 'mvn'],
   },
   'large-values': {
     pattern: /^long\/redis-(large|gateway)/,

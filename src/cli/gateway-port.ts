@@ -95,7 +95,8 @@ export async function preparePort(cluster: Cluster, wanted: WantedPort): Promise
   const isServed =
     running?.noPassword === (wanted.noPassword ?? false) &&
     (wanted.listen === undefined ? running.port === wanted.port : running.url !== undefined);
-  const mayStop = running !== undefined && (!isServed || wanted.listen !== undefined);
+  const mayChange = (wanted.listen ?? wanted.clusterMode) !== undefined;
+  const mayStop = running !== undefined && (!isServed || mayChange);
   if (mayStop) await requireRedisLevel(cluster);
   const configured = await configurePort(cluster, wanted);
   // Read the settings first, so that a mistake in them leaves the gateway running.

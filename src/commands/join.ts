@@ -8,6 +8,7 @@ import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { newPlacementOf, placementFlags } from '../cli/base/placement-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
+import { clusterModeFlag } from '../cli/base/gateway-flags.js';
 import { readInput } from '../cli/operations/read-input.js';
 import { planGateway, setUpGateway, wantedPortOf } from '../cli/gateway-port.js';
 import { renderJoin } from '../cli/views/render-access.js';
@@ -40,6 +41,7 @@ export default class Join extends BaseCommand {
       helpValue: '[PORT|HOST:PORT]',
       description: 'serve Redis clients here (as before, or at port 6379 of 127.0.0.1)',
     }),
+    'cluster-mode': clusterModeFlag([]),
     start: boolean({
       description: "start a client's gateway; --no-start leaves that to systemd",
       default: true,
@@ -68,6 +70,8 @@ export default class Join extends BaseCommand {
     const invitation = await invitationOf(args.invitation, flags['token-file']);
     const directory = resolve(workingDirectory(), flags.dir ?? '');
     const hasRedis = hasBareRedis || flags.redis !== undefined;
+    if (!hasRedis && flags['cluster-mode'])
+      throw usageError('join', '--cluster-mode needs --redis');
     const host = { isNode: network !== undefined, mayStart: flags.start };
     const plan = hasRedis ? await planGateway(directory, wantedPortOf(flags), host) : undefined;
     const report = await this.step('redeeming the invitation', () => {

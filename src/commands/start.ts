@@ -6,7 +6,7 @@ import {
   type DirectoryFlags,
 } from '../cli/base/cluster-command.js';
 import { ignoreSuccessorFlag, startTimeoutFlag } from '../cli/base/flags.js';
-import { noPasswordFlag } from '../cli/base/gateway-flags.js';
+import { clusterModeFlag, noPasswordFlag } from '../cli/base/gateway-flags.js';
 import {
   preparePort,
   requireNoUsers,
@@ -54,6 +54,7 @@ export default class Start extends ClusterCommand {
         'from now on, serve Redis clients here, with a password; HOST defaults to 127.0.0.1',
     }),
     'no-password': noPasswordFlag(['redis']),
+    'cluster-mode': clusterModeFlag(['redis']),
     'ignore-successor': ignoreSuccessorFlag(),
     timeout: startTimeoutFlag(),
   };

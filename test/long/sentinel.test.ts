@@ -1,61 +1,16 @@
 /** BullMQ and Celery find three hosts through Sentinel discovery, with TLS, and outlive their failures. */
 
-import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { packagePath } from '../../src/core/base/package-path.js';
 import { HostCluster } from '../support/host-cluster.js';
-import { lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
+import { lacksHosts, type Host } from '../support/hosts.js';
+import { JobApplication, lacksLibraries, PYTHON } from '../support/job-application.js';
 import { until } from '../support/until.js';
 
 const APPS = packagePath('test/redis-clients/sentinel');
-const PYTHON = packagePath('test/redis-clients/node_modules/.venv/bin/python');
-const PROGRESS_JOBS = 10;
-/** If the first Sentinel in its list is silent, Celery waits for it again on each new connection. */
-const RECOVERY_MS = 300_000;
-
-function lacksLibraries(): boolean {
-  if (existsSync(PYTHON)) return false;
-  process.stderr.write('skipped: first run node scripts/redis-clients.js --python\n');
-  return true;
-}
-
-/** The jobs that the processes of one application report. */
-class Application {
-  readonly #jobs = { added: new Set<number>(), ran: new Set<number>() };
-  readonly #processes: readonly HostProcess[];
-  #log = '';
-
-  constructor(...processes: HostProcess[]) {
-    this.#processes = processes;
-    for (const { child } of processes) {
-      child.stderr!.on('data', (chunk: Buffer) => (this.#log += chunk.toString()));
-      createInterface(child.stdout!).on('line', (line) => {
-        const [event, n] = line.split(' ');
-        if (event === 'added' || event === 'ran') this.#jobs[event].add(Number(n));
-      });
-    }
-  }
-
-  /** Waits until jobs that were added after this call have run, and returns the last one's number. */
-  async progress(): Promise<number> {
-    const wanted = Math.max(0, ...this.#jobs.added) + PROGRESS_JOBS;
-    const describeState = () => `job ${wanted}: ${this.#log.slice(-3_000)}`;
-    await until(() => Math.max(...this.#jobs.added) >= wanted, describeState);
-    await until(() => Math.max(...this.#jobs.ran) >= wanted, describeState, RECOVERY_MS);
-    expect(this.#processes.map(({ child }) => child.exitCode)).not.toContainEqual(
-      expect.any(Number),
-    );
-    return wanted;
-  }
-
-  /** The acknowledged jobs up to `last` that have not run. */
-  missing(last: number): number[] {
-    return [...this.#jobs.added].filter((n) => n <= last && !this.#jobs.ran.has(n));
-  }
-}
 
 async function startGateway(host: Host): Promise<void> {
   writeFileSync(join(host.disk, 'config/redis.toml'), `listen = "${host.name}:6379"\n`);
@@ -86,8 +41,12 @@ describe.skipIf(lacksHosts() || lacksLibraries())('BullMQ and Celery on a fourth
         C_FORCE_ROOT: '1',
       };
       const start = (...command: string[]) => app.spawn(command, { environment });
-      const bullmq = new Application(start(process.execPath, join(APPS, 'bullmq-app.js')));
-      const celery = new Application(
+      const bullmq = new JobApplication(
+        'BullMQ',
+        start(process.execPath, join(APPS, 'bullmq-app.js')),
+      );
+      const celery = new JobApplication(
+        'Celery',
         start(PYTHON, '-m', 'celery_app'),
         start(PYTHON, '-m', 'celery', '-A', 'celery_app', 'worker', '--concurrency', '1'),
       );

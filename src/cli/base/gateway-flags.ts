@@ -40,6 +40,7 @@ export function gatewayFlags(prefix: Prefix): Interfaces.FlagInput {
     ),
     'no-password': noPasswordFlag(dependsOn),
     [`${prefix}master-name`]: text('NAME', 'the name for Sentinel clients (mymaster)'),
+    'cluster-mode': clusterModeFlag(dependsOn),
   };
 }
 
@@ -48,6 +49,10 @@ export function noPasswordFlag(dependsOn: string[]) {
     description: 'let every user of this machine in, at a loopback port',
     dependsOn,
   });
+}
+
+export function clusterModeFlag(dependsOn: string[]) {
+  return boolean({ description: 'admit the clients of a Redis Cluster', allowNo: true, dependsOn });
 }
 
 /** Throws `OMNIKV_USAGE`. */
@@ -70,6 +75,7 @@ export function gatewayConfigOf(
       keyFile: flag('key'),
       passwordFile: flag('password-file'),
       masterName: flag('master-name'),
+      clusterMode: ['cluster-mode', flags['cluster-mode']],
       http: flag('http'),
     },
     workingDirectory(),

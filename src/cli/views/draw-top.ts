@@ -2,8 +2,8 @@
  * Draws the screen of `omnikv top`: throughput, the cluster, and the latest events.
  *
  * The table of nodes and the summary are always shown. The remaining rows go first to the link
- * matrix (the state of each link, by sender and receiver) if a link is faulty, then to events, and
- * then to the matrix even if all links work.
+ * matrix (the state of each link, by sender and receiver) if a link is faulty, then to the busiest
+ * clients and to events, and then to the matrix even if all links work.
  */
 
 import { decidedPerSecond } from '../../core/management/admin/events/cluster-events.js';
@@ -12,6 +12,7 @@ import { describeGateway } from '../../core/management/admin/status/gateway-over
 import { counted } from '../terminal/counted.js';
 import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.js';
 import { drawCluster, hasOddLink } from './draw-cluster.js';
+import { busyClientLines } from './draw-busy-clients.js';
 import { workloadLines } from './render-workload.js';
 import { formatDuration, printable } from '../../core/base/text.js';
 import type { Drawing } from '../terminal/output.js';
@@ -23,6 +24,8 @@ export interface Sample {
 }
 
 const SHOWN_EVENTS = 10;
+/** The busiest clients leave this many rows to the events. */
+const MIN_EVENT_ROWS = 3;
 const SHOWN_GATEWAYS = 3;
 const SHOWN_BARS = 30;
 const BARS = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'] as const;
@@ -49,8 +52,11 @@ export function drawTop(view: TopView, drawing: Drawing): string[] {
   const whole = [...drawCluster(picture, { ...drawing, hasLinks: true }), ...workload];
   // The last row is reserved for the cursor.
   const rowsLeftBy = (cluster: readonly string[]) => rows - 1 - head.length - cluster.length - 1;
-  const hasLinks = rowsLeftBy(whole) >= (hasOddLink(picture) ? -1 : SHOWN_EVENTS);
-  const cluster = hasLinks ? whole : bare;
+  const wantedRows = busyClientLines(picture, drawing).length;
+  const hasLinks = rowsLeftBy(whole) >= (hasOddLink(picture) ? -1 : SHOWN_EVENTS + wantedRows);
+  const nodes = hasLinks ? whole : bare;
+  const clientRows = rowsLeftBy(nodes) - MIN_EVENT_ROWS;
+  const cluster = [...nodes, ...busyClientLines(picture, { columns, rows: clientRows })];
   const eventRows = Math.min(rowsLeftBy(cluster), Math.max(SHOWN_EVENTS, rows - 30));
   return [...head, ...cluster, ...lastEvents(view, { columns, rows: eventRows })];
 }

@@ -84,6 +84,7 @@ export class TopRun {
       decidedIdx: last?.decidedIdx ?? 0,
       decidedPerSecond: Math.round(decidedPerSecond(whole) ?? 0),
       eventCount: this.#eventCount,
+      busyClients: this.#scene?.picture.busyClients?.map((client) => ({ ...client })) ?? [],
     };
   }
 

@@ -1,4 +1,4 @@
-/** The overview of the workload: its rates, its queues, its slow commands, the gateways and the backup. */
+/** The overview of the workload: its rates, its queues, slow commands, clients, gateways and the backup. */
 
 import type { JSX } from 'preact';
 
@@ -9,6 +9,7 @@ import type { Scene } from '../state/scene.js';
 import type { Server } from '../state/server.js';
 import { usePolled } from '../state/use-polled.js';
 import { Chart, type ChartProps } from './chart.js';
+import { ClientsCard } from './clients-card.js';
 import { QueuesCard } from './queues-card.js';
 import { SlowLogCard } from './slow-log-card.js';
 import { BackupCard, GatewaysCard, ZonesCard } from './status-cards.js';
@@ -60,6 +61,7 @@ export function Overview({ server, scenes }: OverviewProps): JSX.Element {
         <SlowLogCard entries={figures?.slowLog} />
       </div>
       <div class="column">
+        <ClientsCard {...latest} />
         <GatewaysCard {...latest} />
         <BackupCard {...latest} />
         <ZonesCard {...latest} />

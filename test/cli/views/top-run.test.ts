@@ -44,6 +44,7 @@ describe('top', () => {
       decidedIdx: 1_704,
       decidedPerSecond: 500,
       eventCount: 1,
+      busyClients: [],
     });
   });
 

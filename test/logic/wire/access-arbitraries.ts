@@ -151,6 +151,24 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     kind: kind('gatewayAssertions'),
     notice: fc.record({ host: name, place: fc.constant('1'), failureCount: uint }),
   }),
+  fc.record({
+    kind: kind('gatewayClients'),
+    notice: fc.record({
+      gateway: name,
+      clients: fc.array(
+        fc.record({
+          name,
+          user: name,
+          host: name,
+          connectionCount: uint,
+          commandsPerSecond: uint,
+          inputBytesPerSecond: uint,
+          outputBytesPerSecond: uint,
+        }),
+        { maxLength: 3 },
+      ),
+    }),
+  }),
   fc.record({ kind: kind('archiveAssertion') }),
   fc.record({ kind: kind('authorityState') }),
   fc.record({ kind: kind('rotateAuthority'), phaseIdx: uint }),

@@ -246,6 +246,11 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
     'no data',
     () => [{ kind: 'gatewayAssertions', notice: { host: 'app', place: '1', failureCount: 1 } }],
   ],
+  gatewayClients: [
+    'reader',
+    'no data',
+    () => [{ kind: 'gatewayClients', notice: { gateway: 'app/1', clients: [] } }],
+  ],
   archiveAssertion: ['admin', 'data', () => [{ kind: 'archiveAssertion' }]],
   forgetArchive: ['admin', 'data', () => [{ kind: 'forgetArchive' }]],
   backupStored: ['admin', 'data', () => [{ kind: 'backupStored', backup: 'file' }]],

@@ -28,7 +28,7 @@ describe('connection commands', () => {
     ['CLIENT SETNAME a\nCLIENT GETNAME\nCLIENT ID', '+OK\r\n$1\r\na\r\n:1\r\n'],
     [
       'CLIENT SETINFO lib-name x\nCLIENT LIST',
-      /id=1 addr=test:0 laddr=test:0 name= .* lib-name=x lib-ver=\n/,
+      /id=1 addr=test:0 laddr=test:0 name= .* lib-name=x lib-ver= tot-net-in=38 .* tot-cmds=1\n/,
     ],
     [`CLIENT SETNAME ${'a'.repeat(1_025)}`, /^-ERR Client names cannot be longer than 1024 bytes/],
     ['CLIENT HELP', /^\*17\r\n\+CLIENT <subcommand>.*\r\n\+ID\r\n/],

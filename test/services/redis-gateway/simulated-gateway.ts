@@ -78,10 +78,10 @@ export class SimulatedCluster {
     return readyLeaderOf(this.world);
   }
 
-  startGateway(limits: Partial<MemoryLimits> = {}): SimulatedGateway {
+  startGateway(limits: Partial<MemoryLimits> = {}, { clusterMode = false } = {}): SimulatedGateway {
     const id = ++this.#gatewayCount;
     const prng = this.#prng.split(`gateway ${id}`);
-    return new SimulatedGateway(this, this.#loop.startLife(), { id, prng, limits });
+    return new SimulatedGateway(this, this.#loop.startLife(), { id, prng, limits, clusterMode });
   }
 
   /** Lets virtual time pass until the promise has settled. */
@@ -119,7 +119,7 @@ export class SimulatedGateway {
     readonly cluster: SimulatedCluster,
     /** The gateway's process, which a test can stop and resume. */
     readonly life: Life,
-    options: Pick<GatewayProcessOptions, 'id' | 'prng' | 'limits'>,
+    options: Pick<GatewayProcessOptions, 'id' | 'prng' | 'limits' | 'clusterMode'>,
   ) {
     const { client, gateway } = startGatewayProcess({
       ...options,

@@ -114,6 +114,33 @@ describe('INFO', () => {
     expect(await info('stats')).toMatchObject({ expired_keys: '12' });
   });
 
+  test('counts the hashes with expiring fields, and each expired field once', async () => {
+    await redis.run(
+      'HSET h a 1 b 2 c 3',
+      'HPEXPIRE h 50 FIELDS 2 a b',
+      'HSETEX g PX 50 FIELDS 1 a 1',
+    );
+    expect(await info('keyspace')).toEqual({ db0: 'keys=2,expires=0,avg_ttl=0,subexpiry=2' });
+    await cluster.pass(1_000);
+    for (let ttlMs = 1; ttlMs <= 10; ttlMs++) {
+      await redis.run(`HSETEX h PX ${ttlMs} FIELDS 1 d 4`);
+      await cluster.pass(ttlMs + 1);
+      await redis.run('HDEL h d');
+    }
+    expect(await info('keyspace stats')).toMatchObject({
+      db0: 'keys=1,expires=0,avg_ttl=0,subexpiry=0',
+      expired_subkeys: '13',
+    });
+  });
+
+  test('counts the clients that watch keys', async () => {
+    const watcher = gateway.connect();
+    await watcher.run('WATCH a b', 'WATCH a');
+    expect(await info('clients')).toMatchObject({ watching_clients: '1', total_watched_keys: '2' });
+    await watcher.run('UNWATCH');
+    expect(await info('clients')).toMatchObject({ watching_clients: '0', total_watched_keys: '0' });
+  });
+
   test('shows a user with a prefix no counter of others', async () => {
     await redis.run('GET a');
     expect(Object.keys(await info('all', await gateway.logIn(shop))).join()).not.toMatch(
@@ -345,7 +372,7 @@ test('the probes of monitoring tools get an answer or advice', async () => {
 test('CLIENT KILL MAXAGE closes only the old connections', async () => {
   const own = cluster.startGateway();
   const old = own.connect();
-  await cluster.pass(2_000);
+  await cluster.pass(2_001);
   const young = own.connect();
   expect(await own.connect().run('CLIENT KILL MAXAGE 2')).toEqual([1]);
   await cluster.pass(10);

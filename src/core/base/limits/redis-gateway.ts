@@ -64,6 +64,8 @@ export const MAX_REDIS_COMMANDS_BEFORE_AUTH = 100;
 export const MAX_REDIS_CONNECTIONS_BEFORE_AUTH = 2_048;
 /** How often a gateway asks whether its connected users still exist. */
 export const REDIS_USER_CHECK_MS = 500;
+/** How many of its busiest clients a gateway reports each second. */
+export const REPORTED_BUSY_CLIENTS = 10;
 /** How often a gateway announces itself for Sentinel discovery, and how long that lasts. */
 export const REDIS_ANNOUNCE_MS = 1_000;
 export const REDIS_ANNOUNCEMENT_TTL_MS = 5_000;

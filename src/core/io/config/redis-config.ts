@@ -28,6 +28,8 @@ export interface RedisConfig {
   readonly keyFile?: string | undefined;
   readonly http?: HttpAddress | undefined;
   readonly masterName?: string | undefined;
+  /** The gateways appear as a Redis Cluster of one shard. */
+  readonly clusterMode?: boolean | undefined;
 }
 
 interface Setting<Value> {
@@ -82,6 +84,7 @@ const SETTINGS: { readonly [Name in keyof RedisConfig]-?: Setting<RedisConfig[Na
     read: (value) =>
       typeof value === 'string' && /^[\w.-]{1,64}$/.test(value) ? value : undefined,
   },
+  clusterMode: { key: 'cluster_mode', ...SWITCH },
   http: {
     key: 'http',
     allowed: ALLOWED_HTTP_ADDRESS,

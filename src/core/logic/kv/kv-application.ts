@@ -172,7 +172,8 @@ export class KvApplication implements Application {
     this.#redis.advance(nowMs, (db, key) => {
       this.#observer.onEffect?.(index, { kind: 'drop', db, key, isExpired: true });
     });
-    this.#redis.advanceFields(nowMs, (db, key, isGone) => {
+    this.#redis.advanceFields(nowMs, (db, key, isGone, fieldCount) => {
+      this.#observer.onFieldsExpired?.(db, fieldCount);
       const edit = { kind: 'hashEnd', beforeMs: nowMs } as const;
       this.#observer.onEffect?.(index, { kind: 'edit', db, key, edit });
       if (isGone) this.#observer.onEffect?.(index, { kind: 'drop', db, key, isExpired: false });

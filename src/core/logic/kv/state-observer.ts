@@ -21,6 +21,8 @@ export interface StateObserver {
    * native delete removes, is reported as a `drop`.
    */
   onEffect?(index: number, effect: Effect): void;
+  /** A clock entry has ended this many fields of a hash. */
+  onFieldsExpired?(db: number, count: number): void;
   /**
    * The ticket (a client's place in a lock's queue) has begun to hold its lock after waiting, or
    * has ended.

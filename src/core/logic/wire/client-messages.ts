@@ -6,6 +6,7 @@
  * request.
  */
 
+import type { TrafficNotice } from './client-traffic.js';
 import type { ArchiveLocation, AssertionNotice, GatewayNotice } from './node-status.js';
 import type { ErrorId } from '../../base/errors.js';
 import type { ClientCommand, CommandReply } from '../kv/operations/command.js';
@@ -91,6 +92,8 @@ export type ClientRequestBody =
   | { readonly kind: 'gatewayReport'; readonly notice: GatewayNotice }
   /** Follows a `gatewayReport`, with the number of assertions that have failed in that gateway. */
   | { readonly kind: 'gatewayAssertions'; readonly notice: AssertionNotice }
+  /** A gateway's busiest clients. */
+  | { readonly kind: 'gatewayClients'; readonly notice: TrafficNotice }
   /** Tells the node that an archiver is stopping because an assertion has failed (Y15). */
   | { readonly kind: 'archiveAssertion' }
   /** Records that the cluster has no archive, until an archiver reads the log again (Y11). */

@@ -3,6 +3,7 @@
  * may be added but never removed. Ballots are formatted as human-readable strings.
  */
 
+import type { ReportedTraffic } from './client-traffic.js';
 import type { ReplacementStatus } from '../kv/redis/replacement.js';
 import type { Configuration } from '../../base/membership.js';
 import type { DiskFault } from './disk-fault.js';
@@ -86,6 +87,8 @@ export interface NodeStatus {
   readonly redis?: GatewayStatus | undefined;
   /** Absent before protocol 12, and for a credential with a prefix. */
   readonly reportedGateways?: readonly ReportedGateway[] | undefined;
+  /** Absent before protocol 13. A credential with a prefix sees only its own gateways (G90). */
+  readonly clientTraffic?: readonly ReportedTraffic[] | undefined;
   /** The assertions that have failed since the node started (G76). Older nodes omit this field. */
   readonly assertionFailureCount?: number;
   /** Absent if there is nothing to say about the certificate authority. */

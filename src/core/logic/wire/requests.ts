@@ -47,6 +47,7 @@ import type {
   ScanRange,
 } from './client-messages.js';
 import { auditOfOperation, detailsOfOffer, type AuditedRequest } from './audit-details.js';
+import { trafficNotice } from './client-traffic.js';
 import { assertionNotice, gatewayNotice } from './gateway-notice-codec.js';
 import {
   COORDINATION_VERSION,
@@ -582,6 +583,19 @@ export const REQUESTS = {
     reachOf: () => NO_DATA,
     write: (writer, body) => assertionNotice.write(writer, body.notice),
     read: (reader) => ({ kind: 'gatewayAssertions', notice: assertionNotice.read(reader) }),
+  },
+  gatewayClients: {
+    code: 69,
+    sinceVersion: OPERATOR_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'reader',
+    audit: 'never',
+    reachOf: () => NO_DATA,
+    write: (writer, body) => trafficNotice.write(writer, body.notice),
+    read: (reader) => ({ kind: 'gatewayClients', notice: trafficNotice.read(reader) }),
   },
   archiveAssertion: {
     code: 55,

@@ -7,7 +7,6 @@
  * requests in flight.
  */
 
-import { unreachable } from '../../base/assert.js';
 import { holderOf } from '../../base/identity.js';
 import { valueSizeBytes } from '../../logic/kv/model/value.js';
 import { hasSeveralPrefixes } from '../../logic/kv/model/access.js';
@@ -43,6 +42,7 @@ import { BusyNotices } from './busy-notices.js';
 import type { BackupWatch } from './monitor/backup-watch.js';
 import type { ReportedGateways } from './monitor/reported-gateways.js';
 import type { RequestMeter } from './monitor/request-meter.js';
+import type { TrafficReports } from './monitor/traffic-reports.js';
 import {
   forOlderClient,
   forOlderGateway,
@@ -70,13 +70,14 @@ export interface ClientServiceOptions {
   /** Whether this node leads and the write does not fit the quota in the applied state. */
   readonly exceedsQuota: (operation: Operation) => boolean;
   /** Returns the `NodeStatus` as JSON, with or without the store's digests and other clients. */
-  readonly describeStatus: (seesAll: boolean) => string;
+  readonly describeStatus: (seesAll: boolean, credential: string) => string;
   /** Returns the node's recent events as JSON. */
   readonly describeEvents: () => string;
   readonly newDownload: () => SnapshotDownload;
   readonly reloadFaults: () => void;
   readonly backups?: Pick<BackupWatch, 'receive' | 'recordAssertion'> | undefined;
   readonly gateways?: ReportedGateways | undefined;
+  readonly traffic?: TrafficReports | undefined;
   readonly requestDigest: (atIdx: number) => void;
   /** Proposes new members. Returns why not, or undefined if they were proposed. */
   readonly reconfigure: (change: Reconfiguration) => Refusal | undefined;
@@ -113,6 +114,7 @@ type ReportKind =
   | 'archiveLocation'
   | 'archiveAssertion'
   | 'gatewayReport'
+  | 'gatewayClients'
   | 'gatewayAssertions';
 
 export class ClientService {
@@ -242,7 +244,10 @@ export class ClientService {
       case 'ping':
         break;
       case 'status':
-        reply({ kind: 'status', json: options.describeStatus(this.#seesAllKeys(serial)) });
+        reply({
+          kind: 'status',
+          json: options.describeStatus(this.#seesAllKeys(serial), holderOf(connection.caller)),
+        });
         return;
       case 'events':
         reply({ kind: 'events', json: options.describeEvents() });
@@ -269,16 +274,8 @@ export class ClientService {
       case 'abandon':
         reply(unlessRefused(options.abandon(body), { kind: 'pong' }));
         return;
-      case 'backupStored':
-      case 'archiveReport':
-      case 'archiveLocation':
-      case 'archiveAssertion':
-      case 'gatewayReport':
-      case 'gatewayAssertions':
-        this.#noteReport(connection, body);
-        break;
       default:
-        unreachable(body);
+        this.#noteReport(connection, body);
     }
     reply({ kind: 'pong' });
   }
@@ -296,8 +293,10 @@ export class ClientService {
   }
 
   #noteReport(connection: AcceptedClient, body: RequestOf<ReportKind>): void {
-    const { backups, gateways } = this.#options;
+    const { backups, gateways, traffic } = this.#options;
     if (body.kind === 'gatewayReport') gateways?.record(holderOf(connection.caller), body.notice);
+    else if (body.kind === 'gatewayClients')
+      traffic?.record(holderOf(connection.caller), body.notice);
     else if (body.kind === 'gatewayAssertions')
       gateways?.recordAssertions(holderOf(connection.caller), body.notice);
     else if (body.kind === 'archiveAssertion') backups?.recordAssertion();

@@ -51,6 +51,7 @@ import { Lockouts } from './monitor/lockouts.js';
 import { NodeMonitor } from './monitor/node-monitor.js';
 import { QuorumWatch } from './monitor/quorum-watch.js';
 import { ReportedGateways } from './monitor/reported-gateways.js';
+import { TrafficReports } from './monitor/traffic-reports.js';
 import { RequestMeter } from './monitor/request-meter.js';
 import { SymptomWatch } from './monitor/symptom-watch.js';
 import { ZoneWatch } from './monitor/zone-watch.js';
@@ -94,6 +95,7 @@ export class ServerNode {
   readonly access: NodeAccess;
   readonly #authority: NodeAuthority;
   readonly #reportedGateways = new ReportedGateways(nodeClock);
+  readonly #traffic = new TrafficReports(nodeClock);
   readonly #lockouts = new Lockouts(nodeClock);
   readonly #options: ServerNodeOptions;
   readonly #storage: PersistentStorage<Uint8Array>;
@@ -321,6 +323,7 @@ export class ServerNode {
         supervision: this.#options.supervision,
         metrics: (showsOthers) => this.monitor.metrics(showsOthers),
         gateways: this.#reportedGateways,
+        traffic: this.#traffic,
         whyWaiting: () => this.#founding?.whyWaiting,
         members: () => this.access.members(),
         invite: (invitation) => this.access.invitations.create(invitation),
@@ -331,7 +334,7 @@ export class ServerNode {
         exceedsQuota: (operation) =>
           this.#stateMachine.store.exceedsQuota(operation, this.#stateMachine.appliedIdx) &&
           this.#replica.status().isServing,
-        describeStatus: (seesAll) => this.#describeStatus(seesAll),
+        describeStatus: (seesAll, credential) => this.#describeStatus(seesAll, credential),
         describeEvents: () => logger.describe(),
         newDownload: () => new SnapshotDownload(dataPath, nodeScheduler),
         reloadFaults: () => this.#faults.reload(),
@@ -607,7 +610,7 @@ export class ServerNode {
     return seesAll ? archive : archive && { ...archive, location: undefined };
   }
 
-  #describeStatus(seesAll: boolean): string {
+  #describeStatus(seesAll: boolean, credential: string): string {
     const { config, version } = this.#options;
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
     const whyNotListening = this.#network?.whyWaiting;
@@ -645,6 +648,7 @@ export class ServerNode {
       whyNotListening,
       redis: this.gateway.status(),
       reportedGateways: seesAll ? this.#reportedGateways.list() : undefined,
+      clientTraffic: this.#traffic.list(seesAll ? undefined : credential),
       assertionFailureCount: this.#replica.assertions.count,
       authority: this.#authority.status(),
       warnings: [

@@ -200,7 +200,8 @@ function primariesOf(ranges: readonly Answer[][], seed: RedisAddress): Map<strin
       string | undefined
     >;
     // Without an endpoint, a client uses the host that it has asked. `?` stands for a missing name.
-    const named = (endpoint === '?' ? ip : endpoint) || seed.host;
+    const given = (endpoint === '?' ? ip : endpoint) ?? '';
+    const named = given === '' ? seed.host : given;
     const host = seed.isTls && isIP(named) !== 0 && hostname ? hostname : named;
     const scheme = seed.name.slice(0, seed.name.indexOf('//'));
     const name = `${scheme}//${formatEndpoint(tcpEndpoint(host, port))}`;

@@ -37,6 +37,8 @@ import {
 export interface RedisDatabase {
   readonly size: number;
   readonly expiringCount: number;
+  /** The hashes that have a field with a TTL. */
+  readonly expiringHashCount: number;
   /** What the keys count under the quota. */
   readonly usedBytes: number;
   /** Later effects may edit a collection in place, unless `RedisData.pin` is called first. */
@@ -84,6 +86,10 @@ export class Database implements RedisDatabase {
 
   get expiringCount(): number {
     return this.#expiring.tree.size;
+  }
+
+  get expiringHashCount(): number {
+    return this.#hashes.tree.size;
   }
 
   get usedBytes(): number {

@@ -13,6 +13,7 @@ import {
 } from '../model/format-constants.js';
 import { Database, type RedisDatabase } from './database.js';
 import type { StoredKey } from './directory/key-directory.js';
+import type { Collection } from './model/effect.js';
 import { fieldExpiriesOf } from './model/values.js';
 
 export type { RedisDatabase } from './database.js';
@@ -172,7 +173,7 @@ export class RedisData {
   /** Like `advance`, for the fields of hashes (V19). `isGone` says that the hash has no field left. */
   advanceFields(
     nowMs: number,
-    onEnded: (db: number, key: ByteString, isGone: boolean) => void,
+    onEnded: (db: number, key: ByteString, isGone: boolean, fieldCount: number) => void,
   ): void {
     this.startFieldTtls(nowMs, Infinity);
     for (let left = MAX_EXPIRED_PER_ENTRY; left > 0;) {
@@ -185,8 +186,10 @@ export class RedisData {
       const { key } = database.firstFieldDeadline!;
       const expiries = () => fieldExpiriesOf(database.get(key)?.value);
       if (isDue(expiries()!.nextDeadline, nowMs)) {
+        const sizeOf = () => (database.get(key)?.value as Collection | undefined)?.size ?? 0;
+        const oldSize = sizeOf();
         this.writable(db).edit(key, [{ kind: 'hashEnd', beforeMs: nowMs }]);
-        onEnded(db, key, expiries() === undefined);
+        onEnded(db, key, expiries() === undefined, oldSize - sizeOf());
       }
       const fields = expiries()?.ended(left) ?? [];
       for (const field of fields) this.writable(db).edit(key, [{ kind: 'hashRemove', field }]);

@@ -133,6 +133,9 @@ export const HIDDEN = {
   keyCounts: read('omnikv.keycounts', '0.3.0', NO_ARGUMENTS, listOf(integer)),
   eviction: read('omnikv.eviction', '0.4.0', NO_ARGUMENTS, evictionFigures),
   lookupCounts: read('omnikv.lookups', '0.4.0', NO_ARGUMENTS, lookupCounts),
+  /** Returns, for each database, the number of its hashes that have a field with a TTL. */
+  expiringHashCounts: read('omnikv.expiringhashes', '0.6.0', NO_ARGUMENTS, listOf(integer)),
+  expiredFieldCount: read('omnikv.expiredfields', '0.6.0', NO_ARGUMENTS, integer),
   callCounts: read('omnikv.calls', '0.4.0', NO_ARGUMENTS, callLines),
   resetCounts: read('omnikv.resetcounts', '0.4.0', NO_ARGUMENTS, done),
   /** Logs a gateway's command if it is slow. Returns the stored threshold, or null for the default. */

@@ -14,9 +14,16 @@ function keyCounts(context: Context): Reply {
   }).flat();
 }
 
+function expiringHashCounts(context: Context): Reply {
+  return Array.from({ length: REDIS_DATABASES }, (_, index) =>
+    (context.rights.db ?? index) === index ? context.database(index).counts().expiringHashCount : 0,
+  );
+}
+
 export const FIGURE_COMMANDS: readonly Command[] = [
   hiddenCommand(HIDDEN.usage, (_args, { usage }) => [usage.usedBytes, usage.quotaBytes ?? 0]),
   hiddenCommand(HIDDEN.keyCounts, (_args, context) => keyCounts(context)),
+  hiddenCommand(HIDDEN.expiringHashCounts, (_args, context) => expiringHashCounts(context)),
   hiddenCommand(HIDDEN.isUpgraded, (_args, context) => Number(context.allowsLevel(RECOVERY_LEVEL))),
   EVICTION_COMMAND,
 ];

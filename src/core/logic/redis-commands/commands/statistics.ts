@@ -121,6 +121,10 @@ export const SLOWLOG_COMMAND = readCommand('slowlog', -2, slowLog, {
 
 export const COUNTER_SERVICES: readonly Command[] = [
   hiddenCommand(HIDDEN.lookupCounts, lookupCounts),
+  hiddenCommand(
+    HIDDEN.expiredFieldCount,
+    (_args, context) => countersOf(context).expiredFieldCount,
+  ),
   hiddenCommand(HIDDEN.callCounts, callCounts),
   hiddenCommand(HIDDEN.logSlow, logSlow),
   hiddenCommand(HIDDEN.resetCounts, resetCounts),

@@ -69,7 +69,7 @@ export interface ViewOwner extends Meter {
   /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */
   removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean;
   /** Ends the overdue fields of a hash. `expiry` is the earliest of their deadlines. */
-  endOverdueFields(db: Database, key: ByteString, expiry: Expiry): void;
+  endOverdueFields(db: Database, key: ByteString, expiry: Expiry, oldSize: number): void;
 }
 
 const LOOKUP_WORK = 20;
@@ -320,7 +320,7 @@ export class DatabaseView implements Database {
   #withoutOverdueFields(key: ByteString, entry: RedisEntry): RedisEntry | undefined {
     const deadline = fieldExpiriesOf(entry.value)?.nextDeadline;
     if (deadline === undefined || !isDue(deadline, this.#owner.logMs)) return entry;
-    this.#owner.endOverdueFields(this, key, deadline);
+    this.#owner.endOverdueFields(this, key, deadline, (entry.value as Collection).size);
     return this.#owner.overlay.find(this.index, key);
   }
 

@@ -77,6 +77,7 @@ export class Recorder {
   #lastEndMs: number | undefined;
   #hitCount = 0;
   #missCount = 0;
+  #expiredFieldCount = 0;
   #countsLookups = false;
   /** A command may look a key up several times in a row, for its value and for its TTL. */
   #lastKey: ByteString | undefined;
@@ -119,6 +120,11 @@ export class Recorder {
     else this.#missCount++;
   }
 
+  /** The unit has ended overdue fields of a hash before a clock entry did. */
+  noteExpiredFields(count: number): void {
+    this.#expiredFieldCount += count;
+  }
+
   finish(outcome: Outcome, rights: Rights): void {
     const unit = this.#unit;
     const call = this.#call;
@@ -133,6 +139,7 @@ export class Recorder {
     else if (outcome.kind === 'discarded') this.#noteDiscard(unit, call, outcome.error, durationMs);
     else if (outcome.kind === 'reply' && isError(outcome.reply)) call.pending.failedCalls++;
     this.#addCounts(unit);
+    if (outcome.kind !== 'discarded') this.#statistics.expiredFieldCount += this.#expiredFieldCount;
     if (durationMs >= this.slowerThanMs) this.#logSlow(unit, rights, durationMs);
     this.abandon();
     // After a long unit, copying its large result could take long too.
@@ -146,7 +153,7 @@ export class Recorder {
     }
     if (this.#slow.length > 0) this.#slow = [];
     this.#unit = this.#call = this.#lastKey = this.#lastEndMs = undefined;
-    this.#hitCount = this.#missCount = 0;
+    this.#hitCount = this.#missCount = this.#expiredFieldCount = 0;
     this.#countsLookups = false;
   }
 

@@ -152,9 +152,9 @@ export class RedisOverlay {
     return this.#state.nextDeadlineMs < logMs;
   }
 
-  counts(db: number): { readonly keyCount: number; readonly expiringCount: number } {
-    const { keyCount, expiringCount } = this.#layerOf(db);
-    return { keyCount, expiringCount };
+  counts(db: number): Record<'keyCount' | 'expiringCount' | 'expiringHashCount', number> {
+    const { keyCount, expiringCount, base } = this.#layerOf(db);
+    return { keyCount, expiringCount, expiringHashCount: base?.expiringHashCount ?? 0 };
   }
 
   usedBytesOf(db: number): number {

@@ -378,7 +378,7 @@ export class UnitContext implements Context, ViewOwner {
     return mode === 'round' || overdueKeys?.add(db, key, expiry) === true;
   }
 
-  endOverdueFields(db: Database, key: ByteString, expiry: Expiry): void {
+  endOverdueFields(db: Database, key: ByteString, expiry: Expiry, oldSize: number): void {
     if (this.#scope.mode !== 'round') {
       // The read waits as it does for an overdue key, and its results are thrown away.
       this.removeOverdue(db.index, key, expiry);
@@ -388,6 +388,7 @@ export class UnitContext implements Context, ViewOwner {
     const edit = { kind: 'hashEnd', beforeMs: this.logMs } as const;
     const { size } = this.emit({ kind: 'edit', db: db.index, key, edit })!;
     this.#lastEffect = undefined;
+    this.#scope.recorder?.noteExpiredFields(oldSize - size);
     this.notify('hash', 'hexpired', key, db);
     if (size === 0) this.notify('generic', 'del', key, db);
   }

@@ -227,8 +227,13 @@ export interface Context extends Meter {
  */
 export interface Database {
   readonly index: number;
-  /** The number of keys, and of those with a TTL. */
-  counts(): { readonly keyCount: number; readonly expiringCount: number };
+  counts(): {
+    readonly keyCount: number;
+    /** The keys with a TTL. */
+    readonly expiringCount: number;
+    /** The hashes that have a field with a TTL. This count omits changes that are not applied yet. */
+    readonly expiringHashCount: number;
+  };
   get(key: ByteString): RedisValue | undefined;
   /** Like `get`, but the LRU policies do not count it as a use. */
   peek(key: ByteString): RedisValue | undefined;

@@ -9,11 +9,12 @@ export class NodeStatistics {
   hitCount = 0;
   missCount = 0;
   expiredCount = 0;
+  expiredFieldCount = 0;
 
   /** CONFIG RESETSTAT leaves the slow log alone, as in Redis. */
   reset(): void {
     this.commands.reset();
-    this.hitCount = this.missCount = this.expiredCount = 0;
+    this.hitCount = this.missCount = this.expiredCount = this.expiredFieldCount = 0;
   }
 }
 

@@ -17,6 +17,8 @@ import type { Standing } from '../nodes/current-members.js';
 import { lacksDiskSpace, type ClusterStatus, type NodeView } from './cluster-status.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
+import type { ClientTraffic } from '../../../logic/wire/client-traffic.js';
+import { busyClientsOf } from './busy-clients.js';
 import { gatewaysOf, type GatewayOverview } from './gateway-overview.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
 import { archiveOf, archiveWarning } from './archive-health.js';
@@ -130,6 +132,8 @@ export interface ClusterOverview {
   readonly archiveWarning?: string | undefined;
   /** Absent if no node reports a Redis gateway. */
   readonly gateways?: readonly GatewayOverview[];
+  /** Absent if no gateway reports an active client. */
+  readonly busyClients?: readonly ClientTraffic[];
   /** Absent if no member has a zone. */
   readonly zones?: ZoneOverview;
 }
@@ -144,6 +148,7 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const outsiders = status.nodes.flatMap((view) => nonMemberOf(view, facts));
   const configurationId = status.configuration?.configurationId;
   const gateways = gatewaysOf(status.nodes);
+  const busyClients = busyClientsOf(status.nodes);
   const archive = archiveOf(status);
   const leading = nodes.find(({ pid }) => pid === leader);
   const zones = zoneOverviewOf(
@@ -158,6 +163,7 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
     ...(zones && { zones }),
     ...(archive && { archive, archiveWarning: archiveWarning(archive) }),
     ...(gateways.length > 0 && { gateways }),
+    ...(busyClients.length > 0 && { busyClients }),
     ...(diskFaults.length > 0 && { diskFaults }),
     difference,
     keyCount: storeOf(status)?.keyCount,

@@ -24,6 +24,7 @@ export interface GatewaySettings {
   readonly network?: GatewayNetwork | undefined;
   /** The name under which Sentinel clients look for the cluster. */
   readonly masterName?: string | undefined;
+  readonly clusterMode?: boolean | undefined;
   /** Where the gateway serves its own metrics and health checks. */
   readonly http?: RedisConfig['http'];
 }
@@ -127,10 +128,17 @@ function settingsOf(
   config: RedisConfig,
   sources: PasswordSources,
 ): GatewaySettings {
-  const { port, noPassword, masterName, http } = config;
+  const { port, noPassword, masterName, clusterMode, http } = config;
   const network = gatewayNetwork(config, cluster);
+  if (clusterMode === true && (port ?? network) === undefined) {
+    const message =
+      'cluster mode needs a port, because cluster clients dial the addresses that it names';
+    throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
+      suggestions: ['omnikv start --redis PORT --cluster-mode'],
+    });
+  }
   const password = passwordOf(config, sources, reachesOtherHosts(network));
-  return { port, password, noPassword, network, masterName, http };
+  return { port, password, noPassword, network, masterName, clusterMode, http };
 }
 
 function passwordFileOf({ passwordFile }: RedisConfig, flags: RedisConfig): string | undefined {

@@ -23,8 +23,8 @@ import { findGateway, type PlacedCluster } from './gateway-record.js';
 
 const PASSWORD_FILE = 'config/gateway.password';
 
-/** What `--redis` and `--no-password` ask for. Without `port` and `listen`, the configured port stays. */
-export type WantedPort = Pick<RedisConfig, 'port' | 'listen' | 'noPassword'>;
+/** What `--redis` and its companions ask for. The configured port and mode stay unless they are given. */
+export type WantedPort = Pick<RedisConfig, 'port' | 'listen' | 'noPassword' | 'clusterMode'>;
 
 export interface ConfiguredPort {
   /** The address that clients dial. */
@@ -50,6 +50,8 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
     readTemplate(fileSystem, 'redis.toml');
   let text = withSetting(before, 'port', config.port);
   text = withSetting(text, 'no_password', config.noPassword);
+  // Release 0.5.0 rejects this key, so it becomes a comment when the mode is off.
+  text = withSetting(text, 'cluster_mode', config.clusterMode === true ? true : undefined);
   if (wanted.listen !== undefined) text = withSetting(text, 'listen', wanted.listen);
   const passwordFile =
     config.noPassword === true

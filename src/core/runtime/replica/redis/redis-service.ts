@@ -116,6 +116,9 @@ export class RedisService {
       },
       onRedisEntry: (index) => (this.#commandIdx = index),
       onEffect: (index, effect) => this.#onEffect(index, effect),
+      onFieldsExpired: (db, count) => {
+        if (db < REDIS_DATABASES) this.#statistics.expiredFieldCount += count;
+      },
       onLoaded: (appliedIdx) => {
         this.#changeLog &&= new ChangeLog(appliedIdx);
         this.events.restartAt(appliedIdx);

@@ -21,6 +21,7 @@ export interface GatewayProcessOptions {
   readonly life: Life;
   readonly prng: Prng;
   readonly limits?: Partial<MemoryLimits>;
+  readonly clusterMode?: boolean;
   /** Sees each request without its retries. If it returns an error, the request fails unsent. */
   readonly onRequest?: (request: Request) => OmnikvError | undefined;
   /** Sees each request that is sent to a node, including the retries. */
@@ -49,6 +50,7 @@ export function startGatewayProcess(options: GatewayProcessOptions): {
     logger: { info: onLog, warn: onLog, error: onLog },
     version: '1.2.3',
     password: undefined,
+    clusterMode: options.clusterMode,
     maxConnections: 20_000,
     memoryLimits: { ...DEFAULT_MEMORY_LIMITS, ...options.limits },
   });

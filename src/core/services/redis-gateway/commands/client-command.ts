@@ -21,7 +21,7 @@ import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_REDIS_NAME_BYTES } from '../../../base/
 import { Encoded, NO_REPLY, type Answer } from '../model/connection.js';
 import { encodeError, encodeReply } from '../model/encode-reply.js';
 import { copyOf } from '../model/units.js';
-import { lineOf } from './client-line.js';
+import { infoLineOf, listLineOf } from './client-line.js';
 import {
   userNameOf,
   visibleClients,
@@ -33,7 +33,7 @@ import { withSubcommands } from './subcommands.js';
 import { describeTracking, redirectOf, setCaching, setTracking } from './tracking-commands.js';
 
 /** A line of CLIENT LIST without the names that the client has chosen. */
-const LINE_BYTES = 256;
+const LINE_BYTES = 320;
 
 type Filter = (client: ClientState) => boolean;
 type ListFilter = (client: Omit<ListedClient, 'line'>) => boolean;
@@ -117,7 +117,7 @@ function describe(
   if (sizeBytes > caller.gateway.limits.unansweredBudgetBytes) {
     return errorReply('ERR the list of clients is too large; use CLIENT LIST ID or TYPE');
   }
-  return { kind: 'verbatim', text: clients.map(lineOf).concat(lines).join('') };
+  return { kind: 'verbatim', text: clients.map(listLineOf).concat(lines).join('') };
 }
 
 function killFilterOf(option: string, value: ByteString, users: ReadonlySet<ByteString>): Filter {
@@ -225,7 +225,7 @@ const SUBCOMMANDS = withSubcommands('client', {
   getname: { arity: 2, run: (_args, { settings: { name } }) => (name === '' ? null : name) },
   setname: { arity: 3, usage: '<name>', run: setName },
   setinfo: { arity: 4, usage: '(LIB-NAME|LIB-VER) <value>', run: setInfo },
-  info: { arity: 2, run: (_args, client) => ({ kind: 'verbatim', text: lineOf(client) }) },
+  info: { arity: 2, run: (_args, client) => ({ kind: 'verbatim', text: infoLineOf(client) }) },
   list: { arity: -2, usage: '[TYPE <type>|ID <id> ...]', hints: ['@admin'], run: list },
   kill: {
     arity: -3,

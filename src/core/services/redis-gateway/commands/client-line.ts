@@ -47,8 +47,15 @@ function join(fields: Readonly<Record<string, string | number>>): ByteString {
     .join(' ');
 }
 
-export function lineOf(client: ClientState): ByteString {
+/** CLIENT INFO lacks the counters of CLIENT LIST, because go-redis 9.7 rejects unknown fields there. */
+export function infoLineOf(client: ClientState): ByteString {
   return `id=${client.id} ${join(fieldsOf(client))}\n`;
+}
+
+export function listLineOf(client: ClientState): ByteString {
+  const { inputBytes, outputBytes, commandCount } = client.traffic;
+  const counters = `tot-net-in=${inputBytes} tot-net-out=${outputBytes} tot-cmds=${commandCount}`;
+  return `id=${client.id} ${join(fieldsOf(client))} ${counters}\n`;
 }
 
 /** The line for other gateways. It has no id, and no field that changes with every command. */

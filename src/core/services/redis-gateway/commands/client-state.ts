@@ -1,6 +1,7 @@
 /** What the connection commands see of a connection and of the gateway that serves it. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { TcpEndpoint } from '../../../base/endpoint.js';
 import type { Grouped } from '../../../logic/redis-commands/model/command-groups.js';
 import type { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
 import type { Discovery } from '../events/discovery.js';
@@ -70,6 +71,9 @@ export interface GatewayState {
   readonly guesses: GuessThrottle;
   /** The name by which Sentinel clients ask for the master. */
   readonly masterName: string;
+  readonly mode: 'standalone' | 'cluster';
+  /** The loopback port of a gateway that announces another address. */
+  readonly localPort: TcpEndpoint | undefined;
   /** Undefined if the gateway has no TCP port. */
   readonly discovery: Discovery | undefined;
   /** Undefined if the gateway has no password of its own. */
@@ -92,6 +96,9 @@ export interface ClientState extends Caller, Subscriber, Monitor {
   readonly connectedAtMs: number;
   readonly activeAtMs: number;
   readonly lastCommand: string;
+  /** What the connection has carried since it began. A command counts when it is answered. */
+  readonly traffic: { commandCount: number; inputBytes: number; outputBytes: number };
+  readonly watchedKeyCount: number;
   /** The command that is blocked, if there is one. */
   readonly waiter: Waiter | undefined;
   /** See `Pipeline.awaitFirstAttempt`. */

@@ -30,7 +30,7 @@ async function fixedSettings(
   const usage = wantsQuota ? (await readFigures(client)).usage : undefined;
   const settings = {
     appendonly: 'yes',
-    'cluster-enabled': 'no',
+    'cluster-enabled': gateway.mode === 'cluster' ? 'yes' : 'no',
     databases: REDIS_DATABASES,
     maxclients: gateway.maxConnections,
     ...(usage && { maxmemory: usage.quotaBytes }),

@@ -133,7 +133,7 @@ async function hello(args: Arguments, client: ClientState): Promise<Reply> {
     version: redisVersion,
     proto: client.protocol,
     id: client.id,
-    mode: 'standalone',
+    mode: client.gateway.mode,
     role: 'master',
     modules: [],
   };

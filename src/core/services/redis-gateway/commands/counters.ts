@@ -23,10 +23,18 @@ function ask<Value>(
 
 /** Resolves to no fields if the leader does not answer in time. */
 export async function readLookupFields(client: ClientState): Promise<Fields> {
-  const counts = await ask(HIDDEN.lookupCounts, client);
+  const [counts, fieldCount] = await Promise.all([
+    ask(HIDDEN.lookupCounts, client),
+    ask(HIDDEN.expiredFieldCount, client),
+  ]);
   if (counts === undefined) return {};
   const { expiredCount, hitCount, missCount } = counts;
-  return { expired_keys: expiredCount, keyspace_hits: hitCount, keyspace_misses: missCount };
+  return {
+    ...(fieldCount !== undefined && { expired_subkeys: fieldCount }),
+    expired_keys: expiredCount,
+    keyspace_hits: hitCount,
+    keyspace_misses: missCount,
+  };
 }
 
 /** Adds the leader's counts of commands to those of the gateway. */

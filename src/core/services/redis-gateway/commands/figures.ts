@@ -16,6 +16,8 @@ export interface Figures {
   readonly usage?: { readonly usedBytes: number; readonly quotaBytes: number } | undefined;
   /** For each database, the number of its keys and of those with a TTL. */
   readonly keyCounts?: readonly number[] | undefined;
+  /** For each database, the number of hashes with an expiring field. A leader of 0.5.0 has none. */
+  readonly expiringHashCounts?: readonly number[] | undefined;
   /** While no leader answers, this is the last answer that the gateway has got. */
   readonly eviction?: EvictionFigures | undefined;
 }
@@ -33,7 +35,7 @@ const DEADLINE_MS = 1_000;
 
 export async function readFigures(client: ClientState): Promise<Figures> {
   const batch = encodeBatch(
-    [HIDDEN.usage, HIDDEN.keyCounts, HIDDEN.eviction].map((each) =>
+    [HIDDEN.usage, HIDDEN.keyCounts, HIDDEN.eviction, HIDDEN.expiringHashCounts].map((each) =>
       commandUnit(each.encode([]), client),
     ),
   );
@@ -45,7 +47,8 @@ export async function readFigures(client: ClientState): Promise<Figures> {
     const keyCounts = HIDDEN.keyCounts.tryDecode(answers[1]);
     const eviction = HIDDEN.eviction.tryDecode(answers[2]);
     if (eviction !== undefined) lastEviction.set(client.gateway, eviction);
-    return { usage, keyCounts, eviction };
+    const expiringHashCounts = HIDDEN.expiringHashCounts.tryDecode(answers[3]);
+    return { usage, keyCounts, expiringHashCounts, eviction };
   } catch (error) {
     if (!(error instanceof OmnikvError || error instanceof DecodeFailure)) throw error;
     return { eviction: lastEviction.get(client.gateway) };

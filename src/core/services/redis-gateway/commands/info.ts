@@ -27,10 +27,10 @@ const FIGURE_SECTIONS = new Set(['Memory', 'Stats', 'Keyspace']);
 const SHARED_SECTIONS = new Set(['Stats', 'CPU', 'Commandstats', 'Errorstats']);
 
 const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => Fields>> = {
-  Server: ({ version, port, uptimeMs }, { redisVersion }) => ({
+  Server: ({ version, mode, port, uptimeMs }, { redisVersion }) => ({
     redis_version: redisVersion,
     omnikv_version: version,
-    redis_mode: 'standalone',
+    redis_mode: mode,
     arch_bits: 64,
     process_id: process.pid,
     tcp_port: port,
@@ -45,6 +45,8 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => F
       blocked_clients: clients.filter(({ waiter }) => waiter !== undefined).length,
       pubsub_clients: clients.filter(({ isSubscribed }) => isSubscribed).length,
       tracking_clients: clients.filter(({ tracker }) => tracker !== undefined).length,
+      watching_clients: clients.filter(({ watchedKeyCount }) => watchedKeyCount > 0).length,
+      total_watched_keys: clients.reduce((sum, { watchedKeyCount }) => sum + watchedKeyCount, 0),
     };
   },
   Memory: (gateway, { usage, isConfined, policy }) => {
@@ -92,13 +94,15 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => F
     Object.fromEntries(
       [...totals.errorsByCode].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]),
     ),
-  Cluster: () => ({ cluster_enabled: 0 }),
-  Keyspace: (_gateway, { keyCounts = [] }) => {
+  Cluster: ({ mode }) => ({ cluster_enabled: Number(mode === 'cluster') }),
+  Keyspace: (_gateway, { keyCounts = [], expiringHashCounts }) => {
     const fields: Record<string, string> = {};
     for (let db = 0; 2 * db < keyCounts.length; db++) {
       const [keys, expires] = [keyCounts[2 * db]!, keyCounts[2 * db + 1]!];
+      const hashes =
+        expiringHashCounts === undefined ? '' : `,subexpiry=${expiringHashCounts[db]!}`;
       // Parsers expect `avg_ttl`, which is 0 in Redis, too, until it has an estimate.
-      if (keys > 0) fields[`db${db}`] = `keys=${keys},expires=${expires},avg_ttl=0`;
+      if (keys > 0) fields[`db${db}`] = `keys=${keys},expires=${expires},avg_ttl=0${hashes}`;
     }
     return fields;
   },

@@ -1,7 +1,7 @@
 /** The commands that describe the server. */
 
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.js';
+import type { Reply } from '../../../logic/redis-commands/model/reply.js';
 import { epochMs } from '../../../io/platform/node/real-time.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
@@ -69,13 +69,6 @@ export const SERVER_COMMANDS: readonly GatewayCommand[] = [
 ];
 
 export const UNSUPPORTED_COMMANDS: readonly GatewayCommand[] = [
-  // Libraries recognise a single server by this text.
-  {
-    kind,
-    name: 'cluster',
-    arity: -2,
-    run: () => errorReply('ERR This instance has cluster support disabled'),
-  },
   missing('save', 'SAVE; use omnikv backup'),
   missing('shutdown', 'SHUTDOWN; use omnikv stop'),
 ];

@@ -3,6 +3,7 @@
 import { inGroup, type Grouped } from '../../../logic/redis-commands/model/command-groups.js';
 import { CLIENT_COMMAND } from './client-command.js';
 import type { GatewayCommand } from './client-state.js';
+import { CLUSTER_MODE_COMMANDS, DISABLED_CLUSTER_COMMAND } from './cluster-commands.js';
 import { COMMAND_COMMAND } from './command-command.js';
 import { CONFIG_COMMAND } from './config-command.js';
 import { CONNECTION_COMMANDS } from './connection-commands.js';
@@ -11,13 +12,19 @@ import { SENTINEL_COMMAND } from './sentinel-command.js';
 import { SERVER_COMMANDS, UNSUPPORTED_COMMANDS } from './server-commands.js';
 import { SUBSCRIBE_COMMANDS } from './subscribe-commands.js';
 
-export const GATEWAY_COMMANDS: readonly Grouped<GatewayCommand>[] = [
-  ...inGroup('connection', ...CONNECTION_COMMANDS, CLIENT_COMMAND),
-  ...inGroup('server', ...SERVER_COMMANDS, COMMAND_COMMAND),
-  // MONITOR shows no CONFIG, because a client may try to set a password with it.
-  ...inGroup('server', { ...CONFIG_COMMAND, redact: () => undefined }),
-  ...inGroup('scripts', ...SCRIPT_CACHE_COMMANDS),
-  ...inGroup('pubSub', ...SUBSCRIBE_COMMANDS),
-  ...inGroup('discovery', SENTINEL_COMMAND),
-  ...inGroup('unsupported', ...UNSUPPORTED_COMMANDS),
-];
+export function gatewayCommands(isClusterMode: boolean): readonly Grouped<GatewayCommand>[] {
+  return [
+    ...inGroup('connection', ...CONNECTION_COMMANDS, CLIENT_COMMAND),
+    ...inGroup('server', ...SERVER_COMMANDS, COMMAND_COMMAND),
+    // MONITOR shows no CONFIG, because a client may try to set a password with it.
+    ...inGroup('server', { ...CONFIG_COMMAND, redact: () => undefined }),
+    ...inGroup('scripts', ...SCRIPT_CACHE_COMMANDS),
+    ...inGroup('pubSub', ...SUBSCRIBE_COMMANDS),
+    ...inGroup('discovery', SENTINEL_COMMAND),
+    ...inGroup(
+      'discovery',
+      ...(isClusterMode ? CLUSTER_MODE_COMMANDS : [DISABLED_CLUSTER_COMMAND]),
+    ),
+    ...inGroup('unsupported', ...UNSUPPORTED_COMMANDS),
+  ];
+}

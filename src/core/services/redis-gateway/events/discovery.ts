@@ -1,6 +1,7 @@
 /**
- * What a gateway tells the clients that ask it as a Sentinel. Every gateway can serve every command, so
- * the "master" is only a choice on which all agree: the gateway that has been announced the longest.
+ * What a gateway tells the clients that ask it as a Sentinel or as a node of a Redis Cluster. Every
+ * gateway can serve every command, so the "master" is only a choice on which all agree: the gateway
+ * that has been announced the longest.
  * An announcement is a write with a TTL, so it ends when its gateway dies or loses the quorum.
  *
  * A leader that is busy answers no announcement, and may let it expire. That is no lost quorum (G30):
@@ -8,6 +9,9 @@
  *
  * Gateways on loopback addresses form a group of their own, because other hosts cannot reach them. They
  * write nothing until a client has asked one of them, so that an unused cluster stays idle.
+ *
+ * Gateways in cluster mode form separate groups too, because their clients cannot use the others. They
+ * announce themselves from the start, since a cluster client asks first and waits only briefly.
  */
 
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
@@ -30,6 +34,7 @@ export interface DiscoveryOptions extends Pick<ClusterPorts, 'clock' | 'schedule
   readonly batcher: Batcher;
   readonly quorum: Quorum;
   readonly masterName: string;
+  readonly isClusterMode: boolean;
   /** The address at which clients reach this gateway. */
   readonly endpoint: TcpEndpoint;
   /** Sends a Sentinel's message to the subscribers of this gateway. */
@@ -74,12 +79,18 @@ export class Discovery {
     const isLoopback = LOOPBACK.test(options.endpoint.host);
     this.#options = options;
     this.#address = formatEndpoint(options.endpoint);
-    this.#groupName = `${isLoopback ? 'loopback' : 'network'}:${options.masterName}`;
+    const reach = isLoopback ? 'loopback' : 'network';
+    this.#groupName = `${options.isClusterMode ? 'cluster:' : ''}${reach}:${options.masterName}`;
     this.#known = new KnownGateways(this.#groupName, options.clock, (unit, isRead) =>
       this.#execute(unit, isRead),
     );
-    this.#isAnnouncing = !isLoopback;
+    this.#isAnnouncing = !isLoopback || options.isClusterMode;
     this.#onTick();
+  }
+
+  /** The address at which clients reach this gateway. */
+  get endpoint(): TcpEndpoint {
+    return this.#options.endpoint;
   }
 
   /** Whether the leader has answered this gateway in the last few seconds, or is only busy. */

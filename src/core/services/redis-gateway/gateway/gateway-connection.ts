@@ -76,6 +76,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     shard: new Set(),
   };
   readonly settings = new ClientSettings();
+  readonly traffic = { commandCount: 0, inputBytes: 0, outputBytes: 0 };
   activeAtMs: number;
   isAuthenticated = false;
   login: ConnectedUser | undefined;
@@ -147,6 +148,10 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     return this.#pipeline.queuedCount;
   }
 
+  get watchedKeyCount(): number {
+    return this.#pipeline.watchedKeyCount;
+  }
+
   get isSubscribed(): boolean {
     const { channel, pattern, shard } = this.topics;
     return channel.size + pattern.size + shard.size > 0;
@@ -216,6 +221,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     // The client would take this reply for that of its next command.
     assertRule(sizeBytes !== undefined, 'G3', 'a reply belongs to no command');
     this.gateway.totals.countReply(bytes);
+    this.traffic.commandCount++;
     this.#unansweredBytes -= sizeBytes;
     if (this.settings.takesReply()) this.#write(bytes);
     this.tracker?.afterReply();
@@ -331,6 +337,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
 
   #onData(chunk: Buffer): void {
     this.gateway.totals.inputBytes += chunk.length;
+    this.traffic.inputBytes += chunk.length;
     if (!this.isAuthenticated) this.#beforeAuth.sizeBytes += chunk.length;
     // A closing connection reads and discards its input. Unread input would reset a TCP connection,
     // and the client could lose the last replies.
@@ -370,7 +377,9 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
 
   #send(bytes: ByteString | SharedBytes): void {
     if (this.#phase === 'closed') return;
-    this.gateway.totals.outputBytes += (typeof bytes === 'string' ? bytes : bytes.buffer).length;
+    const { length } = typeof bytes === 'string' ? bytes : bytes.buffer;
+    this.gateway.totals.outputBytes += length;
+    this.traffic.outputBytes += length;
     this.#queue.push(bytes);
     this.#context.budget.setUnread(this, this.unreadBytes);
   }

@@ -9,12 +9,13 @@ import { CLOSE_TIMEOUT_MS } from '../../../base/limits.js';
 import type { Clock, Logger, Random, Scheduler } from '../../../io/platform/ports/index.js';
 import { LogThrottle } from '../../../io/transport/log-throttle.js';
 import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import type { ClientTraffic } from '../../../logic/wire/client-traffic.js';
 import type { GatewayState } from '../commands/client-state.js';
 import { GuessThrottle } from '../commands/guess-throttle.js';
 import { Monitors } from '../commands/monitors.js';
 import { NamedClients } from '../commands/named-clients.js';
 import { Settings } from '../commands/settings.js';
-import { GATEWAY_COMMANDS } from '../commands/table.js';
+import { gatewayCommands } from '../commands/table.js';
 import { Totals } from '../commands/totals.js';
 import { Discovery } from '../events/discovery.js';
 import { DEFAULT_MEMORY_LIMITS, type MemoryLimits } from '../model/memory-limits.js';
@@ -24,6 +25,7 @@ import { SlowCommands } from '../requests/slow-commands.js';
 import { Tracking } from '../tracking/tracking.js';
 import { MemoryBudget } from './memory-budget.js';
 import { GatewayConnection, type ConnectionContext, type Peer } from './gateway-connection.js';
+import { TrafficMeter } from './traffic-meter.js';
 import { Unauthenticated } from './unauthenticated.js';
 
 /** Rejected clients that have not closed yet must leave the gateway its reserved file descriptors. */
@@ -40,6 +42,8 @@ export interface GatewayOptions {
   readonly password: string | undefined;
   /** The name by which Sentinel clients ask for the master. Default: `mymaster`. */
   readonly masterName?: string | undefined;
+  /** Whether the gateway answers as a node of a Redis Cluster. */
+  readonly clusterMode?: boolean | undefined;
   readonly maxConnections: number;
   /** The ids of clients follow this number, which must be far from those of other gateways (G65). */
   readonly clientIdBase?: number;
@@ -66,7 +70,9 @@ export class Gateway implements GatewayState {
   readonly tracking: Tracking;
   readonly guesses: GuessThrottle;
   readonly masterName: string;
+  readonly mode: GatewayState['mode'];
   isPassword: GatewayState['isPassword'];
+  localPort: TcpEndpoint | undefined;
   discovery: Discovery | undefined;
   port = 0;
   peakUsedBytes = 0;
@@ -74,6 +80,7 @@ export class Gateway implements GatewayState {
   readonly #engine: Engine<GatewayConnection>;
   readonly #context: ConnectionContext;
   readonly #clock: Clock;
+  readonly #traffic: TrafficMeter;
   readonly #startedAtMs: number;
   readonly #rejected = new Set<Duplex>();
   #lastClientId: number;
@@ -86,9 +93,12 @@ export class Gateway implements GatewayState {
     this.isPassword = password === undefined ? undefined : passwordCheck(password);
     this.limits = options.memoryLimits ?? DEFAULT_MEMORY_LIMITS;
     this.#clock = clock;
+    this.#traffic = new TrafficMeter(clock);
     this.#startedAtMs = clock.nowMs();
     const ports = { scheduler, clock, random };
-    this.#engine = new Engine<GatewayConnection>(client, ports, GATEWAY_COMMANDS, this.limits);
+    this.mode = options.clusterMode === true ? 'cluster' : 'standalone';
+    const commands = gatewayCommands(this.mode === 'cluster');
+    this.#engine = new Engine<GatewayConnection>(client, ports, commands, this.limits);
     this.cluster = this.#engine.cluster;
     this.scripts = this.#engine.scripts;
     this.sharedScripts = this.#engine.sharedScripts;
@@ -114,6 +124,7 @@ export class Gateway implements GatewayState {
       warn: (event, fields) => throttle.warn(event, event, fields),
       onClosed: (connection) => {
         this.clients.delete(connection);
+        this.#traffic.noteClosed(connection);
         this.monitors.remove(connection);
         this.namedClients.remove(connection);
         if (this.clients.size === 0) this.#onEmpty?.();
@@ -146,7 +157,12 @@ export class Gateway implements GatewayState {
     return this.#engine.waiters.count;
   }
 
-  /** Offers this gateway to Sentinel clients, at the address at which they can reach it. */
+  /** Returns the busiest clients since the previous call. `ownHost` names the host of local ones. */
+  measureTraffic(ownHost: string): ClientTraffic[] {
+    return this.#traffic.measure(this.clients, ownHost);
+  }
+
+  /** Offers this gateway to Sentinel and cluster clients, at the address at which they can reach it. */
   announce(endpoint: TcpEndpoint): void {
     const { masterName, batcher } = this;
     this.discovery ??= new Discovery({
@@ -154,6 +170,7 @@ export class Gateway implements GatewayState {
       batcher,
       quorum: this.#engine.quorum,
       masterName,
+      isClusterMode: this.mode === 'cluster',
       endpoint,
       publish: (channel, message) => this.subscriptions.publishLocally(channel, message),
       onIsolated: () => {

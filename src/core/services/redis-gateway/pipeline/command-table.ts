@@ -48,7 +48,7 @@ const TRANSACTION_COMMANDS: readonly TransactionCommand[] = [
 
 /** The features of Redis that omnikv lacks, and the names of their commands. */
 const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
-  'Redis Cluster': /^(?:asking|readonly|readwrite)$/,
+  'Redis Cluster without --cluster-mode': /^(?:asking|readonly|readwrite)$/,
   modules: /^(?:json|ft|ts|bf|cf|cms|topk|tdigest)\./,
   "Redis's own tests of HyperLogLog": /^pf(?:debug|selftest)$/,
   'MIGRATE; use DUMP and RESTORE, or omnikv export': /^migrate$/,

@@ -142,6 +142,10 @@ export class Pipeline<C extends Connection> implements Run {
     return this.#planner.queuedCount;
   }
 
+  get watchedKeyCount(): number {
+    return this.#planner.watchedKeyCount;
+  }
+
   /** The memory of the transaction that waits for its EXEC. */
   get openTransactionBytes(): number {
     return this.#planner.heldBytes;

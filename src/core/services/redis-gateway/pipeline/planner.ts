@@ -89,6 +89,10 @@ export class Planner<C extends Connection> {
     return this.#transaction?.queued?.length;
   }
 
+  get watchedKeyCount(): number {
+    return this.#transaction?.watches.size ?? 0;
+  }
+
   /** A task, or a unit with `isLast`, must have finished before the next command is planned. */
   plan(args: Arguments): Plan {
     const connection = this.#connection;

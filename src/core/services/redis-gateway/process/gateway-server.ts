@@ -27,7 +27,7 @@ import { GatewayReporter } from './gateway-reporter.js';
 import { acceptTcp, listenOnPort, listenOnSocket } from './listeners.js';
 import { NetworkPort } from './network-port.js';
 import { OpenAccess } from './open-access.js';
-import { clusterSink, fileSink } from './report-sinks.js';
+import { clusterSink, fileSink, withTraffic } from './report-sinks.js';
 import { SecretFiles } from './secret-files.js';
 
 const MAX_HANDSHAKES = 4_096;
@@ -77,6 +77,7 @@ export class GatewayServer {
       version,
       password: options.password,
       masterName: options.masterName,
+      clusterMode: options.clusterMode,
       maxConnections: Math.min(MAX_REDIS_CONNECTIONS, fileCount - handshakeLimit),
       memoryLimits: memoryLimitsFor(memory),
     });
@@ -130,8 +131,10 @@ export class GatewayServer {
     const server = await listenOnSocket(this.#gateway, path, logger);
     this.#unix = { server, path, identity: nodeSocketFiles.identityOf(path) };
     if (port !== undefined && this.#tcp === undefined) await this.#listenOnLoopback(port);
-    if (this.port !== undefined && this.#network === undefined) {
-      this.#gateway.announce(tcpEndpoint('127.0.0.1', this.port));
+    if (this.port !== undefined) {
+      const loopback = tcpEndpoint('127.0.0.1', this.port);
+      if (this.#network === undefined) this.#gateway.announce(loopback);
+      else this.#gateway.localPort = loopback;
     }
     await (this.#networkOpened ??= this.#network?.listen());
     this.#secrets ??= this.#watchSecrets();
@@ -165,11 +168,11 @@ export class GatewayServer {
 
   /** Reports every second until `signal` aborts: to `file` if a node reads one, or else to all members. */
   report(signal: AbortSignal, file?: string): Promise<void> {
-    const sink =
-      file === undefined
-        ? clusterSink(this.#options.client, this.#unix!.path, signal)
-        : fileSink(file);
-    return this.#reporter.run(sink, signal);
+    const { client } = this.#options;
+    const socket = this.#unix!.path;
+    const sink = file === undefined ? clusterSink(client, socket, signal) : fileSink(file);
+    const measure = (ownHost: string) => this.#gateway.measureTraffic(ownHost);
+    return this.#reporter.run(withTraffic(sink, { client, socket, signal }, measure), signal);
   }
 
   #describe(hasQuorum: boolean) {

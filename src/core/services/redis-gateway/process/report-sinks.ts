@@ -1,10 +1,11 @@
-/** The two ways in which a gateway's reports reach the nodes. */
+/** The ways in which a gateway's reports reach the nodes. */
 
 import { constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 
 import { Digest } from '../../../logic/kv/digest.js';
+import type { ClientTraffic } from '../../../logic/wire/client-traffic.js';
 import type { GatewayReport } from '../../../logic/wire/node-status.js';
 import type { Client } from '../../../runtime/client/index.js';
 
@@ -34,7 +35,7 @@ export function fileSink(path: string): ReportSink {
 /** Reports to every member. A gateway that restarts at the same socket replaces its old report. */
 export function clusterSink(client: Client, socket: string, stopping: AbortSignal): ReportSink {
   const host = hostname();
-  const place = new Digest().bytes(Buffer.from(socket)).hex().slice(0, 8);
+  const place = placeOf(socket);
   let pids: readonly number[] = [];
   return async (report) => {
     const options =
@@ -54,4 +55,33 @@ export function clusterSink(client: Client, socket: string, stopping: AbortSigna
     };
     await Promise.allSettled(pids.map(tell));
   };
+}
+
+/**
+ * Follows each report with the busiest clients, unless the gateway stays idle. They are not part of the
+ * report, whose file an older node would show to every credential (G90). One node is enough, because
+ * `top` and the dashboard ask all.
+ */
+export function withTraffic(
+  sink: ReportSink,
+  { client, socket, signal }: { client: Client; socket: string; signal: AbortSignal },
+  measure: (ownHost: string) => readonly ClientTraffic[],
+): ReportSink {
+  const host = hostname();
+  const gateway = `${host}/${placeOf(socket)}`;
+  let wasIdle = true;
+  return async (report) => {
+    await sink(report);
+    if (report === undefined) return;
+    const clients = measure(host);
+    const isIdle = clients.length === 0;
+    if (isIdle && wasIdle) return;
+    wasIdle = isIdle;
+    const request = { kind: 'gatewayClients', notice: { gateway, clients } } as const;
+    void client.send(request, { deadlineMs: DEADLINE_MS, signal }).catch(() => undefined);
+  };
+}
+
+function placeOf(socket: string): string {
+  return new Digest().bytes(Buffer.from(socket)).hex().slice(0, 8);
 }
