@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 
 import { lastTimeOf } from '../../../src/core/tools/archive/model/contents.js';
-import { parseObject } from '../../../src/core/tools/archive/model/names.js';
+import { parseObject, type SnapshotObject } from '../../../src/core/tools/archive/model/names.js';
 import { PACE } from '../../../src/core/tools/archive/write/context.js';
 import type { Scenario } from './scenarios.js';
 
@@ -92,6 +92,28 @@ export const BUCKET_STORIES = {
     s.write(170);
     assert.deepEqual([s.report!.gapCount, s.report!.error], [0, undefined]);
     assert.ok(s.names('').every((name) => !s.store.cold.has(name)));
+  },
+
+  'places a recent time although the objects before it are cold'(s: Scenario) {
+    s.start({ keepMs: 200_000 });
+    while (s.names('.snapshot').length < 2) s.write(1);
+    s.write(3);
+    const { timeMs } = parseObject({
+      name: s.names('.snapshot').sort()[1]!,
+      sizeBytes: 0,
+    }) as SnapshotObject;
+    s.cluster.clockErrorMs = 10_000;
+    const disputed = s.write(4);
+    s.cluster.clockErrorMs = 0;
+    s.write(10);
+    const recent = s.write(2);
+    s.write(2);
+    for (const name of olderThan(s, timeMs)) s.store.cold.add(name);
+    assert.ok(s.store.cold.size > 20);
+    assert.equal(s.at(recent), recent.digest);
+    // Clocks that disagree make the restore search the archiver's readings in every era.
+    assert.throws(() => s.at(disputed), /cannot be placed/);
+    assert.throws(() => s.at(s.cluster.instants[2]!), /cold storage/);
   },
 
   'prunes although every object goes cold before --keep ends'(s: Scenario) {
