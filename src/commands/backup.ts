@@ -19,7 +19,12 @@ import { detectSupervision } from '../core/io/platform/supervisor.js';
 import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { whileRenewing, type ClusterLocation } from '../core/management/cluster/index.js';
-import { followCluster, followEnrolled } from '../core/tools/archive/index.js';
+import {
+  followCluster,
+  followEnrolled,
+  forgetAllArchives,
+  forgetArchive,
+} from '../core/tools/archive/index.js';
 import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
 import { resolveLocation } from '../core/tools/object-store/index.js';
@@ -93,7 +98,7 @@ export default class Backup extends ClusterCommand {
       dependsOn: ['members'],
     }),
     'no-archive': boolean({
-      description: 'tell the nodes that the cluster has no archive any more',
+      description: 'make the nodes forget the archive FILE, or all archives',
       exclusive: ['follow', ...FOLLOW_FLAGS],
     }),
     ...keyFileFlag(),
@@ -103,13 +108,12 @@ export default class Backup extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Backup);
+    if (args.file === '') throw usageError('backup', 'FILE is empty: it names the file to write');
     if (flags['no-archive']) {
-      if (args.file !== undefined) throw usageError('backup', '--no-archive takes no FILE');
-      await this.#forgetArchive(flags);
+      await this.#forget(args.file, flags);
       return;
     }
     if (args.file === undefined) throw usageError('backup', 'FILE is missing');
-    if (args.file === '') throw usageError('backup', 'FILE is empty: it names the file to write');
     applyBucketFlags(flags, args.file);
     const isPiped = isStandardOutput(args.file);
     if (flags.follow && isPiped) throw usageError('backup', '--follow needs a directory');
@@ -151,11 +155,17 @@ export default class Backup extends ClusterCommand {
     this.output.success({ ...report });
   }
 
-  async #forgetArchive(flags: FollowFlags): Promise<void> {
+  async #forget(name: string | undefined, flags: FollowFlags): Promise<void> {
     const client = await this.reachCluster(flags).connect();
-    await client
-      .send({ kind: 'forgetArchive' }, { deadlineMs: flags.timeout })
-      .finally(() => client.close());
+    if (name !== undefined) {
+      const { id, remaining } = await forgetArchive(client, name).finally(() => client.close());
+      this.output.line(`the nodes have forgotten ${name}, unless its archiver reports again`);
+      if (remaining.length === 0)
+        this.output.note('they still expect an archive; omnikv backup --no-archive ends that');
+      this.output.success({ forgotten: id, remaining });
+      return;
+    }
+    await forgetAllArchives(client, flags.timeout).finally(() => client.close());
     this.output.line(
       'the nodes expect no archive, and keep no log for one, until an archiver runs',
     );

@@ -116,7 +116,7 @@ export default class Export extends ClusterCommand {
       );
     }
     applyBucketFlags(flags, path);
-    this.#key = await keyOf(flags);
+    this.#key = await keyOf(flags, this.output);
     if (this.#key !== undefined && path?.endsWith('.age') !== true) {
       const rule = 'an export is encrypted only if --output ends in .age';
       if (args.file === undefined) throw usageError('export', `--key-file has no effect: ${rule}`);

@@ -90,7 +90,7 @@ export default class Import extends BatchCommand {
     const path = args.file ?? '-';
     const context: SourceContext = {
       flags,
-      key: await keyOf(flags),
+      key: await keyOf(flags, this.output),
       output: this.output,
       signal: this.interruption.signal,
       mayStream: !flags['dry-run'] && !flags['keep-existing'] && !flags.replace,

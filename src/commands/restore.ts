@@ -77,7 +77,7 @@ export default class Restore extends BaseCommand {
     const authority = savedAuthority(flags['keep-authority'], flags['replace-cluster']);
     const keepsAuthority = authority !== undefined;
     const keepsUsers = flags['keep-users'];
-    const key = await keyOf(flags);
+    const key = await keyOf(flags, this.output);
     const moment = await momentOf('restore', args.file, flags);
     if (args.file !== undefined && flags.from !== undefined && moment === undefined) {
       const message = `--from can be compared only with an archive, and ${args.file} is none`;

@@ -6,6 +6,7 @@ import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { stepsInsteadOfRestore } from '../cli/views/lost-half.js';
 import {
+  chooseArchive,
   stepsForLostHosts,
   type KnownArchive,
   type RecoveryStep,
@@ -135,13 +136,20 @@ function findArchive(
 ): KnownArchive | undefined {
   if (archive === null) return undefined;
   const files = pids.map((pid) => readBackupsFile(fileSystem, layout.backupTimesFile(pid)));
-  const stored = files.find((file) => (file.location ?? file.archive) !== undefined);
-  if (archive?.isInherited !== false && stored === undefined) return undefined;
-  const location = archive?.location ?? stored?.location;
-  const isAccessible =
-    location !== undefined &&
-    (isBucketUrl(location.path) || (location.host === hostname() && isArchive(location.path)));
-  return { location, isAccessible };
+  const stored = files.flatMap(({ archives }) => archives);
+  const isStored = stored.some((each) => (each.location ?? each.archive) !== undefined);
+  if (archive?.isInherited !== false && !isStored) return undefined;
+  const nowMs = Date.now();
+  const reports = archive?.archives?.length
+    ? archive.archives
+    : stored.map((each) => ({
+        ...each,
+        ageMs: each.archive === undefined ? null : nowMs - each.archive,
+      }));
+  return chooseArchive(
+    reports,
+    ({ path, host }) => isBucketUrl(path) || (host === hostname() && isArchive(path)),
+  );
 }
 
 function listenOf({ fileSystem, layout }: Cluster, pid: number): TcpEndpoint | undefined {

@@ -45,6 +45,7 @@ import { REPLACEMENT_MUTANTS } from './mutants/replacement.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { RESTORE_MUTANTS } from './mutants/restore.js';
+import { SEVERAL_ARCHIVES_MUTANTS } from './mutants/several-archives.js';
 import { RIDER_MUTANTS } from './mutants/riders.js';
 import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
 import { SLOW_LINK_MUTANTS } from './mutants/slow-links.js';
@@ -92,6 +93,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FUNCTION_MUTANTS,
   ...REPLACEMENT_MUTANTS,
   ...RESTORE_MUTANTS,
+  ...SEVERAL_ARCHIVES_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
   ...NARROWING_MUTANTS,

@@ -30,3 +30,26 @@ it('a cluster expects its archive after a restart and a restore, until an admin 
   expect(await restored.ok('status')).not.toContain('archive');
   expect(await restored.ok('metrics')).toContain('\nomnikv_archive_expected 0\n');
 });
+
+it('lists two archives, and forgets the one that an admin names', async () => {
+  const cluster = new TempCluster('c');
+  onTestFinished(() => cluster.dispose());
+  await cluster.ok('init', '--nodes', '1');
+  await cluster.ok('start');
+  const [old, next] = [cluster.path('../old'), cluster.path('../next')];
+  const archivers = [old, next].map(
+    (path) => new ArchiverProcess(path, ['--dir', cluster.directory]),
+  );
+  for (const archiver of archivers) onTestFinished(async () => void (await archiver.stop()));
+  const areListed = async () => {
+    const status = await cluster.ok('status');
+    return [old, next].every((path) => status.includes(`archive ${path}: had every write`));
+  };
+  await until(areListed, 'both reports');
+  await archivers[0]!.stop('SIGTERM');
+  await expect(cluster.ok('backup', 'typo', '--no-archive')).rejects.toThrow(/know no archive/);
+  await cluster.ok('backup', old, '--no-archive');
+  await cluster.ok('restart');
+  const archives = [{ location: { path: next } }];
+  expect(await cluster.json('status')).toMatchObject({ archive: { archives } });
+});

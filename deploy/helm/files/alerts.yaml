@@ -191,7 +191,10 @@ groups:
 
       - alert: OmnikvArchiveBehind
         # omnikv backup --no-archive ends the alerts of an archive that was given up.
-        expr: min by (job) (omnikv_backup_age_seconds{kind="archive"}) > 120
+        # The first term covers a dead archive that a new node has never heard of.
+        expr: >-
+          max by (job) (min by (job, archive) (omnikv_archive_age_seconds)) > 120
+          or min by (job) (omnikv_backup_age_seconds{kind="archive"}) > 120
         labels:
           severity: warning
         annotations:

@@ -3,6 +3,7 @@
 import { string } from '@oclif/core/flags';
 import { OmnikvError } from '../../core/base/errors.js';
 import { readKeyFile, type EncryptionKey } from '../../core/tools/object-store/index.js';
+import type { Output } from '../terminal/output.js';
 
 export interface KeyFileFlags {
   readonly 'key-file'?: string | undefined;
@@ -13,8 +14,14 @@ export function keyFileFlag() {
   return { 'key-file': string({ description, helpValue: 'FILE' }) };
 }
 
-/** A command calls this once, because the file may be a pipe. */
-export async function keyOf(flags: KeyFileFlags): Promise<EncryptionKey | undefined> {
+/**
+ * A command calls this once, because the file may be a pipe. With `output`, a source that is not
+ * encrypted causes a warning (Y42).
+ */
+export async function keyOf(
+  flags: KeyFileFlags,
+  output?: Pick<Output, 'warn'>,
+): Promise<EncryptionKey | undefined> {
   const path = flags['key-file'];
   // An unset variable in a script must not turn encryption off.
   if (path === '')
@@ -22,5 +29,11 @@ export async function keyOf(flags: KeyFileFlags): Promise<EncryptionKey | undefi
       'OMNIKV_USAGE',
       '--key-file needs the name of a file, but its value is empty',
     );
-  return path === undefined ? undefined : await readKeyFile(path);
+  if (path === undefined) return undefined;
+  const key = await readKeyFile(path);
+  key.onPlain = (name) =>
+    output?.warn(
+      `${name} is not encrypted, so it may have been written by someone without the key`,
+    );
+  return key;
 }

@@ -59,7 +59,7 @@ export async function openRestoreSource(
   if (file === undefined) {
     const node = await nodeSource(...from!);
     if (node.archive !== undefined)
-      output.warn(describeOmittedArchive(node.archive.location?.path));
+      output.warn(describeOmittedArchive(node.archive.locations.map(({ path }) => path)));
     return { source: node, users: usersOf(node), node, ends: [] };
   }
   if (moment === undefined) {
@@ -106,8 +106,9 @@ async function latestAuthority(catalog: Catalog) {
   }
 }
 
-function describeOmittedArchive(path: string | undefined): string {
-  const archive = path === undefined ? 'an archive' : `an archive in ${printable(path)}`;
+function describeOmittedArchive(paths: readonly string[]): string {
+  const subject = paths.length > 1 ? 'archives' : 'an archive';
+  const archive = paths.length === 0 ? subject : `${subject} in ${printable(paths.join(' and '))}`;
   return `the cluster has ${archive}, which may have later writes; omnikv restore ARCHIVE --from DIR takes the newer of the two`;
 }
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../core/base/endpoint.js';
 import { fitText, kubectlFor, type Supervision } from '../../core/base/supervision.js';
 import { commandLine } from '../../core/base/text.js';
-import type { ArchiveLocation } from '../../core/logic/wire/node-status.js';
+import type { ArchiveLocation, ReportedArchive } from '../../core/logic/wire/node-status.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
 
 export interface RecoveryStep {
@@ -21,6 +21,8 @@ export interface KnownArchive {
   readonly location: ArchiveLocation | undefined;
   /** Whether a restore on this host can open the location as it is. */
   readonly isAccessible: boolean;
+  /** The locations of the cluster's other archives. */
+  readonly others?: readonly ArchiveLocation[];
 }
 
 /** What is known about the host on which `why` runs. */
@@ -45,6 +47,26 @@ interface Host {
 }
 
 const PAGE = 'docs/operate/emergency.md';
+
+/** The ages of two archives that both follow the log differ by less than this. */
+const SAME_AGE_MS = 15_000;
+
+/** Chooses the archive with the latest writes, and among equals one that this host can open. */
+export function chooseArchive(
+  reports: readonly Pick<ReportedArchive, 'id' | 'ageMs' | 'location'>[],
+  isAccessible: (location: ArchiveLocation) => boolean,
+): KnownArchive {
+  const sorted = reports
+    .map((report) => ({ ...report, ageMs: report.ageMs ?? Number.MAX_VALUE }))
+    .sort((a, b) => a.ageMs - b.ageMs)
+    .filter(({ id }, at, all) => all.findIndex((other) => other.id === id) === at);
+  const newest = sorted.filter(({ ageMs }) => ageMs - sorted[0]!.ageMs < SAME_AGE_MS);
+  const located = newest.flatMap(({ location }) => location ?? []);
+  const accessible = located.find((each) => isAccessible(each));
+  const location = accessible ?? located.at(0);
+  const others = sorted.flatMap((each) => each.location ?? []).filter((each) => each !== location);
+  return { location, isAccessible: accessible !== undefined, others };
+}
 
 export function stepsForLostHosts(
   { stuck, members = [] }: Pick<ClusterExplanation, 'stuck' | 'members'>,
@@ -172,7 +194,7 @@ function restoreSteps(
 }
 
 /** Returns the steps that make the archive readable here, and the words that name it in a restore. */
-function archiveSteps({ location, isAccessible }: KnownArchive, directory: string) {
+function archiveSteps({ location, isAccessible, others = [] }: KnownArchive, directory: string) {
   const [copy, keyFile] = [join(directory, 'archive-copy'), join(directory, 'backup.key')];
   const isBucket = location?.path.startsWith('s3://') === true;
   const sentences = [
@@ -182,6 +204,8 @@ function archiveSteps({ location, isAccessible }: KnownArchive, directory: strin
     location && !isAccessible && `Copy it from the host ${location.host} to ${copy} on this host.`,
     isBucket && "Set the bucket's AWS_ variables for the restore.",
     location?.isEncrypted === true && `Copy its key file to ${keyFile}.`,
+    others.length > 0 &&
+      `If that archive is lost, use ${others.map(({ path }) => path).join(' or ')} instead.`,
     'Omit the archive only if it is lost too.',
   ];
   const words = [

@@ -33,7 +33,7 @@ export function renderArchiveEvent(output: Output, event: ArchiveEvent): void {
   const time = formatTime(Date.now());
   const message = describeEvent(event);
   output.streamItem({ time, ...event, message });
-  if (event.kind === 'current' || event.kind === 'snapshot') output.line(`${time} ${message}`);
+  if (event.kind !== 'gap' && event.kind !== 'problem') output.line(`${time} ${message}`);
   // `Output.warn` shows only the first few warnings.
   else output.stderr.write(`${time} warning: ${printable(message)}\n`);
 }
@@ -44,6 +44,13 @@ function describeEvent(event: ArchiveEvent): string {
       return `the archive is up to date at index ${event.idx}, and follows the log`;
     case 'snapshot':
       return `stored a snapshot of ${formatBytes(event.sizeBytes)} at index ${event.idx}`;
+    case 'keyAdded':
+      return (
+        `the identity ${event.added.join(' and ')} restores the moments from ${formatTime(event.sinceMs)} on. ` +
+        `Keep the old identity until the earlier objects are gone, which --keep allows from ${formatTime(event.untilMs)}`
+      );
+    case 'keysEqual':
+      return 'each identity in the key file restores the whole archive, so an old one can be removed';
     case 'gap':
       return (
         `the archive has a gap after ${formatTime(event.sinceMs)}, from index ${event.fromIdx} to ` +

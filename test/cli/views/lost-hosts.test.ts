@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 
-import { stepsForLostHosts, type KnownArchive } from '../../../src/cli/views/lost-hosts.js';
+import {
+  chooseArchive,
+  stepsForLostHosts,
+  type KnownArchive,
+} from '../../../src/cli/views/lost-hosts.js';
 import { fitText, type Supervision } from '../../../src/core/base/supervision.js';
 import type { ClusterExplanation } from '../../../src/core/management/admin/index.js';
 
@@ -73,4 +77,16 @@ it('deletes the volumes of the other pods before any pod starts again', () => {
     'kubectl delete pvc data-db-1 data-db-2',
     'kubectl scale statefulset db --replicas=3',
   ]);
+});
+
+it('restores from the archive with the latest writes, and among equals from an accessible one', () => {
+  const chosen = (...ages: (number | null)[]) => {
+    const reports = ages.map((ageMs, at) => {
+      return { id: `${at}`, ageMs, location: { path: `/${at}`, host: 'h', isEncrypted: false } };
+    });
+    const { location, others } = chooseArchive(reports, ({ path }) => path === '/0');
+    return [location, ...others!].map((each) => each?.path);
+  };
+  expect(chosen(4_000, 1_000)).toEqual(['/0', '/1']);
+  expect(chosen(600_000, null, 1_000)).toEqual(['/2', '/0', '/1']);
 });

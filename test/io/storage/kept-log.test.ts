@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { KeptRun, numbers } from '../../support/kept-run.js';
+import { KEPT_STORIES } from './kept-stories.js';
 
 async function compacted(options?: Parameters<typeof KeptRun.open>[0]): Promise<KeptRun> {
   const run = await KeptRun.open(options);
@@ -51,6 +52,8 @@ describe('kept segments (Y2)', () => {
     expect(await run.readAll()).toEqual([...numbers(0, 5), '17', '18']);
     expect(run.bench.warnings.map(({ event }) => event)).toEqual(['storage.keptLogFull']);
   });
+
+  it.each(Object.entries(KEPT_STORIES))('%s', (_, story) => story());
 
   it('give way before a write is rejected (D46)', async () => {
     const run = await compacted();

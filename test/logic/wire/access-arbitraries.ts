@@ -140,9 +140,21 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     }),
   }),
   fc.record({
-    kind: kind('archiveLocation'),
-    location: fc.record({ path: name, host: name, isEncrypted: fc.boolean() }),
+    kind: kind('namedArchiveReport'),
+    name: fc.record({
+      id: fc.constant('0a1b'),
+      location: fc.record({ path: name, host: name, isEncrypted: fc.boolean() }),
+      histories: fc.array(fc.constant('000001-0a1b2c3d'), { maxLength: 8 }),
+    }),
+    report: fc.record({
+      keepFromIdx: maybe(uint),
+      ageMs: maybe(uint),
+      windowStartMs: maybe(uint),
+      gapCount: uint,
+      error: maybe(name),
+    }),
   }),
+  fc.record({ kind: kind('dropArchive'), id: maybe(fc.constant('0a1b')) }),
   fc.record({
     kind: kind('gatewayReport'),
     notice: fc.record({ host: name, place: fc.constant('1'), report: fc.constant(undefined) }),

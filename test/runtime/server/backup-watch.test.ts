@@ -7,6 +7,7 @@ import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
 import { archiveWarning } from '../../../src/core/management/admin/status/archive-health.js';
 import { BackupWatch } from '../../../src/core/runtime/server/monitor/backup-watch.js';
 import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.js';
+import { ARCHIVE_STORIES } from './archive-stories.js';
 
 const HEALTHY = { keepFromIdx: 7, ageMs: 1_000, windowStartMs: 5_000, gapCount: 1 };
 
@@ -30,7 +31,9 @@ function setUp(stampMs = 1_000, level = 6) {
 function samplesOf(watch: BackupWatch, isWithoutQuorum = false): string[] {
   const out = new Exposition();
   watch.writeMetrics(out, isWithoutQuorum);
-  return out.toString().match(/(?<=^omnikv_)(?!archive_kept|archive_assertion).*/gm) ?? [];
+  return (
+    out.toString().match(/(?<=^omnikv_)(?!archive_kept|archive_age|archive_assertion).*/gm) ?? []
+  );
 }
 
 it('shows what was reported of backups and the archive, also after a restart', async () => {
@@ -81,17 +84,19 @@ it('shows no age of an archive that the cluster does not have', async () => {
 
 const LOCATION = { path: 's3://acme/shop', host: 'backup', isEncrypted: true };
 
+const NAME = { id: 'a1', location: LOCATION, histories: [] };
+
 it('remembers the archive and its location through a restart that forgets the first stamp', async () => {
   const { start, watch } = setUp(0);
-  await watch.receive({ kind: 'archiveLocation', location: LOCATION });
+  await watch.recordArchive({ gapCount: 0 }, { name: NAME });
   expect(watch.archive).toBeNull();
-  await watch.recordArchive(HEALTHY);
+  await watch.recordArchive(HEALTHY, { name: NAME });
   expect(start().archive?.location).toEqual(LOCATION);
 });
 
 it.each(['--force', 'relative', '/a\nomnikv destroy'])('ignores the location %j', async (path) => {
   const { watch } = setUp();
-  await watch.receive({ kind: 'archiveLocation', location: { ...LOCATION, path } });
+  await watch.recordArchive(HEALTHY, { name: { ...NAME, location: { ...LOCATION, path } } });
   expect(watch.archive?.location).toBeUndefined();
 });
 
@@ -117,18 +122,19 @@ it.each([5, 6])(
 it('knows of an older archiver until it has gone and a current one has reported', async () => {
   const { start, watch } = setUp();
   const older = { version: 12, isClosed: false };
-  await watch.recordArchive(HEALTHY, older);
+  await watch.recordArchive(HEALTHY, { reporter: older });
   expect(start().archive).toMatchObject({ isArchiverOlder: true, error: null });
-  await watch.recordArchive(HEALTHY);
+  await watch.recordArchive(HEALTHY, { name: NAME });
   expect(watch.archive?.isArchiverOlder).toBe(true);
   older.isClosed = true;
+  await watch.recordArchive(HEALTHY, { name: NAME });
   expect(watch.archive?.isArchiverOlder).toBe(false);
   expect(start().archive?.isArchiverOlder).toBe(false);
 });
 
 it('warns of an archiver that cannot read the snapshots of the feature level', async () => {
   const { watch } = setUp(1_000, 7);
-  await watch.recordArchive(HEALTHY, { version: 12, isClosed: false });
+  await watch.recordArchive(HEALTHY, { reporter: { version: 12, isClosed: false } });
   expect(watch.archive?.error).toContain('its archiver runs an older omnikv');
 });
 
@@ -141,3 +147,5 @@ it("counts an archiver's failed assertion beyond the next healthy report", async
   expect(out.toString()).toContain('\nomnikv_archive_assertion_failures_total 1\n');
   expect(watch.archive).toMatchObject({ assertionFailureCount: 1, error: null });
 });
+
+it.each(Object.entries(ARCHIVE_STORIES))('%s', (_, story) => story());

@@ -229,11 +229,18 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
       },
     ],
   ],
-  archiveLocation: [
+  namedArchiveReport: [
     'admin',
     'data',
-    () => [{ kind: 'archiveLocation', location: { path: '/a', host: 'b', isEncrypted: false } }],
+    () => [
+      {
+        kind: 'namedArchiveReport',
+        name: { id: 'a', location: { path: '/a', host: 'b', isEncrypted: false }, histories: [] },
+        report: { keepFromIdx: 0, ageMs: 0, windowStartMs: 0, gapCount: 0, error: undefined },
+      },
+    ],
   ],
+  dropArchive: ['admin', 'data', () => [{ kind: 'dropArchive', id: 'a' }]],
   gatewayReport: [
     'reader',
     'no data',

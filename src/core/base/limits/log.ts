@@ -48,5 +48,10 @@ export const MAX_ARCHIVE_LOCATION_BYTES = 4_096;
 /** A node keeps at most this much compacted log for an archive, and this share of its spare disk (Y2). */
 export const DEFAULT_KEPT_LOG_BYTES = 1_024 * MiB;
 export const KEPT_LOG_SHARE = 0.1;
+/** A node remembers this many archives, and this many of the latest histories of each (Y38). */
+export const MAX_ARCHIVES = 8;
+export const MAX_REPORTED_HISTORIES = 8;
+/** The longest id of an archive or of one of its histories. */
+export const MAX_ARCHIVE_ID_BYTES = 64;
 /** `status` warns of an archive that is this far behind. */
 export const ARCHIVE_WARNING_MS = 60_000;

@@ -1,38 +1,74 @@
-/** `data/nodeN/backups.json` holds what clients last told a node about backups and the archive. */
+/** `data/nodeN/backups.json` holds what clients last told a node about backups and archives. */
 
 import * as z from 'zod/mini';
 
 import type { FileSystem } from '../platform/ports/index.js';
 
 export const BACKUPS_FILE = 'backups.json';
+/** The id under which the reports of all archivers before protocol 13 are kept. */
+export const UNNAMED_ARCHIVE = 'unnamed';
 
-const FILE = z.partial(
-  z.object({
-    /** When a backup file was completed, and when the archive last had every write. */
-    file: z.int(),
-    archive: z.int(),
-    reportedAtMs: z.int(),
-    windowStartMs: z.int(),
-    gapCount: z.int(),
-    error: z.string(),
-    /** The protocol version of the last report. Release 0.5.0 did not store it. */
-    protocol: z.int(),
-    location: z.object({ path: z.string(), host: z.string(), isEncrypted: z.boolean() }),
-  }),
-);
+/** Release 0.5.0 has these fields at the top of the file, for its only archive. */
+const REPORT = {
+  /** When the archive last had every write. */
+  archive: z.optional(z.int()),
+  reportedAtMs: z.optional(z.int()),
+  windowStartMs: z.optional(z.int()),
+  gapCount: z.optional(z.int()),
+  error: z.optional(z.string()),
+};
 
-export type BackupReports = z.infer<typeof FILE>;
+const ARCHIVE = z.object({
+  ...REPORT,
+  id: z.string(),
+  reportedAtMs: z.int(),
+  keepFromIdx: z.optional(z.int()),
+  /** The protocol version and the credential of the last report. */
+  protocol: z.optional(z.int()),
+  holder: z.optional(z.string()),
+  location: z.optional(z.object({ path: z.string(), host: z.string(), isEncrypted: z.boolean() })),
+  histories: z.optional(z.readonly(z.array(z.string()))),
+});
+
+const FILE = z.object({
+  ...REPORT,
+  file: z.optional(z.int()),
+  archives: z.optional(z.array(ARCHIVE)),
+});
+
+export type StoredArchive = z.infer<typeof ARCHIVE>;
+
+export interface BackupReports {
+  /** When a backup file was completed. */
+  readonly file?: number | undefined;
+  readonly archives: readonly StoredArchive[];
+}
 
 /** Whether an archiver has said where it writes, and that it once had every write. */
-export function isArchiveReported({ archive, location }: BackupReports): boolean {
-  return archive !== undefined && location !== undefined;
+export function isArchiveReported({ archives }: BackupReports): boolean {
+  return archives.some(({ archive, location }) => archive !== undefined && location !== undefined);
 }
 
 /** A file that is missing or invalid holds no reports, because the clients repeat them. */
 export function readBackupsFile(fileSystem: FileSystem, path: string): BackupReports {
   try {
-    return FILE.parse(JSON.parse(new TextDecoder().decode(fileSystem.readFile(path))));
+    const text = new TextDecoder().decode(fileSystem.readFile(path));
+    const { file, archives, ...only } = FILE.parse(JSON.parse(text));
+    const { reportedAtMs = only.archive } = only;
+    if (archives !== undefined || reportedAtMs === undefined)
+      return { file, archives: archives ?? [] };
+    return { file, archives: [{ ...only, id: UNNAMED_ARCHIVE, reportedAtMs }] };
   } catch {
-    return {};
+    return { archives: [] };
   }
+}
+
+/** The report of `worst` is repeated at the top, where a node finds it after a rollback to 0.5.0. */
+export function formatBackupsFile(
+  reports: BackupReports,
+  worst: StoredArchive | undefined,
+): string {
+  const { archive, reportedAtMs, windowStartMs, gapCount, error }: Partial<StoredArchive> =
+    worst ?? {};
+  return JSON.stringify({ archive, reportedAtMs, windowStartMs, gapCount, error, ...reports });
 }

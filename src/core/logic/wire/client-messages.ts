@@ -86,8 +86,14 @@ export type ClientRequestBody =
   | { readonly kind: 'logPage'; readonly fromIdx: number; readonly toIdx: number }
   /** Tells the node what the archive can restore, and which entries it still needs (Y2). */
   | { readonly kind: 'archiveReport'; readonly report: ArchiveReport }
-  /** Tells the node where the archive is, so that `why` can name it in a restore. */
-  | { readonly kind: 'archiveLocation'; readonly location: ArchiveLocation }
+  /** Like `archiveReport`, for one of several archives (Y38). */
+  | {
+      readonly kind: 'namedArchiveReport';
+      readonly name: ArchiveName;
+      readonly report: ArchiveReport;
+    }
+  /** Makes the node forget the reports of one archive, or of all if there is no id. */
+  | { readonly kind: 'dropArchive'; readonly id: string | undefined }
   /** Tells the node about a Redis gateway, for its status and metrics. */
   | { readonly kind: 'gatewayReport'; readonly notice: GatewayNotice }
   /** Follows a `gatewayReport`, with the number of assertions that have failed in that gateway. */
@@ -181,6 +187,15 @@ export interface Reconfiguration {
   readonly members: readonly number[];
   /** The quorum sizes, or undefined for majority quorums. */
   readonly flexibleQuorum: FlexibleQuorum | undefined;
+}
+
+/** Tells one archive from another (Y39). */
+export interface ArchiveName {
+  /** A digest of the path, and of the directory's host or the bucket's provider. */
+  readonly id: string;
+  readonly location: ArchiveLocation;
+  /** The random ids of the latest histories in the store. Empty until the archiver has listed it. */
+  readonly histories: readonly string[];
 }
 
 /** The health of an archive, as its archiver finds it in the store. */

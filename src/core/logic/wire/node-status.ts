@@ -320,7 +320,21 @@ export interface ReportedGateway extends GatewayStatus {
   readonly isStopped: boolean;
 }
 
-/** The last `ArchiveReport` that a node has received, as of now. What it was never told is null. */
+/** The last `ArchiveReport` of one archive, as of now. What the node was never told is null. */
+export interface ReportedArchive {
+  /** `unnamed` for the reports of archivers before protocol 13, which have no location. */
+  readonly id: string;
+  readonly ageMs: number | null;
+  readonly reportAgeMs: number;
+  readonly windowStartMs: number | null;
+  readonly gapCount: number | null;
+  readonly error: string | null;
+  readonly isArchiverOlder: boolean;
+  /** Absent for a credential with a prefix. */
+  readonly location?: ArchiveLocation | undefined;
+}
+
+/** The state of the worst archive, with the gaps of all (Y38). What the node was never told is null. */
 export interface ArchiveStatus {
   /** The cluster was restored from one with an archive, and no archiver has read its own log yet. */
   readonly isInherited: boolean;
@@ -339,6 +353,8 @@ export interface ArchiveStatus {
   readonly isStale?: true;
   /** Absent before protocol 13, until an archiver has reported it, and for a credential with a prefix. */
   readonly location?: ArchiveLocation | undefined;
+  /** Every archive, the worst one first. Absent before protocol 13. */
+  readonly archives?: readonly ReportedArchive[] | undefined;
 }
 
 /** Where an archiver writes. It contains no secret. */

@@ -28,7 +28,9 @@ import { keyField, readKey, writeKey } from '../kv/model/value-codec.js';
 import { members, readCommand, writeCommand } from '../kv/operations/command-codec.js';
 import {
   MAX_ARCHIVE_ERROR_LENGTH,
+  MAX_ARCHIVE_ID_BYTES,
   MAX_ARCHIVE_LOCATION_BYTES,
+  MAX_REPORTED_HISTORIES,
   MAX_KEY_BYTES,
   MAX_KEYS_PER_READ,
   MAX_SCAN_LIMIT,
@@ -37,6 +39,7 @@ import type { FlexibleQuorum } from '../../base/membership.js';
 import { utf8ByteLength } from '../../base/text.js';
 import type {
   AnswerBody,
+  ArchiveName,
   ArchiveReport,
   BackupKind,
   ClientCommand,
@@ -219,6 +222,12 @@ const archiveLocation = record<ArchiveLocation>({
   path: text(MAX_ARCHIVE_LOCATION_BYTES, 'path'),
   host: text(MAX_ARCHIVE_LOCATION_BYTES, 'host'),
   isEncrypted: bool,
+});
+const archiveId = text(MAX_ARCHIVE_ID_BYTES, 'id');
+const archiveName = record<ArchiveName>({
+  id: archiveId,
+  location: archiveLocation,
+  histories: list(archiveId, MAX_REPORTED_HISTORIES),
 });
 const prefix = bound('prefix');
 const rowRange = record<RowRange>({ fromRow: uint, limit, prefix });
@@ -545,8 +554,8 @@ export const REQUESTS = {
     write: (writer, body) => archiveReport.write(writer, body.report),
     read: (reader) => ({ kind: 'archiveReport', report: archiveReport.read(reader) }),
   },
-  archiveLocation: {
-    code: 48,
+  namedArchiveReport: {
+    code: 75,
     sinceVersion: OPERATOR_VERSION,
     route: 'anyNode',
     isRelayable: false,
@@ -555,8 +564,28 @@ export const REQUESTS = {
     role: 'admin',
     audit: 'hourly',
     reachOf: () => ALL_DATA,
-    write: (writer, body) => archiveLocation.write(writer, body.location),
-    read: (reader) => ({ kind: 'archiveLocation', location: archiveLocation.read(reader) }),
+    write: (writer, body) => {
+      archiveName.write(writer, body.name);
+      archiveReport.write(writer, body.report);
+    },
+    read: (reader) => ({
+      kind: 'namedArchiveReport',
+      name: archiveName.read(reader),
+      report: archiveReport.read(reader),
+    }),
+  },
+  dropArchive: {
+    code: 76,
+    sinceVersion: OPERATOR_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'admin',
+    audit: 'always',
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => optional(archiveId).write(writer, body.id),
+    read: (reader) => ({ kind: 'dropArchive', id: optional(archiveId).read(reader) }),
   },
   gatewayReport: {
     code: 45,

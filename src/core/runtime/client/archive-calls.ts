@@ -6,8 +6,7 @@ import {
   LOG_PAGES_IN_FLIGHT,
   MAX_ARCHIVE_ERROR_LENGTH,
 } from '../../base/limits.js';
-import type { ArchiveReport } from '../../logic/wire/client-messages.js';
-import type { ArchiveLocation } from '../../logic/wire/node-status.js';
+import type { ArchiveName, ArchiveReport } from '../../logic/wire/client-messages.js';
 import { unpackEntries } from '../../logic/wire/packed-entries.js';
 import type { AnswerTo, RequestOf } from '../../logic/wire/requests.js';
 import type { Client } from './client.js';
@@ -57,7 +56,7 @@ export async function* readLogPages(
 export async function reportArchive(
   client: Pick<Client, 'send'>,
   health: ArchiveReport,
-  location: ArchiveLocation,
+  name: ArchiveName,
   hasFailedAssertion = false,
 ): Promise<void> {
   const report = {
@@ -68,23 +67,28 @@ export async function reportArchive(
   };
   const deadlineMs = REPORT_TIMEOUT_MS;
   const known = await client.send({ kind: 'members' }, { deadlineMs }).catch(() => undefined);
+  // Each node gets the first of these that its protocol has.
+  const requests: RequestOf<'namedArchiveReport' | 'archiveReport' | 'backupStored'>[] = [
+    { kind: 'namedArchiveReport', name, report },
+    { kind: 'archiveReport', report },
+  ];
+  if ((report.ageMs ?? Infinity) <= CURRENT_AGE_MS)
+    requests.push({ kind: 'backupStored', backup: 'archive' });
   const tell = async (node: number): Promise<void> => {
-    try {
-      await client.send({ kind: 'archiveReport', report }, { deadlineMs, node });
-    } catch (error) {
-      const isCurrent = (report.ageMs ?? Infinity) <= CURRENT_AGE_MS;
-      if (!isCurrent || errorIdOf(error) !== 'OMNIKV_UPGRADE_PENDING') return;
-      await client.send({ kind: 'backupStored', backup: 'archive' }, { deadlineMs, node });
+    for (const request of requests) {
+      try {
+        await client.send(request, { deadlineMs, node });
+        return;
+      } catch (error) {
+        if (errorIdOf(error) !== 'OMNIKV_UPGRADE_PENDING') return;
+      }
     }
   };
-  // A node before protocol 13 cannot be told the location.
-  const locate = (node: number) =>
-    client.send({ kind: 'archiveLocation', location }, { deadlineMs, node });
   const count = async (node: number): Promise<void> => {
     if (hasFailedAssertion) await client.send({ kind: 'archiveAssertion' }, { deadlineMs, node });
   };
   const pids = (known?.members ?? []).map(({ pid }) => pid);
-  await Promise.allSettled(pids.flatMap((pid) => [locate(pid), tell(pid), count(pid)]));
+  await Promise.allSettled(pids.flatMap((pid) => [tell(pid), count(pid)]));
 }
 
 function wholeMs(ms: number | undefined): number | undefined {

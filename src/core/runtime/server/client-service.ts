@@ -111,7 +111,8 @@ const NO_ROTATION: ServerReplyBody = {
 type ReportKind =
   | 'backupStored'
   | 'archiveReport'
-  | 'archiveLocation'
+  | 'namedArchiveReport'
+  | 'dropArchive'
   | 'archiveAssertion'
   | 'gatewayReport'
   | 'gatewayClients'
@@ -300,7 +301,7 @@ export class ClientService {
     else if (body.kind === 'gatewayAssertions')
       gateways?.recordAssertions(holderOf(connection.caller), body.notice);
     else if (body.kind === 'archiveAssertion') backups?.recordAssertion();
-    else void backups?.receive(body, connection);
+    else void backups?.receive(body, connection, holderOf(connection.caller));
   }
 
   #handOver(

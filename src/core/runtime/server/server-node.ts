@@ -607,7 +607,9 @@ export class ServerNode {
 
   #describeArchive(seesAll: boolean): NodeStatus['archive'] {
     const { archive } = this.#backups;
-    return seesAll ? archive : archive && { ...archive, location: undefined };
+    if (seesAll || archive === null) return archive;
+    const archives = archive.archives?.map((each) => ({ ...each, location: undefined }));
+    return { ...archive, location: undefined, archives };
   }
 
   #describeStatus(seesAll: boolean, credential: string): string {

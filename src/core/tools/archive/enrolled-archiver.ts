@@ -6,7 +6,6 @@
  * credential away, because it has the same name, but it then finds the lease held and exits.
  */
 
-import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
@@ -23,7 +22,7 @@ import {
   isEnrolled,
   type Enrolment,
 } from '../../management/cluster/enrol.js';
-import { isBucketUrl } from '../object-store/index.js';
+import { placeOf } from './archive-id.js';
 import type { ArchiveEvent } from './write/context.js';
 
 export interface EnrolledOptions extends Omit<Enrolment, 'name'> {
@@ -74,10 +73,4 @@ export async function followEnrolled(
       },
     });
   }
-}
-
-/** The same path on two hosts, or the same bucket at two providers, is not the same archive. */
-function placeOf(location: string): string {
-  const where = isBucketUrl(location) ? (process.env.AWS_ENDPOINT_URL ?? '') : hostname();
-  return `${where} ${location.replace(/\/$/, '')}`;
 }

@@ -8,11 +8,12 @@ import { AssertionCounter } from '../../base/assert.js';
 import { OmnikvError } from '../../base/errors.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
+import { archiveIdOf } from './archive-id.js';
 import { directoryLock } from './directory-lock.js';
 import type { ArchivedCluster, Host } from './model/ports.js';
 import { Catalog } from './read/catalog.js';
 import { RealCluster, type RealClusterOptions } from './real-cluster.js';
-import { archiveStoreOf, awaited, runTask } from './real-store.js';
+import { archiveKeysOf, archiveStoreOf, awaited, runTask } from './real-store.js';
 import { Archiver } from './write/archiver.js';
 import { BucketLease } from './write/bucket-lease.js';
 import { PACE, type ArchiverSettings } from './write/context.js';
@@ -43,7 +44,10 @@ export async function followCluster(
   let cluster: RealCluster | undefined;
   try {
     await runArchiver((signal, path) => {
-      const archive = { path, host: hostname(), isEncrypted: options.key !== undefined };
+      const archive = {
+        id: archiveIdOf(path),
+        location: { path, host: hostname(), isEncrypted: options.key !== undefined },
+      };
       const { timeoutMs: snapshotTimeoutMs, onClusterError: onError } = options;
       return (cluster = new RealCluster(location, { archive, snapshotTimeoutMs, signal, onError }));
     }, options);
@@ -69,7 +73,8 @@ export async function runArchiver(
     intervalMs: options.intervalMs ?? DEFAULT_INTERVAL_MS[store.kind],
     pace: options.pace ?? DEFAULT_PACE[store.kind],
     cluster: connect(clusterCalls.signal, store.location),
-    catalog: new Catalog(archiveStoreOf(store, storeCalls.signal)),
+    catalog: new Catalog(archiveStoreOf(withKey(store, options.key), storeCalls.signal)),
+    keys: options.key && archiveKeysOf(store, options.key, storeCalls.signal),
     host: { ...realHost(stopping), ...options.clocks },
   };
   const lease = store.kind === 'bucket' ? new BucketLease(context) : directoryLock(store.location);
@@ -105,14 +110,14 @@ export async function runArchiver(
   failed.signal.throwIfAborted();
 }
 
-async function openArchiveStore({ location, key, onEvent }: FollowOptions) {
+async function openArchiveStore({ location, onEvent }: FollowOptions) {
   let isSaid = false;
   const onVersionKept = (): void => {
     const message = `the bucket of ${location} keeps deleted objects as versions, so --keep and --max-size free no space unless a lifecycle rule expires noncurrent versions`;
     if (!isSaid) onEvent({ kind: 'problem', message });
     isSaid = true;
   };
-  return withKey(await openStore(location, { retryMs: STORE_RETRY_MS, onVersionKept }), key);
+  return await openStore(location, { retryMs: STORE_RETRY_MS, onVersionKept });
 }
 
 function abortAfter(signal: AbortSignal, delayMs: number): AbortController {

@@ -2,6 +2,7 @@
 
 export { followEnrolled } from './enrolled-archiver.js';
 export { followCluster } from './follow-cluster.js';
+export { forgetAllArchives, forgetArchive } from './forget-archive.js';
 export { describeRange, formatTime, objectsOf, sizeOf } from './model/contents.js';
 export { numberOf } from './model/names.js';
 export type { Moment } from './model/plan-restore.js';

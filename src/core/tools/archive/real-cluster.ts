@@ -3,8 +3,7 @@
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { SNAPSHOT_PIECE_BYTES } from '../../base/limits.js';
 import { withIo } from '../../io/storage/format/storage-errors.js';
-import type { ArchiveReport } from '../../logic/wire/client-messages.js';
-import type { ArchiveLocation } from '../../logic/wire/node-status.js';
+import type { ArchiveName, ArchiveReport } from '../../logic/wire/client-messages.js';
 import { unpackEntries } from '../../logic/wire/packed-entries.js';
 import type { AnswerTo } from '../../logic/wire/requests.js';
 import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
@@ -30,7 +29,7 @@ interface Backlog {
 const MAX_BACKLOG_PAUSE_MS = 1_000;
 
 export interface RealClusterOptions {
-  readonly archive: ArchiveLocation;
+  readonly archive: Omit<ArchiveName, 'histories'>;
   readonly snapshotTimeoutMs: number;
   readonly signal: AbortSignal;
   /** Called after a failed request. Rejects with the error that the archiver is to see. */
@@ -44,7 +43,7 @@ function rethrow(error: unknown): never {
 export class RealCluster implements ArchivedCluster {
   readonly clusterId: string;
   readonly #location: ClusterLocation;
-  readonly #archive: ArchiveLocation;
+  readonly #archive: RealClusterOptions['archive'];
   readonly #snapshotTimeoutMs: number;
   readonly #signal: AbortSignal;
   readonly #onError: (error: unknown) => Promise<never>;
@@ -105,11 +104,16 @@ export class RealCluster implements ArchivedCluster {
     }
   }
 
-  *report(report: ArchiveReport, hasFailedAssertion = false): Task {
+  *report(
+    report: ArchiveReport,
+    hasFailedAssertion = false,
+    histories: readonly string[] = [],
+  ): Task {
+    const name = { ...this.#archive, histories };
     this.#reporter ??= connectToCluster(this.#location, { signal: this.#signal });
     yield* awaited(
       this.#reporter.then(
-        (client) => reportArchive(client, report, this.#archive, hasFailedAssertion),
+        (client) => reportArchive(client, report, name, hasFailedAssertion),
         () => undefined,
       ),
     );

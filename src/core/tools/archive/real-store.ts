@@ -6,10 +6,11 @@ import { PassThrough, pipeline, type Transform } from 'node:stream';
 import { createGunzip, createGzip } from 'node:zlib';
 
 import { reasonOf } from '../../base/errors.js';
+import { readersOf, type EncryptionKey } from '../object-store/index.js';
 import type { Chunks, ObjectStore } from '../object-store/store.js';
 import { isFormat1 } from './model/names.js';
 import { damaged } from './model/plan-restore.js';
-import type { ArchiveStore, Sink, Source, Task } from './model/ports.js';
+import type { ArchiveKeys, ArchiveStore, Sink, Source, Task } from './model/ports.js';
 
 /** Each chunk of output is a round trip to the thread pool. */
 const GZIP_OPTIONS = { chunkSize: 2 ** 16 };
@@ -48,6 +49,19 @@ export function archiveStoreOf(store: ObjectStore, signal?: AbortSignal): Archiv
       const space = yield* awaited(statfs(location).catch(() => undefined));
       return space === undefined || space.blocks === 0 ? Infinity : space.bavail * space.bsize;
     },
+  };
+}
+
+/** `store` must not decrypt. */
+export function archiveKeysOf(
+  store: ObjectStore,
+  key: EncryptionKey,
+  signal: AbortSignal,
+): ArchiveKeys {
+  return {
+    reload: () => awaited(key.reload()),
+    publicKeys: () => [...key.identities.byPublicKey.keys()],
+    readersOf: (name) => awaited(readersOf(store.get(name, { signal }), key)),
   };
 }
 

@@ -37,7 +37,7 @@ export interface NodeSource extends StateSource {
   /** The members at the end of the chosen log; undefined if its data does not name them. */
   readonly members: readonly number[] | undefined;
   /** Set if the cluster has an archive, which may have later writes. */
-  readonly archive: { readonly location: ArchiveLocation | undefined } | undefined;
+  readonly archive: { readonly locations: readonly ArchiveLocation[] } | undefined;
 }
 
 /**
@@ -86,7 +86,9 @@ export async function sourceOfNode(
 function archiveOf(stateMachine: KvStateMachine, path: string): NodeSource['archive'] {
   const reports = readBackupsFile(fileSystem, join(path, BACKUPS_FILE));
   const isArchived = archiveStateOf(stateMachine, isArchiveReported(reports)) === 'archived';
-  return isArchived ? { location: reports.location } : undefined;
+  const newestFirst = reports.archives.toSorted((a, b) => (b.archive ?? 0) - (a.archive ?? 0));
+  const locations = newestFirst.flatMap(({ location }) => location ?? []);
+  return isArchived ? { locations } : undefined;
 }
 
 /** The entries that the node has not compacted, as checksums, and the last time among them. */

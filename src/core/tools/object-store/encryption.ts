@@ -13,7 +13,7 @@ const MAX_HEADER_BYTES = 2 ** 20;
 
 export function encrypted(chunks: Chunks, key: EncryptionKey | undefined): Chunks {
   if (key === undefined) return chunks;
-  return transformed(chunks, async (stream) => await key.encrypter.encrypt(stream));
+  return transformed(chunks, async (stream) => await key.identities.encrypter.encrypt(stream));
 }
 
 /**
@@ -37,7 +37,7 @@ export async function* decrypted(
     if (key === undefined) {
       throw keyError(`${name} is encrypted`, 'Add --key-file with the key that encrypted it.');
     }
-    const decrypt = async (stream: ByteStream) => await key.decrypter.decrypt(stream);
+    const decrypt = async (stream: ByteStream) => await key.identities.decrypter.decrypt(stream);
     yield* transformed(withBoundedHeader(all, name), decrypt, (cause) => {
       if (!saysWrongKey(reasonOf(cause))) return damaged(name);
       const message = `${name} was encrypted with another key than the one in ${key.path}`;
@@ -83,6 +83,30 @@ export function withKey(store: ObjectStore, key: EncryptionKey | undefined): Obj
       }
     },
   };
+}
+
+/**
+ * Returns the public keys of those identities that can decrypt the data, of which it reads only the
+ * header. Returns undefined if the data has no complete header.
+ */
+export async function readersOf(chunks: Chunks, key: EncryptionKey): Promise<string[] | undefined> {
+  let head = Buffer.alloc(0);
+  const headerBytes = (): number => {
+    const endAt = head.indexOf(HEADER_END);
+    return endAt < 0 ? 0 : head.indexOf('\n', endAt + 1) + 1;
+  };
+  for await (const chunk of chunks) {
+    head = Buffer.concat([head, chunk]);
+    if (headerBytes() > 0 || head.length >= MAX_HEADER_BYTES) break;
+  }
+  const header = head.subarray(0, headerBytes());
+  if (!header.subarray(0, AGE_MAGIC.length).equals(AGE_MAGIC)) return undefined;
+  const readers = [];
+  for (const [publicKey, decrypter] of key.identities.byPublicKey) {
+    const fileKey = await decrypter.decryptHeader(header).catch(() => undefined);
+    if (fileKey !== undefined) readers.push(publicKey);
+  }
+  return readers;
 }
 
 /** The library holds the whole header in memory, and would read an endless one for ever. */

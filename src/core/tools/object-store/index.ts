@@ -1,7 +1,7 @@
 /** Directories and S3 buckets behind one interface, and encryption with age. */
 
 export { isBucketUrl } from './bucket-url.js';
-export { withKey } from './encryption.js';
+export { readersOf, withKey } from './encryption.js';
 export { createKeyFile, readKeyFile, type EncryptionKey } from './key-file.js';
 export {
   checkNewFile,

@@ -1,5 +1,7 @@
 /** Reads and creates files of age identities, in the format of `age-keygen`. */
 
+import { stat } from 'node:fs/promises';
+
 import type { Decrypter, Encrypter } from 'age-encryption';
 
 import { OmnikvError, reasonOf } from '../../base/errors.js';
@@ -9,31 +11,73 @@ import { chunksOf, type Chunks } from './store.js';
 const MAX_KEY_FILE_BYTES = 65_536;
 const IDENTITY = /AGE-SECRET-KEY-(?:PQ-)?1/i;
 
-/** Each identity in the file can decrypt what the key encrypts, as with `age -e -i FILE`. */
-export interface EncryptionKey {
-  readonly path: string;
+interface Identities {
   readonly encrypter: Encrypter;
   readonly decrypter: Decrypter;
+  /** A decrypter for each single identity, by its public key. */
+  readonly byPublicKey: ReadonlyMap<string, Decrypter>;
+}
+
+/** Each identity in the file can decrypt what the key encrypts, as with `age -e -i FILE`. */
+export class EncryptionKey {
+  readonly path: string;
+  /** Is told the name of each input that turns out not to be encrypted. */
+  onPlain: ((name: string) => void) | undefined;
+  #identities: Identities;
+  /** Describes the file as it was when a reload last accepted it. */
+  #version: string | undefined;
+
+  constructor(path: string, identities: Identities) {
+    this.path = path;
+    this.#identities = identities;
+  }
+
+  get identities(): Identities {
+    return this.#identities;
+  }
+
+  /**
+   * Adopts a changed file, unless that is a pipe or has been removed. Throws OMNIKV_KEY_FILE and keeps
+   * the identities if the file is invalid, or has none of them and so could read nothing (Y41).
+   */
+  async reload(): Promise<void> {
+    const { path } = this;
+    const status = await stat(path).catch(() => undefined);
+    if (status?.isFile() !== true || /^(?:-$|\/dev\/(?:stdin|fd\/))/.test(path)) return;
+    const version = `${status.ino} ${status.size} ${status.ctimeMs}`;
+    if (version === this.#version) return;
+    const next = await readIdentities(path);
+    if (![...next.byPublicKey.keys()].some((key) => this.#identities.byPublicKey.has(key)))
+      throw unusable(`${path} has none of the identities in use; put the old one beside the new`);
+    [this.#identities, this.#version] = [next, version];
+  }
 }
 
 /** Throws OMNIKV_KEY_FILE. No message quotes the file, because any line may be a secret. */
 export async function readKeyFile(path: string): Promise<EncryptionKey> {
   if (IDENTITY.test(path)) throw unusable('--key-file takes the name of a file, not the key');
+  return new EncryptionKey(path, await readIdentities(path));
+}
+
+async function readIdentities(path: string): Promise<Identities> {
   const lines = (await readText(path)).split('\n').map((line) => line.trim());
   const isIdentity = (line: string): boolean => line !== '' && !line.startsWith('#');
   if (!lines.some(isIdentity)) throw unusable(`the key file ${path} has no key`);
   const age = await import('age-encryption');
-  const key = { path, encrypter: new age.Encrypter(), decrypter: new age.Decrypter() };
+  const [encrypter, decrypter] = [new age.Encrypter(), new age.Decrypter()];
+  const byPublicKey = new Map<string, Decrypter>();
   for (const [at, line] of lines.entries()) {
     if (!isIdentity(line)) continue;
     try {
-      key.decrypter.addIdentity(line);
-      key.encrypter.addRecipient(await age.identityToRecipient(line));
+      const [publicKey, single] = [await age.identityToRecipient(line), new age.Decrypter()];
+      for (const each of [decrypter, single]) each.addIdentity(line);
+      encrypter.addRecipient(publicKey);
+      byPublicKey.set(publicKey, single);
     } catch {
       throw unusable(`line ${at + 1} of the key file ${path} ${describeLine(line)}`);
     }
   }
-  return key;
+  return { encrypter, decrypter, byPublicKey };
 }
 
 /** Writes a new identity to a new file or to standard output (`-`), and returns its public key. */

@@ -72,7 +72,10 @@ export async function openInput(
   { key, hint, id }: KeyOption & { readonly hint: string; readonly id?: ErrorId },
 ): Promise<Input> {
   const decrypt = (chunks: Chunks, onPlain: () => void): Chunks =>
-    decrypted(chunks, key, nameOfInput(location), onPlain);
+    decrypted(chunks, key, nameOfInput(location), () => {
+      key?.onPlain?.(nameOfInput(location));
+      onPlain();
+    });
   if (!isBucketUrl(location)) return new Input(location, hint, id, { decrypt });
   const { store, name } = await openParent(location);
   const stream = Readable.from(store.get(name), { objectMode: false });

@@ -3,7 +3,7 @@
  *
  * A kept segment is renamed from `.seg` to `.kept`, so recovery never reads it, and it may be damaged
  * or deleted at any time. At the bound, the newest segments are given up: an archive can use only the
- * entries that continue its own.
+ * entries that continue its own. Of several archives, the one that is furthest behind loses first (Y40).
  */
 
 import { KEPT_LOG_SHARE } from '../../../base/limits.js';
@@ -65,7 +65,7 @@ export class KeptSegments {
   /** The size of the files whose removal has begun. */
   #leavingBytes = 0;
   /** A restart forgets this, which only keeps more until the archiver's next report. */
-  #fromIdx = 0;
+  #fromIndices = [0];
   #isWanted: () => boolean | undefined = () => undefined;
   #hasWarned = false;
 
@@ -94,10 +94,11 @@ export class KeptSegments {
     this.#isWanted = isWanted;
   }
 
-  /** Reports that the archive needs no entry below this index. */
-  keepFrom(idx: number): void {
-    if (idx !== this.#fromIdx) this.#hasWarned = false;
-    this.#fromIdx = idx;
+  /** Reports, for each archive, the index below which it needs no entry. */
+  keepFrom(idx: number, ...others: number[]): void {
+    const indices = [idx, ...others].sort((a, b) => a - b);
+    if (indices[0] !== this.#fromIndices[0]) this.#hasWarned = false;
+    this.#fromIndices = indices;
     this.release();
   }
 
@@ -107,7 +108,9 @@ export class KeptSegments {
     const segment = segmentAt(path)!;
     if (this.#isWanted() !== true || segment.seq < this.#firstNeededSeq()) return false;
     const sizeBytes = fileSystem.status(path)?.sizeBytes ?? 0;
-    if (sizeOf(this.#kept) + sizeBytes > this.limitBytes) {
+    const candidate = { ...segment, sizeBytes };
+    const excess = this.#beyondLimit([...this.#kept, candidate]);
+    if (excess.includes(candidate)) {
       this.#warnOfLimit();
       return false;
     }
@@ -119,6 +122,7 @@ export class KeptSegments {
       throw error;
     }
     this.#kept.push({ ...segment, path: keptPath, sizeBytes });
+    if (excess.length > 0) this.release();
     return true;
   }
 
@@ -128,10 +132,8 @@ export class KeptSegments {
     if (kept.length === 0) return;
     const neededSeq = this.#isWanted() === false ? Infinity : this.#firstNeededSeq();
     const leaving = kept.splice(0, kept.findLastIndex(({ seq }) => seq < neededSeq) + 1);
-    for (let excessBytes = sizeOf(kept) - this.limitBytes; excessBytes > 0;) {
-      const newest = kept.pop()!;
-      excessBytes -= newest.sizeBytes;
-      leaving.push(newest);
+    for (const segment of this.#beyondLimit(kept)) {
+      leaving.push(...kept.splice(kept.indexOf(segment), 1));
       this.#warnOfLimit();
     }
     if (leaving.length === 0) return;
@@ -142,9 +144,24 @@ export class KeptSegments {
     });
   }
 
-  /** An entry was last written in or after the last segment that began without it. */
+  /** Chooses the segments to give up: the newest of those that only the oldest position needs. */
+  #beyondLimit(segments: readonly KeptSegment[]): KeptSegment[] {
+    let excessBytes = sizeOf(segments) - this.limitBytes;
+    if (excessBytes <= 0) return [];
+    const all = [...this.list(), ...segments].sort((a, b) => a.seq - b.seq);
+    const neededSeqs = this.#fromIndices.map((idx) => seqOf(idx, all));
+    const [staying, leaving]: [KeptSegment[], KeptSegment[]] = [[...segments], []];
+    while (excessBytes > 0) {
+      const nextSeq = neededSeqs.find((seq) => seq > staying[0]!.seq) ?? Infinity;
+      const at = staying.findLastIndex(({ seq }) => seq < nextSeq);
+      excessBytes -= staying[at]!.sizeBytes;
+      leaving.push(...staying.splice(at, 1));
+    }
+    return leaving;
+  }
+
   #firstNeededSeq(): number {
-    return this.list().findLast(({ firstIdx }) => firstIdx <= this.#fromIdx)?.seq ?? 0;
+    return seqOf(this.#fromIndices[0]!, this.list());
   }
 
   /** The directory needs no sync, because a file that returns after a power cut does no harm. */
@@ -160,6 +177,11 @@ export class KeptSegments {
     this.#hasWarned = true;
     this.#options.logger?.warn('storage.keptLogFull', { limitBytes: this.limitBytes });
   }
+}
+
+/** An entry was last written in or after the last segment that began without it. */
+function seqOf(idx: number, segments: readonly SegmentFile[]): number {
+  return segments.findLast(({ firstIdx }) => firstIdx <= idx)?.seq ?? 0;
 }
 
 function segmentAt(path: string): SegmentFile | undefined {

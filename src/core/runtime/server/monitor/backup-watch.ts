@@ -1,5 +1,5 @@
 /**
- * Remembers what clients last reported about backups and the archive, for the status and the metrics.
+ * Remembers what clients last reported about backups and archives, for the status and the metrics.
  *
  * The reports are not replicated, because an idle cluster with an archive must not write to its log.
  * The client tells every node, and each node keeps the times of its own clock in a file.
@@ -7,24 +7,32 @@
 
 import { rename, writeFile } from 'node:fs/promises';
 
-import { ARCHIVE_WARNING_MS } from '../../../base/limits.js';
+import { ARCHIVE_WARNING_MS, MAX_ARCHIVES } from '../../../base/limits.js';
 import { escapeControls } from '../../../base/text.js';
 import {
+  formatBackupsFile,
   isArchiveReported,
   readBackupsFile,
+  UNNAMED_ARCHIVE,
   type BackupReports,
+  type StoredArchive,
 } from '../../../io/config/backups-file.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { KeptSegments } from '../../../io/storage/kept/kept-segments.js';
 import { archiveStateOf } from '../../../logic/kv/archive-state.js';
 import type { KvStateMachine } from '../../../logic/kv/index.js';
-import type { ArchiveReport, BackupKind } from '../../../logic/wire/client-messages.js';
+import { lagOf, summarizeArchives, worstFirst } from '../../../logic/wire/archive-summary.js';
+import type {
+  ArchiveName,
+  ArchiveReport,
+  BackupKind,
+} from '../../../logic/wire/client-messages.js';
 import {
   LARGE_DATA_VERSION,
   PROTOCOL_VERSIONS,
   versionOfLevel,
 } from '../../../logic/wire/handshake-codec.js';
-import type { ArchiveLocation, ArchiveStatus } from '../../../logic/wire/node-status.js';
+import type { ArchiveStatus, ReportedArchive } from '../../../logic/wire/node-status.js';
 import type { RequestOf } from '../../../logic/wire/requests.js';
 import type { Exposition } from './exposition.js';
 
@@ -32,6 +40,13 @@ import type { Exposition } from './exposition.js';
 interface Reporter {
   readonly version: number;
   readonly isClosed: boolean;
+}
+
+interface Origin {
+  readonly name?: ArchiveName | undefined;
+  readonly reporter?: Reporter | undefined;
+  /** The name of the archiver's credential. */
+  readonly holder?: string | undefined;
 }
 
 export interface BackupWatchOptions {
@@ -44,6 +59,8 @@ export interface BackupWatchOptions {
 
 /** An archive reports every few seconds, and the file need not be that recent. */
 const SAVE_INTERVAL_MS = ARCHIVE_WARNING_MS / 2;
+/** An archiver that has been silent this long has gone, even if its connection seems open. */
+const SILENCE_MS = 15_000;
 const NOTHING_RESTORABLE = 'it has no state to restore yet';
 const OLD_ARCHIVER =
   'its archiver runs an older omnikv, which still copies the log but cannot add snapshots; restart it with this version';
@@ -53,8 +70,8 @@ export class BackupWatch {
   #reports: BackupReports;
   #savedAtMs = -Infinity;
   #saving = Promise.resolve();
-  /** An older archiver counts while it is connected, even if a newer one has reported since. */
-  #olderReporter: Reporter | undefined;
+  /** The connection of each archive's last report. */
+  readonly #reporters = new WeakMap<StoredArchive, Reporter>();
   #assertionFailureCount = 0;
 
   constructor(options: BackupWatchOptions) {
@@ -64,47 +81,61 @@ export class BackupWatch {
 
   /** Resolves when the file is up to date. Never rejects. */
   receive(
-    body: RequestOf<'backupStored' | 'archiveReport' | 'archiveLocation'>,
+    body: RequestOf<'backupStored' | 'archiveReport' | 'namedArchiveReport' | 'dropArchive'>,
     reporter?: Reporter,
+    holder?: string,
   ): Promise<void> {
-    if (body.kind === 'backupStored') return this.record(body.backup, reporter);
-    if (body.kind === 'archiveReport') return this.recordArchive(body.report, reporter);
-    return this.#recordLocation(body.location);
+    if (body.kind === 'backupStored') return this.record(body.backup, { reporter, holder });
+    if (body.kind === 'dropArchive') {
+      const archives = this.#reports.archives.filter(({ id }) => id !== (body.id ?? id));
+      return this.#updateArchives(archives, true);
+    }
+    const name = body.kind === 'namedArchiveReport' ? body.name : undefined;
+    return this.recordArchive(body.report, { name, reporter, holder });
   }
 
-  record(kind: BackupKind, reporter?: Reporter): Promise<void> {
+  record(kind: BackupKind, origin: Origin = {}): Promise<void> {
     const { wallMs, compactedIdx } = this.#options;
     if (kind === 'file') return this.#update({ file: wallMs() }, true);
     // An archiver of protocol 11 says only that it has the whole log.
-    const older = reporter ?? { version: LARGE_DATA_VERSION, isClosed: true };
-    return this.recordArchive({ keepFromIdx: compactedIdx(), ageMs: 0 }, older);
+    const { reporter = { version: LARGE_DATA_VERSION, isClosed: true } } = origin;
+    return this.recordArchive({ keepFromIdx: compactedIdx(), ageMs: 0 }, { ...origin, reporter });
   }
 
   /** The age of an archive that can restore nothing goes on growing. */
-  recordArchive(report: Partial<ArchiveReport>, reporter?: Reporter): Promise<void> {
+  recordArchive(report: Partial<ArchiveReport>, origin: Origin = {}): Promise<void> {
+    const { reporter, holder } = origin;
+    const name = origin.name !== undefined && isValid(origin.name) ? origin.name : undefined;
+    const id = name?.id ?? UNNAMED_ARCHIVE;
+    const { archives } = this.#reports;
+    const known = archives.find((each) => each.id === id);
     const protocol = reporter?.version ?? PROTOCOL_VERSIONS.highest;
-    if (protocol < PROTOCOL_VERSIONS.highest) this.#olderReporter = reporter;
     const isTooOld = protocol < versionOfLevel(this.#options.stateMachine.level);
-    const { keepFromIdx, ageMs, windowStartMs, gapCount } = report;
-    if (keepFromIdx !== undefined) this.#options.kept.keepFrom(keepFromIdx);
-    const old = this.#reports;
+    const { ageMs, windowStartMs, gapCount, keepFromIdx = known?.keepFromIdx } = report;
     const reportedAtMs = this.#options.wallMs();
-    const archive = ageMs === undefined ? old.archive : reportedAtMs - ageMs;
     const problem = report.error ?? (ageMs === undefined ? NOTHING_RESTORABLE : undefined);
     const text = isTooOld ? OLD_ARCHIVER : problem;
-    const error = text && escapeControls(text).replaceAll(/\s+/g, ' ');
-    const isNews = error !== old.error || gapCount !== old.gapCount || old.archive === undefined;
-    return this.#update(
-      { archive, reportedAtMs, windowStartMs, gapCount, error, protocol },
-      isNews || protocol !== old.protocol,
+    const next: StoredArchive = {
+      id,
+      archive: ageMs === undefined ? known?.archive : reportedAtMs - ageMs,
+      reportedAtMs,
+      windowStartMs,
+      gapCount,
+      error: text && escapeControls(text).replaceAll(/\s+/g, ' '),
+      keepFromIdx,
+      protocol,
+      holder,
+      location: name?.location,
+      histories: name?.histories.length === 0 ? known?.histories : name?.histories,
+    };
+    if (reporter !== undefined) this.#reporters.set(next, reporter);
+    const replaced = archives.filter(
+      (each) => each === known || (!this.#isReporting(each) && isEarlierName(each, next, known)),
     );
-  }
-
-  /** A path that is neither a URL nor absolute could pose as a flag in a command, and is ignored. */
-  #recordLocation(location: ArchiveLocation): Promise<void> {
-    const isNews = JSON.stringify(location) !== JSON.stringify(this.#reports.location);
-    const isValid = /^(?:s3:\/)?\/\P{Cc}*$/u.test(location.path);
-    return isNews && isValid ? this.#update({ location }, true) : this.#saving;
+    next.archive ??= replaced.find(({ archive }) => archive !== undefined)?.archive;
+    const others = this.#withinBound(archives.filter((each) => !replaced.includes(each)));
+    const isNews = replaced.length > 1 || known === undefined || newsOf(next) !== newsOf(known);
+    return this.#updateArchives([...others, next], isNews);
   }
 
   /** The count stays when a restarted archiver reports that all is well again. */
@@ -117,20 +148,11 @@ export class BackupWatch {
     const { stateMachine, kept } = this.#options;
     const state = archiveStateOf(stateMachine, isArchiveReported(this.#reports));
     if (state === 'none') return null;
-    const { archive, reportedAtMs = archive, windowStartMs, gapCount, error } = this.#reports;
-    const { protocol = 0 } = this.#reports;
     return {
       isInherited: state === 'inherited',
-      ageMs: this.#msSince(archive),
-      reportAgeMs: this.#msSince(reportedAtMs),
-      windowStartMs: windowStartMs ?? null,
-      gapCount: gapCount ?? null,
-      error: error ?? null,
-      isArchiverOlder:
-        protocol < PROTOCOL_VERSIONS.highest || this.#olderReporter?.isClosed === false,
+      ...summarizeArchives(this.#describe(this.#reports.archives)),
       assertionFailureCount: this.#assertionFailureCount,
       keptBytes: kept.sizeBytes,
-      location: this.#reports.location,
     };
   }
 
@@ -146,6 +168,12 @@ export class BackupWatch {
         [{ kind: 'file' }, secondsOf(this.#msSince(this.#reports.file))],
         [{ kind: 'archive' }, secondsOf(archive?.ageMs)],
       ],
+    );
+    const archives = archive?.archives ?? [];
+    out.gauge(
+      'omnikv_archive_age_seconds',
+      'Time since each archive last had every write.',
+      archives.map((each) => [{ archive: each.id }, secondsOf(lagOf(each))]),
     );
     out.gauge(
       'omnikv_archive_expected',
@@ -164,7 +192,9 @@ export class BackupWatch {
       this.#assertionFailureCount,
     );
     // A node that the archiver no longer reaches must not go on showing an error that was resolved.
-    const message = (archive?.reportAgeMs ?? Infinity) < ARCHIVE_WARNING_MS ? archive?.error : null;
+    const message = archives.find(
+      ({ reportAgeMs, error }) => reportAgeMs < ARCHIVE_WARNING_MS && error !== null,
+    )?.error;
     out.gauge(
       'omnikv_archive_error',
       'The error that the archiver reports.',
@@ -182,23 +212,100 @@ export class BackupWatch {
     );
   }
 
+  #describe(archives: readonly StoredArchive[]): ReportedArchive[] {
+    return archives.map((each) => ({
+      id: each.id,
+      ageMs: this.#msSince(each.archive),
+      reportAgeMs: this.#msSince(each.reportedAtMs)!,
+      windowStartMs: each.windowStartMs ?? null,
+      gapCount: each.gapCount ?? null,
+      error: each.error ?? null,
+      isArchiverOlder: (each.protocol ?? 0) < PROTOCOL_VERSIONS.highest,
+      location: each.location,
+    }));
+  }
+
+  #worstOf(archives: readonly StoredArchive[]): StoredArchive | undefined {
+    const worst = worstFirst(this.#describe(archives)).at(0);
+    return archives.find(({ id }) => id === worst?.id);
+  }
+
+  #isReporting(archive: StoredArchive): boolean {
+    const isOpen = this.#reporters.get(archive)?.isClosed === false;
+    return isOpen && this.#msSince(archive.reportedAtMs)! < SILENCE_MS;
+  }
+
+  /** Leaves space for one more archive. The worst one stays, so that its warning does. */
+  #withinBound(archives: readonly StoredArchive[]): readonly StoredArchive[] {
+    if (archives.length < MAX_ARCHIVES) return archives;
+    const worst = this.#worstOf(archives);
+    // The list is in the order of the last reports.
+    const quietest = archives.find((each) => each !== worst);
+    return archives.filter((each) => each !== quietest);
+  }
+
+  #updateArchives(archives: readonly StoredArchive[], isNews: boolean): Promise<void> {
+    // An archive that has named no index yet may need any entry (Y40).
+    const [first, ...others] = archives.map(({ keepFromIdx = 0 }) => keepFromIdx);
+    if (first !== undefined) this.#options.kept.keepFrom(first, ...others);
+    return this.#update({ archives }, isNews);
+  }
+
   /** A time that a wrong clock has put in the future must not look recent until it is reached. */
   #msSince(atMs: number | undefined): number | null {
     return atMs === undefined ? null : Math.abs(this.#options.wallMs() - atMs);
   }
 
-  #update(change: BackupReports, isNews: boolean): Promise<void> {
+  #update(change: Partial<BackupReports>, isNews: boolean): Promise<void> {
     const { path, wallMs } = this.#options;
     this.#reports = { ...this.#reports, ...change };
     if (!isNews && Math.abs(wallMs() - this.#savedAtMs) < SAVE_INTERVAL_MS) return this.#saving;
     this.#savedAtMs = wallMs();
     // A lost report only makes the backup look older after a restart.
+    const format = () => formatBackupsFile(this.#reports, this.#worstOf(this.#reports.archives));
     this.#saving = this.#saving
-      .then(() => writeFile(`${path}.tmp`, JSON.stringify(this.#reports), { mode: 0o600 }))
+      .then(() => writeFile(`${path}.tmp`, format(), { mode: 0o600 }))
       .then(() => rename(`${path}.tmp`, path))
       .catch(() => undefined);
     return this.#saving;
   }
+}
+
+/** A name appears in suggested commands, where it must not pose as a flag. */
+function isValid({ id, location }: ArchiveName): boolean {
+  return /^[\da-f]+$/.test(id) && /^(?:s3:\/)?\/\P{Cc}*$/u.test(location.path);
+}
+
+/**
+ * Whether `other` is the archive of the report `next` under an earlier name (Y39). `known` is the
+ * previous report under the new name. Two archives that have been seen side by side stay apart.
+ */
+function isEarlierName(
+  other: StoredArchive,
+  next: StoredArchive,
+  known: StoredArchive | undefined,
+): boolean {
+  if (next.location === undefined) return false;
+  if (other.id === UNNAMED_ARCHIVE) {
+    // An upgraded archiver may have a new credential, and then its window identifies the archive.
+    if (next.windowStartMs !== undefined && next.windowStartMs === other.windowStartMs) return true;
+    return known === undefined && (other.holder ?? next.holder) === next.holder;
+  }
+  // Each new container has another host name, and so gives the same directory another id.
+  if (known?.histories !== undefined || other.location?.path !== next.location.path) return false;
+  return other.histories?.some((history) => next.histories?.includes(history)) === true;
+}
+
+/** The parts of a report whose change is saved at once. */
+function newsOf({
+  archive,
+  error,
+  gapCount,
+  protocol,
+  location,
+  histories,
+}: StoredArchive): string {
+  return JSON.stringify([archive === undefined, error, gapCount, protocol, location, histories]);
 }
 
 function secondsOf(ms: number | null | undefined): number | undefined {

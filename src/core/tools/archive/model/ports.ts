@@ -30,6 +30,15 @@ export interface ArchiveStore {
   freeBytes(): Task<number>;
 }
 
+/** The key file of an encrypted archive. Identities are named by their public keys. */
+export interface ArchiveKeys {
+  /** Adopts a changed file. Throws OMNIKV_KEY_FILE if that is unusable. */
+  reload(): Task;
+  publicKeys(): string[];
+  /** The identities that can decrypt the object. Undefined if it has no header. */
+  readersOf(name: string): Task<string[] | undefined>;
+}
+
 export interface LogPage {
   /** Begins at the requested index, and is empty if no node has that entry. */
   readonly entries: readonly Uint8Array[];
@@ -48,8 +57,8 @@ export interface ArchivedCluster {
   readLog(fromIdx: number): Task<LogPage>;
   /** Opens a new snapshot with every acknowledged write. */
   openSnapshot(): Task<Source & { readonly snapshotIdx: number }>;
-  /** Never throws. */
-  report(report: ArchiveReport, hasFailedAssertion?: boolean): Task;
+  /** Never throws. The nodes recognize the archive by its `histories` if its host changes (Y39). */
+  report(report: ArchiveReport, hasFailedAssertion?: boolean, histories?: readonly string[]): Task;
 }
 
 export interface Host {

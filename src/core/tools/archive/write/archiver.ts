@@ -7,17 +7,18 @@
 
 import { assertRule, type AssertionError } from '../../../base/assert.js';
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/errors.js';
-import { LOG_PAGE_BYTES } from '../../../base/limits.js';
+import { LOG_PAGE_BYTES, MAX_REPORTED_HISTORIES } from '../../../base/limits.js';
 import { formatBytes } from '../../../base/text.js';
 import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
 import { failureOf } from '../../object-store/store.js';
 import { clocksAgree, describeLead } from '../model/clocks.js';
 import { formatTime, historiesOf, objectsOf, sizeOf } from '../model/contents.js';
-import { isArchiveName, isFormat1 } from '../model/names.js';
+import { FORMAT_1_HISTORY, isArchiveName, isFormat1 } from '../model/names.js';
 import { describeCold } from '../model/plan-thaw.js';
 import type { Lease, Task } from '../model/ports.js';
 import { encodeFirst, VERSION_MARK } from '../model/records.js';
 import type { Context } from './context.js';
+import { KeyWatch } from './key-watch.js';
 import { LogCopier } from './log-copier.js';
 import { StoreWatch } from './store-watch.js';
 import { reachesEnd, Upkeep } from './upkeep.js';
@@ -30,6 +31,8 @@ const TOPICS = {
   snapshot: 'a snapshot will be retried: ',
   loss: '',
   verify: 'the archive cannot be read back: ',
+  headers: 'the keys of the archive cannot be checked: ',
+  key: '',
   prune: 'old objects are kept: ',
   merge: 'a merge will be retried: ',
   lease: 'a second writer cannot be kept out: ',
@@ -66,6 +69,7 @@ export class Archiver {
   readonly #copier: LogCopier;
   readonly #upkeep: Upkeep;
   readonly #watch: StoreWatch;
+  readonly #keys: KeyWatch | undefined;
   readonly #problems = new Map<Topic, Problem>();
   #reported: ArchiveReport | undefined;
   #isOpen = false;
@@ -86,6 +90,7 @@ export class Archiver {
     this.#lease = lease;
     this.#copier = new LogCopier(context);
     this.#upkeep = new Upkeep(context);
+    this.#keys = context.keys && new KeyWatch(context, context.keys);
     this.#watch = new StoreWatch(context, {
       keptSinceMs: () => this.#earlierTime() - context.keepMs,
       onLoss: (problem) => this.#note('loss', problem),
@@ -236,6 +241,7 @@ export class Archiver {
     // Each plan walks all objects, and only a missing snapshot is urgent.
     if (this.#isRestorable() && host.nowMs() - this.#maintainedAtMs < 5 * pace.pollMs) return;
     this.#maintainedAtMs = host.nowMs();
+    yield* this.#checkKeys();
     const isVerifyDue = host.nowMs() - this.#verifiedAtMs >= pace.verifyMs;
     // Reading a day of unmerged objects takes much longer than storing a snapshot that needs none.
     const isSnapshotWanted = isVerifyDue && isAppendOnly && this.#upkeep.isSlowToVerify();
@@ -250,10 +256,22 @@ export class Archiver {
     if (isFollowing() && this.#mayRetry('snapshot'))
       yield* this.#attempt(
         'snapshot',
-        this.#upkeep.snapshot(history!, isFollowing, isSnapshotWanted),
+        this.#upkeep.snapshot(
+          history!,
+          isFollowing,
+          isSnapshotWanted || this.#keys?.isSnapshotWanted === true,
+        ),
       );
     if (!isAppendOnly && isFollowing() && this.#mayRetry('merge'))
       yield* this.#attempt('merge', this.#upkeep.merge());
+  }
+
+  *#checkKeys(): Task {
+    const keys = this.#keys;
+    if (keys === undefined || !this.#mayRetry('headers')) return;
+    yield* this.#attempt('headers', keys.check());
+    if (keys.problem === undefined) this.#problems.delete('key');
+    else this.#note('key', keys.problem);
   }
 
   /** The pauses between attempts double. */
@@ -309,8 +327,14 @@ export class Archiver {
     this.#checkLimits();
     if (!isVerified && this.#problems.size === 0) return;
     this.#reportedAtMs = host.nowMs();
-    yield* cluster.report((this.#reported = this.#health()));
+    yield* cluster.report((this.#reported = this.#health()), false, this.#histories());
     if (isCurrent && hasChanged) onEvent({ kind: 'current', idx: history!.stored!.idx });
+  }
+
+  /** The id of a history of format 1 is not random, and so identifies nothing. */
+  #histories(): string[] {
+    const all = historiesOf(this.#context.catalog.contents);
+    return all.filter((id) => id !== FORMAT_1_HISTORY).slice(-MAX_REPORTED_HISTORIES);
   }
 
   #health(): ArchiveReport {

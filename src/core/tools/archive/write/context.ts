@@ -1,13 +1,22 @@
 /** What the archiver's loops share. */
 
 import type { Retention } from '../model/plan-upkeep.js';
-import type { ArchivedCluster, Host } from '../model/ports.js';
+import type { ArchivedCluster, ArchiveKeys, Host } from '../model/ports.js';
 import type { Catalog } from '../read/catalog.js';
 
 export type ArchiveEvent =
   /** The archive can restore the cluster's latest state, for the first time or again. */
   | { readonly kind: 'current'; readonly idx: number }
   | { readonly kind: 'snapshot'; readonly idx: number; readonly sizeBytes: number }
+  /** The identities `added` restore only the moments from `sinceMs` on. --keep ends the others at `untilMs`. */
+  | {
+      readonly kind: 'keyAdded';
+      readonly added: readonly string[];
+      readonly sinceMs: number;
+      readonly untilMs: number;
+    }
+  /** Each of the several identities in the key file restores every moment. */
+  | { readonly kind: 'keysEqual' }
   /** A history has ended at `fromIdx` and `sinceMs`, and the next one begins at `toIdx`. */
   | {
       readonly kind: 'gap';
@@ -49,6 +58,8 @@ export const PACE = {
 export interface Context extends ArchiverSettings {
   readonly cluster: ArchivedCluster;
   readonly catalog: Catalog;
+  /** Undefined if the archive is not encrypted. */
+  readonly keys?: ArchiveKeys | undefined;
   readonly host: Host;
   readonly pace: typeof PACE;
 }

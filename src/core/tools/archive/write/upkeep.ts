@@ -196,7 +196,8 @@ export function reachesEnd({ ranges }: Contents, { id, stored }: History): boole
   return range?.history === id && range.toIdx >= stored!.idx;
 }
 
-function neededForLatest(contents: Contents): ArchiveObject[] {
+/** The latest snapshot comes first. */
+export function neededForLatest(contents: Contents): ArchiveObject[] {
   const snapshot = contents.snapshots.at(-1);
   if (snapshot === undefined) return [];
   const logs = findReplaced(contents).rest.filter(({ history, endIdx }) => {
