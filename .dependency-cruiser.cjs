@@ -45,7 +45,7 @@ const MODULES = {
   storage:   { imports: ['wire', BALLOT, PORTS], types: ['omnipaxos'], packages: ['zod'] },
   founding:  { imports: ['certificates', 'kv/model'], node: ['crypto'] },
   transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME], types: ['omnipaxos'], node: ['dns', 'events', 'http', 'net', 'tls'] },
-  replica:   { imports: ['redis-commands', 'kv', 'omnipaxos', 'storage', 'wire', PORTS] },
+  replica:   { imports: ['redis-commands', 'kv', 'omnipaxos', 'storage', 'wire', 'platform/audit-log', PORTS] },
   server:    { imports: ['certificates', 'config', 'founding', 'kv', 'omnipaxos', 'platform', 'replica', 'storage', 'transport', 'wire'], node: ANY, packages: ['zod'] },
   library:   { imports: ['compat', 'config', 'omnipaxos', 'platform', 'storage', 'wire'] },
   client:    { imports: ['redis-commands/batch', 'kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['os', 'util'] },

@@ -451,6 +451,11 @@ export const INTERNAL_LIMITS: Readonly<Record<string, Table>> = {
       `${count(limits.MAX_SOCKET_PATH_BYTES)} bytes, or ${count(limits.MAX_PORTABLE_SOCKET_PATH_BYTES)} on macOS`,
       'A shorter directory is used. If there is none, `OMNIKV_PATH_TOO_LONG`',
     ],
+    [
+      'Audit lines of one caller and action',
+      `${limits.AUDIT_BURST_LINES.toLocaleString('en-US')}, then one every ${limits.AUDIT_INTERVAL_MS / 1_000} s`,
+      'Further lines are counted in `heldBack`',
+    ],
     ['Diagnostic log of a node', `${size(limits.MAX_NODE_LOG_BYTES)}`, 'The file is rotated'],
     [
       'Requests in flight on one connection',

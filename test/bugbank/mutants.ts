@@ -7,6 +7,7 @@
 import type { Mutant, NotApplicable } from './mutant.js';
 import { ACCESS_MUTANTS } from './mutants/access.js';
 import { ARCHIVE_MUTANTS } from './mutants/archive.js';
+import { AUDIT_MUTANTS } from './mutants/audit.js';
 import { BUCKET_MUTANTS } from './mutants/buckets.js';
 import { ARRIVAL_ORDER_MUTANTS } from './mutants/arrival-order.js';
 import { ASSERTION_MUTANTS } from './mutants/assertions.js';
@@ -68,6 +69,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...AUTHORITY_MUTANTS,
   ...CHOSEN_PASSWORD_MUTANTS,
   ...ARCHIVE_MUTANTS,
+  ...AUDIT_MUTANTS,
   ...BUCKET_MUTANTS,
   ...ASSERTION_MUTANTS,
   ...OBJECT_STORE_MUTANTS,

@@ -9,6 +9,7 @@ export class EnrollingMember {
   readonly log = new AccessLog();
   readonly #service = new EnrolmentService({
     key: new Uint8Array(32),
+    audit: { around: (_actor, _entry, work) => work() },
     random: { bytes: (length) => new Uint8Array(length) },
     requests: {
       readState: async () => this.log.state,
@@ -25,7 +26,11 @@ export class EnrollingMember {
 
   /** Returns the id of the invitation. */
   async ask(name: string): Promise<string> {
-    const response = await this.#service.handle('', enrolmentRequestCodec.encode({ name }));
+    const response = await this.#service.handle(
+      '',
+      enrolmentRequestCodec.encode({ name }),
+      '10.0.0.1',
+    );
     return enrolmentResponseCodec.decode(response).invitation;
   }
 

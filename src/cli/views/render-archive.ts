@@ -121,13 +121,26 @@ export async function renderChanges(
   for (const warning of new Set([...catalog.warnings, ...losses])) output.warn(warning);
   const changes: JsonObject[] = [];
   let count = 0;
-  await searchArchive(catalog, search, ({ history, index, timeMs, db, change, user }) => {
-    const time = formatTime(timeMs);
-    const suffix = hasHistories ? `  history ${history}` : '';
-    count += 1;
-    if (output.isJson) changes.push({ time, index, db, change, history, ...(user && { user }) });
-    else output.line(`${time}  index ${index}  db ${db}  ${change}${suffix}`);
-  });
+  await searchArchive(
+    catalog,
+    search,
+    ({ history, index, timeMs, db, change, user, credential }) => {
+      const time = formatTime(timeMs);
+      const suffix = hasHistories ? `  history ${history}` : '';
+      count += 1;
+      if (output.isJson)
+        changes.push({
+          time,
+          index,
+          db,
+          change,
+          history,
+          ...(user && { user }),
+          ...(credential && { credential }),
+        });
+      else output.line(`${time}  index ${index}  db ${db}  ${change}${suffix}`);
+    },
+  );
   if (ranges.length > 1) output.note('the archive has gaps, whose changes are unknown');
   const what = key === undefined ? 'flushed a database' : `changed ${quoteForMessage(key)}`;
   if (count === 0) output.note(`no archived entry ${what}`);

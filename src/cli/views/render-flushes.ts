@@ -7,11 +7,11 @@ import { renderTable, type JsonObject, type Output } from '../terminal/output.js
 /** The numbers in the first column are the answers to the question which flush to undo. */
 export function noteFlushes(output: Output, flushes: readonly Flush[], nowMs: number): void {
   if (output.isJson) return;
-  const rows = flushes.map(({ timeMs, user, databases, index }, at) => [
+  const rows = flushes.map(({ timeMs, user, credential, databases, index }, at) => [
     String(at + 1),
     formatTime(timeMs),
     `${formatDuration(Math.max(0, nowMs - timeMs))} ago`,
-    user === undefined ? 'unknown user' : `user ${user}`,
+    nameFlusher(user, credential),
     nameDatabases(databases),
     `index ${index}`,
   ]);
@@ -23,8 +23,9 @@ export function describeFlush({ databases, timeMs }: Flush): string {
   return `the flush of ${nameDatabases(databases)} at ${formatTime(timeMs)}`;
 }
 
-export function flushToJson({ timeMs, index, history, user, databases }: Flush): JsonObject {
-  return { time: formatTime(timeMs), index, history, user: user ?? null, databases };
+export function flushToJson(flush: Flush): JsonObject {
+  const { timeMs, index, history, user = null, credential = null, databases } = flush;
+  return { time: formatTime(timeMs), index, history, user, credential, databases };
 }
 
 /** A second undo of the same flush would take back the writes since the first one. */
@@ -41,6 +42,11 @@ export function warnAboutLater(output: Output, flush: Flush, changes: readonly C
   output.warn(
     `database ${later.db} was ${later.change} at ${formatTime(later.timeMs)}, ${meaning}`,
   );
+}
+
+function nameFlusher(user: string | undefined, credential: string | undefined): string {
+  if (user !== undefined) return `user ${user}`;
+  return credential === undefined ? 'unknown user' : `credential ${credential}`;
 }
 
 function nameDatabases(databases: readonly number[]): string {

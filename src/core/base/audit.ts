@@ -17,5 +17,13 @@ type Scalar = string | number | boolean | null;
 
 export type AuditDetails = Readonly<Record<string, Scalar | readonly Scalar[] | undefined>>;
 
+export interface AuditEntry {
+  /** A name from the source code. Text from a request belongs in `details`. */
+  readonly action: string;
+  readonly details?: AuditDetails | undefined;
+  /** Whether one line in an hour stands for all such actions from one address. */
+  readonly isHourly?: boolean;
+}
+
 /** The credential and the address of a client of a Unix socket. */
 export const LOCAL = 'local';

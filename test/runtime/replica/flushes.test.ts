@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { AuditLines } from '../../support/audit-lines.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { RedisWorld, repliesOf, type Line } from './redis-world.js';
 
@@ -31,5 +32,19 @@ it('the leader logs each flush that took effect, with its user and index', () =>
   world.write('FLUSHALL wrong', 'SET a 1', 'FLUSHALL');
   world.write('FLUSHDB');
   const index = world.leader.stateMachine.appliedIdx - 1;
-  expect(lines).toEqual([['redis-flushed', { command: 'flushdb', user: 'default', index }]]);
+  expect(lines).toEqual([
+    ['redis-flushed', { command: 'flushdb', user: null, credential: 'local', index }],
+  ]);
+});
+
+it("the leader audits what has taken effect, also a script's calls", () => {
+  const [world, audit] = [new RedisWorld(), new AuditLines()];
+  const ports = { clock: world.scheduler, scheduler: world.scheduler, logger: audit.logger };
+  Object.assign(world.replicaOptions, { ports });
+  for (const { pid } of world.nodes) world.crash(pid);
+  world.mend();
+  world.elect();
+  world.write(unitOf([['EVAL', SCRIPT, '0']]), 'SET a 1');
+  world.write('SWAPDB 0 99', 'FUNCTION DELETE none', 'FUNCTION LIST', 'SWAPDB 0 1');
+  expect(audit.take().map(({ action }) => action)).toEqual(['redis.flushall', 'redis.swapdb']);
 });

@@ -110,7 +110,7 @@ describe('an archive of three writers', () => {
   }
 
   it('finds the flush without the name of a key', async () => {
-    expect(await search(undefined)).toEqual([{ ...(await search('k'))[4], user: 'default' }]);
+    expect(await search(undefined)).toEqual([{ ...(await search('k'))[4], credential: 'local' }]);
   });
 
   it('lists the changes of a key, and the state before its flush has the key', async () => {

@@ -33,8 +33,8 @@ it('the latest flushes have their users and the databases that they emptied (Y34
   let catalog = await openCatalog(cluster.directory);
   const { flushes, isRepeated } = await findRecentFlushes(catalog, {});
   expect(flushes).toMatchObject([
-    { databases: [2], user: 'default' },
-    { databases: [0, 2], user: 'default', timeMs: cluster.wallMs },
+    { databases: [2], credential: 'local' },
+    { databases: [0, 2], credential: 'local', timeMs: cluster.wallMs },
   ]);
   expect(isRepeated).toBe(false);
   const { index } = flushes[1]!;

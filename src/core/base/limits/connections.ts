@@ -53,6 +53,14 @@ export const CLOSE_TIMEOUT_MS = 1_000;
 export const ACCEPT_PAUSE_MS = 200;
 /** Bad input from one peer is logged at most this often (N5). */
 export const BAD_INPUT_LOG_INTERVAL_MS = 60_000;
+/** One caller gets this many audit lines for one action, and then one in each interval (N56). */
+export const AUDIT_BURST_LINES = 1_000;
+export const AUDIT_INTERVAL_MS = 10_000;
+/** The same for the rejected attempts from one address. */
+export const AUDIT_FAILURE_BURST_LINES = 10;
+export const AUDIT_FAILURE_INTERVAL_MS = 60_000;
+/** Logins, and requests that programs repeat, get one line for each address in this time. */
+export const AUDIT_REPEAT_INTERVAL_MS = 3_600_000;
 export const MAX_DECODE_DEPTH = 32;
 
 /** Linux silently truncates a longer socket path (N2). */

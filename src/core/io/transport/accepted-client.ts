@@ -52,11 +52,14 @@ export interface ClientHandshake {
   /** The negotiated protocol version. */
   readonly version: number;
   readonly caller: Caller;
+  /** See `Actor.address`. */
+  readonly address: string;
 }
 
 export class AcceptedClient {
   readonly version: number;
   readonly caller: Caller;
+  readonly address: string;
   readonly #socket: FrameSocket;
   readonly #shares: ClientShares;
   #handlers: AcceptedClientHandlers | undefined;
@@ -84,6 +87,7 @@ export class AcceptedClient {
   ) {
     this.version = handshake.version;
     this.caller = handshake.caller;
+    this.address = handshake.address;
     this.#socket = socket;
     this.#shares = shares;
     const mayBeGateway = handshake.version >= REDIS_VERSION;

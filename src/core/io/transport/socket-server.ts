@@ -17,6 +17,7 @@ import type { Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
 
 import { hexOf } from '../../base/bytes.js';
+import { LOCAL } from '../../base/audit.js';
 import type { Caller, CertifiedIdentity } from '../../base/identity.js';
 import {
   ACCEPT_PAUSE_MS,
@@ -35,6 +36,7 @@ import { AcceptedClient, type ClientHandshake } from './accepted-client.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { ConnectionLimits } from './connection-limits.js';
+import { remoteHostOf } from './port/remote-host.js';
 import { FrameSocket } from './frame-socket.js';
 import { checkHello } from './check-hello.js';
 import { LogThrottle } from './log-throttle.js';
@@ -83,7 +85,7 @@ export interface SocketServerCounters {
 /** Where a connection over TCP comes from. */
 interface TlsOrigin {
   readonly identity: CertifiedIdentity;
-  readonly address: string | undefined;
+  readonly address: string;
 }
 
 export class SocketServer {
@@ -200,7 +202,7 @@ export class SocketServer {
 
   /** Takes over a TLS connection whose certificate is valid, and waits for its hello. */
   acceptAuthenticated(socket: Socket, identity: CertifiedIdentity): void {
-    this.#accept(socket, { identity, address: socket.remoteAddress });
+    this.#accept(socket, { identity, address: remoteHostOf(socket) });
   }
 
   #accept(raw: Socket, origin?: TlsOrigin): void {
@@ -277,8 +279,9 @@ export class SocketServer {
     };
     const checked = checkHello(hello.value, host, origin?.identity);
     const result = checked.kind === 'rejected' ? checked : (denial ?? checked);
+    const address = origin?.address ?? LOCAL;
     if (result.kind === 'rejected') this.#rejectHello(socket, hello.value, result, origin);
-    else this.#acceptHello(socket, hello.value, { version: result.version, caller });
+    else this.#acceptHello(socket, hello.value, { version: result.version, caller, address });
   }
 
   /**

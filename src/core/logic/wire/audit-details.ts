@@ -4,21 +4,14 @@
  */
 
 import { unreachable } from '../../base/assert.js';
-import type { AuditDetails } from '../../base/audit.js';
+import type { AuditDetails, AuditEntry } from '../../base/audit.js';
 import { prefixesOf, type Offer, type UserOffer } from '../kv/model/access.js';
 import type { AccessChange } from '../kv/operations/access.js';
 import type { Operation } from '../kv/operations/index.js';
 import type { SetQuota } from '../kv/operations/set-quota.js';
 
-export interface AuditedRequest {
-  readonly action: string;
-  readonly details?: AuditDetails | undefined;
-  /** Whether one line in an hour stands for all such requests of a caller. */
-  readonly isHourly?: boolean;
-}
-
 /** Returns undefined for an operation on data. The leader audits Redis commands as it executes them. */
-export function auditOfOperation(operation: Operation): AuditedRequest | undefined {
+export function auditOfOperation(operation: Operation): AuditEntry | undefined {
   switch (operation.kind) {
     case 'put':
     case 'delete':

@@ -7,7 +7,7 @@
  */
 
 import { assert } from '../../base/assert.js';
-import type { AuditDetails } from '../../base/audit.js';
+import type { AuditDetails, AuditEntry } from '../../base/audit.js';
 import type { ByteReader } from '../../base/codec/byte-reader.js';
 import type { ByteWriter } from '../../base/codec/byte-writer.js';
 import { DecodeFailure } from '../../base/codec/decode-failure.js';
@@ -49,7 +49,7 @@ import type {
   Reconfiguration,
   ScanRange,
 } from './client-messages.js';
-import { auditOfOperation, detailsOfOffer, type AuditedRequest } from './audit-details.js';
+import { auditOfOperation, detailsOfOffer } from './audit-details.js';
 import { trafficNotice } from './client-traffic.js';
 import { assertionNotice, gatewayNotice } from './gateway-notice-codec.js';
 import {
@@ -939,7 +939,7 @@ export function roleOfRequest(body: ClientRequestBody): Role {
 }
 
 /** Returns undefined if the request gets no line in the audit log. */
-export function auditOf(body: ClientRequestBody): AuditedRequest | undefined {
+export function auditOf(body: ClientRequestBody): AuditEntry | undefined {
   if (body.kind === 'execute' && body.command.kind !== 'register')
     return auditOfOperation(body.command.operation);
   const spec: RequestSpec<ClientRequestBody> = REQUESTS[body.kind];

@@ -35,6 +35,8 @@ import {
   OPERATOR_VERSION,
   RECOVERY_VERSION,
 } from '../../logic/wire/handshake-codec.js';
+import { DONE, type AuditLog } from '../../io/platform/audit-log.js';
+import { actorOf, audited, type ClientSink } from './access/audited-sink.js';
 import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
 import type { NodeAuthority } from './authority/node-authority.js';
@@ -61,6 +63,7 @@ export interface ClientServiceOptions {
   /** Undefined for an embedded node, whose authority cannot be rotated. */
   readonly authority?: Pick<NodeAuthority, 'rotate' | 'renewalStatus'> | undefined;
   readonly meter: RequestMeter;
+  readonly audit?: AuditLog | undefined;
   /** Fits the advice in rejections to the way the node runs. */
   readonly supervision?: Supervision | undefined;
   /** Returns the metrics in the Prometheus text format, with or without other clients' gateways. */
@@ -130,13 +133,17 @@ export class ClientService {
   }
 
   accept(connection: AcceptedClient): void {
+    const { audit } = this.#options;
     const sink = {
       isClosed: false,
+      actor: actorOf(connection.caller, connection.address),
+      replyNow: (id: number, body: ServerReplyBody): void => connection.reply({ id, body }),
       reply: (requestId: number, body: ServerReplyBody): void => {
         this.#send(connection, requestId, body);
       },
     };
     const { caller } = connection;
+    if (!caller.isLocal) audit?.record(sink.actor, { action: 'login', isHourly: true }, DONE);
     // Commands on a node's host use its Unix socket or its certificate, and have all rights.
     const serial = caller.isLocal || caller.role === 'node' ? undefined : caller.serial;
     // The handshake has just found the credential, and its prefixes never change.
@@ -149,7 +156,7 @@ export class ClientService {
         }
         this.#handleRequest(
           connection,
-          sink,
+          audit === undefined ? sink : audited(sink, request.body, audit),
           serial === undefined ? request : withSerial(request, serial),
         );
       },
@@ -171,28 +178,28 @@ export class ClientService {
     for (const connection of answered) connection.flush();
   }
 
-  #handleRequest(connection: AcceptedClient, sink: ReplySink, request: ReceivedRequest): void {
+  #handleRequest(connection: AcceptedClient, sink: ClientSink, request: ReceivedRequest): void {
     const { body } = request;
     const message = body.kind === 'execute' ? this.#options.whyWaiting?.() : undefined;
     if (message !== undefined) {
       const refusal = { kind: 'refused', code: 'OMNIKV_NO_QUORUM', message, leader: 0 } as const;
-      connection.reply({ id: request.id, body: refusal });
+      sink.replyNow(request.id, refusal);
     } else if (connection.version < COORDINATION_VERSION && this.#exceedsQuota(request)) {
-      connection.reply({ id: request.id, body: OVER_QUOTA });
+      sink.replyNow(request.id, OVER_QUOTA);
     } else if (isReplicaRequest(request)) {
       const translated = forOlderGateway(sink, connection.version, body);
       this.#options.replica.submit(this.#metered(translated, request), request);
-    } else if (isHandledBy(body, 'clientService') && this.#allows(connection, request)) {
+    } else if (isHandledBy(body, 'clientService') && this.#allows(sink, request)) {
       this.#serve(connection, sink, { ...request, body });
     }
   }
 
   /** Rejects the request unless its credential allows it. The replica checks its own requests. */
-  #allows(connection: AcceptedClient, request: ReceivedRequest): boolean {
+  #allows(sink: ClientSink, request: ReceivedRequest): boolean {
     const denial = this.#options.replica.checkRights(request);
     if (denial === undefined) return true;
     this.#options.meter.countRejection(denial.code);
-    connection.reply({ id: request.id, body: { kind: 'refused', ...denial } });
+    sink.replyNow(request.id, { kind: 'refused', ...denial });
     return false;
   }
 
@@ -228,10 +235,10 @@ export class ClientService {
 
   #serve(
     connection: AcceptedClient,
-    sink: ReplySink,
+    sink: ClientSink,
     { id, body, deadlineMs, serial }: ReceivedRequest<RequestFor<'clientService'>>,
   ): void {
-    const reply = (answer: ServerReplyBody): void => connection.reply({ id, body: answer });
+    const reply = (answer: ServerReplyBody): void => sink.replyNow(id, answer);
     const options = this.#options;
     switch (body.kind) {
       case 'members':

@@ -16,6 +16,7 @@ import type { Membership } from '../../base/membership.js';
 import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.js';
 import { hostTimeReader } from '../../io/platform/host-time.js';
 import { machine } from '../../io/platform/machine.js';
+import { AuditLog } from '../../io/platform/audit-log.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { nodeRandom } from '../../io/platform/node/node-random.js';
@@ -88,7 +89,7 @@ export interface NodeHostOptions {
   /** The answers to the requests that depend on the owner. */
   readonly services: Omit<
     ClientServiceOptions,
-    'replica' | 'requestDigest' | 'reconfigure' | 'abandon'
+    'replica' | 'audit' | 'requestDigest' | 'reconfigure' | 'abandon'
   >;
   /** May reject a membership change before it is proposed. */
   readonly checkNextMembers?: (members: readonly number[]) => Refusal | undefined;
@@ -116,6 +117,7 @@ export class NodeHost {
     this.links = this.#buildLinks();
     this.#clientService = new ClientService({
       ...options.services,
+      audit: new AuditLog(options.logger, nodeClock),
       replica: this.replica,
       requestDigest: (atIdx) => this.replica.snapshots?.digests.request(atIdx),
       reconfigure: (change) => this.#reconfigure(change),

@@ -16,7 +16,10 @@ import type { Catalog } from './read/catalog.js';
 import type { Change } from './read/search.js';
 import { runTask } from './real-store.js';
 
-export interface Flush extends Pick<Change, 'history' | 'index' | 'timeMs' | 'user'> {
+export interface Flush extends Pick<
+  Change,
+  'history' | 'index' | 'timeMs' | 'user' | 'credential'
+> {
   /** The databases that had keys before this entry emptied them. */
   readonly databases: readonly number[];
 }

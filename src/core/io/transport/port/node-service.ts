@@ -28,6 +28,8 @@ export interface ServiceCaller {
   readonly identity: CertifiedIdentity;
   /** In PEM. The handshake has proved that the caller has its private key. */
   readonly publicKey: string;
+  /** The caller's IP address. */
+  readonly address: string;
 }
 
 export interface CallService {

@@ -12,6 +12,7 @@ import type { Logger, Scheduler } from '../../platform/ports/index.js';
 import { FRAME_KIND } from '../../../logic/wire/index.js';
 import { encodePskReply } from '../../../logic/wire/psk-codec.js';
 import { FrameSocket } from '../frame-socket.js';
+import { remoteHostOf } from './remote-host.js';
 
 export interface PskService {
   /**
@@ -21,9 +22,9 @@ export interface PskService {
   keyOf(name: string): Uint8Array | undefined;
   /**
    * Answers a caller that has proved the key. If this rejects with an `OmnikvError`, the caller
-   * gets its code, message and suggestions.
+   * gets its code, message and suggestions. `address` is the caller's IP address.
    */
-  handle(name: string, request: Uint8Array): Promise<Uint8Array>;
+  handle(name: string, request: Uint8Array, address: string): Promise<Uint8Array>;
 }
 
 export interface PskRequestOptions {
@@ -40,6 +41,7 @@ export function servePskRequest(socket: Socket, options: PskRequestOptions): voi
     maxSendBufferBytes: 2 * MAX_PSK_FRAME_BYTES,
     scheduler: options.scheduler,
   });
+  const address = remoteHostOf(socket);
   let hasRequest = false;
   frames.setHandlers({
     onFrame(kind, body) {
@@ -48,7 +50,7 @@ export function servePskRequest(socket: Socket, options: PskRequestOptions): voi
         return;
       }
       hasRequest = true;
-      void replyTo(body, options).then((reply) => {
+      void replyTo(body, address, options).then((reply) => {
         frames.send(reply);
         frames.closeAfterFlush({ kind: 'closedHere' });
       });
@@ -59,10 +61,11 @@ export function servePskRequest(socket: Socket, options: PskRequestOptions): voi
 
 async function replyTo(
   request: Uint8Array,
+  address: string,
   { name, service, logger }: PskRequestOptions,
 ): Promise<Uint8Array> {
   try {
-    return encodePskReply(await service.handle(name, request));
+    return encodePskReply(await service.handle(name, request, address));
   } catch (error) {
     if (error instanceof OmnikvError) return encodePskReply(error);
     // The message of an unexpected error could quote a secret, so only its type is reported.

@@ -253,7 +253,8 @@ export class TlsListener {
     const key = socket.getPeerX509Certificate()!.publicKey;
     const caller = { identity, publicKey: key.export({ type: 'spki', format: 'pem' }).toString() };
     this.#queue.holdFor(socket, PSK_TIMEOUT_MS);
-    const handle = (_name: string, request: Uint8Array) => service.handle(caller, request);
+    const handle = (_name: string, request: Uint8Array, address: string) =>
+      service.handle({ ...caller, address }, request);
     servePskRequest(socket, { name: service.protocol, service: { handle }, scheduler, logger });
     return true;
   }
@@ -304,10 +305,10 @@ export class TlsListener {
 function whileKeyIs(proved: Uint8Array, service: PskService): PskService {
   return {
     keyOf: (name) => service.keyOf(name),
-    handle: async (name, request) => {
+    handle: async (name, request, address) => {
       const key = service.keyOf(name);
       if (key !== undefined && hasEqualBytes(key, proved))
-        return await service.handle(name, request);
+        return await service.handle(name, request, address);
       throw new OmnikvError('OMNIKV_CERTIFICATE', 'the invitation or token is no longer valid');
     },
   };

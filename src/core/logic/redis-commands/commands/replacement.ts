@@ -106,6 +106,6 @@ export const REPLACEMENT_COMMANDS: readonly Command[] = [
   hiddenCommand(HIDDEN.showReplacement, (_args, context) => show(context)),
   hiddenCommand(HIDDEN.beginReplacement, begin),
   hiddenCommand(HIDDEN.stage, stage),
-  hiddenCommand(HIDDEN.exchange, exchange),
-  hiddenCommand(HIDDEN.endReplacement, end),
+  hiddenCommand(HIDDEN.exchange, exchange, { audited: true }),
+  hiddenCommand(HIDDEN.endReplacement, end, { audited: true }),
 ];

@@ -55,7 +55,7 @@ function setFlags(args: ArgumentCursor, context: Context): Reply {
 
 export const SETTING_COMMANDS: readonly Command[] = [
   hiddenCommand(HIDDEN.getSetting, get),
-  hiddenCommand(HIDDEN.setSetting, set),
+  hiddenCommand(HIDDEN.setSetting, set, { audited: true }),
   hiddenCommand(HIDDEN.getNotifyFlags, (_args, context) => flagsOf(context)),
-  hiddenCommand(HIDDEN.setNotifyFlags, setFlags),
+  hiddenCommand(HIDDEN.setNotifyFlags, setFlags, { audited: true }),
 ];

@@ -116,6 +116,7 @@ export const SLOWLOG_COMMAND = readCommand('slowlog', -2, slowLog, {
   keys: NO_KEYS,
   isBannedInScripts: true,
   subcommands: { get: -2, len: 2, reset: 2, help: 2 },
+  audited: ['reset'],
   hints: ['@admin'],
 });
 

@@ -69,15 +69,18 @@ export interface Executed {
   /** A view that is valid until the executor runs another batch. */
   readonly effects: Uint8Array;
   readonly results: Uint8Array;
-  readonly flushes: readonly Flush[];
+  readonly audited: readonly AuditedUnit[];
   /** The reply of the last unit, whose bytes follow `results`. */
   readonly rest: { readonly reply: Reply; readonly protocol: ProtocolVersion } | undefined;
 }
 
-/** A unit that has flushed or replaced a database. */
-export interface Flush {
-  readonly command: string;
-  readonly user: number;
+/** A unit that has run administrative commands. */
+export interface AuditedUnit {
+  /** See `UnitContext.audited`. */
+  readonly actions: ReadonlyMap<string, number>;
+  /** See `UnitContext.flushCommand`. */
+  readonly flushCommand: string | undefined;
+  readonly rights: Rights;
 }
 
 /** A reply that is encoded while it is sent. */
@@ -113,8 +116,8 @@ export class BatchExecutor {
   readonly #options: BatchExecutorOptions;
   #usedWork = 0;
   #resultBytes = 0;
-  /** The flushes of the running batch. */
-  #flushes: Flush[] = [];
+  /** The administrative units of the running batch. */
+  #audited: AuditedUnit[] = [];
   readonly #maxCopiedBytes: number;
   /** Whether the effects of each unit are decoded on their own, to find a faulty one. */
   #checksEachUnit = false;
@@ -196,12 +199,12 @@ export class BatchExecutor {
           kind: 'executed',
           effects,
           results: writer.copy(),
-          flushes: this.#flushes,
+          audited: this.#audited,
           rest,
         }
       );
     };
-    this.#flushes = [];
+    this.#audited = [];
     beginResults(writer, options.sinceIdx);
     for (let count = 0; ; count++) {
       // The full budget is for one unit, because the other nodes wait for only one.
@@ -261,8 +264,8 @@ export class BatchExecutor {
       checkSpace(this.#options, mark, result, context);
       if (this.#checksEachUnit) draft.encodedSince(mark);
       recorder?.finish(result, rights);
-      const command = context.flushCommand;
-      if (command !== undefined) this.#flushes.push({ command, user: unit.user });
+      const { audited: actions, flushCommand } = context;
+      if (actions !== undefined) this.#audited.push({ actions, flushCommand, rights });
       const { scriptCalls } = context;
       return scriptCalls === undefined ? result : { ...result, scriptCalls };
     } catch (error) {

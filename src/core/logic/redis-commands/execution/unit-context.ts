@@ -35,6 +35,7 @@ import type { Recorder } from './recorder.js';
 import type { ScriptReads } from './script-reads.js';
 import { AMPLE_CAPACITY, checkLargeUnit, checkValueSize, type Capacity } from './size-limits.js';
 import { ALL_RIGHTS, checkName, checkWriter, type Rights } from '../model/rights.js';
+import { auditedActionOf } from '../model/signature.js';
 
 /** What the units of one round, or of one batch of reads, share. */
 export interface Scope {
@@ -114,6 +115,8 @@ export class UnitContext implements Context, ViewOwner {
   followsEffects = false;
   /** The last command with which the unit has flushed or replaced a database. */
   flushCommand: string | undefined;
+  /** The administrative writes that have succeeded, each with its last database. */
+  audited: Map<string, number> | undefined;
 
   constructor(scope: Scope, unit: Unit, rights: Rights, budget: Budget) {
     this.#scope = scope;
@@ -284,7 +287,7 @@ export class UnitContext implements Context, ViewOwner {
     else this.#budget.enterScript();
     this.#depth += 1;
     try {
-      if (command.isFlush === true) return this.#flush(command, args);
+      if (command.audited !== undefined) return this.#runAudited(command, args);
       return command.run(new ArgumentCursor(args), this);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
@@ -308,6 +311,20 @@ export class UnitContext implements Context, ViewOwner {
     (this.scriptCalls ??= []).push([String(this.db.index), ...shown]);
   }
 
+  #runAudited(command: Command, args: Arguments): Reply {
+    const db = this.db.index;
+    const reply =
+      command.isFlush === true
+        ? this.#flush(command, args)
+        : command.run(new ArgumentCursor(args), this);
+    const action = auditedActionOf(command, args);
+    const hasFailed =
+      typeof reply === 'object' && reply !== null && 'kind' in reply && reply.kind === 'error';
+    if (action !== undefined && command.access !== 'read' && !hasFailed)
+      (this.audited ??= new Map()).set(action, db);
+    return reply;
+  }
+
   /** A flush begins its own entry, so that the state before that entry has every earlier write (Y12). */
   #flush(command: Command, args: Arguments): Reply {
     if (this.followsEffects) throw new Postponed('none');
@@ -315,7 +332,7 @@ export class UnitContext implements Context, ViewOwner {
     const reply = command.run(new ArgumentCursor(args), this);
     this.flushCommand = command.name;
     if (this.#scope.draft.sizeBytes > sizeBytes)
-      for (const effect of flushNoteOf(this.#rights.userName ?? 'default')) this.emit(effect);
+      for (const effect of flushNoteOf(this.#rights)) this.emit(effect);
     return reply;
   }
 

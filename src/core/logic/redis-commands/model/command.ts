@@ -41,6 +41,8 @@ export interface CommandSignature {
   readonly subcommands?: Readonly<Record<string, number>>;
   /** The feature of Redis that the other subcommands belong to, for their error. */
   readonly lacks?: string;
+  /** Whether the command is administrative and gets a line in the audit log, or which subcommands are. */
+  readonly audited?: true | readonly string[];
   /** The hints of the command, or of its subcommands unless they have their own. */
   readonly hints?: readonly Hint[];
   readonly subcommandHints?: Readonly<Record<string, readonly Hint[] | undefined>>;

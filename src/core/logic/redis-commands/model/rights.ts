@@ -21,6 +21,8 @@ export interface Rights {
   readonly isFlushDenied?: boolean | undefined;
   /** Undefined for a client with the rights of its gateway. */
   readonly userName?: string | undefined;
+  /** The role and the name of the credential. Undefined for a user, and on a node's host. */
+  readonly credential?: string | undefined;
 }
 
 export const ALL_RIGHTS: Rights = {

@@ -29,6 +29,14 @@ export function fullNameOf({ name, subcommands }: CommandSignature, args: Argume
     : `${name}|${args[1]!.toLowerCase()}`;
 }
 
+/** The action of the command's audit line, or undefined if it gets none. The signature must be valid. */
+export function auditedActionOf(command: CommandSignature, args: Arguments): string | undefined {
+  const { audited } = command;
+  if (audited === undefined) return undefined;
+  if (audited !== true && !audited.includes(args[1]?.toLowerCase() ?? '')) return undefined;
+  return `redis.${fullNameOf(command, args)}`;
+}
+
 export function unknownCommand(args: Arguments): string {
   let quoted = '';
   for (let at = 1; at < args.length && quoted.length < QUOTED_BYTES; at++) {

@@ -106,7 +106,9 @@ export function describePastEvent(event: PastEvent): string {
     case 'symptomEnded':
       return describeEvent(event);
     case 'flushed':
-      return printableLine(`the Redis user ${event.user} ran ${event.command}`);
+      return printableLine(
+        `${event.user === null ? `a client with the credential ${event.credential}` : `the Redis user ${event.user}`} ran ${event.command}`,
+      );
     case 'quorumLost':
       return `node ${event.pid}, the leader, lost its quorum`;
     case 'quorumBack':

@@ -30,7 +30,12 @@ export type PastEvent = { readonly atEpochMs: number } & (
   | (LinkChange & { readonly links: readonly Direction[] })
   | { readonly kind: 'membersChanged'; readonly members: readonly number[] }
   | { readonly kind: 'symptomBegan' | 'symptomEnded'; readonly symptom: SickNode }
-  | { readonly kind: 'flushed'; readonly command: string; readonly user: string }
+  | {
+      readonly kind: 'flushed';
+      readonly command: string;
+      readonly user: string | null;
+      readonly credential?: string;
+    }
   | { readonly kind: 'quorumLost'; readonly pid: number }
   | { readonly kind: 'quorumBack'; readonly pid: number; readonly gapMs: number }
   | {
@@ -221,7 +226,9 @@ class PastReader {
     if (!command.startsWith('FLUSH')) return;
     const at = this.#events.findIndex(({ kind }) => kind === 'flushed');
     if (at !== -1) this.#events.splice(at, 1);
-    this.#events.push({ kind: 'flushed', command, user: String(fields.user), atEpochMs });
+    const user = typeof fields.user === 'string' ? fields.user : null;
+    const credential = typeof fields.credential === 'string' && { credential: fields.credential };
+    this.#events.push({ kind: 'flushed', command, user, ...credential, atEpochMs });
   }
 
   #endGap(atEpochMs: number): number | undefined {

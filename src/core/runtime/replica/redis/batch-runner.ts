@@ -8,6 +8,7 @@
  * attempts that are thrown away therefore cost at most about one fixed budget.
  */
 
+import { LOCAL } from '../../../base/audit.js';
 import { AssertionError } from '../../../base/assert.js';
 import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
 import { DecodeFailure } from '../../../base/codec/decode-failure.js';
@@ -18,7 +19,7 @@ import { Draft, type EarlierEffects } from '../../../logic/redis-commands/execut
 import {
   BatchExecutor,
   type BatchOutcome,
-  type Flush,
+  type AuditedUnit,
 } from '../../../logic/redis-commands/execution/batch-executor.js';
 import type { OverdueKeys } from '../../../logic/redis-commands/execution/overdue-keys.js';
 import { Recorder } from '../../../logic/redis-commands/execution/recorder.js';
@@ -43,6 +44,7 @@ import {
   REDIS_ROUND_BYTES,
   REDIS_TRIAL_WORK,
 } from '../../../base/limits.js';
+import { AuditLog, DONE } from '../../../io/platform/audit-log.js';
 import type { Clock, Logger } from '../../../io/platform/ports/index.js';
 import { LARGE_DATA_VERSION } from '../../../logic/wire/handshake-codec.js';
 import type { Authorizer } from '../access/authorizer.js';
@@ -50,7 +52,7 @@ import type { StateMachine } from '../ports/state-machine.js';
 import type { FeatureLevels } from '../requests/feature-levels.js';
 import type { LogClock } from '../requests/log-clock.js';
 import type { MemoryGuard } from '../requests/memory-guard.js';
-import type { Refusal } from '../requests/request.js';
+import type { Refusal, ReplySink } from '../requests/request.js';
 import type { ChosenPasswords } from './chosen-passwords.js';
 import type { BusyPeriods } from '../time/busy-periods.js';
 import type { Settings } from './settings.js';
@@ -113,6 +115,7 @@ export class BatchRunner {
   /** Flushes have an allowance of their own, so that a flood of discarded commands hides none. */
   readonly #flushLog: DiscardLog;
   readonly #assertionLog: DiscardLog;
+  readonly #audit: AuditLog;
   /** The user whose long command is the first in each queue. */
   readonly #claims = new Map<Queue, { readonly account: Account; readonly atMs: number }>();
   /** The batch that the last call of `arrange` has allowed a long attempt. */
@@ -133,6 +136,7 @@ export class BatchRunner {
     this.#queue = new UserQueue(() => options.clock.nowMs());
     this.#flushLog = new DiscardLog(options.logger, options.clock);
     this.#assertionLog = new DiscardLog(options.logger, options.clock);
+    this.#audit = new AuditLog(options.logger, options.clock);
     const discards = new DiscardLog(options.logger, options.clock);
     this.#recorder = new Recorder({
       node: this,
@@ -262,9 +266,25 @@ export class BatchRunner {
     return ofUser && commonRights(ofUser, ofGateway);
   }
 
-  /** Logs a flush with the index of its entry, which `--before` takes. */
-  logFlush({ command, user }: Flush, index: number): void {
-    this.#flushLog.warn('redis-flushed', { command, user: this.#users.nameOf(user), index });
+  /** Logs a unit that has taken effect, with the index of its entry, which `--before` takes. */
+  audit(
+    { actions, flushCommand: command, rights }: AuditedUnit,
+    { sink, serial }: { readonly sink: ReplySink; readonly serial: number | undefined },
+    index: number,
+  ): void {
+    const user = rights.userName;
+    // A relayed request brings only the serial number of its credential along.
+    const { credential, address } = sink.actor ?? {
+      credential:
+        serial === undefined
+          ? LOCAL
+          : (this.#rightsOfGateway(serial)?.credential ?? `serial ${serial}`),
+      address: 'relayed',
+    };
+    for (const [action, db] of actions)
+      this.#audit.record({ credential, user, address }, { action, details: { db, index } }, DONE);
+    if (command !== undefined)
+      this.#flushLog.warn('redis-flushed', { command, user: user ?? null, credential, index });
   }
 
   #configureRecorder(): void {
@@ -281,7 +301,11 @@ export class BatchRunner {
     if (rights === undefined) {
       const mayWrite = includesRole(grant.role, 'writer');
       const isAdmin = includesRole(grant.role, 'admin') && grant.prefix === '';
-      rights = { mayWrite, prefixes: prefixesOf(grant).map(bytesOfText), db: undefined, isAdmin };
+      const [prefixes, credential] = [
+        prefixesOf(grant).map(bytesOfText),
+        `${grant.role} ${grant.name}`,
+      ];
+      rights = { mayWrite, prefixes, db: undefined, isAdmin, credential };
       this.#rightsOfGrants.set(grant, rights);
     }
     return rights;

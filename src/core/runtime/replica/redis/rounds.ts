@@ -90,8 +90,8 @@ interface Batch extends Waiter, WaitingBatch {
   readonly lacksUpload: boolean;
   /** The batch has a large reply, and waits until those of other batches are released. */
   awaitsRelease: boolean;
-  /** The flushes of the batch's last execution. */
-  flushes: Executed['flushes'];
+  /** The administrative units of the batch's last execution. */
+  audited: Executed['audited'];
 }
 
 type Outcome = Pick<Executed, 'effects' | 'results'>;
@@ -197,7 +197,7 @@ export class Rounds {
         sizeBytes: batch.length,
         lacksUpload: whole === undefined,
         awaitsRelease: false,
-        flushes: [],
+        audited: [],
         serial,
       });
   }
@@ -260,7 +260,7 @@ export class Rounds {
     if (reply.kind === 'configured') answerUnknown(batch, 'the commands must be executed again');
     else batch.sink.reply(batch.requestId, { kind: 'executed', reply });
     if (reply.kind !== 'executed') return;
-    for (const flush of batch.flushes) this.#options.runner.logFlush(flush, index);
+    for (const unit of batch.audited) this.#options.runner.audit(unit, batch, index);
   }
 
   /** Answers the appended batches with "unknown", because they may still be decided (H11). */
@@ -513,7 +513,7 @@ export class Rounds {
     const outcome = runner.run(executor, batch, index);
     if (outcome.kind === 'needsMemory') return AWAITS_SNAPSHOT;
     if (outcome.kind === 'malformed') return outcome.refusal;
-    if (outcome.kind === 'executed') batch.flushes = outcome.flushes;
+    if (outcome.kind === 'executed') batch.audited = outcome.audited;
     return outcome.kind === 'executed' ? outcome : 'wait';
   }
 

@@ -6,6 +6,7 @@
  * certainly not applied") or unknown (C4).
  */
 
+import type { Actor } from '../../../base/audit.js';
 import type { ErrorId } from '../../../base/errors.js';
 import type {
   ClientCommand,
@@ -21,6 +22,8 @@ import type { RequestFor } from '../../../logic/wire/requests.js';
 export interface ReplySink {
   /** True once the client has disconnected, so that its long polls can be dropped. */
   readonly isClosed?: boolean;
+  /** The client, if this node holds its connection. */
+  readonly actor?: Actor | undefined;
   reply(requestId: number, body: ServerReplyBody): void;
 }
 

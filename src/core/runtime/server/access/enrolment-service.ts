@@ -11,6 +11,7 @@ import {
   enrolmentRequestCodec,
   enrolmentResponseCodec,
 } from '../../../io/founding/index.js';
+import type { AuditLog } from '../../../io/platform/audit-log.js';
 import type { Random } from '../../../io/platform/ports/index.js';
 import type { PskService } from '../../../io/transport/port/psk-service.js';
 import { INVITATION_ID_BYTES } from '../../../logic/kv/model/access.js';
@@ -23,6 +24,7 @@ export interface EnrolmentServiceOptions {
   readonly requests: Pick<OwnRequests, 'readState' | 'change'>;
   readonly invitations: Pick<Invitations, 'create'>;
   readonly random: Pick<Random, 'bytes'>;
+  readonly audit: Pick<AuditLog, 'around'>;
 }
 
 /** The caller redeems the invitation at once, so this only has to cover unequal clocks. */
@@ -39,9 +41,15 @@ export class EnrolmentService implements PskService {
     return name === ENROLMENT_PSK_NAME ? this.#options.key : undefined;
   }
 
-  async handle(_name: string, request: Uint8Array): Promise<Uint8Array> {
-    const { invitations, random } = this.#options;
+  async handle(_name: string, request: Uint8Array, address: string): Promise<Uint8Array> {
     const { name } = enrolmentRequestCodec.decode(request);
+    const entry = { action: 'enrol', details: { name } };
+    const actor = { credential: 'token', address };
+    return await this.#options.audit.around(actor, entry, () => this.#enrol(name));
+  }
+
+  async #enrol(name: string): Promise<Uint8Array> {
+    const { invitations, random } = this.#options;
     const offer = enrolmentOffer(name);
     if (offer === undefined) {
       throw new OmnikvError('OMNIKV_NOT_ALLOWED', `the token cannot enrol a client named ${name}`);

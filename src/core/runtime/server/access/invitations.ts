@@ -31,6 +31,8 @@ import type { AccessState } from '../../../logic/kv/model/access.js';
 import { trustedIn } from '../../../logic/kv/model/authority.js';
 import { denialError } from '../../../logic/kv/model/denials.js';
 import { MAX_INVITATION_MS, MAX_INVITATION_SEEDS } from '../../../base/limits.js';
+import type { AuditLog } from '../../../io/platform/audit-log.js';
+import { detailsOfOffer } from '../../../logic/wire/audit-details.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import type { Replica } from '../../replica/replica.js';
 import type { PskService } from '../../../io/transport/port/psk-service.js';
@@ -53,6 +55,7 @@ export interface InvitationsOptions {
   readonly timing: Timing;
   readonly wallMs: () => number;
   readonly logger: Logger;
+  readonly audit: Pick<AuditLog, 'around'>;
 }
 
 export interface Invited {
@@ -107,10 +110,16 @@ export class Invitations implements PskService {
     }
   }
 
-  async handle(name: string, request: Uint8Array): Promise<Uint8Array> {
+  async handle(name: string, request: Uint8Array, address: string): Promise<Uint8Array> {
     const id = idOfPskName(name)!;
     try {
-      return welcomeCodec.encode(await this.#redeem(id, redeemRequestCodec.decode(request)));
+      const welcome = await this.#options.audit.around(
+        { credential: 'invitation', address },
+        { action: 'join', details: { id } },
+        () => this.#redeem(id, redeemRequestCodec.decode(request)),
+        ({ offer, node }) => ({ ...detailsOfOffer(offer), node: node?.pid }),
+      );
+      return welcomeCodec.encode(welcome);
     } catch (error) {
       this.#options.logger.warn('invitation-rejected', { invitation: id, reason: reasonOf(error) });
       throw error;

@@ -17,6 +17,7 @@ import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { ROSTER_POLL_MS } from '../../../base/limits.js';
 import { CacheWriter } from '../../../io/platform/cache-writer.js';
 import { nodeAsyncFiles } from '../../../io/platform/node/node-async-files.js';
+import { AuditLog } from '../../../io/platform/audit-log.js';
 import { nodeClock } from '../../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { nodeRandom } from '../../../io/platform/node/node-random.js';
@@ -118,13 +119,21 @@ export class NodeAccess {
       timing: { tickMs, electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout },
       wallMs: () => Date.now(),
       logger,
+      audit: new AuditLog(logger, nodeClock),
     });
   }
 
   /** Creates the service at which a holder of the token, whose key this is, gets a credential. */
   enrolmentService(key: Uint8Array): EnrolmentService {
     const { invitations } = this;
-    return new EnrolmentService({ key, requests: this.#requests, invitations, random: nodeRandom });
+    const audit = new AuditLog(this.#options.logger, nodeClock);
+    return new EnrolmentService({
+      key,
+      requests: this.#requests,
+      invitations,
+      random: nodeRandom,
+      audit,
+    });
   }
 
   /** Resolves when `addresses.json` is no longer being written. */

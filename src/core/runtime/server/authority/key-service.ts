@@ -1,8 +1,10 @@
 /** Passes the key of an authority from node to node, because the log must not hold it (N20). */
 
 import { optional, text } from '../../../base/codec/fields.js';
+import { describeIdentity } from '../../../base/identity.js';
 import type { Configuration } from '../../../base/membership.js';
 import { messageCodec, type AuthorityDirectory } from '../../../io/certificates/index.js';
+import { DONE, type AuditLog } from '../../../io/platform/audit-log.js';
 import type { CallService, ServiceCaller } from '../../../io/transport/port/node-service.js';
 import type { AccessState } from '../../../logic/kv/model/access.js';
 import { hashField, trustedIn } from '../../../logic/kv/model/authority.js';
@@ -19,6 +21,7 @@ export interface KeyServiceOptions {
   readonly state: () => AccessState;
   readonly configuration: () => Pick<Configuration, 'members' | 'lastPid'> | undefined;
   readonly directory: Pick<AuthorityDirectory, 'keyOf'>;
+  readonly audit?: Pick<AuditLog, 'record'>;
 }
 
 export class KeyService implements CallService {
@@ -29,8 +32,13 @@ export class KeyService implements CallService {
     this.#options = options;
   }
 
-  async handle({ identity }: ServiceCaller, request: Uint8Array): Promise<Uint8Array> {
+  async handle({ identity, address }: ServiceCaller, request: Uint8Array): Promise<Uint8Array> {
     const key = this.keyFor(identity, keyRequestCodec.decode(request));
+    this.#options.audit?.record(
+      { credential: describeIdentity(identity), address },
+      { action: 'authority.fetchKey' },
+      key === undefined ? { outcome: 'rejected', reason: 'noKey' } : DONE,
+    );
     return await Promise.resolve(keyAnswerCodec.encode(key));
   }
 

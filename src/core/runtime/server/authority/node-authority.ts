@@ -19,6 +19,8 @@ import {
 } from '../../../io/certificates/index.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { machine } from '../../../io/platform/machine.js';
+import { AuditLog } from '../../../io/platform/audit-log.js';
+import { nodeClock } from '../../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { nodeRandom } from '../../../io/platform/node/node-random.js';
 import { nodeScheduler } from '../../../io/platform/node/node-scheduler.js';
@@ -113,9 +115,11 @@ export class NodeAuthority {
       stateMachine,
       onSighting: (sighting) => this.#report(sighting),
     });
+    const audit = new AuditLog(logger, nodeClock);
+    const configuration = () => replica.configuration;
     this.services = [
-      new KeyService({ clusterId, state, configuration: () => replica.configuration, directory }),
-      new Renewals({ clusterId, requests, directory, logger }),
+      new KeyService({ clusterId, state, configuration, directory, audit }),
+      new Renewals({ clusterId, requests, directory, logger, audit }),
     ];
   }
 

@@ -17,6 +17,7 @@ import {
   type AuthorityDirectory,
   type RenewalAnswer,
 } from '../../../io/certificates/index.js';
+import type { AuditLog } from '../../../io/platform/audit-log.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import type { CallService, ServiceCaller } from '../../../io/transport/port/node-service.js';
 import { renewalOf, trustedIn, type PublicAuthority } from '../../../logic/kv/model/authority.js';
@@ -29,6 +30,7 @@ export interface RenewalsOptions {
   readonly requests: Pick<OwnRequests, 'readAuthority' | 'change'>;
   readonly directory: Pick<AuthorityDirectory, 'keyOf'>;
   readonly logger: Logger;
+  readonly audit: Pick<AuditLog, 'around'>;
 }
 
 export class Renewals implements CallService {
@@ -43,7 +45,13 @@ export class Renewals implements CallService {
 
   async handle(caller: ServiceCaller, request: Uint8Array): Promise<Uint8Array> {
     renewalRequestCodec.decode(request);
-    return renewalAnswerCodec.encode(await this.#renew(caller));
+    const answer = await this.#options.audit.around(
+      { credential: describeIdentity(caller.identity), address: caller.address },
+      { action: 'authority.renew' },
+      () => this.#renew(caller),
+      ({ certificate }) => ({ isIssued: certificate !== undefined }),
+    );
+    return renewalAnswerCodec.encode(answer);
   }
 
   async #renew(caller: ServiceCaller): Promise<RenewalAnswer> {

@@ -39,6 +39,7 @@ export class RequestTimer {
     const beganAtMs = this.#clock.nowMs();
     this.#group = group;
     return {
+      actor: sink.actor,
       reply: (requestId, body) => {
         // A request that is answered at once says nothing about the later ones of its turn.
         if (this.#group === group) this.#group = undefined;

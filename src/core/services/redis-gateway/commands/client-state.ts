@@ -22,6 +22,7 @@ import type { SlowCommands } from '../requests/slow-commands.js';
 import type { Tracker } from '../tracking/tracker.js';
 import type { Tracking } from '../tracking/tracking.js';
 import type { ClientSettings } from './client-settings.js';
+import type { GatewayAudit } from './gateway-audit.js';
 import type { GuessThrottle } from './guess-throttle.js';
 import type { Monitor, Monitors } from './monitors.js';
 import type { Settings } from './settings.js';
@@ -69,6 +70,7 @@ export interface GatewayState {
   readonly commands: readonly Grouped<Command<never>>[];
   readonly users: Users;
   readonly guesses: GuessThrottle;
+  readonly audit: GatewayAudit;
   /** The name by which Sentinel clients ask for the master. */
   readonly masterName: string;
   readonly mode: 'standalone' | 'cluster';

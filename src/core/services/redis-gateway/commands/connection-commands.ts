@@ -83,13 +83,14 @@ async function authenticate(
   name: ByteString,
   password: ByteString,
 ): Promise<ErrorReply | undefined> {
-  const { guesses, isPassword, users } = client.gateway;
+  const { audit, guesses, isPassword, users } = client.gateway;
   if (client.needsPassword) await guesses.wait(client.host);
   if (client.isClosing) return WRONG_PASSWORD;
   const isOwn = name === 'default' && (isPassword !== undefined || !client.needsPassword);
   const login = isOwn ? undefined : await users.verify(name, password);
   if (isOwn ? isPassword?.(password) === false : login === undefined) {
     guesses.noteFailure(client.host);
+    audit.loginFailed(client, name);
     return WRONG_PASSWORD;
   }
   // The subscriptions would outlive the rights with which they were made.
@@ -100,6 +101,7 @@ async function authenticate(
     return errorReply('ERR a connection cannot change its user before CLIENT TRACKING OFF');
   }
   client.authenticate(login);
+  audit.loggedIn(client, login?.name);
   return undefined;
 }
 

@@ -60,6 +60,7 @@ export const SCRIPT_CACHE_COMMANDS: readonly GatewayCommand[] = [
       kill: { arity: 2, run: kill },
       debug: { arity: 3, usage: 'NO', run: debug },
     }),
+    audited: ['flush'],
     beforeExec: loadEarly,
   },
 ];

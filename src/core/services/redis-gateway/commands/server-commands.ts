@@ -43,6 +43,7 @@ export const SERVER_COMMANDS: readonly GatewayCommand[] = [
     name: 'monitor',
     arity: 1,
     hints: ['@admin'],
+    audited: true,
     inMulti: 'rejected',
     redact: () => undefined,
     run: monitor,

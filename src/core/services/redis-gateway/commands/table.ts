@@ -14,10 +14,14 @@ import { SUBSCRIBE_COMMANDS } from './subscribe-commands.js';
 
 export function gatewayCommands(isClusterMode: boolean): readonly Grouped<GatewayCommand>[] {
   return [
-    ...inGroup('connection', ...CONNECTION_COMMANDS, CLIENT_COMMAND),
+    ...inGroup('connection', ...CONNECTION_COMMANDS, { ...CLIENT_COMMAND, audited: ['kill'] }),
     ...inGroup('server', ...SERVER_COMMANDS, COMMAND_COMMAND),
     // MONITOR shows no CONFIG, because a client may try to set a password with it.
-    ...inGroup('server', { ...CONFIG_COMMAND, redact: () => undefined }),
+    ...inGroup('server', {
+      ...CONFIG_COMMAND,
+      audited: ['set', 'resetstat'],
+      redact: () => undefined,
+    }),
     ...inGroup('scripts', ...SCRIPT_CACHE_COMMANDS),
     ...inGroup('pubSub', ...SUBSCRIBE_COMMANDS),
     ...inGroup('discovery', SENTINEL_COMMAND),

@@ -206,6 +206,10 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     if (this.isAuthenticated) this.gateway.slowCommands.note(this, shown, durationMs);
   }
 
+  audit(command: Shown, args: Arguments, reply?: ByteString): void {
+    this.gateway.audit.command(this, command, args, reply);
+  }
+
   get wantsScriptCalls(): boolean {
     return this.gateway.monitors.watches(this.user) && this.gateway.redisVersion.isUpgraded;
   }

@@ -4,13 +4,16 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 
 import type { Client } from '../../../runtime/client/index.js';
+import { LOCAL } from '../../../base/audit.js';
 import type { TcpEndpoint } from '../../../base/endpoint.js';
 import { CLOSE_TIMEOUT_MS } from '../../../base/limits.js';
+import { AuditLog } from '../../../io/platform/audit-log.js';
 import type { Clock, Logger, Random, Scheduler } from '../../../io/platform/ports/index.js';
 import { LogThrottle } from '../../../io/transport/log-throttle.js';
 import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
 import type { ClientTraffic } from '../../../logic/wire/client-traffic.js';
 import type { GatewayState } from '../commands/client-state.js';
+import { GatewayAudit } from '../commands/gateway-audit.js';
 import { GuessThrottle } from '../commands/guess-throttle.js';
 import { Monitors } from '../commands/monitors.js';
 import { NamedClients } from '../commands/named-clients.js';
@@ -37,6 +40,8 @@ export interface GatewayOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** Names the credential of `client` in the audit log. Default: `local`. */
+  readonly credential?: string;
   readonly version: string;
   /** Grants the gateway's own rights. Without it, a port serves only the cluster's users. */
   readonly password: string | undefined;
@@ -69,6 +74,7 @@ export class Gateway implements GatewayState {
   readonly users: GatewayState['users'];
   readonly tracking: Tracking;
   readonly guesses: GuessThrottle;
+  readonly audit: GatewayAudit;
   readonly masterName: string;
   readonly mode: GatewayState['mode'];
   isPassword: GatewayState['isPassword'];
@@ -112,6 +118,7 @@ export class Gateway implements GatewayState {
     this.users = this.#engine.users;
     this.tracking = new Tracking(this.cluster, this.batcher, this.users, this.limits.trackingBytes);
     this.guesses = new GuessThrottle(ports);
+    this.audit = new GatewayAudit(new AuditLog(logger, clock), options.credential ?? LOCAL);
     this.masterName = options.masterName ?? 'mymaster';
     const throttle = new LogThrottle(logger, clock);
     this.#context = {

@@ -58,6 +58,8 @@ export interface Connection extends Caller {
   noteCommand(command: Shown, args: Arguments): void;
   /** Reports a command that the gateway has executed, for SLOWLOG. */
   noteDuration?(command: Shown, args: Arguments, durationMs: number): void;
+  /** Reports an audited command with its reply, or without one before it goes to the leader. */
+  audit?(command: CommandSignature, args: Arguments, reply?: ByteString): void;
   /** Whether a monitor wants the commands that this connection's scripts call. */
   readonly wantsScriptCalls?: boolean;
   noteScriptCalls?(calls: readonly Arguments[]): void;

@@ -162,6 +162,7 @@ export class Planner<C extends Connection> {
       const durationMs = cluster.ports.clock.nowMs() - startedAtMs;
       const count = (reply: ByteString): ByteString => {
         connection.noteDuration?.(command, args, durationMs);
+        if (command.audited !== undefined) connection.audit?.(command, args, reply);
         const failedCalls = Number(isError(reply));
         calls.add(fullNameOf(command, args), {
           calls: 1,
@@ -184,6 +185,7 @@ export class Planner<C extends Connection> {
   }
 
   #planData(command: DataCommand, args: Arguments): Plan {
+    if (command.audited !== undefined) this.#connection.audit?.(command, args);
     if (command.listsKeys === true) return this.#planKeys(args);
     if (command.script !== undefined) {
       const plan = this.#planScript(command, args);
@@ -313,6 +315,7 @@ export class Planner<C extends Connection> {
     // UNWATCH is the only transaction command that is queued, and EXEC forgets the keys anyway.
     if (command.kind === 'transaction') return OK_BYTES;
     if (command.kind === 'data') {
+      if (command.audited !== undefined) this.#connection.audit?.(command, args);
       if (command.script === undefined) return args;
       return scripts.prepare(user, command.script, args, bodies) ?? replyToUnknownScript(args);
     }

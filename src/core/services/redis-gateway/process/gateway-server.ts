@@ -37,6 +37,8 @@ export interface GatewayServerOptions extends GatewaySettings {
   readonly client: Client;
   /** Undefined for a gateway that has no directory. */
   readonly cluster: Cluster | undefined;
+  /** Names the credential of `client` in the audit log. */
+  readonly credential: string;
   readonly logger: Logger;
 }
 
@@ -74,6 +76,7 @@ export class GatewayServer {
       clock: realClock,
       random: nodeRandom,
       logger: options.logger,
+      credential: options.credential,
       version,
       password: options.password,
       masterName: options.masterName,

@@ -17,6 +17,7 @@ import { EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
 import { FileLogger } from '../../../io/platform/node/file-logger.js';
 import { serveDirectory } from './directory-gateway.js';
+import { credentialNameOf } from './credential-name.js';
 import { GatewayServer } from './gateway-server.js';
 
 const stopping = new AbortController();
@@ -37,7 +38,8 @@ async function run(): Promise<void> {
     ...(isSupervised && { base: { source: 'redis' }, copyTo: process.stderr }),
   });
   const client = await connectToCluster(location);
-  const server = new GatewayServer({ ...settings, client, cluster, logger });
+  const credential = credentialNameOf(location);
+  const server = new GatewayServer({ ...settings, client, credential, cluster, logger });
   process.on('SIGHUP', () => server.reloadSecrets());
   const served = {
     cluster,

@@ -17,11 +17,12 @@ import { whileRenewing } from '../../../management/cluster/renew-credentials.js'
 import { REDIS_SOCKET_NAME } from '../../../io/config/cluster-layout.js';
 import type { RedisConfig } from '../../../io/config/redis-config.js';
 import { reasonOf } from '../../../base/errors.js';
-import { FileLogger } from '../../../io/platform/node/file-logger.js';
+import { FileLogger, streamLogger } from '../../../io/platform/node/file-logger.js';
 import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
 import { requireOwner } from '../../../io/platform/node/ownership.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import { workingDirectory } from '../../../io/platform/surroundings.js';
+import { credentialNameOf } from './credential-name.js';
 import { serveDirectory } from './directory-gateway.js';
 import { GatewayServer } from './gateway-server.js';
 
@@ -52,7 +53,14 @@ export async function runGateway(
   const logger = withWarnings(file, options.onWarning);
   try {
     const client = await connectToCluster(location);
-    const server = new GatewayServer({ ...settings, client, cluster: directory, logger });
+    const credential = credentialNameOf(location);
+    const server = new GatewayServer({
+      ...settings,
+      client,
+      credential,
+      cluster: directory,
+      logger,
+    });
     if (settings.network?.tls !== undefined) options.onReloadable(() => server.reloadSecrets());
     await whileRenewing(location, logger, () => {
       if (cluster === undefined) return serveSocket(server, options);
@@ -81,10 +89,12 @@ function openLog({ layout, pids }: Cluster): FileLogger {
   return writing(layout.redisLogFile, () => new FileLogger({ path: layout.redisLogFile }));
 }
 
+/** A gateway without a log file writes its audit lines to standard error. */
 function withWarnings(file: Logger | undefined, onWarning: (text: string) => void): Logger {
   const log = (level: keyof Logger): Logger['warn'] => {
     return (event, fields = {}) => {
       file?.[level](event, fields);
+      if (file === undefined && event === 'audit') streamLogger(process.stderr).info(event, fields);
       if (level === 'info') return;
       const details = Object.entries(fields).map(([name, value]) => {
         return `${name}=${JSON.stringify(reasonOf(value))}`;

@@ -4,7 +4,7 @@ import { bytesOfText } from '../../../base/codec/byte-string.js';
 import { CommandParts } from '../../../logic/kv/command-parts.js';
 import { REDIS_DATABASES, REPLACEMENT_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import { readEffects } from '../../../logic/kv/redis/effect-codec.js';
-import { flushUserOf } from '../../../logic/kv/redis/flush-note.js';
+import { flusherOf, type Flusher } from '../../../logic/kv/redis/flush-note.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 import { keptNoteOf } from '../../../logic/kv/redis/replacement.js';
 import { NO_OBSERVER } from '../../../logic/kv/state-observer.js';
@@ -22,6 +22,8 @@ export interface Change {
   readonly db: number;
   /** The Redis user of a flush, if the search has no key. A leader before 0.6.0 has recorded none. */
   readonly user?: string;
+  /** Takes the place of `user` if no Redis user had logged in. */
+  readonly credential?: string;
   readonly change:
     | 'created'
     | 'changed'
@@ -78,9 +80,9 @@ function findFlushes(catalog: Catalog, from: Place, toIdx: number, onChange: OnC
     if (command.kind === 'part') parts.add(index, command);
     else parts.discard();
     const changes: Change[] = [];
-    let user: string | undefined;
+    let flusher: Flusher | undefined;
     for (const effect of effects === undefined ? [] : readEffects(effects)) {
-      user ??= flushUserOf(effect);
+      flusher ??= flusherOf(effect);
       if (effect.kind !== 'clear' && effect.kind !== 'swap' && effect.kind !== 'exchange') continue;
       const change = WHOLE_CHANGES[effect.kind];
       for (const db of effect.kind === 'swap' ? [effect.db, effect.otherDb] : [effect.db]) {
@@ -88,7 +90,7 @@ function findFlushes(catalog: Catalog, from: Place, toIdx: number, onChange: OnC
       }
     }
     for (const each of changes)
-      onChange(each.change === 'flushed' && user !== undefined ? { ...each, user } : each);
+      onChange(each.change === 'flushed' ? { ...each, ...flusher } : each);
   });
 }
 

@@ -66,6 +66,7 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
       help: 2,
     },
     subcommandHints: { load: ['denyoom'], restore: ['denyoom'] },
+    audited: ['load', 'delete', 'flush', 'restore'],
     readingSubcommands: ['dump', 'list', 'stats', 'kill', 'help'],
     access: 'script',
     keys: NO_KEYS,

@@ -54,5 +54,5 @@ export function exchangeLibraries(context: Context): void {
 
 export const LIBRARY_SERVICES: readonly Command[] = [
   hiddenCommand(HIDDEN.readLibraries, read),
-  hiddenCommand(HIDDEN.storeLibraries, store),
+  hiddenCommand(HIDDEN.storeLibraries, store, { audited: true }),
 ];

@@ -17,13 +17,15 @@ import { OK, type Reply } from '../../model/reply.js';
 
 const NOT_AN_INT32 = 'ERR value is out of range, value must between -2147483648 and 2147483647';
 
+const FLUSH = { keys: NO_KEYS, isFlush: true, audited: true, hints: ['@dangerous'] } as const;
+
 export const DATABASE_COMMANDS: readonly Command[] = [
   readCommand('select', 2, select, { keys: NO_KEYS, hints: ['fast'] }),
   // DBSIZE
   readCommand('dbsize', 1, (_, { db }) => db.counts().keyCount, { keys: NO_KEYS, hints: ['fast'] }),
-  writeCommand('swapdb', 3, swap, { keys: NO_KEYS, hints: ['fast', '@dangerous'] }),
-  writeCommand('flushdb', -1, flushOne, { keys: NO_KEYS, isFlush: true, hints: ['@dangerous'] }),
-  writeCommand('flushall', -1, flushAll, { keys: NO_KEYS, isFlush: true, hints: ['@dangerous'] }),
+  writeCommand('swapdb', 3, swap, { keys: NO_KEYS, audited: true, hints: ['fast', '@dangerous'] }),
+  writeCommand('flushdb', -1, flushOne, FLUSH),
+  writeCommand('flushall', -1, flushAll, FLUSH),
 ];
 
 export function databaseIndexOf(bytes: ByteString): number {
