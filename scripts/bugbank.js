@@ -12,8 +12,8 @@ import { spawn } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import ts from 'typescript';
+import { loadBugBank } from './lab/load-bug-bank.js';
 import { readOptions } from './lab/options.js';
 
 const options = readOptions({
@@ -97,11 +97,8 @@ function record(seeds) {
 
 rmSync(place, { recursive: true, force: true });
 compileAll('src/core');
-compileAll('test/bugbank');
 writeFileSync(join(place, 'package.json'), '{"type":"module"}');
-const load = (file) => import(pathToFileURL(join(place, 'source/test/bugbank', file)).href);
-const { MUTANTS } = await load('mutants.js');
-const { applyEdits } = await load('mutant-plugin.js');
+const { MUTANTS, applyEdits, SEEDS } = await loadBugBank(join(place, 'bank'));
 
 const only = options.only === '' ? undefined : new Set(options.only.split(',').map(Number));
 const waiting = MUTANTS.filter(({ id, unseenBySimulator }) =>
@@ -127,7 +124,6 @@ if (tried.length > 0) {
   process.stdout.write(`; seeds: median ${tried[tried.length >> 1]}, most ${tried.at(-1)}`);
 }
 process.stdout.write('\n');
-const { SEEDS } = await load('seeds.js');
 const seeds = new Map(SEEDS);
 for (const { mutant, found } of killed) seeds.set(mutant.id, found.seed);
 if (options.write) record(seeds);
