@@ -1,4 +1,4 @@
-/** Finds or installs the programs that the release check needs. */
+/** Finds or installs the programs that the release check and other scripts need. */
 
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -31,6 +31,10 @@ const PROGRAMS = {
   promtool: { debian: 'prometheus' },
   'python3-redis': { debian: 'python3-redis', check: '/usr/bin/python3 -c "import redis"' },
   'redis-server': { debian: 'redis-server' },
+  'redis-server-7.0': {
+    debian: 'redis-server',
+    check: 'type -ap redis-server | xargs -I{} env {} --version | grep -F v=7.0.',
+  },
   'redis-server-7.2': {
     conda: 'redis-server=7.2',
     command: 'redis-server',

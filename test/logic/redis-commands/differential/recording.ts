@@ -13,7 +13,7 @@ import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 export const IS_RECORDING = process.env.OMNIKV_RECORD === '1';
 
 const DIRECTORY = join(import.meta.dirname, 'recordings');
-const ADVICE = 'Put redis-server 7.0, 7.2 and 8.8 on the PATH, and run `npm run redis:record`.';
+const ADVICE = 'Run `npm run redis:record`.';
 
 /** Returns the recorded replies. Throws unless they were recorded for exactly these commands. */
 export function readRecording(name: string, commands: unknown): string[] {
