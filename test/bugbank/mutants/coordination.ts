@@ -10,7 +10,7 @@ import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messag
 import type * as ReplicaWorldModule from '../../support/replica-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const LOG_CLOCK = 'src/core/runtime/replica/requests/log-clock.ts';
+const LOG_CLOCK = 'src/core/runtime/replica/time/log-clock.ts';
 const LOCKS = 'src/core/logic/kv/locks.ts';
 const EXECUTOR = 'src/core/logic/kv/operation-executor.ts';
 const HISTORY = 'src/core/runtime/replica/watch/change-history.ts';

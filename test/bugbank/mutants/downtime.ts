@@ -10,7 +10,7 @@ import type * as WorldModule from '../../runtime/replica/downtime-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const DOWNTIME = 'src/core/runtime/replica/time/downtime.ts';
-const LOG_CLOCK = 'src/core/runtime/replica/requests/log-clock.ts';
+const LOG_CLOCK = 'src/core/runtime/replica/time/log-clock.ts';
 
 async function clusterOf(load: Load): Promise<WorldModule.DowntimeWorld> {
   const { DowntimeWorld } = await load<typeof WorldModule>(

@@ -10,7 +10,7 @@ import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.js';
 import { unixEndpoint } from '../../../src/core/base/endpoint.js';
 import { OmnikvError } from '../../../src/core/base/errors.js';
 import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
-import type { HistorySizes } from '../../../src/core/runtime/replica/watch/change-history.js';
+import type { ChangeHistorySizes } from '../../../src/core/runtime/replica/watch/change-history.js';
 import type {
   ClientRequest,
   ClientRequestBody,
@@ -60,7 +60,7 @@ export class VirtualCluster {
   readonly #connections = new Map<ConnectionHandlers, number>();
   #seed = 1;
 
-  constructor(historySizes?: HistorySizes, distances?: SnapshotDistances) {
+  constructor(historySizes?: ChangeHistorySizes, distances?: SnapshotDistances) {
     const versionOf = () => PROTOCOL_VERSIONS.highest;
     this.world = new ReplicaWorld(3, distances, { versionOf, historySizes });
     this.world.elect();

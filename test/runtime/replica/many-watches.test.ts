@@ -9,7 +9,7 @@ import {
   type KeySelector,
 } from '../../../src/core/logic/kv/model/change.js';
 import type { Value } from '../../../src/core/logic/kv/model/value.js';
-import type { HistorySizes } from '../../../src/core/runtime/replica/watch/change-history.js';
+import type { ChangeHistorySizes } from '../../../src/core/runtime/replica/watch/change-history.js';
 import { NativePolls } from '../../../src/core/runtime/replica/watch/native-polls.js';
 
 const ONE: Value = { kind: 'u64', value: 1n };
@@ -23,7 +23,7 @@ interface Watcher {
 }
 
 /** A node without a log, and watchers that poll again in the turn after each response. */
-function nodeWith(historySizes?: HistorySizes) {
+function nodeWith(historySizes?: ChangeHistorySizes) {
   const stateMachine = {
     appliedIdx: 0,
     store: { stateOfTicket: () => ({ kind: 'gone' }) as const },

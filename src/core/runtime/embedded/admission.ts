@@ -29,12 +29,12 @@ import {
   type Admission,
   type TextByNode,
 } from './node-directory.js';
-import type { Settings } from './settings.js';
+import type { EmbeddedSettings } from './settings.js';
 import type { Startup } from './startup.js';
 
 /** Resolves when the admission is on disk. */
 export async function admit(
-  settings: Settings,
+  settings: EmbeddedSettings,
   dirId: string,
   startup: Startup,
 ): Promise<Admission> {
@@ -78,7 +78,7 @@ function addressesIn(answers: Answers): TextByNode {
 
 /** Claims the node's id in the log, which also tells the members its address (F4). */
 async function enroll(
-  settings: Settings,
+  settings: EmbeddedSettings,
   { dirId, admission }: { readonly dirId: string; readonly admission: Admission },
   startup: Startup,
 ): Promise<void> {
@@ -103,7 +103,7 @@ async function enroll(
 }
 
 /** Answers `status` for the other new nodes, and lets no peer in, because this node must not vote. */
-function statusServer(settings: Settings, status: MachineStatus): SocketServer {
+function statusServer(settings: EmbeddedSettings, status: MachineStatus): SocketServer {
   const { pid, clusterId, logger } = settings;
   const json = JSON.stringify(status);
   const notYet: ServerReplyBody = {

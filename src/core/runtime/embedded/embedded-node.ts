@@ -43,12 +43,12 @@ import {
 } from './node-contact.js';
 import { dataPathOf, idsOf, type Admission, type TextByNode } from './node-directory.js';
 import type { ReplicatedNode } from './replicated-node.js';
-import { isNodeId, type Settings } from './settings.js';
+import { isNodeId, type EmbeddedSettings } from './settings.js';
 import { Conditions, withDeadline } from './waiting.js';
 import type { Startup } from './startup.js';
 
 export interface EmbeddedNodeParts {
-  readonly settings: Settings;
+  readonly settings: EmbeddedSettings;
   readonly application: MachineApplication;
   /** The node closes the storage when it stops. */
   readonly storage: PersistentStorage<Uint8Array>;

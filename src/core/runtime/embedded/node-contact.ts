@@ -23,7 +23,7 @@ import type { SocketServer } from '../../io/transport/socket-server.js';
 import { TlsListener } from '../../io/transport/port/tls-listener.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.js';
 import type { TextByNode } from './node-directory.js';
-import type { Settings } from './settings.js';
+import type { EmbeddedSettings } from './settings.js';
 import type { Startup } from './startup.js';
 
 /** What a node of a machine answers to `status`. */
@@ -43,7 +43,7 @@ export interface MachineStatus {
 
 /** The `peers` option wins over `learned`, an address that came from another node. */
 export function endpointOf(
-  settings: Settings,
+  settings: EmbeddedSettings,
   pid: number,
   learned: string | undefined,
 ): Endpoint | undefined {
@@ -53,7 +53,7 @@ export function endpointOf(
 }
 
 export function connectorOf(
-  settings: Settings,
+  settings: EmbeddedSettings,
   find: (pid: number) => Endpoint | undefined,
 ): Connector {
   const { clusterId, credentials } = settings;
@@ -129,17 +129,17 @@ export function acceptNodes(caller: Caller): GateDecision {
   return caller.isLocal || caller.role === 'node' ? 'accept' : 'revoked';
 }
 
-export function socketPathOf({ listen }: Settings): string {
+export function socketPathOf({ listen }: EmbeddedSettings): string {
   return listen.kind === 'unix' ? listen.path : '';
 }
 
 /** Feeds a `SocketServer` from the node's Unix socket or from its TLS port. */
 export class Listener {
-  readonly #settings: Settings;
+  readonly #settings: EmbeddedSettings;
   readonly #server: SocketServer;
   #port: TlsListener | undefined;
 
-  constructor(settings: Settings, server: SocketServer) {
+  constructor(settings: EmbeddedSettings, server: SocketServer) {
     this.#settings = settings;
     this.#server = server;
   }

@@ -26,7 +26,7 @@ import {
 } from '../../io/storage/directory/data-directory.js';
 import { corruptData, withIo } from '../../io/storage/format/storage-errors.js';
 import { PersistentStorage } from '../../io/storage/index.js';
-import { isNodeId, type Settings } from './settings.js';
+import { isNodeId, type EmbeddedSettings } from './settings.js';
 
 export type TextByNode = Readonly<Record<number, string>>;
 
@@ -56,7 +56,7 @@ export interface NodeDirectory {
 const FORMAT = 1;
 
 /** Opens the directory or creates it, and holds its lock until the storage is closed. */
-export async function openNodeDirectory(settings: Settings): Promise<NodeDirectory> {
+export async function openNodeDirectory(settings: EmbeddedSettings): Promise<NodeDirectory> {
   const { directory, machineName, clusterId, pid, logger } = settings;
   const path = dataPathOf(settings);
   rejectOtherData(settings);
@@ -84,11 +84,14 @@ export function idsOf(nodes: TextByNode): number[] {
   return Object.keys(nodes).map(Number);
 }
 
-export function dataPathOf({ directory }: Settings): string {
+export function dataPathOf({ directory }: EmbeddedSettings): string {
   return join(directory, 'data');
 }
 
-export function saveAdmission({ directory, machineName }: Settings, admission: Admission): void {
+export function saveAdmission(
+  { directory, machineName }: EmbeddedSettings,
+  admission: Admission,
+): void {
   const file: MachineFile = { format: FORMAT, machine: machineName, ...admission };
   replaceFile(nodeFileSystem, machineFileOf(directory), Buffer.from(`${JSON.stringify(file)}\n`));
 }
@@ -104,7 +107,7 @@ export function lostData(pid: number, evidence: string): OmnikvError {
   });
 }
 
-function rejectOtherData({ directory, machineName }: Settings): void {
+function rejectOtherData({ directory, machineName }: EmbeddedSettings): void {
   if (existsSync(join(directory, 'config', 'cluster.toml')))
     throw wrongMachine(directory, undefined, machineName);
   if (existsSync(join(directory, IDENTITY_FILE))) {

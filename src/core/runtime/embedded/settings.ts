@@ -26,7 +26,7 @@ import type { Logger } from '../../io/platform/ports/index.js';
 import { checkSocketPath } from '../../io/transport/unix-address.js';
 import type { ReplicateOptions } from './replicated-node.js';
 
-export interface Settings {
+export interface EmbeddedSettings {
   readonly machineName: string;
   /** 32 hexadecimal digits: from the certificate, or else derived from the machine's name. */
   readonly clusterId: string;
@@ -61,7 +61,7 @@ const MIN_ELECTION_TIMEOUT_MS = 100;
 const MAX_ELECTION_TIMEOUT_MS = 60_000;
 const ignore = (): void => undefined;
 
-export function settingsOf(machineName: string, options: ReplicateOptions): Settings {
+export function settingsOf(machineName: string, options: ReplicateOptions): EmbeddedSettings {
   checkShape(options);
   const { dir, node: pid, deadlineMs = DEFAULT_COMMAND_TIMEOUT_MS, logger } = options;
   const endpoints = endpointsOf(options);

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { OmnikvError, UnknownOutcomeError } from '../../base/errors.js';
 import { EXIT } from '../../base/exit-status.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
-import type { Settings } from './settings.js';
+import type { EmbeddedSettings } from './settings.js';
 
 const POLL_MS = 25;
 /** A longer wait is reported once, so that the program does not seem to hang. */
@@ -14,11 +14,11 @@ const QUIET_MS = 10_000;
 
 export class Startup {
   readonly signal: AbortSignal;
-  readonly #settings: Settings;
+  readonly #settings: EmbeddedSettings;
   readonly #given: AbortSignal | undefined;
   #reportAtMs = nodeClock.nowMs() + QUIET_MS;
 
-  constructor(settings: Settings, signal: AbortSignal | undefined) {
+  constructor(settings: EmbeddedSettings, signal: AbortSignal | undefined) {
     this.#settings = settings;
     this.#given = signal;
     // Each request to a peer listens to the signal, and Node warns about an eleventh listener.

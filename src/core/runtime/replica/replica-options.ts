@@ -16,7 +16,7 @@ import type { SnapshotSettings } from './snapshot/snapshots.js';
 import type { ReplicaPorts } from './ports/replica-ports.js';
 import type { StateMachine } from './ports/state-machine.js';
 import type { DowntimePorts } from './time/last-reading.js';
-import type { HistorySizes } from './watch/change-history.js';
+import type { ChangeHistorySizes } from './watch/change-history.js';
 
 export interface ReplicaHandlers {
   /** Receives the protocol messages that are ready to send, each to the node in its `to`. */
@@ -95,7 +95,7 @@ export interface ReplicaOptions {
   /** See `OverlapOptions.overlapMarginBytes`. The simulator uses less, because its quotas are small. */
   readonly redisOverlapMarginBytes?: number;
   /** How much history the node keeps for watches. */
-  readonly historySizes?: HistorySizes;
+  readonly historySizes?: ChangeHistorySizes;
   /** If omitted, the log is never compacted, and a log that refers to a snapshot cannot be used. */
   readonly snapshots?: SnapshotSettings | undefined;
   /**

@@ -28,7 +28,7 @@ import type { ReplicaOptions } from './replica-options.js';
 import { FeatureLevels } from './requests/feature-levels.js';
 import { HandOver } from './requests/hand-over.js';
 import { LeaderPreference } from './requests/leader-preference.js';
-import { LogClock } from './requests/log-clock.js';
+import { LogClock } from './time/log-clock.js';
 import { LogReads } from './requests/log-reads.js';
 import { MemoryGuard } from './requests/memory-guard.js';
 import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer } from './requests/proposer.js';

@@ -14,7 +14,7 @@ import {
   mayConcernCredentials,
   statusOf,
   type Attempt,
-  type Settings,
+  type BucketSettings,
 } from './bucket-failures.js';
 import { networkOptions } from './bucket-network.js';
 import { proxyFor } from './proxy-choice.js';
@@ -41,7 +41,7 @@ export interface Call extends Pick<Attempt, 'what' | 'deniedHint'> {
 export class Connection {
   /** Each new client looks for credentials again. */
   readonly #newClient: () => S3Client;
-  readonly #settings: Settings;
+  readonly #settings: BucketSettings;
   readonly #retryMs: number | undefined;
   #client: S3Client;
   #renewal: Promise<void> | undefined;
@@ -49,7 +49,11 @@ export class Connection {
   #hasAnswered = false;
   #hasSucceeded = false;
 
-  private constructor(newClient: () => S3Client, settings: Settings, { retryMs }: BucketOptions) {
+  private constructor(
+    newClient: () => S3Client,
+    settings: BucketSettings,
+    { retryMs }: BucketOptions,
+  ) {
     this.#newClient = newClient;
     this.#client = newClient();
     this.#settings = settings;

@@ -4,7 +4,7 @@ import { saysWrongRegion } from '../../base/error-texts.js';
 import { printable } from '../../base/text.js';
 import { StoreError, type StoreFailure } from './store.js';
 
-export interface Settings {
+export interface BucketSettings {
   readonly bucket: string;
   readonly region: string;
   /** Undefined for AWS itself. */
@@ -66,7 +66,7 @@ export function isTransient(error: unknown): boolean {
 }
 
 /** The result has no `cause`, because the client's error holds the signed request. */
-export function explain(thrown: unknown, attempt: Attempt, settings: Settings): StoreError {
+export function explain(thrown: unknown, attempt: Attempt, settings: BucketSettings): StoreError {
   const { what, secrets } = attempt;
   const error = thrown as ClientError;
   let detail = [error.code ?? error.name, error.message.split('\n')[0]].filter(Boolean).join(': ');
@@ -120,7 +120,7 @@ function diagnoseAccess(
   }
 }
 
-function diagnose(error: ClientError, detail: string, settings: Settings): Diagnosis {
+function diagnose(error: ClientError, detail: string, settings: BucketSettings): Diagnosis {
   const { name, message, code = '' } = error;
   const { bucket, region, endpoint = `AWS in the region ${region}`, proxy } = settings;
   const server = proxy === undefined ? endpoint : `${endpoint} (through the proxy ${proxy})`;

@@ -12,7 +12,7 @@ import { InvariantViolation } from './invariants/invariant-violation.js';
 /** One tick, with an allowance for a slow clock. */
 const MAX_TICKS = 1.5;
 
-interface Round {
+interface ObservedReadRound {
   readonly ballot: Ballot;
   readonly readRound: number;
   readonly asked: Set<number>;
@@ -21,7 +21,7 @@ interface Round {
 
 export class ReadRoundCheck {
   /** The latest round of each node, which covers its earlier ones. */
-  readonly #rounds = new Map<number, Round>();
+  readonly #rounds = new Map<number, ObservedReadRound>();
 
   constructor(
     readonly queue: EventQueue,
@@ -45,14 +45,17 @@ export class ReadRoundCheck {
 
   #find(
     pid: number,
-    { ballot, readRound }: Pick<Round, 'ballot' | 'readRound'>,
-  ): Round | undefined {
+    { ballot, readRound }: Pick<ObservedReadRound, 'ballot' | 'readRound'>,
+  ): ObservedReadRound | undefined {
     const round = this.#rounds.get(pid);
     return round?.readRound === readRound && ballotsEqual(round.ballot, ballot) ? round : undefined;
   }
 
-  #begin(node: SimulatedNode, { ballot, readRound }: Pick<Round, 'ballot' | 'readRound'>): Round {
-    const round: Round = { ballot, readRound, asked: new Set(), confirmed: new Set() };
+  #begin(
+    node: SimulatedNode,
+    { ballot, readRound }: Pick<ObservedReadRound, 'ballot' | 'readRound'>,
+  ): ObservedReadRound {
+    const round: ObservedReadRound = { ballot, readRound, asked: new Set(), confirmed: new Set() };
     this.#rounds.set(node.pid, round);
     this.queue.after(MAX_TICKS * this.tickMs * 1_000, () => {
       if (this.#rounds.get(node.pid) === round && node.isAlive) checkRound(node, round);
@@ -61,7 +64,7 @@ export class ReadRoundCheck {
   }
 }
 
-function checkRound({ pid, consensus, replica }: SimulatedNode, round: Round): void {
+function checkRound({ pid, consensus, replica }: SimulatedNode, round: ObservedReadRound): void {
   const { ballot, readRound, asked, confirmed } = round;
   const leader = consensus.getCurrentLeader();
   const { configuration } = replica;

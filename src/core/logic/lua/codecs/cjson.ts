@@ -13,7 +13,7 @@ import { type Native, NULL_POINTER, type Result, type Value } from '../runtime/v
 import { decodeJson, type DecoderSettings } from './json-decoder.js';
 import { encodeJson, type EncoderSettings } from './json-encoder.js';
 
-interface Settings {
+interface CjsonSettings {
   readonly encoder: EncoderSettings;
   readonly decoder: DecoderSettings;
   /** Scripts can read and write this setting, but the encoder has no buffer to keep. */
@@ -25,7 +25,7 @@ const SWITCH = ['off', 'on'];
 
 export const CJSON = cjsonLibrary(perRun(defaultSettings));
 
-function defaultSettings(): Settings {
+function defaultSettings(): CjsonSettings {
   return {
     encoder: {
       maxDepth: 1_000,
@@ -40,9 +40,9 @@ function defaultSettings(): Settings {
   };
 }
 
-function cjsonLibrary(current: () => Settings): Members {
+function cjsonLibrary(current: () => CjsonSettings): Members {
   const accessor =
-    (maxCount: number, update: (args: Value[], settings: Settings) => Result): Native =>
+    (maxCount: number, update: (args: Value[], settings: CjsonSettings) => Result): Native =>
     (args) => {
       if (args.length > maxCount) failOnArgument(maxCount, 'found too many arguments');
       return update(args, current());

@@ -54,7 +54,7 @@ export interface ElectionView {
   readonly fetchAgeTicks: number;
 }
 
-export type RoundResult =
+export type HeartbeatRoundResult =
   | { readonly kind: 'unchanged' }
   /** This server should lead `ballot`, which is higher than every promise that it knows of. */
   | { readonly kind: 'takeover'; readonly ballot: Ballot };
@@ -306,7 +306,7 @@ export class LeaderElection {
    * Ends the round and evaluates its replies. The caller starts the next round immediately if
    * `opensNextNow` is true, and otherwise on the next tick.
    */
-  endRound(view: ElectionView): RoundResult & { readonly opensNextNow: boolean } {
+  endRound(view: ElectionView): HeartbeatRoundResult & { readonly opensNextNow: boolean } {
     const result = this.#evaluateRound(view);
     this.backlogs.endRound(this.#replies.keys());
     const goesOnHurrying = this.#hurriedTicks > 0 && result.kind === 'unchanged' && !this.#isHappy;
@@ -387,7 +387,7 @@ export class LeaderElection {
     return promise.configurationId > this.#options.members.configurationId;
   }
 
-  #evaluateRound(view: ElectionView): RoundResult {
+  #evaluateRound(view: ElectionView): HeartbeatRoundResult {
     const wasRoundHeld = this.#isRoundHeld;
     this.#isRoundHeld = !view.isBallotDurable;
     const isExcused = this.#repeatExcusedReplies();
@@ -480,7 +480,7 @@ export class LeaderElection {
     return members.isPrepareQuorum(betterCount) && members.isAcceptQuorum(betterCount);
   }
 
-  #evaluateTakeover(view: ElectionView): RoundResult {
+  #evaluateTakeover(view: ElectionView): HeartbeatRoundResult {
     const { members, electionTickTimeout } = this.#options;
     // Enough servers for both quorums must have replied within one round (H15). A candidate that
     // reaches only one of the quorums could win repeatedly and never decide anything (E3).

@@ -34,10 +34,10 @@ import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { AWAITS_SNAPSHOT, type MemoryGuard } from '../requests/memory-guard.js';
 import type { Proposal, Refusal } from '../requests/request.js';
-import type { Settings } from './settings.js';
+import type { StoredSettings } from './settings.js';
 
 export interface EvictionOptions {
-  readonly settings: () => Settings;
+  readonly settings: () => StoredSettings;
   readonly pid: number;
   readonly consensus: Pick<Consensus, 'getAcceptedIdx' | 'getCurrentLeader'>;
   readonly stateMachine: StateMachine;

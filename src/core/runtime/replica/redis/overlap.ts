@@ -16,7 +16,7 @@ import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { REDIS_ROUND_BYTES } from '../../../base/limits.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import type { LogClock } from '../requests/log-clock.js';
+import type { LogClock } from '../time/log-clock.js';
 
 /** What a round must know of the entries between the applied state and its own. */
 export interface EarlierRound extends Effects {

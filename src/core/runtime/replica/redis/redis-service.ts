@@ -22,7 +22,7 @@ import { Eviction, type EvictionOptions } from './eviction.js';
 import { CAUSE_FLAGS, causeOf, type Cause } from './key-events.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
-import { settingsView, type Settings } from './settings.js';
+import { settingsView, type StoredSettings } from './settings.js';
 import { SpaceLimits, type SpaceLimitsOptions } from './space-limits.js';
 import { Sweeper, type SweeperOptions } from './sweeper.js';
 import { UPLOAD_GONE, Uploads } from './uploads.js';
@@ -52,7 +52,7 @@ export class RedisService {
   readonly #uploads: Uploads;
   readonly #statistics: NodeStatistics;
   readonly #space: SpaceLimits;
-  readonly #settings: () => Settings;
+  readonly #settings: () => StoredSettings;
   /** The latest entry that holds the effects of Redis commands. */
   #commandIdx = -1;
   /** Undefined until this node first meets a Redis command, so that other stores pay nothing. */

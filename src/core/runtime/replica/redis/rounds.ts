@@ -49,7 +49,7 @@ import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { FeatureLevels } from '../requests/feature-levels.js';
 import type { Disposition } from '../requests/leadership.js';
-import type { LogClock } from '../requests/log-clock.js';
+import type { LogClock } from '../time/log-clock.js';
 import { AWAITS_SNAPSHOT } from '../requests/memory-guard.js';
 import { DISK_FULL } from '../requests/proposer.js';
 import {

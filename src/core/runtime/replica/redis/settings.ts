@@ -6,12 +6,14 @@ import { STORED_SETTINGS } from '../../../logic/redis-commands/model/stored-sett
 
 type Table = typeof STORED_SETTINGS;
 
-export type Settings = { readonly [Field in keyof Table]: ReturnType<Table[Field]['valueFrom']> };
+export type StoredSettings = {
+  readonly [Field in keyof Table]: ReturnType<Table[Field]['valueFrom']>;
+};
 
 /** Returns a function that gives the current settings, as the same object until they change. */
-export function settingsView(store: { readonly redis: RedisData }): () => Settings {
+export function settingsView(store: { readonly redis: RedisData }): () => StoredSettings {
   let revision: object | undefined;
-  let settings: Settings;
+  let settings: StoredSettings;
   return () => {
     const { redis } = store;
     if (revision === redis.settingsRevision) return settings;
@@ -20,6 +22,6 @@ export function settingsView(store: { readonly redis: RedisData }): () => Settin
       field,
       valueFrom(storedSetting(redis, key)),
     ]);
-    return (settings = Object.fromEntries(fields) as Settings);
+    return (settings = Object.fromEntries(fields) as StoredSettings);
   };
 }

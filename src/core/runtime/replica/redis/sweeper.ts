@@ -20,7 +20,7 @@ import { isDue, type Expiry } from '../../../logic/kv/model/expiry.js';
 import { NONCE_BYTES } from '../../../logic/kv/model/nonce.js';
 import type { ClientCommand, ServerReplyBody } from '../../../logic/wire/client-messages.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import type { LogClock } from '../requests/log-clock.js';
+import type { LogClock } from '../time/log-clock.js';
 import type { Refusal, ReplySink } from '../requests/request.js';
 
 export interface SweeperOptions {

@@ -9,7 +9,7 @@ import { MAX_LISTED_TICKETS, MAX_READ_BYTES, MAX_VALUE_BYTES } from '../../../ba
 import type { ServerReplyBody, ValueWithTtl } from '../../../logic/wire/client-messages.js';
 import type { RequestOf } from '../../../logic/wire/requests.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import type { LogClock } from './log-clock.js';
+import type { LogClock } from '../time/log-clock.js';
 
 interface Sources {
   readonly stateMachine: StateMachine;

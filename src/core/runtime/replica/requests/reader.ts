@@ -28,7 +28,7 @@ import type { Disposition } from './leadership.js';
 import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { listLocks, readMany, readOne } from './key-reads.js';
-import type { LogClock } from './log-clock.js';
+import type { LogClock } from '../time/log-clock.js';
 import type { ArchiveRequest } from './log-reads.js';
 
 export interface ReaderOptions {

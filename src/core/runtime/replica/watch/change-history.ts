@@ -45,7 +45,7 @@ const SLICE_RESPONSES = 2;
 /** The changes of any transaction fit, with their indices and lengths. A Redis entry's may not. */
 const MAX_RESPONSE_BYTES = MAX_TRANSACTION_BYTES + 64 * 1_024;
 
-export interface HistorySizes {
+export interface ChangeHistorySizes {
   readonly changeBytes: number;
   readonly valueBytes: number;
   /** Default: WATCH_RESPONSE_BYTES. The simulator uses less, because its runs have few changes. */
@@ -92,7 +92,7 @@ export class ChangeHistory {
   readonly #output = new ByteWriter(new Uint8Array(1_024));
 
   /** The history is complete for all entries from `firstIdx` on. */
-  constructor(firstIdx: number, sizes: HistorySizes = DEFAULT_HISTORY_SIZES) {
+  constructor(firstIdx: number, sizes: ChangeHistorySizes = DEFAULT_HISTORY_SIZES) {
     this.#firstIdx = firstIdx;
     this.#responseBytes = sizes.responseBytes ?? WATCH_RESPONSE_BYTES;
     this.#values = new PageRing(sizes.valueBytes);
@@ -240,7 +240,7 @@ export class ChangeHistory {
   }
 }
 
-export const DEFAULT_HISTORY_SIZES: HistorySizes = {
+export const DEFAULT_HISTORY_SIZES: ChangeHistorySizes = {
   changeBytes: HISTORY_BYTES,
   valueBytes: HISTORY_VALUE_BYTES,
 };

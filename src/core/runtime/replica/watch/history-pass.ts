@@ -32,7 +32,7 @@ interface Group<Watch> extends Selection {
   watches: Watch[];
 }
 
-export class HistoryPass<Watch extends Cursor> {
+export class ChangeHistoryPass<Watch extends Cursor> {
   readonly #history: ChangeHistory;
   readonly #handlers: PassHandlers<Watch>;
   readonly #index = new SelectorIndex<Group<Watch>>();

@@ -21,7 +21,7 @@ import {
   type Refusal,
   type Waiter,
 } from '../requests/request.js';
-import { DEFAULT_HISTORY_SIZES, type HistorySizes } from './change-history.js';
+import { DEFAULT_HISTORY_SIZES, type ChangeHistorySizes } from './change-history.js';
 import { WatchPolls } from './watch-polls.js';
 
 /** Timeouts are checked this often, because a check visits every request. */
@@ -42,7 +42,7 @@ export interface NativePollsOptions {
     readonly appliedIdx: number;
     readonly store: Pick<StateMachine['store'], 'stateOfTicket'>;
   };
-  readonly historySizes?: HistorySizes | undefined;
+  readonly historySizes?: ChangeHistorySizes | undefined;
 }
 
 export class NativePolls implements LongPollQueue<RequestOf<'watch' | 'ticket'>>, StateObserver {

@@ -8,8 +8,8 @@
 
 import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
 import { hasWaitEnded, refuse, type LongPoll, type Refusal } from '../requests/request.js';
-import { ChangeHistory, type ChangeRecord, type HistorySizes } from './change-history.js';
-import { HistoryPass, type Cursor, type PassHandlers } from './history-pass.js';
+import { ChangeHistory, type ChangeRecord, type ChangeHistorySizes } from './change-history.js';
+import { ChangeHistoryPass, type Cursor, type PassHandlers } from './history-pass.js';
 import { SelectorIndex } from './selector-index.js';
 
 /** One call of `answer` sends about this much before the event loop gets control back (R8). */
@@ -31,10 +31,10 @@ interface Ready {
 
 export class WatchPolls {
   readonly #stateMachine: { readonly appliedIdx: number };
-  readonly #sizes: HistorySizes;
+  readonly #sizes: ChangeHistorySizes;
   #history: ChangeHistory;
   #due: WatchPoll[] = [];
-  #pass: HistoryPass<WatchPoll> | undefined;
+  #pass: ChangeHistoryPass<WatchPoll> | undefined;
   readonly #ready: Ready[] = [];
   readonly #parked = new SelectorIndex<WatchPoll[]>();
   #count = 0;
@@ -45,7 +45,7 @@ export class WatchPolls {
   #progressAtBytes = 0;
   #snapshotIdx = 0;
 
-  constructor(stateMachine: { readonly appliedIdx: number }, sizes: HistorySizes) {
+  constructor(stateMachine: { readonly appliedIdx: number }, sizes: ChangeHistorySizes) {
     this.#stateMachine = stateMachine;
     this.#sizes = sizes;
     this.#history = new ChangeHistory(stateMachine.appliedIdx, sizes);
@@ -99,7 +99,8 @@ export class WatchPolls {
     if (!this.hasDue) return;
     this.#nowMs = nowMs;
     if (this.#ready.length === 0) {
-      const pass = this.#pass ?? new HistoryPass(this.#history, this.#due.splice(0), this.#onPass);
+      const pass =
+        this.#pass ?? new ChangeHistoryPass(this.#history, this.#due.splice(0), this.#onPass);
       pass.advance(this.#stateMachine.appliedIdx);
       this.#pass = pass.isDone ? undefined : pass;
     }

@@ -25,7 +25,7 @@ import type { ClientSettings } from './client-settings.js';
 import type { GatewayAudit } from './gateway-audit.js';
 import type { GuessThrottle } from './guess-throttle.js';
 import type { Monitor, Monitors } from './monitors.js';
-import type { Settings } from './settings.js';
+import type { TuningSettings } from './tuning-settings.js';
 import type { Totals } from './totals.js';
 
 export type GatewayCommand = ConnectionCommand<ClientState>;
@@ -66,7 +66,7 @@ export interface GatewayState {
   };
   readonly subscriptions: Subscriptions;
   readonly tracking: Tracking;
-  readonly settings: Settings;
+  readonly settings: TuningSettings;
   readonly commands: readonly Grouped<Command<never>>[];
   readonly users: Users;
   readonly guesses: GuessThrottle;

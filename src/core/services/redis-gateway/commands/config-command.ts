@@ -14,7 +14,7 @@ import { MatchMeter } from '../model/match-meter.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { resetCounters } from './counters.js';
 import { readFigures } from './figures.js';
-import { withoutUnit } from './settings.js';
+import { withoutUnit } from './tuning-settings.js';
 import { getStored, setStored } from './stored-settings.js';
 import { withSubcommands } from './subcommands.js';
 

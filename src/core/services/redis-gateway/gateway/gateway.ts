@@ -17,8 +17,8 @@ import { GatewayAudit } from '../commands/gateway-audit.js';
 import { GuessThrottle } from '../commands/guess-throttle.js';
 import { Monitors } from '../commands/monitors.js';
 import { NamedClients } from '../commands/named-clients.js';
-import { Settings } from '../commands/settings.js';
 import { gatewayCommands } from '../commands/table.js';
+import { TuningSettings } from '../commands/tuning-settings.js';
 import { Totals } from '../commands/totals.js';
 import { Discovery } from '../events/discovery.js';
 import { DEFAULT_MEMORY_LIMITS, type MemoryLimits } from '../model/memory-limits.js';
@@ -61,7 +61,7 @@ export class Gateway implements GatewayState {
   readonly limits: MemoryLimits;
   readonly clients = new Set<GatewayConnection>();
   readonly totals = new Totals();
-  readonly settings = new Settings();
+  readonly settings = new TuningSettings();
   readonly cluster: GatewayState['cluster'];
   readonly scripts: GatewayState['scripts'];
   readonly sharedScripts: GatewayState['sharedScripts'];

@@ -26,7 +26,7 @@ import { LogBuffer } from './log-buffer.js';
 /** An object is closed at this size before compression, which bounds the archiver's memory. */
 const MAX_OBJECT_BYTES = 8 * 2 ** 20;
 
-export interface History {
+export interface ArchiveHistory {
   readonly id: string;
   readonly buffer: LogBuffer;
   /** The end of the objects that were put. */
@@ -43,7 +43,7 @@ export interface History {
 }
 
 export class LogCopier {
-  history: History | undefined;
+  history: ArchiveHistory | undefined;
   /** Both clocks at the leader's last answer. */
   reading: Reading | undefined;
   fetchedBytes = 0;
@@ -195,13 +195,13 @@ export class LogCopier {
     return !buffer.isEmpty && nowMs - this.#closedAtMs >= Math.max(intervalMs, quietMs);
   }
 
-  #end(history: History, cause: GapCause | undefined): void {
+  #end(history: ArchiveHistory, cause: GapCause | undefined): void {
     history.endCause ??= cause;
     if (cause !== undefined) this.close();
   }
 
   /** Returns why the history cannot be continued, if that is certain. */
-  *#compare({ id, buffer }: History, page: LogPage): Task<GapCause | undefined> {
+  *#compare({ id, buffer }: ArchiveHistory, page: LogPage): Task<GapCause | undefined> {
     const { end } = buffer;
     if (page.decidedIdx < end.idx) return 'differs';
     if (end.anchorIdx > 0) {

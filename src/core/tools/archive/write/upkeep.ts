@@ -16,7 +16,7 @@ import { isSameLog, pass, type Position } from '../model/position.js';
 import { encodeBlock, encodeFirst, LOG_HEAD } from '../model/records.js';
 import { countParts } from '../model/runs.js';
 import type { Context } from './context.js';
-import type { History } from './log-copier.js';
+import type { ArchiveHistory } from './log-copier.js';
 
 const MAX_MERGED_BYTES = 256 * 2 ** 20;
 const MIN_MERGED_COUNT = 8;
@@ -49,7 +49,7 @@ export class Upkeep {
   }
 
   /** Adds a snapshot if one is due or wanted. `isFollowing` says whether the history's log is being stored. */
-  *snapshot(history: History, isFollowing: () => boolean, isWanted: boolean): Task {
+  *snapshot(history: ArchiveHistory, isFollowing: () => boolean, isWanted: boolean): Task {
     const { catalog, cluster, host, pace } = this.#context;
     const freeBytes = yield* catalog.store.freeBytes();
     const { contents } = catalog;
@@ -154,7 +154,7 @@ export class Upkeep {
     }
   }
 
-  *#confirm(history: History, snapshot: ArchiveObject): Task {
+  *#confirm(history: ArchiveHistory, snapshot: ArchiveObject): Task {
     yield* this.#readBack(snapshot);
     // The next object shows a reader that the history has had a snapshot.
     history.isCloseWanted = !history.hasHadSnapshot;
@@ -191,7 +191,7 @@ export class Upkeep {
 }
 
 /** Whether the newest snapshot and the log after it lead to the end of what was put. */
-export function reachesEnd({ ranges }: Contents, { id, stored }: History): boolean {
+export function reachesEnd({ ranges }: Contents, { id, stored }: ArchiveHistory): boolean {
   const range = ranges.at(-1);
   return range?.history === id && range.toIdx >= stored!.idx;
 }
@@ -223,10 +223,10 @@ function covers(snapshot: SnapshotObject, object: ArchiveObject): boolean {
   return object.name !== snapshot.name && endOf(object) <= snapshot.idx;
 }
 
-function isClosing({ isCloseWanted, buffer }: History): boolean {
+function isClosing({ isCloseWanted, buffer }: ArchiveHistory): boolean {
   return isCloseWanted === true || buffer.closed.length > 0;
 }
 
-function wasInterruptedBelow({ interruptedIdx = Infinity }: History, idx: number): boolean {
+function wasInterruptedBelow({ interruptedIdx = Infinity }: ArchiveHistory, idx: number): boolean {
   return interruptedIdx < idx;
 }

@@ -22,8 +22,8 @@ import type { Clock } from '../../../io/platform/ports/index.js';
 import type { ClockMessage } from '../../../logic/wire/clock-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import type { Downtime } from '../time/downtime.js';
-import { RenewalGrace } from '../time/renewal-grace.js';
+import type { Downtime } from './downtime.js';
+import { RenewalGrace } from './renewal-grace.js';
 
 /**
  * The leader records its progress at a quarter of the time to the next deadline, within these

@@ -23,7 +23,7 @@ const ALIASES = Object.keys(INTEGERS)
   .filter((name) => name.includes('listpack') && !name.startsWith('set'))
   .map((name) => name.replace('listpack', 'ziplist'));
 
-export class Settings {
+export class TuningSettings {
   readonly #values = new Map([
     ...Object.entries(INTEGERS).map(([name, value]) => [name, String(value)] as const),
     [SANITIZE, 'no'],
