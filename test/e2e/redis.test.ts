@@ -22,6 +22,7 @@ import { TempCluster } from '../support/temp-cluster.js';
 import { until, untilListening } from '../support/until.js';
 
 interface Gateway {
+  readonly state: string;
   readonly osPid: number;
   readonly socket: string;
   readonly port: number | null;

@@ -23,7 +23,7 @@ export function runsPrivateCodeOnlyForItsOwner(): void {
     { db: 0, isFlushDenied: true },
     { db: 0, userName: 'other' },
   ];
-  const users = limits.map((limit) => ({ ...writer, ...limit }));
+  const users = limits.map((limit): Rights => ({ ...writer, ...limit }));
   const redis = new LocalRedis();
   redis.run('FUNCTION', 'LOAD', libraryOf('f', 'return -1'));
   for (const [at, user] of users.entries()) {

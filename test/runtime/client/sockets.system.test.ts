@@ -166,6 +166,7 @@ it('R4: gets a hundred large values at once', async () => {
     reloadFaults: () => undefined,
     requestDigest: () => undefined,
     reconfigure: () => undefined,
+    abandon: () => undefined,
   });
   const node = world.node(1, [], {
     onClient: (connection) => {

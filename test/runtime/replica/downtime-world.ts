@@ -161,7 +161,10 @@ export class DowntimeWorld {
     throw new Error('every attempt was rejected');
   }
 
-  #optionsOf(pid: number, scheduler: ReplicaWorld['scheduler']): Partial<ReplicaOptions> {
+  #optionsOf(
+    pid: number,
+    scheduler: ReplicaWorld['scheduler'],
+  ): Partial<Omit<ReplicaOptions, 'stateMachine'>> {
     const host = this.host(pid);
     const hostTime = (): HostTime => {
       const nowMs = scheduler.nowMs();

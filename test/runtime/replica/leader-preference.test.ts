@@ -108,7 +108,9 @@ describe('a leader with a lower priority than a follower (E16)', () => {
     world.run(700);
     const leader = world.elect();
     for (const node of world.followers(leader)) node.disk.isFast = node.pid === 1;
-    expect(leader.replica.reconfigure({ ends: 1, members: [1, 2, 3, 4, 5] })).toBeUndefined();
+    expect(
+      leader.replica.reconfigure({ ends: 1, members: [1, 2, 3, 4, 5], flexibleQuorum: undefined }),
+    ).toBeUndefined();
     world.run(4_000);
     expect(world.handOverCount).toBe(0);
     for (const node of world.nodes) node.disk.isFast = true;
@@ -211,7 +213,9 @@ describe('leader move (E19)', () => {
   it('still wins after a membership change', () => {
     const world = new PreferringWorld([10, 0, 0], SHORT_TIMING);
     world.moveLeader(2);
-    expect(world.node(2).replica.reconfigure({ ends: 1, members: [1, 2, 3] })).toBeUndefined();
+    expect(
+      world.node(2).replica.reconfigure({ ends: 1, members: [1, 2, 3], flexibleQuorum: undefined }),
+    ).toBeUndefined();
     world.run(10_000);
     expect(world.node(2).replica.configuration?.configurationId).toBe(2);
     expect(world.leaderPid).toBe(2);

@@ -86,6 +86,7 @@ function benchOf(clock = { nowMs: () => 0 }) {
     makeSnapshot: () => undefined,
     readLog: () => ({ kind: 'pong' }),
     readRedis: () => undefined,
+    finishUpgrade: () => undefined,
   });
   const replies = new Map<number, ServerReplyBody>();
   const sink = { reply: (id: number, body: ServerReplyBody) => void replies.set(id, body) };
@@ -203,6 +204,7 @@ describe('R1: confirmed reads that wait for their index', () => {
       makeSnapshot: () => undefined,
       readLog: () => ({ kind: 'pong' }),
       readRedis: () => undefined,
+      finishUpgrade: () => undefined,
     });
     /** Submits and confirms `count` reads, and returns how many of them the reader holds. */
     const hold = (count: number, body: RequestFor<'reader'>): number => {

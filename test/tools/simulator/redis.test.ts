@@ -15,6 +15,7 @@ const REDIS = {
   hasQuota: true,
   greedyShare: 0.1,
   hasCache: true,
+  hasFullCaches: false,
   hasReplacements: false,
   hasFieldTtls: false,
 };
