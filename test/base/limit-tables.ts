@@ -244,13 +244,48 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
     ],
     [
       'The shared function libraries, and those of each restricted user, outside the quota',
-      `${size(limits.MAX_LIBRARY_BYTES)} of code. A full store accepts only code that it has already`,
+      `${size(limits.MAX_LIBRARY_BYTES)} of code. On a full store, loading a library that is already stored succeeds, but new or changed code is rejected`,
       '`FUNCTION DELETE`',
     ],
     [
       'Scripts that gateways share, outside the quota',
       `At least the latest ${size(sharedScripts.POOLS.loaded.maxBytes)} or ${count(sharedScripts.POOLS.loaded.maxCount)} from \`SCRIPT LOAD\`, and ${size(sharedScripts.POOLS.evaluated.maxBytes)} or ${count(sharedScripts.POOLS.evaluated.maxCount)} from \`EVAL\``,
       `Older scripts are dropped. A script above ${size(sharedScripts.MAX_SHARED_SCRIPT_BYTES)} is not shared`,
+    ],
+  ],
+  'limits-with-little-memory': [
+    ['Item', 'Limit'],
+    [
+      "A gateway's *usable memory*",
+      `${share(gatewayShareOf(MiB) / MiB)} of its machine or container, up to ${size(gatewayShareOf(Infinity))}, minus ${size(gatewayMemory.BASE_PROCESS_BYTES)}. If its heap limit minus ${size(gatewayMemory.BASE_HEAP_BYTES)} is lower, that counts instead. The minimum is ${size(gatewayMemory.MIN_USABLE_BYTES)}`,
+    ],
+    [
+      'The bytes of a command or transaction, and the reply to a read',
+      `${share(small.commandBytes / USABLE_BYTES)} of the usable memory each`,
+    ],
+    [
+      'The number of arguments',
+      `One for every ${count(USABLE_BYTES / small.argumentCount)} bytes of the usable memory`,
+    ],
+    [
+      'The unread replies of one connection',
+      `${share(small.unreadBytes / USABLE_BYTES)} of the usable memory`,
+    ],
+    [
+      'Subscriptions, and cached scripts',
+      `${share(small.subscriptionBytes / USABLE_BYTES)} and ${share(small.scriptBytes / USABLE_BYTES)} of the usable memory`,
+    ],
+    [
+      'The arguments, changes or replies of a command at the leader',
+      `${share(1 / headroom.COMMAND_COPIES)} of this sum: the unused part of its [memory budget](../operate/capacity.md#memory), and ${share(headroom.WORKING_SHARE)} of that budget. It is less if the process holds much besides the data, but always at least ${size(limits.MAX_REDIS_UNIT_BYTES)}`,
+    ],
+    [
+      'Unsent replies of large reads at the leader',
+      `${size(limits.MAX_UNREAD_ANSWER_BYTES)}, or ${share(reads.MEMORY_SHARE)} of its spare memory. Further large reads wait, and small reads pass them`,
+    ],
+    [
+      "A write that needs no check of the leader's disk",
+      `${size(limits.MAX_REDIS_UNIT_BYTES)}. A larger one needs its size in free space for each member, beyond the disk's reserve, and once more if it grows the data. Otherwise it gets \`MISCONF\``,
     ],
   ],
   scripts: [
@@ -371,7 +406,7 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
     ],
     [
       'Client connections of a node',
-      `${count(limits.MAX_CLIENT_CONNECTIONS)}. If \`ulimit -n\` is 1,024, it is ${count(connectionLimits(1_024, limits.MAX_INIT_NODES).clients)}, or ${count(connectionLimits(1_024 - tlsHandshakeLimit(1_024), limits.MAX_INIT_NODES).clients)} for a node with a port`,
+      `${count(limits.MAX_CLIENT_CONNECTIONS)}, or fewer if the node may open few files. With a \`ulimit -n\` of 1,024, a node accepts at least ${count(connectionLimits(1_024, limits.MAX_INIT_NODES).clients)} clients, or ${count(connectionLimits(1_024 - tlsHandshakeLimit(1_024), limits.MAX_INIT_NODES).clients)} if it also listens on a port`,
       `One of the ${count(limits.REPLACEABLE_CLIENTS)} newest that has been idle for ${time(limits.IDLE_CLIENT_MS)} is closed, and reconnects when used. If there is none, \`OMNIKV_TOO_MANY_CLIENTS\``,
     ],
     // The client waits once before it sends a ping, and once for the response.
@@ -394,41 +429,6 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
 };
 
 export const INTERNAL_LIMITS: Readonly<Record<string, Table>> = {
-  'limits-with-little-memory': [
-    ['Item', 'Limit'],
-    [
-      "A gateway's *usable memory*",
-      `${share(gatewayShareOf(MiB) / MiB)} of its machine or container, up to ${size(gatewayShareOf(Infinity))}, minus ${size(gatewayMemory.BASE_PROCESS_BYTES)}. If its heap limit minus ${size(gatewayMemory.BASE_HEAP_BYTES)} is lower, that counts instead. The minimum is ${size(gatewayMemory.MIN_USABLE_BYTES)}`,
-    ],
-    [
-      'The bytes of a command or transaction, and the reply to a read',
-      `${share(small.commandBytes / USABLE_BYTES)} of the usable memory each`,
-    ],
-    [
-      'The number of arguments',
-      `One for every ${count(USABLE_BYTES / small.argumentCount)} bytes of the usable memory`,
-    ],
-    [
-      'The unread replies of one connection',
-      `${share(small.unreadBytes / USABLE_BYTES)} of the usable memory`,
-    ],
-    [
-      'Subscriptions, and cached scripts',
-      `${share(small.subscriptionBytes / USABLE_BYTES)} and ${share(small.scriptBytes / USABLE_BYTES)} of the usable memory`,
-    ],
-    [
-      'The arguments, changes or replies of a command at the leader',
-      `${share(1 / headroom.COMMAND_COPIES)} of the sum of its free [memory budget](../operate/capacity.md#memory) and ${share(headroom.WORKING_SHARE)} of that budget, or less if its process holds much besides the data, but at least ${size(limits.MAX_REDIS_UNIT_BYTES)}`,
-    ],
-    [
-      'Unsent replies of large reads at the leader',
-      `${size(limits.MAX_UNREAD_ANSWER_BYTES)}, or ${share(reads.MEMORY_SHARE)} of its spare memory. Further large reads wait, and small reads pass them`,
-    ],
-    [
-      "A write that needs no check of the leader's disk",
-      `${size(limits.MAX_REDIS_UNIT_BYTES)}. A larger one needs its size in free space for each member, beyond the disk's reserve, and once more if it grows the data. Otherwise it gets \`MISCONF\``,
-    ],
-  ],
   'internal-requests': [
     ['Item', 'Limit', 'Beyond the limit'],
     [
@@ -546,7 +546,7 @@ export const INTERNAL_LIMITS: Readonly<Record<string, Table>> = {
     ],
     [
       'Work with changes',
-      `${count(budget.WORK_PER_CHANGE)} more units for each change and ${count(budget.WORK_PER_CHANGED_BYTE)} for each byte of it, up to ${time(limits.REDIS_CEILING_MS)} or ${count(limits.REDIS_CEILING_FACTOR * limits.DEFAULT_REDIS_WORK_LIMIT)} units`,
+      `${count(budget.WORK_PER_CHANGE)} more units for each change and ${count(budget.WORK_PER_CHANGED_BYTE)} for each byte of it, up to the [limit of a command](../reference/limits.md#scripts)`,
       'Handle less data in one call, or raise `work_limit`',
     ],
     [
