@@ -18,9 +18,9 @@ import { renderArchiveEvent } from '../cli/views/render-archive.js';
 import { detectSupervision } from '../core/io/platform/supervisor.js';
 import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { whileRenewing, type ClusterLocation } from '../core/management/cluster/index.js';
+import { whileFollowing, type ClusterLocation } from '../core/management/cluster/index.js';
 import {
-  followCluster,
+  continueArchive,
   followEnrolled,
   forgetAllArchives,
   forgetArchive,
@@ -177,7 +177,7 @@ export default class Backup extends ClusterCommand {
       flags.members === undefined
         ? { cluster: this.reachCluster(flags) }
         : await this.#enrolmentOf(flags.members, flags);
-    const options: Parameters<typeof followCluster>[1] = {
+    const options: Parameters<typeof continueArchive>[1] = {
       location: directory,
       key: await keyOf(flags),
       intervalMs: flags.interval,
@@ -191,11 +191,16 @@ export default class Backup extends ClusterCommand {
     };
     const { output } = this;
     const renewals = {
-      info: () => output.note('the credentials were renewed for a rotation of the authority'),
+      info: (event: string) =>
+        output.note(
+          `the credentials were renewed for ${event === 'successor-followed' ? 'the restored cluster' : 'a rotation of the authority'}`,
+        ),
       warn: (_event: string, fields = {}) => output.warn(Object.values(fields).join('; ')),
     };
-    const follow = (cluster: ClusterLocation, run = {}) =>
-      whileRenewing(cluster, renewals, () => followCluster(cluster, { ...options, ...run }));
+    const follow = (first: ClusterLocation, run = { signal: options.signal }) =>
+      whileFollowing(first, { logger: renewals, signal: run.signal }, (cluster, signal) =>
+        continueArchive(cluster, { ...options, ...run, signal }),
+      );
     this.interruption.begin();
     const following =
       'cluster' in source

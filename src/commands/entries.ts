@@ -3,7 +3,7 @@ import { counted } from '../cli/terminal/counted.js';
 import { nodesArgument } from '../cli/base/cluster-command.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.js';
-import { historyFlag } from '../cli/base/moment-flags.js';
+import { clusterFlag, historyFlag } from '../cli/base/moment-flags.js';
 import { LogCommand } from '../cli/log-command.js';
 import type { LogTarget } from '../cli/log-command.js';
 import type { LogContents } from '../cli/views/log-contents.js';
@@ -17,10 +17,11 @@ import { OmnikvError } from '../core/base/errors.js';
 
 const SELECTOR = /^(?:[\d,]+|all|leader|followers|random|minority|down)$/;
 
-const ARCHIVE_FLAGS = ['key', 'flushes', 'check', 'history', 'key-file'] as const;
+const ARCHIVE_FLAGS = ['key', 'flushes', 'check', 'history', 'cluster', 'key-file'] as const;
 
 interface ArchiveQuery extends KeyFileFlags {
   readonly history?: number | undefined;
+  readonly cluster?: string | undefined;
   readonly flushes: boolean;
   readonly key?: string | undefined;
   readonly check: boolean;
@@ -53,6 +54,7 @@ export default class Entries extends LogCommand {
     flushes: boolean({ description: 'of an archive, list flushes, swaps and replacements' }),
     check: boolean({ description: 'of an archive, verify all files and the latest state' }),
     history: historyFlag(),
+    cluster: clusterFlag(),
     ...keyFileFlag(),
   };
 
@@ -104,7 +106,7 @@ export default class Entries extends LogCommand {
       throw usageError('entries', 'use only one of --key, --flushes and --check');
     if (history !== undefined && !isSearch)
       throw usageError('entries', '--history goes with --key or --flushes');
-    const catalog = await openCatalog(path, await keyOf(query));
+    const catalog = await openCatalog(path, await keyOf(query), query.cluster);
     if (isSearch) this.output.success(await renderChanges(this.output, catalog, { ...query, key }));
     else {
       const { answer, error } = await renderRanges(this.output, catalog, check);

@@ -228,7 +228,10 @@ export default class Export extends ClusterCommand {
   async #open(backup: string | undefined, flags: ExportFlags): ReturnType<typeof openBackup> {
     const moment = await momentOf('export', backup, flags);
     if (backup !== undefined && moment !== undefined) {
-      const source = await archiveSource(await openCatalog(backup, this.#key), moment);
+      const source = await archiveSource(
+        await openCatalog(backup, this.#key, flags.cluster),
+        moment,
+      );
       noteMoment(this.output, source);
       return await backupOf(source, backup);
     }

@@ -31,7 +31,7 @@ export default class Restore extends BaseCommand {
     'keep running, unless you keep its users, whose clients could then reach both. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
     'for when half of the nodes or more are lost for good. Repeat it for copies from several hosts. Of these nodes and an archive it uses the most ' +
     'up-to-date one; writes that only lost nodes had are lost with them. The quota is kept ' +
-    'and all locks are free. Other hosts must be invited again. TTLs are shortened by the age of the data, so keys that have expired ' +
+    'and all locks are free. Other nodes must be invited again, and so must clients, unless you add --keep-clients. TTLs are shortened by the age of the data, so keys that have expired ' +
     'since then do not come back. With --keep-authority, the old cluster stops when it meets the new one, if you add ' +
     '--replace-cluster, or if --force replaces the directory of one of its members.';
   static override examples = [
@@ -60,6 +60,9 @@ export default class Restore extends BaseCommand {
       description: 'keep the certificate authority from this copy of tls/; never after a theft',
       helpValue: 'DIR',
     }),
+    'keep-clients': boolean({
+      description: 'let the clients of a replaced cluster follow; never after a theft',
+    }),
     'replace-cluster': boolean({
       description: 'make the nodes of the old cluster stop when they meet the new one',
     }),
@@ -74,9 +77,12 @@ export default class Restore extends BaseCommand {
     const network = networkOf(flags);
     checkSources(args.file, flags);
     // The directory may be the one that --force moves aside, so it is read first.
-    const authority = savedAuthority(flags['keep-authority'], flags['replace-cluster']);
-    const keepsAuthority = authority !== undefined;
-    const keepsUsers = flags['keep-users'];
+    const authority = savedAuthority(flags['keep-authority'], flags);
+    const kept = {
+      keepsUsers: flags['keep-users'],
+      keepsClients: flags['keep-clients'],
+      keepsAuthority: authority !== undefined,
+    };
     const key = await keyOf(flags, this.output);
     const moment = await momentOf('restore', args.file, flags);
     if (args.file !== undefined && flags.from !== undefined && moment === undefined) {
@@ -89,9 +95,12 @@ export default class Restore extends BaseCommand {
     });
     const isAwaited = existsSync(layout.foundingFile);
     const report = await this.step('restoring', async () => {
-      const sources = { file: args.file, from: flags.from?.map(pathOf), moment, key, keepsUsers };
-      const opened = await openRestoreSource({ ...sources, keepsAuthority }, this.output);
-      const { source, node, archived, users, ends, latestAuthority } = opened;
+      const sources = { file: args.file, from: flags.from?.map(pathOf), moment, key };
+      const opened = await openRestoreSource(
+        { ...sources, ...kept, clusterId: flags.cluster },
+        this.output,
+      );
+      const { source, node, archived, users, grants, ends, latestAuthority } = opened;
       this.interruption.begin();
       const made = await restoreCluster({
         source,
@@ -103,7 +112,8 @@ export default class Restore extends BaseCommand {
         typed: flags.from === undefined ? 'omnikv restore FILE' : 'omnikv restore --from DIR',
         signal: this.interruption.signal,
         keepsDeadlines: flags['keep-deadlines'],
-        users: keepsUsers ? users : undefined,
+        users: kept.keepsUsers ? users : undefined,
+        grants: kept.keepsClients ? grants : undefined,
         authority,
         latestAuthority,
         replacesSource: flags['replace-cluster'],
@@ -111,13 +121,15 @@ export default class Restore extends BaseCommand {
         this.interruption.end();
         source.close();
       });
-      return { made, node, users, archived, ends };
+      return { made, node, users, grants, archived, ends };
     });
+    const { authorityMatch, droppedNext } = report.made;
     const access = {
+      ...kept,
       users: report.users,
-      keepsUsers,
-      keepsAuthority,
-      authorityMatch: report.made.authorityMatch,
+      grants: report.grants,
+      authorityMatch,
+      droppedNext,
     };
     const fields = report.archived && noteMoment(this.output, report.archived);
     const shown = this.#show(report.made, report.node, access, isAwaited);
@@ -205,10 +217,17 @@ function checkSources(
     throw usageError('restore', `--from takes the newest data, so it excludes --${earlier}`);
 }
 
-function savedAuthority(saved: string | undefined, replacesCluster: boolean) {
+function savedAuthority(
+  saved: string | undefined,
+  flags: Readonly<Record<'replace-cluster' | 'keep-clients', boolean>>,
+) {
   if (saved === '') throw usageError('restore', '--keep-authority is empty');
   if (saved !== undefined) return readSavedAuthority(pathOf(saved));
-  if (!replacesCluster) return undefined;
+  if (flags['keep-clients']) {
+    const reason = 'because the clients trust no other authority';
+    throw usageError('restore', `--keep-clients needs --keep-authority, ${reason}`);
+  }
+  if (!flags['replace-cluster']) return undefined;
   const message =
     '--replace-cluster needs --keep-authority, because the old nodes trust no other authority';
   throw usageError('restore', message);

@@ -111,3 +111,24 @@ it('keeps the archive of a lost cluster if a new one has the same token', async 
     problems: [],
   });
 });
+
+it('continues below its location after a restore that replaces the cluster', async () => {
+  const location = root.path('continued');
+  const archiver = new ArchiverProcess(location, flagsFor('second-guest'));
+  processes.push(archiver);
+  await archiver.upToDate();
+  await node.stop();
+  const directory = root.path('node');
+  const { clusterId } = await root.json(
+    ...['restore', location, '--force', '--nodes=1', `--listen=${members}`, `--dir=${directory}`],
+    ...[`--keep-authority=${directory}`, '--replace-cluster'],
+  );
+  await startNode();
+  await onNode('put', 'restored', '1');
+  await printed(archiver, `continues in ${location}/${String(clusterId)}`);
+  const words = ['export', location, `--cluster=${String(clusterId)}`];
+  await until(
+    async () => (await root.run(words)).stdout.includes('restored'),
+    () => archiver.output,
+  );
+});

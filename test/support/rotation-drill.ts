@@ -106,6 +106,16 @@ export class RotationDrill {
     expect(this.#ids('ran').toSorted()).toEqual(this.#ids('added').toSorted());
   }
 
+  /** Ends the adding, and returns a function that lists the acknowledged jobs which have not run. */
+  async endJobs(): Promise<() => string[]> {
+    this.#jobs!.stdin!.write('\n');
+    await until(() => this.#printed.includes('ended\n'), 'the last job');
+    return () => {
+      const ran = new Set(this.#ids('ran'));
+      return this.#ids('added').filter((id) => !ran.has(id));
+    };
+  }
+
   /** Whether a Redis client with these authorities accepts db1's gateway. */
   async verifiesGateway(ca: string): Promise<boolean> {
     const socket = connect({ host: '127.0.0.1', port: this.redisPort, ca });

@@ -68,6 +68,21 @@ export function historyFlag() {
   return indexFlag({ description: 'of an archive, use only the history with this number' });
 }
 
+const clusterIdFlag = custom<string>({
+  helpValue: 'ID',
+  parse: async (text) => {
+    if (/^[0-9a-f]{32}$/.test(text)) return await Promise.resolve(text);
+    const message = `${quoteForMessage(text)} is not a cluster id, which has 32 hex digits`;
+    throw new OmnikvError('OMNIKV_USAGE', message);
+  },
+});
+
+export function clusterFlag() {
+  return clusterIdFlag({
+    description: 'of an archive that continues after a restore, use this cluster',
+  });
+}
+
 export function momentFlags() {
   return {
     at: timeFlag({ description: 'of an archive, the state at this time: ISO 8601, or "10m ago"' }),
@@ -78,6 +93,7 @@ export function momentFlags() {
       description: 'of an archive, the state just before the entry at this index',
     }),
     history: historyFlag(),
+    cluster: clusterFlag(),
   };
 }
 
@@ -86,6 +102,7 @@ export interface MomentFlags {
   readonly clock?: 'both' | 'leader' | undefined;
   readonly before?: number | undefined;
   readonly history?: number | undefined;
+  readonly cluster?: string | undefined;
 }
 
 /** Returns undefined unless `path` is a directory or a bucket's prefix, which is read as an archive. */
@@ -100,7 +117,9 @@ export async function momentOf(
   if (at !== undefined && before !== undefined)
     throw usageError(command, '--at and --before both select a moment: use one of them');
   if (path === undefined || !(await isArchiveLocation(path))) {
-    const flag = (['at', 'before', 'history'] as const).find((name) => flags[name] !== undefined);
+    const flag = (['at', 'before', 'history', 'cluster'] as const).find(
+      (name) => flags[name] !== undefined,
+    );
     if (flag === undefined) return undefined;
     const found =
       path === undefined

@@ -72,7 +72,10 @@ export async function openSource(
   context.onStart();
   if (moment !== undefined && adviceForDirectory(path) === undefined) {
     return await openState('archive', context, async () => {
-      const state = await archiveSource(await openCatalog(path, context.key), moment);
+      const state = await archiveSource(
+        await openCatalog(path, context.key, flags.cluster),
+        moment,
+      );
       noteMoment(context.output, state);
       return state;
     });

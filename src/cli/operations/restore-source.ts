@@ -2,7 +2,7 @@
 
 import { errorIdOf } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
-import type { AccessState, StoredUser } from '../../core/logic/kv/model/access.js';
+import type { AccessState, Grant, StoredUser } from '../../core/logic/kv/model/access.js';
 import {
   archiveSource,
   findNewestSource,
@@ -16,6 +16,7 @@ import {
 } from '../../core/tools/archive/index.js';
 import {
   backupSource,
+  grantsOf,
   nodeSource,
   readNodes,
   sourceOfNode,
@@ -33,7 +34,10 @@ export interface RestoreSources {
   /** Set if `file` is an archive. */
   readonly moment: Moment | undefined;
   readonly key: EncryptionKey | undefined;
+  /** Selects one of the archives at `file`. */
+  readonly clusterId?: string | undefined;
   readonly keepsUsers: boolean;
+  readonly keepsClients?: boolean;
   readonly keepsAuthority?: boolean;
 }
 
@@ -41,6 +45,8 @@ export interface RestoreSource {
   readonly source: StateSource;
   /** The users to name or keep. */
   readonly users: readonly StoredUser[];
+  /** The credentials to name or keep. */
+  readonly grants: readonly Grant[];
   /** What the archive's latest state says about authorities, if an earlier state is restored. */
   readonly latestAuthority?: AccessState['authority'];
   /** The same source, if it is a node. */
@@ -53,20 +59,20 @@ export interface RestoreSource {
 
 /** Changes nothing, so the notes about the sources appear before the restore begins. */
 export async function openRestoreSource(
-  { file, from, moment, key, ...kept }: RestoreSources,
+  { file, from, moment, key, clusterId, ...kept }: RestoreSources,
   output: Output,
 ): Promise<RestoreSource> {
   if (file === undefined) {
     const node = await nodeSource(...from!);
     if (node.archive !== undefined)
       output.warn(describeOmittedArchive(node.archive.locations.map(({ path }) => path)));
-    return { source: node, users: usersOf(node), node, ends: [] };
+    return { source: node, users: usersOf(node), grants: grantsOf(node), node, ends: [] };
   }
   if (moment === undefined) {
     const source = await backupSource(file, key);
-    return { source, users: usersOf(source), ends: [] };
+    return { source, users: usersOf(source), grants: grantsOf(source), ends: [] };
   }
-  const catalog = await openCatalog(file, key);
+  const catalog = await openCatalog(file, key, clusterId);
   if (from === undefined) return { ...(await readArchive(catalog, moment, kept)), ends: [] };
   const nodes = await readNodes(from);
   const { ends, survivor } = await findNewestSource(catalog, nodes);
@@ -74,24 +80,31 @@ export async function openRestoreSource(
   output.note(`${survivor?.path ?? catalog.store.location} has the newest data`);
   if (survivor === undefined) return { ...(await readArchive(catalog, moment, kept)), ends };
   const node = await sourceOfNode(survivor, nodes);
-  return { source: node, users: usersOf(node), node, ends };
+  return { source: node, users: usersOf(node), grants: grantsOf(node), node, ends };
 }
 
 async function readArchive(
   catalog: Catalog,
   moment: Moment,
-  { keepsUsers, keepsAuthority = false }: Pick<RestoreSources, 'keepsUsers' | 'keepsAuthority'>,
+  {
+    keepsUsers,
+    keepsClients = false,
+    keepsAuthority = false,
+  }: Pick<RestoreSources, 'keepsUsers' | 'keepsClients' | 'keepsAuthority'>,
 ) {
   const isLatest = moment.kind === 'latest' && moment.history === undefined;
   // The latest state is read first, so that only one state is in memory at a time.
-  const latest = keepsUsers && !isLatest ? await latestUsers(catalog) : undefined;
+  const flag = keepsUsers ? '--keep-users' : '--keep-clients';
+  const latest =
+    (keepsUsers || keepsClients) && !isLatest ? await latestUsers(catalog, flag) : undefined;
   const later =
     keepsAuthority && !isLatest ? (latest ?? (await latestAuthority(catalog))) : undefined;
   const source = await archiveSource(catalog, moment);
   const warnings = [...source.warnings, ...((latest ?? later)?.warnings ?? [])];
   const archived = { ...source, warnings };
   const users = latest?.users ?? usersOf(source);
-  return { source: archived, users, archived, latestAuthority: later?.authority };
+  const grants = latest?.grants ?? grantsOf(source);
+  return { source: archived, users, grants, archived, latestAuthority: later?.authority };
 }
 
 /** An earlier moment may be selected because the end is damaged, which must not prevent the restore. */

@@ -50,7 +50,7 @@ export async function openUndoSource(
   context: UndoContext,
 ): Promise<{ readonly data: ImportData; readonly answer: JsonObject }> {
   const { flags, output, interruption } = context;
-  const catalog = await openCatalog(context.source, context.key);
+  const catalog = await openCatalog(context.source, context.key, flags.cluster);
   checkCluster(catalog, context);
   const flush = await chooseFlush(catalog, context);
   const moment: Moment =
@@ -259,5 +259,6 @@ function archiveIsAhead(context: UndoContext): OmnikvError {
 /** Returns another command on the same archive. */
 function commandOn(name: string, { source, flags }: UndoContext, ...words: string[]): string {
   const key = flags['key-file'] === undefined ? [] : ['--key-file', flags['key-file']];
-  return commandLine(['omnikv', name, source, ...words, ...key]);
+  const cluster = flags.cluster === undefined ? [] : ['--cluster', flags.cluster];
+  return commandLine(['omnikv', name, source, ...cluster, ...words, ...key]);
 }

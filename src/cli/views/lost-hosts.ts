@@ -168,7 +168,13 @@ function restoreSteps(
     path,
   ]);
   const target = ['--dir', directory, '--force', '--nodes', '1', ...survivor.addressFlags];
-  const kept = ['--keep-users', '--keep-authority', join(directory, 'tls'), '--replace-cluster'];
+  const kept = [
+    '--keep-users',
+    '--keep-authority',
+    join(directory, 'tls'),
+    '--replace-cluster',
+    '--keep-clients',
+  ];
   const archive = here.archive && archiveSteps(here.archive, directory);
   const words = [...(archive?.words ?? []), ...sources, ...target, ...kept];
   const restore = commandLine(['omnikv', 'restore', ...words]);
@@ -176,7 +182,7 @@ function restoreSteps(
   const joining = here.supervision?.supervisor === 'kubernetes' ? [] : replaced;
   return [
     {
-      text: 'A restore loses the acknowledged writes that only the lost hosts had, and can apply writes that were never acknowledged. After a theft, omit both --keep- flags and --replace-cluster, or the thief can enter the new cluster.',
+      text: 'A restore loses the acknowledged writes that only the lost hosts had, and can apply writes that were never acknowledged. After a theft, omit --keep-clients, the other --keep- flags and --replace-cluster, or the thief can enter the new cluster.',
     },
     ...others.map((host) => ({
       text: `Stop ${host.name}, which may have later writes, and copy its data/ to ${copyOf(host)} on this host.`,
@@ -188,7 +194,7 @@ function restoreSteps(
     },
     ...joining.flatMap((host) => joinSteps(host, here.advise('omnikv invite node'), here)),
     {
-      text: `Clients with certificates, gateways beside applications and the archiver need new invitations. See ${PAGE}.`,
+      text: `Gateways beside applications and the archiver follow by themselves. Other clients with certificates need omnikv authority renew and a restart. See ${PAGE}.`,
     },
   ];
 }

@@ -56,6 +56,8 @@ function describeEvent(event: ArchiveEvent): string {
         `the archive has a gap after ${formatTime(event.sinceMs)}, from index ${event.fromIdx} to ` +
         `${event.toIdx}: ${GAP_CAUSES[event.cause]}. It continues from a new snapshot, as history ${event.history}`
       );
+    case 'continued':
+      return `this cluster was restored, so its archive continues in ${printable(event.location)}`;
     case 'problem':
       return event.message;
   }

@@ -1,15 +1,20 @@
 /** Tells which clients a restored cluster still admits, and what the others must do. */
 
-import type { AccessState, User } from '../../core/logic/kv/model/access.js';
+import { SUCCESSOR_WAIT_MS } from '../../core/base/limits.js';
+import type { AccessState, Grant, User } from '../../core/logic/kv/model/access.js';
 import type { RestoreReport } from '../../core/tools/backup/index.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
 export interface RestoredAccess {
   /** The Redis users of the latest state that is known of the old cluster. */
   readonly users: readonly User[];
+  /** The credentials of that state. */
+  readonly grants: readonly Grant[];
   readonly keepsUsers: boolean;
+  readonly keepsClients: boolean;
   readonly keepsAuthority: boolean;
   readonly authorityMatch?: RestoreReport['authorityMatch'];
+  readonly droppedNext?: RestoreReport['droppedNext'];
 }
 
 /** Prints the notes, and returns the fields for the command's JSON result. */
@@ -31,7 +36,9 @@ export function renderRestoredAccess(
       'a backup has no configuration files: the gateway needs the old config/redis.toml, or the old flags',
     );
   }
-  if (old.grants.length > 0) {
+  const clients = access.grants.map(({ name }) => name);
+  if (access.keepsClients) noteKeptClients(output, clients, access.droppedNext);
+  else if (clients.length > 0) {
     output.note(
       'old credentials no longer work: invite each client again. For a Redis gateway, ' +
         'run omnikv join INVITATION --force --redis on its host, which keeps its port and password',
@@ -52,5 +59,26 @@ export function renderRestoredAccess(
     keptUsers: keepsUsers ? names : [],
     droppedUsers: keepsUsers ? [] : names,
     keptAuthority: keepsAuthority,
+    keptClients: access.keepsClients ? clients : [],
+    droppedClients: access.keepsClients ? [] : clients,
   };
+}
+
+function noteKeptClients(
+  output: Output,
+  names: readonly string[],
+  droppedNext: string | undefined,
+): void {
+  output.note(`clients kept: ${names.join(', ') || 'there were none'}`);
+  if (names.length === 0) return;
+  output.note(
+    `gateways and archivers follow by themselves once the old cluster has had no quorum for ${SUCCESSOR_WAIT_MS / 1_000} s; other clients need omnikv authority renew and a restart`,
+  );
+  output.warn(
+    "a credential that was revoked after the source's last entry works again; revoke it again with omnikv access revoke",
+  );
+  if (droppedNext === undefined) return;
+  output.warn(
+    `the rotation to "${droppedNext}" was not finished, and its clients can follow too; begin again with omnikv authority rotate`,
+  );
 }

@@ -1,19 +1,26 @@
 import { boolean } from '@oclif/core/flags';
 import { rotationTimeoutFlag } from '../../cli/authority-command.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
+import { formatEndpoint } from '../../core/base/endpoint.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import {
+  connectToCluster,
   fetchRenewedFile,
+  findSuccessor,
   isRemote,
+  moveToSuccessor,
+  reachesQuorum,
   renewCredentials,
 } from '../../core/management/cluster/index.js';
+import type { RemoteCluster } from '../../core/management/cluster/directory/find-cluster.js';
 
 export default class AuthorityRenew extends StoreCommand {
-  static override summary = "Renew this client's certificate for a new authority.";
+  static override summary = "Renew this client's certificate after a rotation or a restore.";
   static override description =
     "Run it in a client's directory or with --url, once for each copy of the credentials. The client keeps " +
     'its key and rights, and running programs read the file at their next connection. After authority ' +
-    'finish, it removes the old authority from the file. Any role may run it.';
+    'finish, it removes the old authority from the file. After restore --keep-clients, it moves the client to the ' +
+    'restored cluster, unless the old one has a quorum; restart the programs then. Any role may run it.';
   static override examples = [
     '<%= config.bin %> authority renew',
     '<%= config.bin %> authority renew --print',
@@ -35,6 +42,7 @@ export default class AuthorityRenew extends StoreCommand {
         suggestions: ["Run omnikv authority renew in a client's directory, or with --url."],
       });
     }
+    if (await this.#follow(cluster, flags.print)) return;
     // An ordinary request finds the current members, and explains a rejected certificate.
     await this.withClient(flags, (client) => client.send({ kind: 'renewalStatus' }));
     const options = { timeoutMs: flags.timeout };
@@ -52,5 +60,30 @@ export default class AuthorityRenew extends StoreCommand {
       this.output.line(`${file} trusts only the cluster's authorities`);
     else this.output.line(`${file} is up to date${isRotating ? '' : ', and no rotation is open'}`);
     this.output.success({ outcome, isRotating, file });
+  }
+
+  /** Returns false if the client's own cluster serves, or if no restored one answers in its place. */
+  async #follow(cluster: RemoteCluster, isPrinted: boolean): Promise<boolean> {
+    const client = await connectToCluster(cluster);
+    if (await reachesQuorum(client).finally(() => client.close())) return false;
+    const successor = await this.step('looking for a restored cluster', () =>
+      findSuccessor(cluster),
+    );
+    if (successor === undefined) return false;
+    const { clusterId, address, content } = successor;
+    const file = cluster.credentialsPath;
+    if (isPrinted) {
+      for (const line of content.trimEnd().split('\n')) this.output.line(line);
+      if (cluster.layout !== undefined)
+        this.output.note(`also set cluster_id = "${clusterId}" in ${cluster.layout.clusterFile}`);
+    } else {
+      moveToSuccessor(cluster, successor);
+      this.output.line(`${file} has a certificate of the restored cluster ${clusterId}`);
+      this.output.success({ outcome: 'followed', clusterId, file });
+    }
+    if (cluster.url !== undefined && !cluster.seeds.map(formatEndpoint).includes(address))
+      this.output.warn(`the restored cluster answers at ${address}; add that address to the URL`);
+    this.output.note('restart the programs that use this file, except gateways and archivers');
+    return true;
   }
 }

@@ -42,7 +42,7 @@ it('suggests no restore if starting the node of this host gives a quorum', () =>
 it('restores from the data of every survivor', () => {
   expect(commandsFor('running running unreachable unreachable unreachable')[1]).toBe(
     'omnikv restore --from /kv/data --from /kv/data-of-node2 --dir /kv --force --nodes 1 ' +
-      '--listen 0.0.0.0:16664 --advertise db-0:16664 --keep-users --keep-authority /kv/tls --replace-cluster',
+      '--listen 0.0.0.0:16664 --advertise db-0:16664 --keep-users --keep-authority /kv/tls --replace-cluster --keep-clients',
   );
 });
 

@@ -72,6 +72,7 @@ const authorityState = fc.record({
   keyHolders,
   retired: few(keyHash),
   inheritedId: maybe(keyHash),
+  droppedNext: maybe(authority),
 });
 
 const change: fc.Arbitrary<AccessChange> = fc.oneof(

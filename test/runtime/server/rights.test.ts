@@ -3,9 +3,12 @@
  * written here independently of the tables in the source, and a new kind must be added to them.
  */
 
+import type { TLSSocket } from 'node:tls';
 import { beforeAll, describe, expect, it } from 'vitest';
 
-import type { Caller } from '../../../src/core/base/identity.js';
+import { identityUri, type Caller } from '../../../src/core/base/identity.js';
+import { formatSerialNumber } from '../../../src/core/io/certificates/certificate-fields.js';
+import { authenticate } from '../../../src/core/io/transport/tls/tls-context.js';
 import { limitedTo, type ClientOffer } from '../../../src/core/logic/kv/model/access.js';
 import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
 import { ROLES, type Role } from '../../../src/core/logic/kv/model/rights.js';
@@ -26,6 +29,13 @@ import type {
 import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
 import { REQUESTS, type RequestKind } from '../../../src/core/logic/wire/requests.js';
 import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import {
+  checkOldCertificate,
+  KEPT,
+  OLD_CERTIFICATE_ROWS,
+  OLD_ID,
+  OWN_ID,
+} from './old-certificates.js';
 
 const ONE = { kind: 'u64', value: 1n } as const;
 const NOT_ALLOWED = { kind: 'refused', code: 'OMNIKV_NOT_ALLOWED' };
@@ -400,6 +410,26 @@ describe('the table of rights', () => {
       }
     },
   );
+});
+
+describe('a certificate from before a restore', () => {
+  it.each(OLD_CERTIFICATE_ROWS.map((row) => [row[0], row] as const))(
+    'is renewed only for a kept credential: %s',
+    (_title, row) => checkOldCertificate(row),
+  );
+
+  it.each(ROLES)('opens no connection for requests with the role %s', (role) => {
+    const socketOf = (clusterId: string) => {
+      const subjectaltname = `URI:${identityUri({ ...KEPT, clusterId, role })}`;
+      const certificate = {
+        subjectaltname,
+        serialNumber: formatSerialNumber(KEPT.serial, 'ab'.repeat(6)),
+      };
+      return { authorized: true, getPeerCertificate: () => certificate } as unknown as TLSSocket;
+    };
+    expect(authenticate(socketOf(OWN_ID), OWN_ID)).toMatchObject({ role });
+    expect(authenticate(socketOf(OLD_ID), OWN_ID)).toMatchObject({ problem: 'otherCluster' });
+  });
 });
 
 describe('a client of 0.5.0', () => {

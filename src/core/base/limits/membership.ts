@@ -16,6 +16,8 @@ export const DEFAULT_LEADER_ZONE_PRIORITY = 100;
 export const MAX_PREDECESSORS = 32;
 /** How long a starting node waits to learn whether a successor has taken a member's address (N36). */
 export const SUCCESSOR_CALL_TIMEOUT_MS = 3_000;
+/** A gateway or an archiver follows a successor once its cluster has had no quorum for this long (N48). */
+export const SUCCESSOR_WAIT_MS = 30_000;
 /**
  * A node that lacks a quorum for up to this many heartbeat rounds, or this long if that is more, has
  * only seen an election, and still counts as having had a quorum (N35).

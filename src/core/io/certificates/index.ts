@@ -30,6 +30,8 @@ export {
   renewalAnswerCodec,
   renewalRequestCodec,
   renewedFile,
+  SUCCESSOR_PROTOCOL,
+  successorRequestCodec,
 } from './renewal.js';
 export type { Authority, CertificateRequest, KeyPair } from './issue.js';
 export {

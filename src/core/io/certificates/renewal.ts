@@ -34,6 +34,17 @@ export const renewalAnswerCodec = messageCodec(
 );
 
 /**
+ * The renewal of a certificate at the restored cluster that has replaced its own (N47). The request
+ * names the replaced cluster, and the response is a `RenewalAnswer`.
+ */
+export const SUCCESSOR_PROTOCOL = 'omnikv-successor-renewal';
+
+export const successorRequestCodec = messageCodec(
+  record<{ readonly clusterId: string }>({ clusterId: text(32, 'cluster id') }),
+  FAILURE,
+);
+
+/**
  * Returns the content of a client's file after a renewal, or undefined if it needs no change.
  * Throws `OMNIKV_NO_CREDENTIALS` if the answer would make the file unusable.
  */

@@ -93,6 +93,8 @@ export interface NodeStatus {
   readonly assertionFailureCount?: number;
   /** Absent if there is nothing to say about the certificate authority. */
   readonly authority?: AuthorityStatus | undefined;
+  /** The ids of the clusters that a restore has replaced by this one. Absent if there are none. */
+  readonly predecessors?: readonly string[] | undefined;
   /** Conditions that an operator should know about, as sentences. Absent in earlier versions. */
   readonly warnings?: readonly string[];
   /**

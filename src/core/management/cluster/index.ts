@@ -56,4 +56,6 @@ export { dataDirectoryOf, knownAddresses, reach, type ReachedCluster } from './r
 export { runningClusters, type RunningCluster } from './running-clusters.js';
 export { raiseRedisLevel, requireRedisLevel, type LevelOutcome } from './redis/redis-level.js';
 export { placementToWrite, type Placement } from '../../io/config/placement.js';
-export { fetchRenewedFile, renewCredentials, whileRenewing } from './renew-credentials.js';
+export { fetchRenewedFile, renewCredentials } from './renew-credentials.js';
+export { findSuccessor, moveToSuccessor } from './successor/find-successor.js';
+export { reachesQuorum, whileFollowing } from './successor/while-following.js';

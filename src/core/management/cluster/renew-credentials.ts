@@ -117,7 +117,7 @@ async function askForRenewal(
 }
 
 /** Keeps the owner, the mode and any symbolic link, because another user's program may read the file. */
-function replaceFile(given: string, content: string): void {
+export function replaceFile(given: string, content: string): void {
   let temporary: string | undefined;
   try {
     const path = realpathSync(given);
@@ -140,19 +140,19 @@ function replaceFile(given: string, content: string): void {
 
 /**
  * Runs `work`, and meanwhile renews the client's file whenever a rotation needs it. A process on a
- * node's host uses that node's certificate, which the node renews.
+ * node's host uses that node's certificate, which the node renews. Any other `work` may share the client.
  */
 export async function whileRenewing<Result>(
   location: ClusterLocation,
   logger: Pick<Logger, 'info' | 'warn'>,
-  work: () => Promise<Result>,
+  work: (client?: Client) => Promise<Result>,
 ): Promise<Result> {
   if (!isRemote(location)) return await work();
   const ended = new AbortController();
   const client = await connectToCluster(location, { signal: ended.signal });
   void keepRenewed(location, client, { logger, signal: ended.signal });
   try {
-    return await work();
+    return await work(client);
   } finally {
     ended.abort();
     client.close();

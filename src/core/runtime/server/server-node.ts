@@ -616,6 +616,7 @@ export class ServerNode {
     const { config, version } = this.#options;
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
     const whyNotListening = this.#network?.whyWaiting;
+    const replaced = isLoading ? [] : predecessorsOf(this.#stateMachine.store.redis);
     const status: NodeStatus = {
       memoryBytes: residentBytes(),
       memory: isLoading ? undefined : this.#describeMemory(),
@@ -653,6 +654,7 @@ export class ServerNode {
       clientTraffic: this.#traffic.list(seesAll ? undefined : credential),
       assertionFailureCount: this.#replica.assertions.count,
       authority: this.#authority.status(),
+      predecessors: replaced.length === 0 ? undefined : replaced.map(({ clusterId }) => clusterId),
       warnings: [
         ...(whyNotListening === undefined ? [] : [whyNotListening]),
         ...(this.#succession?.warnings ?? []),

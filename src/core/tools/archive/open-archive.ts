@@ -3,7 +3,7 @@
 import { readdirSync } from 'node:fs';
 
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import type { AccessState, StoredUser } from '../../logic/kv/model/access.js';
+import type { AccessState, Grant, StoredUser } from '../../logic/kv/model/access.js';
 import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.js';
 import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
 import { nextTurn } from '../backup/ended.js';
@@ -20,6 +20,7 @@ import { Catalog } from './read/catalog.js';
 import { replayMoment } from './read/replay.js';
 import { findChanges, type Change, type Search } from './read/search.js';
 import { archiveStoreOf, runTask } from './real-store.js';
+import { choosePlace } from './successor-places.js';
 
 export interface ArchiveSource extends StateSource {
   readonly history: number;
@@ -40,8 +41,22 @@ export function isArchive(path: string): boolean {
   }
 }
 
-/** Throws OMNIKV_DATA_MISSING for a place that is no archive, OMNIKV_KEY_FILE or OMNIKV_IO. */
-export async function openCatalog(location: string, key?: EncryptionKey): Promise<Catalog> {
+/**
+ * Opens the archive at the location, or that of a restored cluster which continues it. `clusterId`
+ * must choose if there are several (Y37). Throws OMNIKV_USAGE if it does not, OMNIKV_DATA_MISSING
+ * for a place that is no archive, OMNIKV_KEY_FILE or OMNIKV_IO.
+ */
+export async function openCatalog(
+  location: string,
+  key?: EncryptionKey,
+  clusterId?: string,
+): Promise<Catalog> {
+  const catalog = await openPlace(location, key);
+  const place = await choosePlace(catalog, clusterId);
+  return place === undefined ? catalog : await openPlace(place, key);
+}
+
+async function openPlace(location: string, key: EncryptionKey | undefined): Promise<Catalog> {
   const store = withKey(await openStore(location), key);
   const catalog = new Catalog(archiveStoreOf(store));
   await runTask(catalog.open());
@@ -97,27 +112,34 @@ export async function searchArchive(
 export interface LatestUsers {
   readonly authority: AccessState['authority'];
   readonly users: readonly StoredUser[];
+  readonly grants: readonly Grant[];
   /** Says if the archive shows that the cluster went on after that state. */
   readonly warnings: readonly string[];
 }
 
-/** The Redis users of the archive's latest state, so that going back revives none (D40). */
-export async function latestUsers(catalog: Catalog): Promise<LatestUsers> {
+/** The users and credentials of the archive's latest state, so that going back revives none (D40). */
+export async function latestUsers(
+  catalog: Catalog,
+  flag: '--keep-users' | '--keep-clients' = '--keep-users',
+): Promise<LatestUsers> {
   const { stateMachine } = await runTask(replayMoment(catalog, { kind: 'latest' })).catch(
     (error: unknown) => {
       if (errorIdOf(error) !== 'OMNIKV_CORRUPT_DATA') throw error;
       // The usual advice is to select an earlier state, which the user has already done.
-      throw damaged(`--keep-users needs the latest state: ${reasonOf(error)}`, [
-        'Omit --keep-users, and create the users again with access password --password-file.',
+      throw damaged(`${flag} needs the latest state: ${reasonOf(error)}`, [
+        flag === '--keep-users'
+          ? 'Omit --keep-users, and create the users again with access password --password-file.'
+          : 'Omit --keep-clients, and invite the clients again.',
       ]);
     },
   );
-  const { users = [], authority } = stateMachine.access;
+  const { users = [], grants, authority } = stateMachine.access;
   const gapTime = timeOfOpenGap(catalog.contents);
-  if (gapTime === undefined) return { users, authority, warnings: [] };
+  if (gapTime === undefined) return { users, grants, authority, warnings: [] };
   const reason = `the users are those of ${gapTime}, because no snapshot follows the gap there`;
   return {
     users,
+    grants,
     authority,
     warnings: [`${reason}; any that were revoked since then must be revoked again`],
   };

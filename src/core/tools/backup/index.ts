@@ -9,6 +9,12 @@ export { reportBackup } from './report-backup.js';
 export { restoreCluster, type RestoreReport } from './restore-cluster.js';
 export { saveBackup } from './save-backup.js';
 export { sortRecords } from './sort-records.js';
-export { backupSource, sourceOfBackup, usersOf, type StateSource } from './state-source.js';
+export {
+  backupSource,
+  grantsOf,
+  sourceOfBackup,
+  usersOf,
+  type StateSource,
+} from './state-source.js';
 export { takeBackup } from './take-backup.js';
 export { verifyFiles } from './verify-files.js';

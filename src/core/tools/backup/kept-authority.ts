@@ -5,7 +5,13 @@
 
 import { OmnikvError } from '../../base/errors.js';
 import { describeAuthority, firstNameOf, type Authority } from '../../io/certificates/index.js';
-import { NEVER_ROTATED, trustedIn, type AuthorityState } from '../../logic/kv/model/authority.js';
+import type { Grant } from '../../logic/kv/model/access.js';
+import {
+  NEVER_ROTATED,
+  trustedIn,
+  type AuthorityState,
+  type PublicAuthority,
+} from '../../logic/kv/model/authority.js';
 import { MAX_RETIRED_AUTHORITIES } from '../../logic/kv/model/format-constants.js';
 import type { StateSource } from './state-source.js';
 
@@ -15,6 +21,11 @@ export interface KeptAuthorityOptions {
   readonly authority?: Authority | undefined;
   /** From the latest state of the source's cluster, if that is later than the source. */
   readonly latestAuthority?: AuthorityState | undefined;
+  /**
+   * The credentials of the new cluster. Default: none. They must come from the latest state that is
+   * known, so that no revoked one returns (D49).
+   */
+  readonly grants?: readonly Grant[] | undefined;
 }
 
 export interface KeptAuthority {
@@ -45,8 +56,19 @@ export function checkKeptAuthority(options: KeptAuthorityOptions): KeptAuthority
       ],
     });
   }
-  const state = { ...NEVER_ROTATED, retired, inheritedId: id };
+  const droppedNext = options.grants && droppedNextOf(known, id);
+  const state = { ...NEVER_ROTATED, retired, inheritedId: id, ...(droppedNext && { droppedNext }) };
   const ids = known.phase ? trustedIn(known.phase).map((each) => each.id) : [known.inheritedId];
   if (ids[0] !== undefined) return { state, match: ids.includes(id) ? 'same' : 'other' };
   return { state, match: name === firstNameOf(clusterId) ? 'same' : 'unknown' };
+}
+
+/**
+ * The other authority from which clients may have certificates. If the next authority is kept, the
+ * previous one does not count: the switch has already rejected its clients, and the rotation may
+ * have finished after the source (N50).
+ */
+function droppedNextOf(known: AuthorityState, keptId: string): PublicAuthority | undefined {
+  if ((known.phase?.current.id ?? known.inheritedId) !== keptId) return undefined;
+  return known.rotation?.isReady === true ? known.phase?.next : known.droppedNext;
 }

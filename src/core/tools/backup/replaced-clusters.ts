@@ -6,7 +6,7 @@
  * or is giving up the directory of one of its members (D47).
  */
 
-import { errorIdOf } from '../../base/errors.js';
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { MAX_PREDECESSORS } from '../../base/limits.js';
 import { readAuthority, type Authority } from '../../io/certificates/index.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
@@ -57,6 +57,24 @@ export function findPredecessors(
   return all
     .filter(({ clusterId }, at) => all.findIndex((each) => each.clusterId === clusterId) === at)
     .slice(0, MAX_PREDECESSORS);
+}
+
+/** Throws `OMNIKV_USAGE` unless the source's cluster is replaced. A trial must attract no client (D49). */
+export function requireReplacement(
+  source: ReplacementOptions['source'],
+  predecessors: readonly Predecessor[],
+): void {
+  const [head] = source.parts();
+  if (predecessors.some(({ clusterId }) => head?.kind === 'head' && clusterId === head.clusterId))
+    return;
+  const message =
+    '--keep-clients needs a restore that replaces the old cluster; nothing was restored';
+  throw new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: [
+      'If the old cluster is lost, add --replace-cluster and --keep-authority.',
+      'For a trial, omit --keep-clients.',
+    ],
+  });
 }
 
 function lineageIn(parts: Iterable<SnapshotPart>): Lineage {

@@ -33,7 +33,11 @@ import {
   type KeptAuthority,
   type KeptAuthorityOptions,
 } from './kept-authority.js';
-import { findPredecessors, type ReplacementOptions } from './replaced-clusters.js';
+import {
+  findPredecessors,
+  requireReplacement,
+  type ReplacementOptions,
+} from './replaced-clusters.js';
 import { RestoredState } from './restored-state.js';
 import type { StateSource } from './state-source.js';
 
@@ -79,6 +83,8 @@ export interface RestoreReport extends InitReport {
   readonly isOutOfReach: boolean;
   /** How the kept authority compares with that of the source. */
   readonly authorityMatch: KeptAuthority['match'];
+  /** The name of an open rotation's next authority, whose clients can follow too. */
+  readonly droppedNext: string | undefined;
   /** The feature level of the source. */
   readonly sourceLevel: number;
   readonly state: Readonly<Omit<RestoredState, 'convert' | 'addedParts'>>;
@@ -99,6 +105,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   const level = (head?.kind === 'head' ? head.coordination?.level : undefined) ?? BASE_LEVEL;
   const kept = checkKeptAuthority(options);
   const predecessors = findPredecessors(options, nowMs);
+  if (options.grants !== undefined) requireReplacement(source, predecessors);
   let lacksGateway = level >= REDIS_LEVEL && options.hasRedis !== true;
   const report = await initCluster({
     directory,
@@ -117,6 +124,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
           wallMs: nowMs,
           keepsDeadlines,
           users,
+          grants: options.grants,
           predecessors,
           authority: kept.state,
         });
@@ -129,6 +137,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
     isOutOfReach: isOutOfReach(state, options),
     sourceLevel: level,
     authorityMatch: kept.match,
+    droppedNext: kept.state?.droppedNext?.name,
   };
   return { ...report, hasUniqueVersions, lacksGateway, ...succession, state };
 }

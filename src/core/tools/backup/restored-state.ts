@@ -1,6 +1,6 @@
 /**
- * Converts an old cluster's state for a new cluster: drops locks, credentials, invitations, and the
- * subscriptions and held replies of Redis gateways (D40), replaces the Redis users, and ages
+ * Converts an old cluster's state for a new cluster: drops locks, invitations, and the subscriptions
+ * and held replies of Redis gateways (D40), replaces the Redis users and the credentials, and ages
  * deadlines (D41). The stored settings, such as eviction policies, stay. So do the keys that an
  * import has replaced and not yet saved (G50). The list of predecessors is never inherited (D47).
  *
@@ -11,7 +11,12 @@
 
 import { INHERITED_STAMP_MS } from '../../logic/kv/archive-state.js';
 import type { Coordination } from '../../logic/kv/frozen-state.js';
-import { levelOfUsers, NO_ACCESS, type StoredUser } from '../../logic/kv/model/access.js';
+import {
+  levelOfUsers,
+  NO_ACCESS,
+  type Grant,
+  type StoredUser,
+} from '../../logic/kv/model/access.js';
 import type { AuthorityState } from '../../logic/kv/model/authority.js';
 import { ENDLESS, isDue, NO_EXPIRY, type Expiry } from '../../logic/kv/model/expiry.js';
 import {
@@ -37,6 +42,8 @@ export interface RestoredStateOptions {
   readonly keepsDeadlines: boolean;
   /** The Redis users of the new cluster. Default: none. */
   readonly users?: readonly StoredUser[] | undefined;
+  /** The credentials of the new cluster. Default: none. */
+  readonly grants?: readonly Grant[] | undefined;
   /** The clusters that the new one replaces. Default: none. */
   readonly predecessors?: readonly Predecessor[] | undefined;
   /** The retired authorities, and the one that is kept. Only feature level 7 can record them. */
@@ -106,12 +113,16 @@ export class RestoredState {
   }
 
   #convertHead(head: Extract<StatePart, { kind: 'head' }>): StatePart {
-    const { clusterId, wallMs, keepsDeadlines, users = [] } = this.#options;
+    const { clusterId, wallMs, keepsDeadlines, users = [], grants = [] } = this.#options;
     this.oldAccess = head.access ?? NO_ACCESS;
     const coordination = withLevelFor(this.#options, head.coordination);
     this.ageing = ageingOf(coordination, keepsDeadlines ? undefined : wallMs);
     const authority = (coordination?.level ?? 0) >= OPERATOR_LEVEL && this.#options.authority;
-    const kept = { ...(users.length > 0 && { users }), ...(authority && { authority }) };
+    const kept = {
+      ...(users.length > 0 && { users }),
+      ...(grants.length > 0 && { grants }),
+      ...(authority && { authority }),
+    };
     return {
       ...head,
       clusterId,

@@ -1,7 +1,7 @@
 /** A source of the complete state from which a cluster is restored. */
 
 import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
-import type { StoredUser } from '../../logic/kv/model/access.js';
+import type { Grant, StoredUser } from '../../logic/kv/model/access.js';
 import { FragmentJoiner } from '../../logic/kv/redis/snapshot-fragments.js';
 import type { SnapshotEnd, SnapshotPart } from '../../logic/wire/snapshot-codec.js';
 import type { EncryptionKey } from '../object-store/index.js';
@@ -26,6 +26,11 @@ export interface StateSource {
 export function usersOf(source: Pick<StateSource, 'parts'>): readonly StoredUser[] {
   const [head] = source.parts();
   return (head?.kind === 'head' ? head.access?.users : undefined) ?? [];
+}
+
+export function grantsOf(source: Pick<StateSource, 'parts'>): readonly Grant[] {
+  const [head] = source.parts();
+  return (head?.kind === 'head' ? head.access?.grants : undefined) ?? [];
 }
 
 /** A state in memory. No entry may be applied to it while the source is in use. */

@@ -35,6 +35,8 @@ export interface ServiceCaller {
 export interface CallService {
   /** The ALPN protocol that selects this service. */
   readonly protocol: string;
+  /** The certificate of an authority that this service accepts, although the node does not trust it. */
+  extraAuthority?(): string | undefined;
   /** If this rejects with an `OmnikvError`, the caller gets its code and message. */
   handle(caller: ServiceCaller, request: Uint8Array): Promise<Uint8Array>;
 }

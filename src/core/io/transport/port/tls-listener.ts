@@ -247,7 +247,7 @@ export class TlsListener {
   #servesCall(socket: TLSSocket, services: readonly CallService[]): boolean {
     const { scheduler, logger } = this.#options;
     const service = services.find(({ protocol }) => protocol === socket.alpnProtocol);
-    const holder = service && holderOfAuthority(socket);
+    const holder = service && holderOfAuthority(socket, service.extraAuthority?.());
     if (service === undefined || holder === undefined) return false;
     const identity = { ...holder, issuer: issuerOfPeer(socket) };
     const key = socket.getPeerX509Certificate()!.publicKey;

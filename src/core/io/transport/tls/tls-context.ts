@@ -85,9 +85,23 @@ export function nodeOfAuthority(socket: Tls.TLSSocket): NodeIdentity | undefined
   return identity?.role === 'node' ? identity : undefined;
 }
 
-/** Returns the other end if a trusted authority has certified it, for whichever cluster. */
-export function holderOfAuthority(socket: Tls.TLSSocket): Identity | undefined {
+/** Returns the other end if a trusted authority or `extra` has certified it, for whichever cluster. */
+export function holderOfAuthority(socket: Tls.TLSSocket, extra?: string): Identity | undefined {
   const certificate = socket.getPeerCertificate() as Partial<Tls.PeerCertificate> | null;
-  if (!socket.authorized || certificate?.serialNumber === undefined) return undefined;
+  if (certificate?.serialNumber === undefined) return undefined;
+  if (!socket.authorized && (extra === undefined || !isSignedBy(certificate.raw!, extra)))
+    return undefined;
   return identityOfCertificate(certificate.subjectaltname, certificate.serialNumber);
+}
+
+/** The handshake proves the other end's key even if OpenSSL does not trust its certificate. */
+function isSignedBy(certificate: Buffer, authority: string): boolean {
+  const { X509Certificate } = process.getBuiltinModule('node:crypto');
+  try {
+    const [own, issuer] = [new X509Certificate(certificate), new X509Certificate(authority)];
+    return own.checkIssued(issuer) && own.verify(issuer.publicKey);
+  } catch {
+    // Any stranger can cause this call, and an exception from it would end the process.
+    return false;
+  }
 }

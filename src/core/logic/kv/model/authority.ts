@@ -84,6 +84,11 @@ export interface AuthorityState {
   readonly retired: readonly string[];
   /** The id of the authority that `restore --keep-authority` gave this cluster. */
   readonly inheritedId: string | undefined;
+  /**
+   * The next authority of a rotation that `restore --keep-clients` has dropped. Its certificates
+   * allow only a renewal, and only until this cluster switches to another authority (N50).
+   */
+  readonly droppedNext?: PublicAuthority | undefined;
 }
 
 export const NEVER_ROTATED: AuthorityState = {
@@ -150,4 +155,5 @@ export const authorityStateField = record<AuthorityState>({
   keyHolders,
   retired: list(hashField, MAX_RETIRED_AUTHORITIES),
   inheritedId: optional(hashField),
+  droppedNext: optional(publicAuthorityField),
 });

@@ -23,7 +23,7 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
   OMNIKV_WRONG_CLUSTER:
     'A handle belongs to one cluster, and a restore creates a new one. Close the handle and call connect() again. Versions and watch cursors of the old cluster no longer apply.',
   OMNIKV_CERTIFICATE:
-    'If the cluster was restored or created again, join it with a new invitation, and call connect() again. Otherwise check the credentials file and the clock of this host.',
+    'If the cluster was restored or created again, join it with a new invitation, or run `omnikv authority renew` after `restore --keep-clients`, and call connect() again. Otherwise check the credentials file and the clock of this host.',
   OMNIKV_NO_QUORUM:
     'Call again once a majority of the nodes runs (`omnikv recover`): the handle finds them by itself.',
   OMNIKV_TIMEOUT: 'Call again, with a longer deadlineMs if the cluster is busy.',

@@ -36,6 +36,7 @@ import {
 } from '../../../logic/kv/model/authority.js';
 import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import type { AuthorityStep } from '../../../logic/kv/operations/authority.js';
+import { predecessorsOf } from '../../../logic/kv/predecessors.js';
 import type { AuthorityStatus, GatewayReport } from '../../../logic/wire/node-status.js';
 import type { AnswerTo } from '../../../logic/wire/requests.js';
 import type { StateMachine } from '../../replica/ports/state-machine.js';
@@ -46,6 +47,7 @@ import { AuthorityKeeper } from './authority-keeper.js';
 import { IssuerGate, type Sighting } from './issuer-gate.js';
 import { KEY_PROTOCOL, keyAnswerCodec, keyRequestCodec, KeyService } from './key-service.js';
 import { Renewals } from './renewals.js';
+import { SuccessorRenewals } from './successor-renewals.js';
 
 export interface NodeAuthorityOptions {
   readonly layout: ClusterLayout;
@@ -120,6 +122,7 @@ export class NodeAuthority {
     this.services = [
       new KeyService({ clusterId, state, configuration, directory, audit }),
       new Renewals({ clusterId, requests, directory, logger, audit }),
+      this.#buildSuccessorRenewals(),
     ];
   }
 
@@ -157,6 +160,29 @@ export class NodeAuthority {
       },
       problem,
     };
+  }
+
+  #buildSuccessorRenewals(): SuccessorRenewals {
+    const { layout, clusterId, stateMachine, logger } = this.#options;
+    return new SuccessorRenewals({
+      clusterId,
+      applied: () =>
+        stateMachine.isLoading
+          ? undefined
+          : { access: stateMachine.access, predecessors: predecessorsOf(stateMachine.store.redis) },
+      requests: this.#requests,
+      signerFor: (current) => {
+        if (current === undefined) return readAuthority(layout);
+        const privateKey = this.#directory.keyOf(current.id);
+        if (privateKey !== undefined) return { certificate: current.certificate, privateKey };
+        throw new OmnikvError(
+          'OMNIKV_OVERLOADED',
+          "this node does not have the authority's key yet",
+        );
+      },
+      issue: issueCertificate,
+      logger,
+    });
   }
 
   async #rotate(phaseIdx: number): Promise<void> {

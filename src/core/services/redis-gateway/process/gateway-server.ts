@@ -50,6 +50,7 @@ export class GatewayServer {
   readonly #openAccess: OpenAccess | undefined;
   readonly #reporter: GatewayReporter;
   #secrets: readonly SecretFiles[] | undefined;
+  #password: string | undefined;
   #health: HealthServer | undefined;
   #networkOpened: Promise<void> | undefined;
   #tcp: Server | undefined;
@@ -58,6 +59,7 @@ export class GatewayServer {
 
   constructor(options: GatewayServerOptions) {
     this.#options = options;
+    this.#password = options.password;
     const { network, cluster, logger } = options;
     const fileCount = machine.openFileLimit() - RESERVED_FILES;
     const handshakeLimit = network?.tls ? Math.min(MAX_HANDSHAKES, Math.ceil(fileCount / 4)) : 0;
@@ -109,6 +111,11 @@ export class GatewayServer {
 
   get port(): number | undefined {
     return this.#tcp && this.#gateway.port;
+  }
+
+  /** What a server that takes this one's place must keep, although the settings say otherwise. */
+  get currentSettings(): Pick<GatewaySettings, 'port' | 'password'> {
+    return { port: this.port ?? this.#options.port, password: this.#password };
   }
 
   get url(): string | undefined {
@@ -213,12 +220,11 @@ export class GatewayServer {
       secrets.push(new SecretFiles({ ...common, what: 'certificate', paths, load }));
     }
     if (passwordFile !== undefined) {
-      let { password } = this.#options;
       const load = (): boolean => {
-        const previous = password;
-        password = rereadPassword(passwordFile, network);
-        this.#gateway.setPassword(password);
-        return password !== previous;
+        const previous = this.#password;
+        this.#password = rereadPassword(passwordFile, network);
+        this.#gateway.setPassword(this.#password);
+        return this.#password !== previous;
       };
       secrets.push(new SecretFiles({ ...common, what: 'password', paths: [passwordFile], load }));
     }

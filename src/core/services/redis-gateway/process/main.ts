@@ -12,7 +12,7 @@ import {
   gatewayDirectoryOf,
   type GatewayRecord,
 } from '../../../management/cluster/redis/gateway-record.js';
-import { whileRenewing } from '../../../management/cluster/renew-credentials.js';
+import { whileFollowing } from '../../../management/cluster/successor/while-following.js';
 import { EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
 import { FileLogger } from '../../../io/platform/node/file-logger.js';
@@ -26,34 +26,43 @@ let isDetached = false;
 
 async function run(): Promise<void> {
   const [settings] = (await once(process, 'message')) as [GatewayStartMessage];
-  const location = locateCluster({ directory: process.argv[2] });
-  const directory = gatewayDirectoryOf(location)!;
+  const first = locateCluster({ directory: process.argv[2] });
   const isSupervised = settings.supervisedAs !== undefined;
-  const cluster = {
-    ...directory,
-    layout: directory.layout.withGateway(settings.supervisedAs ?? 'redis'),
-  };
-  logger = new FileLogger({
-    path: cluster.layout.redisLogFile,
+  const layout = gatewayDirectoryOf(first)!.layout.withGateway(settings.supervisedAs ?? 'redis');
+  const log = new FileLogger({
+    path: layout.redisLogFile,
     ...(isSupervised && { base: { source: 'redis' }, copyTo: process.stderr }),
   });
-  const client = await connectToCluster(location);
-  const credential = credentialNameOf(location);
-  const server = new GatewayServer({ ...settings, client, credential, cluster, logger });
-  process.on('SIGHUP', () => server.reloadSecrets());
-  const served = {
-    cluster,
-    server,
-    logger,
-    isManaged: !isSupervised,
-    isSupervised,
-    signal: stopping.signal,
-    onReady(record: GatewayRecord) {
-      isDetached = !settings.isForeground;
-      void report({ record });
-    },
+  logger = log;
+  let server: GatewayServer | undefined;
+  process.on('SIGHUP', () => server?.reloadSecrets());
+  const onReady = (record: GatewayRecord): void => {
+    isDetached = !settings.isForeground;
+    void report({ record });
   };
-  await whileRenewing(location, logger, () => serveDirectory(served));
+  await whileFollowing(first, { logger, signal: stopping.signal }, async (location, signal) => {
+    const cluster = { ...gatewayDirectoryOf(location)!, layout };
+    const client = await connectToCluster(location);
+    const previous = server?.currentSettings;
+    const credential = credentialNameOf(location);
+    server = new GatewayServer({
+      ...settings,
+      ...previous,
+      client,
+      credential,
+      cluster,
+      logger: log,
+    });
+    await serveDirectory({
+      cluster,
+      server,
+      logger: log,
+      isManaged: !isSupervised,
+      isSupervised,
+      signal,
+      onReady: previous === undefined ? onReady : () => undefined,
+    });
+  });
 }
 
 function report(message: GatewayReadyMessage): Promise<unknown> {

@@ -13,7 +13,7 @@ import {
   type GatewayAddress,
 } from '../../../management/cluster/redis/gateway-record.js';
 import { gatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
-import { whileRenewing } from '../../../management/cluster/renew-credentials.js';
+import { whileFollowing } from '../../../management/cluster/successor/while-following.js';
 import { REDIS_SOCKET_NAME } from '../../../io/config/cluster-layout.js';
 import type { RedisConfig } from '../../../io/config/redis-config.js';
 import { reasonOf } from '../../../base/errors.js';
@@ -51,21 +51,26 @@ export async function runGateway(
   const settings = gatewaySettings(directory, options.flags, { readsFile: cluster !== undefined });
   const file = cluster && openLog(cluster);
   const logger = withWarnings(file, options.onWarning);
+  let server: GatewayServer | undefined;
+  if (settings.network?.tls !== undefined) options.onReloadable(() => server?.reloadSecrets());
   try {
-    const client = await connectToCluster(location);
-    const credential = credentialNameOf(location);
-    const server = new GatewayServer({
-      ...settings,
-      client,
-      credential,
-      cluster: directory,
-      logger,
-    });
-    if (settings.network?.tls !== undefined) options.onReloadable(() => server.reloadSecrets());
-    await whileRenewing(location, logger, () => {
-      if (cluster === undefined) return serveSocket(server, options);
-      const served = { ...options, cluster, server, logger };
-      return serveDirectory({ ...served, isManaged: false, isSupervised: false });
+    await whileFollowing(location, { logger, signal: options.signal }, async (current, signal) => {
+      const own = gatewayDirectoryOf(current);
+      const client = await connectToCluster(current);
+      const previous = server?.currentSettings;
+      const credential = credentialNameOf(current);
+      server = new GatewayServer({
+        ...settings,
+        ...previous,
+        client,
+        credential,
+        cluster: own,
+        logger,
+      });
+      const onReady = previous === undefined ? options.onReady : () => undefined;
+      if (cluster === undefined) return await serveSocket(server, { ...options, signal, onReady });
+      const served = { cluster: own!, server, logger, signal, onReady };
+      await serveDirectory({ ...served, isManaged: false, isSupervised: false });
     });
   } finally {
     file?.flushNow();

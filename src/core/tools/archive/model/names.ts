@@ -47,6 +47,7 @@ const FORMAT_1_NAME = /^\d{16}\.(?:snapshot|log|end)$/;
 const SNAPSHOT_NAME = /^(\d{6}-[\da-f]{8})-(\d{16})-(\d{1,15})\.snapshot$/;
 const LOG_NAME =
   /^(\d{6}-[\da-f]{8})-(\d{16})-(\d{16})-(\d+)-(\d{1,15})-(\d{1,15})(?:-(early|merged))?\.log$/;
+const POINTER_NAME = /^([\da-f]{32})\.successor(-beside)?$/;
 const LEASE_NAME = /^(\d{16})\.lease$/;
 
 export function digitsOf(idx: number): string {
@@ -109,6 +110,26 @@ export function leaseNumbers(listing: readonly StoredObject[]): number[] {
   return listing.flatMap(({ name }) => (LEASE_NAME.test(name) ? Number.parseInt(name, 10) : []));
 }
 
+/** An object which says that a restored cluster continues the archive in a place named by its id (Y37). */
+export interface Pointer {
+  readonly clusterId: string;
+  /** Whether that place is next to the pointer's, and not inside it. */
+  readonly isBeside: boolean;
+}
+
+export function pointerName({ clusterId, isBeside }: Pointer): string {
+  return `${clusterId}.successor${isBeside ? '-beside' : ''}`;
+}
+
+export function pointersIn(listing: readonly StoredObject[]): Pointer[] {
+  return listing.flatMap(({ name }) => {
+    const [, clusterId, beside] = POINTER_NAME.exec(name) ?? [];
+    return clusterId === undefined ? [] : { clusterId, isBeside: beside !== undefined };
+  });
+}
+
 export function isArchiveName(name: string): boolean {
-  return [LOG_NAME, SNAPSHOT_NAME, LEASE_NAME, FORMAT_1_NAME].some((form) => form.test(name));
+  return [LOG_NAME, SNAPSHOT_NAME, LEASE_NAME, FORMAT_1_NAME, POINTER_NAME].some((form) =>
+    form.test(name),
+  );
 }

@@ -13,7 +13,13 @@ import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
 import { failureOf } from '../../object-store/store.js';
 import { clocksAgree, describeLead } from '../model/clocks.js';
 import { formatTime, historiesOf, objectsOf, sizeOf } from '../model/contents.js';
-import { FORMAT_1_HISTORY, isArchiveName, isFormat1 } from '../model/names.js';
+import {
+  FORMAT_1_HISTORY,
+  isArchiveName,
+  isFormat1,
+  pointersIn,
+  type Pointer,
+} from '../model/names.js';
 import { describeCold } from '../model/plan-thaw.js';
 import type { Lease, Task } from '../model/ports.js';
 import { encodeFirst, VERSION_MARK } from '../model/records.js';
@@ -62,6 +68,27 @@ const FATAL: ReadonlySet<ErrorId | undefined> = new Set([
   'OMNIKV_WRONG_CLUSTER',
   'OMNIKV_WRONG_MACHINE',
 ] as const);
+
+/** The place belongs to another cluster. The archiver has changed nothing in it. */
+export class ForeignArchiveError extends OmnikvError {
+  readonly owner: string;
+  readonly pointers: readonly Pointer[];
+
+  constructor(
+    location: string,
+    { owner, pointers }: Pick<ForeignArchiveError, 'owner' | 'pointers'>,
+    clusterId: string,
+  ) {
+    const message = `${location} is the archive of another cluster: ${owner}, not ${clusterId}`;
+    super('OMNIKV_IDENTITY_MISMATCH', message, {
+      suggestions: [
+        'Name a new location. Only a cluster that was restored to replace the other one continues its archive.',
+      ],
+    });
+    this.owner = owner;
+    this.pointers = pointers;
+  }
+}
 
 export class Archiver {
   readonly #context: Context;
@@ -173,14 +200,12 @@ export class Archiver {
     const { location } = catalog.store;
     yield* catalog.open();
     rejectForeign(location, catalog.names);
-    const { clusterId: owner = cluster.clusterId } = catalog;
-    if (owner === cluster.clusterId) return;
-    const message = `${location} is the archive of another cluster: ${owner}, not ${cluster.clusterId}`;
-    throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
-      suggestions: [
-        'Name a new location. A restored cluster has a new id, and needs a new archive.',
-      ],
-    });
+    if (catalog.clusterId === cluster.clusterId) return;
+    const pointers = pointersIn(catalog.otherNames);
+    // The first cluster's objects may have been removed, while its successors' places remain.
+    const owner = catalog.clusterId ?? pointers[0]?.clusterId;
+    if (owner !== undefined)
+      throw new ForeignArchiveError(location, { owner, pointers }, cluster.clusterId);
   }
 
   /** Returns true if more can be copied at once. */

@@ -26,6 +26,8 @@ export type ArchiveEvent =
       readonly history: number;
       readonly cause: GapCause;
     }
+  /** The cluster was restored, and its archive is below that of the cluster which it replaces. */
+  | { readonly kind: 'continued'; readonly location: string }
   | { readonly kind: 'problem'; readonly message: string };
 
 export type GapCause = 'compacted' | 'differs' | 'incomparable' | 'damaged' | 'full';

@@ -1,0 +1,86 @@
+/** Finds the restored cluster that has replaced a client's own, and moves the client's files to it. */
+
+import { readFileSync } from 'node:fs';
+
+import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.js';
+import type { OmnikvError } from '../../../base/errors.js';
+import { RENEWAL_CALL_TIMEOUT_MS } from '../../../base/limits.js';
+import {
+  readCredentials,
+  renewalAnswerCodec,
+  renewedFile,
+  SUCCESSOR_PROTOCOL,
+  successorRequestCodec,
+} from '../../../io/certificates/index.js';
+import { renderGuestFile } from '../../../io/config/templates.js';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
+import { realScheduler } from '../../../io/platform/node/real-time.js';
+import { callNode, type NodeAnswer } from '../../../io/transport/port/node-service.js';
+import { reading } from '../directory/cluster-files.js';
+import type { RemoteCluster } from '../directory/find-cluster.js';
+import { knownAddresses } from '../reach-cluster.js';
+import { replaceFile } from '../renew-credentials.js';
+
+export interface Successor {
+  readonly clusterId: string;
+  /** The seed or the member's address at which the successor has answered. */
+  readonly address: string;
+  /** The content that the client's file should have. */
+  readonly content: string;
+  /** Whether the file already has that content. */
+  readonly isStored: boolean;
+}
+
+/**
+ * Asks at the addresses of the client's cluster, and changes nothing on this host. Resolves to
+ * undefined if no other cluster answers there, and rejects with the reason of one that declines.
+ */
+export async function findSuccessor(cluster: RemoteCluster): Promise<Successor | undefined> {
+  const credentials = readCredentials(cluster.credentialsPath);
+  const request = successorRequestCodec.encode({ clusterId: cluster.clusterId });
+  const addresses = new Set([...cluster.seeds.map(formatEndpoint), ...knownAddresses(cluster)]);
+  const rejections: OmnikvError[] = [];
+  const found = await new Promise<(NodeAnswer & { address: string }) | undefined>(
+    (resolve, reject) => {
+      const calls = [...addresses].map(async (address) => {
+        const answer = await callNode({
+          endpoint: parseTcpEndpoint(address),
+          credentials,
+          protocol: SUCCESSOR_PROTOCOL,
+          requestFor: ({ clusterId }) => (clusterId === cluster.clusterId ? undefined : request),
+          onRejected: (error) => rejections.push(error),
+          scheduler: realScheduler,
+          timeoutMs: RENEWAL_CALL_TIMEOUT_MS,
+        });
+        // The lost hosts may stay silent until the timeout.
+        if (answer !== undefined) resolve({ ...answer, address });
+      });
+      Promise.all(calls).then(() => resolve(undefined), reject);
+    },
+  );
+  if (found === undefined && rejections[0] !== undefined) throw rejections[0];
+  if (found === undefined) return undefined;
+  const old = credentials.pem();
+  const renewed = renewedFile(old, renewalAnswerCodec.decode(found.response));
+  const content = renewed ?? [old.key, old.cert, ...old.ca].join('');
+  return {
+    clusterId: found.node.clusterId,
+    address: found.address,
+    content,
+    isStored: renewed === undefined,
+  };
+}
+
+/**
+ * Stores the new certificate, with which the client cannot go back (N49), and then the new id of a
+ * guest directory. After a crash between the two, the next attempt completes the move.
+ */
+export function moveToSuccessor(cluster: RemoteCluster, successor: Successor): RemoteCluster {
+  const { clusterId, address, content } = successor;
+  const seeds = [...new Set([address, ...cluster.seeds.map(formatEndpoint)])];
+  if (!successor.isStored) replaceFile(cluster.credentialsPath, content);
+  const path = cluster.layout?.clusterFile;
+  if (path !== undefined && !reading(path, () => readFileSync(path, 'utf8')).includes(clusterId))
+    replaceFile(path, renderGuestFile({ fileSystem, clusterId, seeds }));
+  return { ...cluster, clusterId, seeds: seeds.map((seed) => parseTcpEndpoint(seed)) };
+}

@@ -1,0 +1,90 @@
+/** Lets the archiver of a restored cluster continue below the archive of the cluster that it replaces (Y37). */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import type { NodeStatus } from '../../logic/wire/node-status.js';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
+import { failureOf } from '../object-store/store.js';
+import { followCluster } from './follow-cluster.js';
+import { hasArchive, placeBelow, storePointer } from './successor-places.js';
+import { ForeignArchiveError } from './write/archiver.js';
+
+type Options = Parameters<typeof followCluster>[1];
+
+const RETRY_MS = 2_000;
+
+/** Like `followCluster`, but uses `LOCATION/CLUSTER-ID` if a predecessor's archive is at the location. */
+export async function continueArchive(cluster: ClusterLocation, options: Options): Promise<void> {
+  const { location, signal, onEvent } = options;
+  const own = { clusterId: cluster.clusterId, isBeside: false };
+  const place = placeBelow(location, own.clusterId);
+  // A lifecycle rule may have expired the predecessor's objects, and the pointer with them.
+  // If the store fails, the archiver below waits for it and reports why.
+  const isContinued = await hasArchive(place, { signal }).catch(() => false);
+  let earlier: readonly string[] = [];
+  if (!isContinued) {
+    const foreign = await followCluster(cluster, options).catch((error: unknown) => {
+      if (error instanceof ForeignArchiveError) return error;
+      throw error;
+    });
+    if (foreign === undefined) return;
+    const predecessors = await persist(() => readPredecessors(cluster, options), options);
+    if (predecessors === undefined) return;
+    if (![own.clusterId, ...predecessors].includes(foreign.owner)) throw foreign;
+    earlier = foreign.pointers.flatMap(({ clusterId, isBeside }) =>
+      !isBeside && predecessors.includes(clusterId) ? clusterId : [],
+    );
+  }
+  await persist(async () => {
+    await storePointer(location, own, { signal });
+    for (const clusterId of earlier)
+      await storePointer(placeBelow(location, clusterId), { ...own, isBeside: true }, { signal });
+  }, options);
+  if (signal.aborted) return;
+  onEvent({ kind: 'continued', location: place });
+  await followCluster(cluster, { ...options, location: place });
+}
+
+async function readPredecessors(
+  cluster: ClusterLocation,
+  { signal, onClusterError }: Options,
+): Promise<readonly string[]> {
+  const client = await connectToCluster(cluster, { signal });
+  try {
+    const { json } = await client.send({ kind: 'status' });
+    const { isLoading, predecessors = [] } = JSON.parse(json) as NodeStatus;
+    if (!isLoading) return predecessors;
+    throw new OmnikvError('OMNIKV_UNREACHABLE', 'the node is still loading its data');
+  } catch (error) {
+    await onClusterError?.(error);
+    throw error;
+  } finally {
+    client.close();
+  }
+}
+
+/** Waits out an outage of the cluster or the store. Resolves to undefined if the signal aborts. */
+async function persist<Result>(
+  attempt: () => Promise<Result>,
+  { signal, onEvent }: Options,
+): Promise<Result | undefined> {
+  for (let message = ''; ;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      const isFinal = [
+        undefined,
+        'OMNIKV_NOT_ALLOWED',
+        'OMNIKV_NO_CREDENTIALS',
+        'OMNIKV_WRONG_CLUSTER',
+      ].includes(errorIdOf(error));
+      if (isFinal || failureOf(error) === 'expired') throw error;
+      const problem = `waiting to continue the archive of another cluster: ${reasonOf(error)}`;
+      if (problem !== message) onEvent({ kind: 'problem', message: (message = problem) });
+    }
+    await sleep(RETRY_MS, undefined, { signal }).catch(() => undefined);
+  }
+}

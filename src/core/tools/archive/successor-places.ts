@@ -1,0 +1,89 @@
+/**
+ * The archives of a cluster and of the restored clusters that have replaced it (Y37).
+ *
+ *     LOCATION/                       the first cluster's objects
+ *     LOCATION/B.successor            a pointer to LOCATION/B/
+ *     LOCATION/B/                     the objects of the restored cluster B
+ *     LOCATION/B/C.successor-beside   a pointer to LOCATION/C/, after C has replaced B
+ *
+ * A pointer is stored before the first object of its place. A reader therefore cannot overlook a
+ * later archive, and restore the state from before the previous disaster.
+ */
+
+import { OmnikvError } from '../../base/errors.js';
+import { openStore } from '../object-store/index.js';
+import { failureOf, type StoreCallOptions } from '../object-store/store.js';
+import { formatTime } from './model/contents.js';
+import { isArchiveName, pointerName, pointersIn, type Pointer } from './model/names.js';
+import { Catalog } from './read/catalog.js';
+import { archiveStoreOf, runTask } from './real-store.js';
+
+interface Place {
+  readonly clusterId: string;
+  readonly location: string;
+}
+
+const STORE_RETRY_MS = 5_000;
+
+export function placeBelow(location: string, clusterId: string): string {
+  return `${location.replace(/\/$/, '')}/${clusterId}`;
+}
+
+export async function hasArchive(location: string, options: StoreCallOptions): Promise<boolean> {
+  let isFound = false;
+  const store = await openStore(location, { retryMs: STORE_RETRY_MS });
+  await store.scan(({ name }) => (isFound ||= isArchiveName(name)), options);
+  return isFound;
+}
+
+/** Can be repeated. The name says everything, so a pointer is not encrypted. */
+export async function storePointer(
+  location: string,
+  pointer: Pointer,
+  options: StoreCallOptions,
+): Promise<void> {
+  const store = await openStore(location, { retryMs: STORE_RETRY_MS });
+  const text = `The restored cluster ${pointer.clusterId} continues this archive.\n`;
+  await store
+    .put(pointerName(pointer), Buffer.from(text), { ...options, ifAbsent: true })
+    .catch((error: unknown) => {
+      if (failureOf(error) !== 'exists') throw error;
+    });
+}
+
+/** Returns the location of the selected archive, or undefined if that is the catalog's own. */
+export async function choosePlace(
+  catalog: Catalog,
+  clusterId: string | undefined,
+): Promise<string | undefined> {
+  const { location } = catalog.store;
+  const successors = pointersIn(catalog.otherNames).map((pointer) => {
+    const parent = pointer.isBeside ? location.slice(0, location.lastIndexOf('/')) : location;
+    return { clusterId: pointer.clusterId, location: placeBelow(parent, pointer.clusterId) };
+  });
+  if (clusterId === undefined ? successors.length === 0 : clusterId === catalog.clusterId)
+    return undefined;
+  const chosen = successors.find((place) => place.clusterId === clusterId);
+  if (chosen !== undefined) return chosen.location;
+  const own = catalog.clusterId === undefined ? [] : [{ clusterId: catalog.clusterId, location }];
+  const places = await Promise.all([...own, ...successors].map(describePlace));
+  const listed = places.toSorted((a, b) => b.endIdx - a.endIdx);
+  const problem =
+    clusterId === undefined
+      ? 'continues after a restore, so --cluster must select an archive'
+      : `has no archive of cluster ${clusterId}`;
+  throw new OmnikvError('OMNIKV_USAGE', `${location} ${problem}`, {
+    suggestions: listed.map(({ text }) => text),
+  });
+}
+
+async function describePlace({ clusterId, location }: Place) {
+  const catalog = new Catalog(archiveStoreOf(await openStore(location)));
+  await runTask(catalog.refresh());
+  const last = catalog.contents.ranges.at(-1);
+  const end = last === undefined ? 'has no state to restore' : `ends at ${formatTime(last.toMs)}`;
+  return {
+    endIdx: last?.toIdx ?? -1,
+    text: `--cluster ${clusterId} selects ${location}, which ${end}.`,
+  };
+}

@@ -1,0 +1,337 @@
+/**
+ * Two of three hosts are lost while BullMQ runs, and the clients follow the restore without a visit.
+ * The tests share one cluster, and build on each other.
+ */
+
+import { once } from 'node:events';
+import { cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { bytesOfHex } from '../../src/core/base/bytes.js';
+import { parseTcpEndpoint } from '../../src/core/base/endpoint.js';
+import type { Credentials } from '../../src/core/base/identity.js';
+import {
+  keyIdOf,
+  readCredentials,
+  readSavedAuthority,
+  RENEWAL_PROTOCOL,
+  renewalRequestCodec,
+  SUCCESSOR_PROTOCOL,
+  successorRequestCodec,
+} from '../../src/core/io/certificates/index.js';
+import { realScheduler } from '../../src/core/io/platform/node/real-time.js';
+import { callNode, NODE_SERVICE_PROTOCOL } from '../../src/core/io/transport/port/node-service.js';
+import { connectTls, contextOf } from '../../src/core/io/transport/tls/tls-connect.js';
+import { FrameSocket } from '../../src/core/io/transport/frame-socket.js';
+import {
+  decodeHelloReply,
+  encodeHello,
+  PROTOCOL_VERSIONS,
+} from '../../src/core/logic/wire/index.js';
+import {
+  KEY_PROTOCOL,
+  keyRequestCodec,
+} from '../../src/core/runtime/server/authority/key-service.js';
+import { ArchiverProcess } from '../support/archiver-process.js';
+import { PATIENT, RotationDrill } from '../support/rotation-drill.js';
+import type { TempCluster } from '../support/temp-cluster.js';
+import { until, wallClockMs } from '../support/until.js';
+
+const drill = new RotationDrill('127.0.0.73');
+const { db1 } = drill;
+const scratch = drill.newDirectory();
+const archive = scratch.path('archive');
+const LONG = 300_000;
+let db3: TempCluster, app: TempCluster, backup: TempCluster;
+let ada: TempCluster, eve: TempCluster, sleeper: TempCluster;
+let archiver: ArchiverProcess;
+/** The ids of the first cluster and of its successors. */
+const ids: string[] = [];
+let oldObjects: Record<string, number>;
+
+const credentialsOf = (client: TempCluster) => readCredentials(client.path('tls', 'client.pem'));
+const clusterOf = (client: TempCluster) => credentialsOf(client).identity.clusterId;
+const gatewayLog = () => readFileSync(app.path('logs', 'redis.log'), 'utf8');
+const gatewayPid = () =>
+  (JSON.parse(readFileSync(app.path('run', 'redis.json'), 'utf8')) as { osPid: number }).osPid;
+
+function objectsIn(directory: string): Record<string, number> {
+  const names = readdirSync(directory).filter((name) => /\.(?:log|snapshot)$/.test(name));
+  return Object.fromEntries(names.map((name) => [name, statSync(join(directory, name)).mtimeMs]));
+}
+
+async function restoreOnDb1(...source: string[]) {
+  await db1.ok('stop');
+  const target = ['--force', '--nodes', '1', '--listen', drill.addressOf(db1)];
+  const kept = ['--keep-users', '--keep-authority', 'tls', '--replace-cluster', '--keep-clients'];
+  const report = await db1.json('restore', ...source, '--from', 'data', ...target, ...kept);
+  expect(report.error).toBeUndefined();
+  ids.push(String(report.clusterId));
+  await db1.ok('start', ...PATIENT);
+  return report;
+}
+
+/** Waits until the running archiver has stored a write of the latest cluster. */
+async function expectArchived(key: string): Promise<void> {
+  await db1.ok('put', key, 'yes');
+  const place = join(archive, ids.at(-1)!);
+  await until(
+    async () => (await scratch.run(['export', place])).stdout.includes(key),
+    () => `${key} in the archive:\n${archiver.output}`,
+  );
+}
+
+/** What the node at db1's address grants to a caller with these credentials. */
+async function rightsOf(credentials: Credentials) {
+  const endpoint = parseTcpEndpoint(drill.addressOf(db1));
+  const common = { endpoint, scheduler: realScheduler };
+  const call = async (protocol: string, request: Uint8Array) =>
+    (await callNode({
+      ...common,
+      credentials,
+      protocol,
+      requestFor: () => request,
+      timeoutMs: 60_000,
+    })) !== undefined;
+  // An ordinary client would already reject the node, so this one sends its hello whatever answers.
+  const greet = (role: 'client' | 'peer') =>
+    new Promise<boolean>((resolve, reject) => {
+      connectTls(
+        common,
+        { secureContext: contextOf(credentials) },
+        {
+          onFailed: reject,
+          onSecure(socket) {
+            const limits = { maxBodyBytes: 65_536, maxSendBufferBytes: 65_536 };
+            const frames = new FrameSocket(socket, { ...limits, scheduler: realScheduler });
+            frames.setHandlers({
+              onFrame(_kind, body) {
+                const reply = decodeHelloReply(body);
+                resolve(reply.ok && reply.value.kind === 'accepted');
+                frames.close({ kind: 'closedHere' });
+              },
+              onClose: () => resolve(false),
+            });
+            const versions = {
+              lowestVersion: PROTOCOL_VERSIONS.lowest,
+              highestVersion: PROTOCOL_VERSIONS.highest,
+            };
+            const from = role === 'peer' ? 2 : 0;
+            frames.send(
+              encodeHello({
+                ...versions,
+                clusterId: bytesOfHex(ids.at(-1)!),
+                from,
+                to: 1,
+                role,
+                configurationId: 0,
+              }),
+            );
+          },
+        },
+      );
+    });
+  const authorityId = keyIdOf(readSavedAuthority(db1.directory).privateKey);
+  const granted = {
+    requests: await greet('client'),
+    consensus: await greet('peer'),
+    key: await call(KEY_PROTOCOL, keyRequestCodec.encode(authorityId)),
+    succession: await call(NODE_SERVICE_PROTOCOL, new Uint8Array(0)),
+    rotation: await call(RENEWAL_PROTOCOL, renewalRequestCodec.encode({})),
+    following: await call(SUCCESSOR_PROTOCOL, successorRequestCodec.encode({ clusterId: ids[0]! })),
+  };
+  return Object.entries(granted).flatMap(([right, isGranted]) => (isGranted ? right : []));
+}
+
+beforeAll(async () => {
+  await drill.found();
+  const db2 = await drill.addNode();
+  db3 = await drill.addNode();
+  [ada, eve, sleeper, backup] = [
+    await drill.addClient('admin', 'ada'),
+    await drill.addClient('admin', 'eve'),
+    await drill.addClient('reader', 'sleeper'),
+    await drill.addClient('admin', 'archive'),
+  ];
+  ids.push(clusterOf(ada));
+  archiver = new ArchiverProcess(archive, ['--dir', backup.directory]);
+  app = await drill.startJobs();
+  await archiver.upToDate();
+  await db1.ok('access', 'revoke', 'eve');
+  await archiver.passed(wallClockMs());
+  await db3.ok('crash', 'all');
+  await drill.moreJobs();
+  await db2.ok('crash', 'all');
+}, LONG);
+
+afterAll(async () => {
+  await archiver.stop();
+  await drill.dispose();
+});
+
+it(
+  "attracts no client to a trial restore, even at a member's address",
+  async () => {
+    const trial = drill.newDirectory();
+    const words = [
+      'restore',
+      archive,
+      '--nodes',
+      '1',
+      '--listen',
+      drill.addressOf(db3),
+      '--keep-authority',
+      db1.path('tls'),
+    ];
+    expect((await trial.json(...words, '--keep-clients')).error?.message).toMatch(
+      /needs a restore that replaces/,
+    );
+    expect(readdirSync(trial.directory)).toEqual([]);
+    await trial.ok(...words);
+    await trial.ok('start', ...PATIENT);
+    const declined = 'was not restored to replace';
+    expect((await ada.json('authority', 'renew')).error?.message).toContain(declined);
+    await until(() => gatewayLog().includes(declined), gatewayLog);
+    await until(
+      () => archiver.output.includes(declined),
+      () => archiver.output,
+    );
+    expect([app, backup, ada].map(clusterOf)).toEqual([ids[0], ids[0], ids[0]]);
+    await trial.ok('stop');
+  },
+  LONG,
+);
+
+it(
+  'lets the gateway and the archiver resume untouched, and closes the Redis connections',
+  async () => {
+    const osPid = gatewayPid();
+    const idle = connect(app.path('run', 'redis.sock'))
+      .on('error', () => undefined)
+      .resume();
+    const closed = once(idle, 'close');
+    oldObjects = objectsIn(archive);
+    const report = await restoreOnDb1(archive);
+    expect(report.keptClients).toEqual(['ada', 'sleeper', 'archive', 'app']);
+    await closed;
+    await drill.moreJobs();
+    await expectArchived('after-the-first-restore');
+    expect([app, backup].map(clusterOf)).toEqual([ids[1], ids[1]]);
+    expect(gatewayPid()).toBe(osPid);
+    expect(objectsIn(archive)).toEqual(oldObjects);
+  },
+  LONG,
+);
+
+it(
+  'lets an old certificate only renew itself, and a revoked one nothing',
+  async () => {
+    const old = credentialsOf(ada);
+    expect(await rightsOf(old)).toEqual(['following']);
+    expect(await rightsOf(credentialsOf(eve))).toEqual([]);
+    expect((await eve.json('authority', 'renew')).error?.code).toBe('OMNIKV_NOT_ALLOWED');
+
+    const oldFile = readFileSync(ada.path('config', 'cluster.toml'));
+    expect(await ada.json('authority', 'renew')).toMatchObject({
+      outcome: 'followed',
+      clusterId: ids[1],
+    });
+    expect(await rightsOf(credentialsOf(ada))).toContain('requests');
+    // A crash between the two files leaves the old id.
+    writeFileSync(ada.path('config', 'cluster.toml'), oldFile);
+    await ada.ok('authority', 'renew');
+    expect(await ada.ok('get', 'after-the-first-restore')).toBe('yes');
+  },
+  LONG,
+);
+
+it(
+  'makes every reader of the archive choose a cluster',
+  async () => {
+    const restore = ['restore', archive, '--nodes', '1', '--dir', scratch.path('copy')];
+    const readers = [
+      restore,
+      ['entries', archive, '--check'],
+      ['export', archive],
+      ['import', archive, '--dry-run'],
+      ['undo', archive, '--dry-run'],
+    ];
+    for (const words of readers) {
+      const { status, stderr } = await db1.run(words);
+      expect(status, words[0]).toBe(64);
+      for (const id of ids) expect(stderr, words[0]).toContain(id);
+    }
+    expect(existsSync(scratch.path('copy'))).toBe(false);
+    const exported = (id: string) => scratch.ok('export', archive, '--cluster', id);
+    expect(await exported(ids[0]!)).not.toContain('after-the-first-restore');
+    expect(await exported(ids[1]!)).toContain('after-the-first-restore');
+  },
+  LONG,
+);
+
+it(
+  "finds the archiver's place again after a restart",
+  async () => {
+    expect(await archiver.stop('SIGTERM')).toBe(0);
+    archiver = new ArchiverProcess(archive, ['--dir', backup.directory]);
+    await expectArchived('after-the-restart');
+    const checked = await scratch.json('entries', archive, '--cluster', ids[1]!, '--check');
+    expect(checked).toMatchObject({ problems: [], ranges: [expect.anything()] });
+  },
+  LONG,
+);
+
+it(
+  'follows a second restore, from both authorities of an open rotation and from the first cluster',
+  async () => {
+    const firstCertificate = credentialsOf(app).pem().cert;
+    await ada.ok('authority', 'rotate', ...PATIENT);
+    await ada.ok('authority', 'renew', ...PATIENT);
+    await until(() => credentialsOf(app).pem().cert !== firstCertificate, "the gateway's renewal");
+    await restoreOnDb1(archive, '--cluster', ids[1]!);
+
+    expect(await rightsOf(credentialsOf(ada))).toEqual(['following']);
+    await sleeper.ok('authority', 'renew');
+    expect(await sleeper.ok('get', 'after-the-restart')).toBe('yes');
+    expect((await sleeper.json('put', 'a', '1')).error?.code).toBe('OMNIKV_NOT_ALLOWED');
+    // A client with a URL and a read-only file prints the new one.
+    cpSync(ada.path('tls', 'client.pem'), scratch.path('ada.pem'));
+    const url = [
+      '--url',
+      `omnikv://${drill.addressOf(db1)}?credentials=${scratch.path('ada.pem')}`,
+    ];
+    writeFileSync(
+      scratch.path('ada.pem'),
+      await scratch.ok('authority', 'renew', '--print', ...url),
+    );
+    expect(await scratch.ok('get', 'after-the-restart', ...url)).toBe('yes');
+    // An operator need not wait: a running gateway notices that its files have moved.
+    await app.ok('authority', 'renew');
+    await until(() => gatewayLog().includes(`"to":"${ids[2]}"`), gatewayLog);
+    await drill.moreJobs();
+    await expectArchived('after-the-second-restore');
+    for (const place of [archive, join(archive, ids[1]!)])
+      expect((await scratch.run(['entries', place])).stderr).toContain(ids[2]);
+  },
+  LONG,
+);
+
+it(
+  'has run every acknowledged job, except one whose start a restore kept without its reply',
+  async () => {
+    const missing = await drill.endJobs();
+    const socket = connect(app.path('run', 'redis.sock'));
+    const lengthOf = async (list: string): Promise<number> => {
+      socket.write(`LLEN bull:jobs:${list}\r\n`);
+      return Number(String((await once(socket, 'data'))[0]).slice(1));
+    };
+    await until(
+      async () => (await lengthOf('wait')) === 0 && missing().length <= (await lengthOf('active')),
+      () => `the jobs ${missing().join()}`,
+    );
+    socket.destroy();
+  },
+  LONG,
+);
