@@ -45,6 +45,7 @@ import { REDIS_QUEUE_MUTANTS } from './mutants/redis-queues.js';
 import { REPLACEMENT_MUTANTS } from './mutants/replacement.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
+import { SUCCESSOR_MUTANTS } from './mutants/successors.js';
 import { RESTORE_MUTANTS } from './mutants/restore.js';
 import { SEVERAL_ARCHIVES_MUTANTS } from './mutants/several-archives.js';
 import { RIDER_MUTANTS } from './mutants/riders.js';
@@ -96,6 +97,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REPLACEMENT_MUTANTS,
   ...RESTORE_MUTANTS,
   ...SEVERAL_ARCHIVES_MUTANTS,
+  ...SUCCESSOR_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
   ...NARROWING_MUTANTS,

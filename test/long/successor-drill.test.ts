@@ -32,6 +32,7 @@ import {
 } from '../../src/core/logic/wire/index.js';
 import {
   KEY_PROTOCOL,
+  keyAnswerCodec,
   keyRequestCodec,
 } from '../../src/core/runtime/server/authority/key-service.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
@@ -49,6 +50,7 @@ let ada: TempCluster, eve: TempCluster, sleeper: TempCluster;
 let archiver: ArchiverProcess;
 /** The ids of the first cluster and of its successors. */
 const ids: string[] = [];
+let beforeRevocation: string;
 let oldObjects: Record<string, number>;
 
 const credentialsOf = (client: TempCluster) => readCredentials(client.path('tls', 'client.pem'));
@@ -62,13 +64,17 @@ function objectsIn(directory: string): Record<string, number> {
   return Object.fromEntries(names.map((name) => [name, statSync(join(directory, name)).mtimeMs]));
 }
 
+async function restore(host: TempCluster, ...words: string[]) {
+  const printed = await host.ok('restore', ...words, '--json');
+  return JSON.parse(printed) as { clusterId: string; keptClients: string[] };
+}
+
 async function restoreOnDb1(...source: string[]) {
   await db1.ok('stop');
   const target = ['--force', '--nodes', '1', '--listen', drill.addressOf(db1)];
   const kept = ['--keep-users', '--keep-authority', 'tls', '--replace-cluster', '--keep-clients'];
-  const report = await db1.json('restore', ...source, '--from', 'data', ...target, ...kept);
-  expect(report.error).toBeUndefined();
-  ids.push(String(report.clusterId));
+  const report = await restore(db1, ...source, '--from', 'data', ...target, ...kept);
+  ids.push(report.clusterId);
   await db1.ok('start', ...PATIENT);
   return report;
 }
@@ -87,14 +93,10 @@ async function expectArchived(key: string): Promise<void> {
 async function rightsOf(credentials: Credentials) {
   const endpoint = parseTcpEndpoint(drill.addressOf(db1));
   const common = { endpoint, scheduler: realScheduler };
+  const ask = (protocol: string, request: Uint8Array) =>
+    callNode({ ...common, credentials, protocol, requestFor: () => request, timeoutMs: 60_000 });
   const call = async (protocol: string, request: Uint8Array) =>
-    (await callNode({
-      ...common,
-      credentials,
-      protocol,
-      requestFor: () => request,
-      timeoutMs: 60_000,
-    })) !== undefined;
+    (await ask(protocol, request)) !== undefined;
   // An ordinary client would already reject the node, so this one sends its hello whatever answers.
   const greet = (role: 'client' | 'peer') =>
     new Promise<boolean>((resolve, reject) => {
@@ -134,10 +136,11 @@ async function rightsOf(credentials: Credentials) {
       );
     });
   const authorityId = keyIdOf(readSavedAuthority(db1.directory).privateKey);
+  const key = await ask(KEY_PROTOCOL, keyRequestCodec.encode(authorityId));
   const granted = {
     requests: await greet('client'),
     consensus: await greet('peer'),
-    key: await call(KEY_PROTOCOL, keyRequestCodec.encode(authorityId)),
+    key: key !== undefined && keyAnswerCodec.decode(key.response) !== undefined,
     succession: await call(NODE_SERVICE_PROTOCOL, new Uint8Array(0)),
     rotation: await call(RENEWAL_PROTOCOL, renewalRequestCodec.encode({})),
     following: await call(SUCCESSOR_PROTOCOL, successorRequestCodec.encode({ clusterId: ids[0]! })),
@@ -159,6 +162,8 @@ beforeAll(async () => {
   archiver = new ArchiverProcess(archive, ['--dir', backup.directory]);
   app = await drill.startJobs();
   await archiver.upToDate();
+  beforeRevocation = new Date(wallClockMs()).toISOString();
+  await archiver.passed(wallClockMs() + 1_000);
   await db1.ok('access', 'revoke', 'eve');
   await archiver.passed(wallClockMs());
   await db3.ok('crash', 'all');
@@ -203,6 +208,12 @@ it(
   },
   LONG,
 );
+
+it('keeps a credential revoked in a restore of an earlier moment', async () => {
+  const kept = ['--keep-authority', db1.path('tls'), '--replace-cluster', '--keep-clients'];
+  const report = await restore(drill.newDirectory(), archive, '--at', beforeRevocation, ...kept);
+  expect(report.keptClients).toEqual(['ada', 'sleeper', 'archive', 'app']);
+});
 
 it(
   'lets the gateway and the archiver resume untouched, and closes the Redis connections',
@@ -250,9 +261,9 @@ it(
 it(
   'makes every reader of the archive choose a cluster',
   async () => {
-    const restore = ['restore', archive, '--nodes', '1', '--dir', scratch.path('copy')];
+    const copy = ['restore', archive, '--nodes', '1', '--dir', scratch.path('copy')];
     const readers = [
-      restore,
+      copy,
       ['entries', archive, '--check'],
       ['export', archive],
       ['import', archive, '--dry-run'],

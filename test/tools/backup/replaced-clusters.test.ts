@@ -11,6 +11,7 @@ import { OPERATOR_LEVEL } from '../../../src/core/logic/kv/model/format-constant
 import { predecessorsOf } from '../../../src/core/logic/kv/predecessors.js';
 import { backupSource, nodeSource, restoreCluster } from '../../../src/core/tools/backup/index.js';
 import type { RestoreOptions } from '../../../src/core/tools/backup/restore-cluster.js';
+import { checkDroppedRotation } from './kept-clients.js';
 import { CLUSTER_ID, countingEntries, writeBackup } from '../../support/state-files.js';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-replaced-'));
@@ -39,7 +40,15 @@ async function restore(changes: Partial<RestoreOptions>, from?: { readonly direc
   state.endLoading(stored.snapshotIdx);
   const predecessors = predecessorsOf(state.store.redis);
   const ids = predecessors.map((each) => each.clusterId);
-  return { directory, clusterId, predecessors, ids, level: state.level, store: state.store };
+  return {
+    directory,
+    clusterId,
+    predecessors,
+    ids,
+    level: state.level,
+    access: state.access,
+    store: state.store,
+  };
 }
 
 it('records the cluster of the source if it is told to, at the level that this needs', async () => {
@@ -85,3 +94,18 @@ it('restores over a directory whose files are damaged', async () => {
   const { ids } = await restore({ directory, mode: 'replace', replacesSource: true });
   expect(ids).toEqual([CLUSTER_ID]);
 });
+
+it("keeps credentials only if it replaces the source's cluster, and only on request (D49)", async () => {
+  const grants = [{ serial: 3, role: 'writer', name: 'shop', prefix: 'a', sinceMs: 0 } as const];
+  const kept = await restore({ grants, replacesSource: true });
+  expect(kept.access.grants).toEqual(grants);
+  expect((await restore({ replacesSource: true }, kept)).access.grants).toEqual([]);
+  const { directory } = await restore({});
+  for (const trial of [{}, { directory, mode: 'replace' } as const])
+    await expect(restore({ grants, ...trial })).rejects.toMatchObject({ code: 'OMNIKV_USAGE' });
+});
+
+it(
+  'lets the next authority of an open rotation count only beside the current one (N50)',
+  checkDroppedRotation,
+);

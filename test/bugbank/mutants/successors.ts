@@ -1,0 +1,75 @@
+/** Incidents in which clients and archives follow a restore. */
+
+import { expect } from 'vitest';
+
+import type * as Watch from '../../management/cluster/successor-scenarios.js';
+import type * as Certificates from '../../runtime/server/old-certificates.js';
+import type * as Pointers from '../../tools/archive/pointer-scenarios.js';
+import type * as Kept from '../../tools/backup/kept-clients.js';
+import type { Edit, Mutant } from '../mutant.js';
+
+const RENEWALS = 'src/core/runtime/server/authority/successor-renewals.ts';
+
+function mutant(
+  id: number,
+  rule: string,
+  title: string,
+  { kill, ...edit }: Edit & Pick<Mutant, 'kill'>,
+): Mutant {
+  const unseenBySimulator = 'the simulator has no TLS, and restores no cluster under its clients';
+  return { id, title, takenFrom: `rule ${rule}`, edits: [edit], kill, unseenBySimulator };
+}
+
+const checkCertificates: Mutant['kill'] = async (load) => {
+  const table = await load<typeof Certificates>('test/runtime/server/old-certificates.ts');
+  for (const row of table.OLD_CERTIFICATE_ROWS) await table.checkOldCertificate(row);
+};
+
+export const SUCCESSOR_MUTANTS: readonly Mutant[] = [
+  mutant(
+    327,
+    'N47',
+    'a restored cluster renews the certificate of a cluster that it has not replaced',
+    {
+      file: RENEWALS,
+      find: 'if (!isRenewed) this.#requirePredecessor(identity.clusterId);',
+      replace: '',
+      kill: checkCertificates,
+    },
+  ),
+  mutant(328, 'N47', 'a revoked certificate is renewed because its name was given out again', {
+    file: RENEWALS,
+    find: '({ serial }) => serial === identity.serial',
+    replace: '({ name }) => name === identity.name',
+    kill: checkCertificates,
+  }),
+  mutant(329, 'N48', 'a gateway leaves its cluster during an ordinary outage', {
+    file: 'src/core/management/cluster/successor/successor-watch.ts',
+    find: '- lostAtMs >= SUCCESSOR_WAIT_MS',
+    replace: '- lostAtMs >= 0',
+    kill: async (load) => {
+      const { watchIn } = await load<typeof Watch>(
+        'test/management/cluster/successor-scenarios.ts',
+      );
+      const { movedAtMs } = await watchIn({ hasQuorumAt: (nowMs) => nowMs % 30_000 === 0 });
+      expect(movedAtMs).toBeUndefined();
+    },
+  }),
+  mutant(330, 'N50', "an open rotation's next authority counts whichever one the restore keeps", {
+    file: 'src/core/tools/backup/kept-authority.ts',
+    find: 'if ((known.phase?.current.id ?? known.inheritedId) !== keptId) return undefined;',
+    replace: '',
+    kill: async (load) => {
+      await (await load<typeof Kept>('test/tools/backup/kept-clients.ts')).checkDroppedRotation();
+    },
+  }),
+  mutant(331, 'Y37', 'a second restore silently takes the archive from before the first', {
+    file: 'src/core/tools/archive/successor-places.ts',
+    find: '? successors.length === 0 :',
+    replace: '? true :',
+    kill: async (load) => {
+      const scenarios = await load<typeof Pointers>('test/tools/archive/pointer-scenarios.ts');
+      await scenarios.checkPointersInDirectory();
+    },
+  }),
+];
