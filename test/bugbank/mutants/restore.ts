@@ -129,7 +129,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     id: 260,
     title: 'a certificate of another authority can retire a node',
     takenFrom: 'rule N34',
-    edits: [{ file: TLS, find: '!socket.authorized || ', replace: '' }],
+    edits: [{ file: TLS, find: '!socket.authorized && ', replace: 'false && ' }],
     unseenBySimulator,
     async kill(load) {
       const { nodeOfAuthority } = await load<typeof Tls>(TLS);
