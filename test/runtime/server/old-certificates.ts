@@ -9,6 +9,7 @@ import {
   renewalAnswerCodec,
   successorRequestCodec,
 } from '../../../src/core/io/certificates/index.js';
+import { AuditLog } from '../../../src/core/io/platform/audit-log.js';
 import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
 import { NO_ACCESS, type AccessState } from '../../../src/core/logic/kv/model/access.js';
 import { NEVER_ROTATED, type Phase } from '../../../src/core/logic/kv/model/authority.js';
@@ -57,11 +58,11 @@ export async function checkOldCertificate([, identity, expected, name]: Row): Pr
     signerFor: () => ({ ...current, privateKey: '' }),
     issue: (_signer, { identity: issued }) =>
       Promise.resolve(`${identityUri(issued)} ${issued.serial}`),
-    logger: silentLogger,
+    audit: new AuditLog(silentLogger, { nowMs: () => 0 }),
   });
   const result = await service
     .handle(
-      { identity, publicKey: createKey().publicKey },
+      { identity, publicKey: createKey().publicKey, address: '127.0.0.1' },
       successorRequestCodec.encode({ clusterId: OLD_ID }),
     )
     .then(

@@ -122,7 +122,7 @@ export class NodeAuthority {
     this.services = [
       new KeyService({ clusterId, state, configuration, directory, audit }),
       new Renewals({ clusterId, requests, directory, logger, audit }),
-      this.#buildSuccessorRenewals(),
+      this.#buildSuccessorRenewals(audit),
     ];
   }
 
@@ -162,8 +162,8 @@ export class NodeAuthority {
     };
   }
 
-  #buildSuccessorRenewals(): SuccessorRenewals {
-    const { layout, clusterId, stateMachine, logger } = this.#options;
+  #buildSuccessorRenewals(audit: AuditLog): SuccessorRenewals {
+    const { layout, clusterId, stateMachine } = this.#options;
     return new SuccessorRenewals({
       clusterId,
       applied: () =>
@@ -181,7 +181,7 @@ export class NodeAuthority {
         );
       },
       issue: issueCertificate,
-      logger,
+      audit,
     });
   }
 

@@ -15,7 +15,7 @@ import {
   type issueCertificate,
   type RenewalAnswer,
 } from '../../../io/certificates/index.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
+import type { AuditLog } from '../../../io/platform/audit-log.js';
 import type { CallService, ServiceCaller } from '../../../io/transport/port/node-service.js';
 import type { AccessState } from '../../../logic/kv/model/access.js';
 import { trustedIn, type PublicAuthority } from '../../../logic/kv/model/authority.js';
@@ -32,7 +32,7 @@ export interface SuccessorRenewalsOptions {
   /** The authority with its key. `current` is undefined if the cluster has never rotated. */
   readonly signerFor: (current: PublicAuthority | undefined) => Authority;
   readonly issue: typeof issueCertificate;
-  readonly logger: Logger;
+  readonly audit: Pick<AuditLog, 'around'>;
 }
 
 export class SuccessorRenewals implements CallService {
@@ -51,7 +51,16 @@ export class SuccessorRenewals implements CallService {
 
   async handle(caller: ServiceCaller, request: Uint8Array): Promise<Uint8Array> {
     const { clusterId } = successorRequestCodec.decode(request);
-    return renewalAnswerCodec.encode(await this.#renew(caller, clusterId));
+    const answer = await this.#options.audit.around(
+      { credential: describeIdentity(caller.identity), address: caller.address },
+      { action: 'authority.renew' },
+      () => this.#renew(caller, clusterId),
+      ({ certificate }) => ({
+        isIssued: certificate !== undefined,
+        from: caller.identity.clusterId,
+      }),
+    );
+    return renewalAnswerCodec.encode(answer);
   }
 
   async #renew(caller: ServiceCaller, replacedId: string): Promise<RenewalAnswer> {
@@ -94,20 +103,13 @@ export class SuccessorRenewals implements CallService {
   }
 
   #issue({ identity, publicKey }: ServiceCaller, signer: Authority): Promise<string> {
-    const { clusterId, issue, logger } = this.#options;
+    const { clusterId, issue } = this.#options;
     const keyHash = keyIdOf(publicKey);
     const earlier = this.#issued.get(identity.serial);
     if (earlier?.keyHash === keyHash) return earlier.certificate;
     const certificate = issue(signer, { identity: { ...identity, clusterId }, publicKey });
     this.#issued.set(identity.serial, { keyHash, certificate });
-    certificate.then(
-      () =>
-        logger.info('client-followed', {
-          credential: describeIdentity(identity),
-          from: identity.clusterId,
-        }),
-      () => this.#issued.delete(identity.serial),
-    );
+    certificate.catch(() => this.#issued.delete(identity.serial));
     return certificate;
   }
 }
