@@ -121,16 +121,10 @@ export default class Restore extends BaseCommand {
         this.interruption.end();
         source.close();
       });
-      return { made, node, users, grants, archived, ends };
+      return { made, node, holders: { users, grants }, archived, ends };
     });
     const { authorityMatch, droppedNext } = report.made;
-    const access = {
-      ...kept,
-      users: report.users,
-      grants: report.grants,
-      authorityMatch,
-      droppedNext,
-    };
+    const access = { ...kept, ...report.holders, authorityMatch, droppedNext };
     const fields = report.archived && noteMoment(this.output, report.archived);
     const shown = this.#show(report.made, report.node, access, isAwaited);
     this.output.success({ ...shown, ...fields, sources: report.ends.map(sourceEndToJson) });

@@ -68,7 +68,7 @@ export function historyFlag() {
   return indexFlag({ description: 'of an archive, use only the history with this number' });
 }
 
-const clusterIdFlag = custom<string>({
+const clusterIdFlag = custom({
   helpValue: 'ID',
   parse: async (text) => {
     if (/^[0-9a-f]{32}$/.test(text)) return await Promise.resolve(text);

@@ -45,7 +45,10 @@ export async function whileFollowing(
   work: Work,
 ): Promise<void> {
   const { logger, signal } = options;
-  if (!isRemote(first)) return await work(first, signal);
+  if (!isRemote(first)) {
+    await work(first, signal);
+    return;
+  }
   for (let cluster = first; ;) {
     const current = cluster;
     const next = await whileRenewing(current, logger, (client) =>

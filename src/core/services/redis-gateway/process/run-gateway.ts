@@ -68,9 +68,9 @@ export async function runGateway(
         logger,
       });
       const onReady = previous === undefined ? options.onReady : () => undefined;
-      if (cluster === undefined) return await serveSocket(server, { ...options, signal, onReady });
-      const served = { cluster: own!, server, logger, signal, onReady };
-      await serveDirectory({ ...served, isManaged: false, isSupervised: false });
+      const served = { server, logger, signal, onReady, isManaged: false, isSupervised: false };
+      if (cluster === undefined) await serveSocket(server, { ...options, signal, onReady });
+      else await serveDirectory({ ...served, cluster: own! });
     });
   } finally {
     file?.flushNow();
