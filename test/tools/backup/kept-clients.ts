@@ -26,7 +26,11 @@ export async function checkDroppedRotation(): Promise<void> {
     rotation: { startedAtMs: 0, isReady, renewals: [], nextKeyHolders: NEVER_ROTATED.keyHolders },
   });
   const keep = (changes: Partial<KeptAuthorityOptions>) => {
-    const source = { *parts() {} };
+    const source = {
+      *parts() {
+        yield* [];
+      },
+    };
     return checkKeptAuthority({
       source,
       authority: first,
