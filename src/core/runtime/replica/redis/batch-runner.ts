@@ -281,8 +281,11 @@ export class BatchRunner {
           : (this.#rightsOfGateway(serial)?.credential ?? `serial ${serial}`),
       address: 'relayed',
     };
-    for (const [action, db] of actions)
-      this.#audit.record({ credential, user, address }, { action, details: { db, index } }, DONE);
+    for (const [action, db] of actions) {
+      // The other actions do not concern the selected database.
+      const details = action === 'redis.flushdb' ? { db, index } : { index };
+      this.#audit.record({ credential, user, address }, { action, details }, DONE);
+    }
     if (command !== undefined)
       this.#flushLog.warn('redis-flushed', { command, user: user ?? null, credential, index });
   }
