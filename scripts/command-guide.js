@@ -37,6 +37,13 @@ function argumentsOf(command) {
   });
 }
 
+/** Returns the list of a flag's values, unless its description already has that list. */
+function choicesAfter(description, options) {
+  if (options === undefined) return '';
+  const list = options.join(', ');
+  return description.replaceAll(' or ', ', ').includes(list) ? '' : `: ${list}`;
+}
+
 function flagsOf(command) {
   const flags = Object.values(command.flags).filter(({ hidden, helpGroup }) => {
     return !hidden && helpGroup !== 'GLOBAL';
@@ -46,7 +53,7 @@ function flagsOf(command) {
     const value = type === 'option' ? ` ${helpValue ?? 'WORD'}` : '';
     const usage = `${char === undefined ? '' : `-${char}, `}${long}${value}`;
     const needs = dependsOn?.length > 0 ? `with --${dependsOn.join(' and --')}: ` : '';
-    const choice = options === undefined ? '' : `: ${options.join(', ')}`;
+    const choice = choicesAfter(flag.description, options);
     const preset = flag.default === undefined ? '' : ` (${flag.default})`;
     const text = `${needs}${flag.description}${choice}${preset}`;
     return { usage, text, isRequired: flag.required === true };
