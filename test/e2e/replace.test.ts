@@ -146,7 +146,7 @@ describe('the replaced keys', () => {
     expect(await cluster.json('replaced')).toMatchObject({ phase: null });
   });
 
-  it('are dropped by a repeat that finds their file, and that replaces nothing again', async () => {
+  it('are not saved or replaced again when an import is repeated after it has saved them', async () => {
     mkdirSync(cluster.path('once'));
     const args = [...sourceOf('three'), '--save', 'once'];
     await (await holdAt(cluster, 'saved the', ['import', ...args, ...REPLACE])).kill();

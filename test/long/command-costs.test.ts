@@ -202,7 +202,7 @@ function costOf(redis: LocalRedis, line: string, scale: number): number {
 }
 
 test.each(Object.entries(SUBJECTS))(
-  'no command on %s grows faster than in Redis',
+  'the cost of each command on %s grows no faster than its documented complexity',
   (name, subject) => {
     const stores = SCALES.map((scale) => {
       const redis = new LocalRedis();

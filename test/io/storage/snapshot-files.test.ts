@@ -142,7 +142,7 @@ describe('a snapshot', () => {
     },
   );
 
-  it('may already be gone when it is removed, because two removals can race (seed 646)', async () => {
+  it('may already be gone when it is removed, because two removals can race', async () => {
     await writeSnapshot(log.snapshots, 3, [entry('received, and not needed')]);
     const writer = log.snapshots.create(3);
     await ended((done) => writer.write(entry('our own'), done));

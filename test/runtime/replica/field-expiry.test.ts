@@ -18,7 +18,7 @@ describe('a field with a TTL', () => {
     scenarios.startsInSlicesAsAtOnce,
   );
   it(
-    'is not read late while thousands of hashes await their removal',
+    'hides its field on time, even while thousands of expired hashes await their removal',
     scenarios.isNotReadLateBehindABacklog,
   );
   it('counts under the quota', scenarios.countsUnderTheQuota);

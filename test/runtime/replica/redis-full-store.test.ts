@@ -50,7 +50,7 @@ const LIMITS: [string, (world: RedisWorld) => void][] = [
   ['the disk guard', (world) => void (world.leader.diskRoom = 'forDeletes')],
 ];
 
-it('accepts the retry of a job after more takes of other clients than a node examines (G25)', () => {
+it('a full store accepts the retry of a job, even if other clients have since popped over 1,024 times (G25)', () => {
   const world = new RedisWorld({}, 1);
   const others = Array.from({ length: 1_030 }, (_, at) => idOf(100 + at));
   world.write(`RPUSH jobs ${jobOf(1)}`, `SADD others ${others.join(' ')}`);

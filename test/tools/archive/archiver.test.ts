@@ -11,6 +11,7 @@ import {
 } from '../../../src/core/tools/archive/model/records.js';
 import { replayMoment } from '../../../src/core/tools/archive/read/replay.js';
 import { PACE } from '../../../src/core/tools/archive/write/context.js';
+import { StoreError } from '../../../src/core/tools/object-store/store.js';
 import { ArchiveRun } from '../../../src/core/tools/simulator/archive/archive-run.js';
 import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
@@ -26,10 +27,30 @@ describe('the archiver', () => {
   });
 
   it('has no gap if a snapshot appears after its put has failed and its log was dropped', () => {
-    expect(() => new ArchiveRun({ prng: new Prng(510) }).run()).not.toThrow();
+    const s = new Scenario();
+    const { objects } = s.store;
+    const put = objects.set.bind(objects);
+    const delayed: [string, Uint8Array][] = [];
+    objects.set = (name, bytes) => {
+      if (!name.endsWith('.snapshot')) return put(name, bytes);
+      delayed.push([name, bytes]);
+      throw new StoreError('unavailable', 'no answer');
+    };
+    s.start();
+    s.write(5);
+    put(...delayed[0]!);
+    const { snapshots, logs } = s.world.catalog().contents;
+    expect(logs[0]!.firstIdx).toBeGreaterThan(snapshots[0]!.idx);
+    // The archiver lists the late snapshot before it can store another.
+    s.world.run(2 * PACE.listMs);
+    objects.set = put;
+    s.world.run(PACE.retryMs);
+    s.write(2);
+    expect(s.gaps).toEqual([]);
+    s.assertLatest();
   });
 
-  it('places those times too if the stamps stay at the wrong one', () => {
+  it('places the times after a clock that was ahead, even if the stamps keep its wrong time', () => {
     const s = new Scenario();
     s.cluster.holdsStamps = true;
     STORIES['places the times after a clock that was ahead, and none during it (Y7)'](s);
@@ -256,7 +277,7 @@ describe('the archiver', () => {
     expect(atOnce(replayMoment(catalog, LATEST)).stateMachine.digest()).toBe(digest);
   });
 
-  it('keeps every moment of --keep, and prunes past a clock that was ahead', () => {
+  it('restores a time within --keep, and prunes older objects even if one is stamped a year ahead', () => {
     const s = new Scenario();
     s.start({ keepMs: 20_000 });
     const old = s.write(2);

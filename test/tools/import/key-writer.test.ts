@@ -30,7 +30,7 @@ describe('a large key', () => {
   });
 
   it.each([0, 1])(
-    'is stored although its first fields expire meanwhile, and %i stay',
+    'keeps its %i unexpired fields if the others expire during the import',
     async (count) => {
       const local = new LocalImport();
       local.onRequest = () => local.redis.advance(1_000);

@@ -70,7 +70,7 @@ it("a dead writer's partial files go when they are old, or when the disk is full
   expect(readdirSync(root)).toEqual(['a']);
 });
 
-it('checking a place leaves nothing, and rejects one that cannot keep a new file', async () => {
+it('checkNewFile leaves no file behind, and rejects a path at which no new file can be stored', async () => {
   await checkNewFile(join(root, 'new'));
   expect(readdirSync(root)).toEqual([]);
   for (const place of [root, join(root, 'no', 'file'), '-', '/dev/null'])

@@ -20,7 +20,10 @@ import { previewOf } from './redis-keys.js';
 
 /** All open pages share one reading of each kind in this time. */
 const INTERVAL_MS = 900;
-/** The steps of each reading, of about 1,000 keys each. A user is waiting for the first tree. */
+/**
+ * How many steps of the key survey one request runs. A step covers about 1,000 keys. Requests run
+ * more steps until the first tree of keys is complete, because the user has nothing to see before.
+ */
 const STEPS = { paced: 3, firstTree: 60 } as const;
 const MIN_SURVEY_INTERVAL_MS = 5_000;
 const HISTORY_MS = 600_000;

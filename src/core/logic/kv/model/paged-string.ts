@@ -88,7 +88,7 @@ export class PagedString {
     return new PagedString({ bytes, heapBytes: stringHeapBytes(text) });
   }
 
-  /** About what the string takes on the heap as a native value, also after a snapshot was loaded. */
+  /** The string's estimated heap size as a native value, also after a snapshot was loaded. */
   get heapBytes(): number {
     const base = this.#base;
     const { bytes } = base;

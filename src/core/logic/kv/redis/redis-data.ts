@@ -19,7 +19,7 @@ import { fieldExpiriesOf } from './model/values.js';
 export type { RedisDatabase } from './database.js';
 export type { RedisEntry } from './directory/record.js';
 
-/** About what a change copies of the trees that a frozen view shares. */
+/** The estimated bytes that a change copies from the trees that a frozen view shares. */
 const COPIED_BYTES_PER_CHANGE = 512;
 
 const UNUSED: RedisDatabase = new Database();
@@ -70,7 +70,7 @@ export class RedisData {
     return this.#sums().heapBytes;
   }
 
-  /** About what the keys take in a snapshot. */
+  /** The estimated size of the keys in a snapshot. */
   get storedBytes(): number {
     return this.#sums().storedBytes;
   }

@@ -36,7 +36,7 @@ export interface PackedPieces {
   readonly expiries: readonly Expiry[];
 }
 
-/** About what the kind, the lengths and the expiry of a piece take. */
+/** The estimated size of the kind, the lengths and the expiry of a piece. */
 const PIECE_BYTES = 6;
 /** Loading this many small keys is a short step. */
 const MAX_PACKED_KEYS = 128;

@@ -99,7 +99,7 @@ type Outcome = Pick<Executed, 'effects' | 'results'>;
 type State =
   /** No batch waits, or only a new input can let it run. */
   | { readonly kind: 'idle' }
-  /** The next round lacks only an applied log. */
+  /** The next round can start as soon as the entries in the log have been applied. */
   | { readonly kind: 'awaitingApply' }
   /** The last round filled the links (R10). Native writes go next, or they would starve (G9). */
   | { readonly kind: 'yielding' }

@@ -19,7 +19,7 @@ export interface Editable<Self, Edit> {
   readonly size: number;
   /** What the collection counts under the quota. */
   readonly sizeBytes: number;
-  /** About what the collection takes in a snapshot. */
+  /** The estimated size of the collection in a snapshot. */
   readonly storedBytes: number;
   /**
    * Returns an equal collection in constant time, which shares its structure with this one. Edits

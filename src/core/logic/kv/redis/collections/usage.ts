@@ -43,7 +43,7 @@ export function sizeBytesOf(type: PackedType, size: number, contentBytes: number
   }
 }
 
-/** About what a collection takes in a snapshot. */
+/** The estimated size of a collection in a snapshot. */
 export function storedBytesOf(type: PackedType, size: number, contentBytes: number): number {
   const editBytes = type === 'hash' ? 3 : type === 'list' ? 4 : 2;
   return size * (type === 'zset' ? editBytes + SCORE_BYTES : editBytes) + contentBytes;

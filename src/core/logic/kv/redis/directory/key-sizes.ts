@@ -10,11 +10,11 @@ import { fieldExpiriesOf, isString, usageOf } from '../model/values.js';
 import { smallContentOf, type RecordHead } from './record.js';
 
 export interface KeySizes extends SpaceUse {
-  /** About what the key takes in a snapshot. */
+  /** The estimated size of the key in a snapshot. */
   readonly storedBytes: number;
 }
 
-/** About what a snapshot stores for a key besides its name and value. */
+/** The estimated bytes that a snapshot stores for a key besides its name and value. */
 const STORED_KEY_BYTES = 6;
 /** A record's head, its row, and its place in the order of keys. */
 const RECORD_BYTES = 48;
