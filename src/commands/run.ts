@@ -7,7 +7,11 @@ import { boolean, string } from '@oclif/core/flags';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import { ignoreSuccessorFlag } from '../cli/base/flags.js';
 import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
-import { startCommand } from '../cli/base/own-start.js';
+import {
+  prepareRestartAfterDamage,
+  startCommand,
+  takeReportedDamage,
+} from '../cli/base/own-start.js';
 import { placementFlags, placementFlagsOf } from '../cli/base/placement-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readToken } from '../cli/operations/read-token.js';
@@ -15,7 +19,9 @@ import {
   findCluster,
   foundOrJoin,
   initCluster,
+  lastReplacementMs,
   removeGroupAccess,
+  replaceIfDamaged,
   runHere,
 } from '../core/management/cluster/index.js';
 import { requireHttpAddress } from '../core/io/config/http-address.js';
@@ -31,6 +37,7 @@ import {
 } from '../core/io/founding/index.js';
 import { MAX_PID } from '../core/base/limits.js';
 import { streamLogger } from '../core/io/platform/node/file-logger.js';
+import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
 import type { Logger } from '../core/io/platform/ports/index.js';
 import { detectSupervision } from '../core/io/platform/supervisor.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
@@ -40,7 +47,7 @@ export default class Run extends ClusterCommand {
   static override description =
     'This process is the node. It logs to standard error as well as to its log file, and tells systemd when it ' +
     'is ready. SIGTERM and Ctrl-C hand over the leadership and exit with 0. With --members db1,db2,db3, nodes that have ' +
-    'no data form one cluster, and a node that has lost its data replaces the member with its address. They ' +
+    'no data form one cluster, and a node whose data is lost or damaged replaces the member with its address. They ' +
     'share a token, from OMNIKV_TOKEN or --token-file. --redis also runs a Redis gateway, and restarts it if it dies.';
   static override examples = [
     '<%= config.bin %> run 1',
@@ -95,6 +102,8 @@ export default class Run extends ClusterCommand {
     // These listeners apply until the node starts. It is safe to exit at any moment before that.
     process.on('SIGTERM', () => this.interrupt());
     process.on('SIGHUP', () => undefined);
+    // Reading the token and the password removes them from the environment, which a restart needs.
+    const restart = prepareRestartAfterDamage();
     const { args, flags } = await this.parse(Run);
     checkDirectoryFlag(flags);
     if (flags['print-command']) {
@@ -141,9 +150,8 @@ export default class Run extends ClusterCommand {
     });
     makePrivate(directory);
     const [key, isListenGiven] = [keyOfToken(token), flags.listen !== undefined];
-    await foundOrJoin({ directory, members, network, isListenGiven, key, http, logger });
-    const founding = { members: members.map(formatEndpoint), address, token };
-    await runHere(findCluster({ directory }), { ...shared, pid: undefined, founding });
+    const options = { directory, members, network, isListenGiven, key, http, logger };
+    await runMember(options, { token, restart }, shared);
   }
 
   #printCommand(): void {
@@ -156,6 +164,34 @@ export default class Run extends ClusterCommand {
   protected override interrupt(): void {
     process.exit(EXIT.done);
   }
+}
+
+async function runMember(
+  options: Parameters<typeof foundOrJoin>[0],
+  own: { readonly token: string; readonly restart: ((damage: string) => never) | undefined },
+  shared: Omit<Parameters<typeof runHere>[1], 'pid'>,
+): Promise<never> {
+  const { directory, members, network } = options;
+  const reportedDamage = takeReportedDamage();
+  const restart = members.length > 1 ? own.restart : undefined;
+  await foundOrJoin(options);
+  const canRestart = restart !== undefined;
+  await replaceIfDamaged({ ...options, reportedDamage, canRestart, verify: describeDamage });
+  const cluster = findCluster({ directory });
+  const founding = {
+    members: members.map(formatEndpoint),
+    address: formatEndpoint(network.advertise),
+    token: own.token,
+    replacedAtMs: lastReplacementMs(cluster),
+    restart,
+  };
+  return await runHere(cluster, { ...shared, pid: undefined, founding });
+}
+
+async function describeDamage(path: string): Promise<string | undefined> {
+  const { verifyFiles } = await import('../core/tools/backup/index.js');
+  const { verdict, problems } = verifyFiles({ fileSystem: nodeFileSystem, path });
+  return verdict === 'corrupt' ? problems.at(-1)?.what : undefined;
 }
 
 async function initIfAbsent(

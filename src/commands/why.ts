@@ -7,6 +7,7 @@ import { timeoutFlag } from '../cli/base/flags.js';
 import { stepsInsteadOfRestore } from '../cli/views/lost-half.js';
 import {
   chooseArchive,
+  stepsForDamagedNodes,
   stepsForLostHosts,
   type KnownArchive,
   type RecoveryStep,
@@ -110,7 +111,7 @@ export default class Why extends ClusterCommand {
       return [];
     const local = isRemote(cluster) ? undefined : cluster;
     const advise = (command: string): string => output.advise(command);
-    const steps =
+    const remedies =
       stepsInsteadOfRestore(why, advise) ??
       stepsForLostHosts(why, {
         directory: local?.layout.directory,
@@ -119,6 +120,7 @@ export default class Why extends ClusterCommand {
         advise,
         archive: local && findArchive(why, local),
       });
+    const steps = [...stepsForDamagedNodes(why), ...remedies];
     for (const { text, commands = [] } of steps) {
       output.line('');
       output.prose(printable(text));
@@ -162,7 +164,14 @@ function listenOf({ fileSystem, layout }: Cluster, pid: number): TcpEndpoint | u
 }
 
 function errorOf(
-  { stuck, deadNodes = [], sickNodes = [], connections, lostHalf }: ClusterExplanation,
+  {
+    stuck,
+    deadNodes = [],
+    sickNodes = [],
+    damaged = [],
+    connections,
+    lostHalf,
+  }: ClusterExplanation,
   dataDirectory: string | undefined,
 ): OmnikvError | undefined {
   switch (stuck.kind) {
@@ -183,9 +192,12 @@ function errorOf(
       if (isLost && dataDirectory !== undefined) {
         return lostMajority({ lost: withoutData.length, of: nodeCount }, dataDirectory, lostHalf);
       }
-      const check = unreachable.length > 0 ? checkHosts(unreachable) : 'omnikv logs';
+      // A damaged node has just called a member, so its network and its address are not the problem.
+      const silent = unreachable.filter((pid) => !damaged.includes(pid));
+      const dials = (connections?.dials ?? []).filter(({ to }) => !damaged.includes(to));
+      const check = silent.length > 0 ? checkHosts(silent) : 'omnikv logs';
       const commands = smallest === undefined ? [check] : commandsOf(smallest.remedies);
-      const mayHaveMoved = unreachable.length + (connections?.dials.length ?? 0) > 0;
+      const mayHaveMoved = silent.length + dials.length > 0;
       const suggestions = withFailureRemedies(deadNodes, [
         ...commands,
         ...adviceOn(sickNodes),

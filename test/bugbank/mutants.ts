@@ -17,6 +17,7 @@ import { CLIENT_MUTANTS } from './mutants/client.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
 import { COST_MUTANTS } from './mutants/costs.js';
 import { DISK_MUTANTS } from './mutants/disk.js';
+import { DAMAGE_MUTANTS } from './mutants/damage.js';
 import { DOWNTIME_MUTANTS } from './mutants/downtime.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
@@ -101,6 +102,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
   ...NARROWING_MUTANTS,
+  ...DAMAGE_MUTANTS,
   ...OVERLAP_MUTANTS,
   ...NET_EFFECT_MUTANTS,
 ].sort((a, b) => a.id - b.id);

@@ -30,6 +30,7 @@ import { connectToCluster } from '../../src/core/management/cluster/directory/co
 import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.js';
 import { ALERT_NAMES, AlertRules, type Course } from '../support/alert-rules.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
+import { DamagedHosts } from '../support/damaged-hosts.js';
 import { OMNIKV, RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -332,6 +333,28 @@ describe('with a restored cluster at the address of a member', () => {
     await third.ok('restore', ...flags.split(' '));
     await third.ok('start');
   });
+});
+
+describe('on three hosts with one list', () => {
+  const hosts = new DamagedHosts();
+  const damage = async (...chosen: number[]): Promise<void> => {
+    await hosts.stop(...chosen);
+    for (const host of chosen) {
+      hosts.flip(host, 'log');
+      hosts.start(host);
+    }
+  };
+  beforeAll(async () => {
+    await hosts.form();
+    rules = new AlertRules(hosts.root, () => hosts.httpPorts);
+  }, 120_000);
+  afterAll(() => hosts.dispose());
+
+  itFires('NodeReplacedItself', 'one node is damaged', async () => {
+    await damage(0);
+    await hosts.allReady();
+  });
+  itFires('NodeDamaged', 'two nodes are damaged', () => damage(1, 2));
 });
 
 it('every shipped alert has a fault above', () => {

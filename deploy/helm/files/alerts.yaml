@@ -50,6 +50,22 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is not ready. Its /readyz says why.'
 
+      - alert: OmnikvNodeDamaged
+        # With a quorum of the other members, the wait ends within seconds.
+        expr: omnikv_is_damaged == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has damaged data and cannot replace itself. Keep its files, and run omnikv why.'
+
+      - alert: OmnikvNodeReplacedItself
+        expr: time() - (omnikv_self_replacement_timestamp_seconds != 0) < 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} replaced itself {{ $value | humanizeDuration }} ago, because its data was damaged. Check its disk.'
+
       - alert: OmnikvFrequentLeaderChanges
         # A rolling restart of three nodes changes the leader at most three times.
         expr: max by (job) (increase(omnikv_leader_changes_total[10m])) > 4

@@ -1,6 +1,7 @@
 /**
  * Gives `omnikv run` and `omnikv redis` the flags of a spawned node or gateway. V8 and malloc read most
- * of them only when a program starts, so the program starts again in the same process.
+ * of them only when a program starts, so the program starts again in the same process. `omnikv run`
+ * also does that to replace a damaged node, so that it needs no help from a supervisor.
  */
 
 import { commandLine } from '../../core/base/text.js';
@@ -9,20 +10,53 @@ import {
   MALLOC_ENVIRONMENT,
   type Program,
 } from '../../core/io/platform/memory/start-flags.js';
+import { workingDirectory } from '../../core/io/platform/surroundings.js';
 import { systemKind } from '../../core/io/platform/system.js';
 
 /** Node.js has `process.execve` since version 22.15. */
 type Execve = (file: string, words: readonly string[], environment: NodeJS.ProcessEnv) => never;
 
+/** Tells the new program why the node has stopped, which a file on a full disk could not. */
+const DAMAGE_VARIABLE = 'OMNIKV_INTERNAL_DAMAGE';
+
 /** Returns only if this process lacks nothing, or cannot start again. */
 export function restartWithFlags(program: Program, argv: readonly string[]): void {
-  const { execve } = process as { execve?: Execve };
+  const execve = execveFor(argv);
+  if (execve === undefined) return;
+  const { words, variables, isComplete } = startOf(program, argv);
+  if (!isComplete) execve(process.execPath, words, { ...process.env, ...variables });
+}
+
+/** The damage with which this process's node stopped before it started again, if it did. */
+export function takeReportedDamage(): string | undefined {
+  const damage = process.env[DAMAGE_VARIABLE];
+  Reflect.deleteProperty(process.env, DAMAGE_VARIABLE);
+  return damage;
+}
+
+/**
+ * Returns a function that starts the program again with its present arguments, environment and
+ * directory, all of which a node changes. Returns undefined if the program cannot start again.
+ */
+export function prepareRestartAfterDamage(): ((damage: string) => never) | undefined {
+  const argv = process.argv.slice(1);
+  const execve = execveFor(argv);
+  // A secret on standard input cannot be read twice.
+  if (execve === undefined || argv.some((word) => word.endsWith('/dev/stdin'))) return undefined;
+  const [environment, directory] = [{ ...process.env }, workingDirectory()];
+  return (damage) => {
+    process.chdir(directory);
+    const words = [process.execPath, ...process.execArgv, ...argv];
+    return execve(process.execPath, words, { ...environment, [DAMAGE_VARIABLE]: damage });
+  };
+}
+
+function execveFor(argv: readonly string[]): Execve | undefined {
   // The new program would get no descriptors besides the standard streams.
   const needsDescriptor =
     process.channel !== undefined || argv.some((word) => /\/(?:dev|proc\/\w+)\/fd\//.test(word));
-  if (execve === undefined || needsDescriptor || systemKind() === 'unsupported') return;
-  const { words, variables, isComplete } = startOf(program, argv);
-  if (!isComplete) execve(process.execPath, words, { ...process.env, ...variables });
+  if (needsDescriptor || systemKind() === 'unsupported') return undefined;
+  return (process as { execve?: Execve }).execve;
 }
 
 /** A shell command that starts the program with all its flags, on any version of Node.js. */

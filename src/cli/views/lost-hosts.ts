@@ -9,6 +9,7 @@ import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../core/ba
 import { fitText, kubectlFor, type Supervision } from '../../core/base/supervision.js';
 import { commandLine } from '../../core/base/text.js';
 import type { ArchiveLocation, ReportedArchive } from '../../core/logic/wire/node-status.js';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
 
 export interface RecoveryStep {
@@ -68,8 +69,21 @@ export function chooseArchive(
   return { location, isAccessible: accessible !== undefined, others };
 }
 
+type Explanation = Pick<ClusterExplanation, 'stuck' | 'members' | 'damaged' | 'deadNodes'>;
+
+/** Comes before all other steps, some of which empty the directories of missing nodes. */
+export function stepsForDamagedNodes({ stuck, damaged = [] }: Explanation): RecoveryStep[] {
+  if (damaged.length === 0) return [];
+  const found = `The data of ${nodeList(damaged)} is damaged.`;
+  const text =
+    stuck.kind === 'stuck'
+      ? `${found} A damaged node replaces itself as soon as a quorum of the other members runs. Until then its files may hold the last copy of a write, so copy them elsewhere before you delete any.`
+      : `${found} A damaged node replaces itself, and its /readyz says what it still waits for.`;
+  return [{ text }];
+}
+
 export function stepsForLostHosts(
-  { stuck, members = [] }: Pick<ClusterExplanation, 'stuck' | 'members'>,
+  { stuck, members = [], damaged = [], deadNodes = [] }: Explanation,
   here: Surroundings,
 ): readonly RecoveryStep[] {
   const silent = members.filter(({ pid, state, isRemote }) => {
@@ -81,11 +95,20 @@ export function stepsForLostHosts(
   });
   const lost = hostsOf(silent, here);
   if (lost.length === 0 || stuck.kind === 'willMove') return [];
-  if (stuck.kind === 'moves') return replaceSteps(lost, here);
-  const left = members.filter((member) => member.hasData && !silent.includes(member));
+  if (stuck.kind === 'moves') {
+    const gone = lost.filter(({ pid }) => !damaged.includes(pid));
+    return gone.length === 0 ? [] : replaceSteps(gone, here);
+  }
+  const isDamagedHere = (pid: number): boolean =>
+    deadNodes.some((node) => node.pid === pid && node.failure?.code === 'OMNIKV_CORRUPT_DATA');
+  const left = members.filter((member) => {
+    return member.hasData && !silent.includes(member) && !isDamagedHere(member.pid);
+  });
   if (left.length >= stuck.needed) return [];
   const warning = `${namesOf(lost)} may only be cut off from this host, and may still be serving. If enough hosts return, nothing is lost. Otherwise stop them for good first, or two clusters could accept writes.`;
-  return [{ text: warning }, ...restoreSteps(hostsOf(left, here), hostsOf(members, here), here)];
+  const mayServe = lost.some(({ pid }) => !damaged.includes(pid));
+  const restore = restoreSteps(hostsOf(left, here), hostsOf(members, here), here);
+  return mayServe ? [{ text: warning }, ...restore] : restore;
 }
 
 function hostsOf(members: NonNullable<ClusterExplanation['members']>, here: Surroundings): Host[] {

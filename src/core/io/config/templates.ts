@@ -7,7 +7,7 @@
  */
 
 import { assert } from '../../base/assert.js';
-import { formatEndpoint } from '../../base/endpoint.js';
+import { formatEndpoint, tcpEndpoint } from '../../base/endpoint.js';
 import {
   DEFAULT_BATCH_SIZE,
   DEFAULT_BUFFER_SIZE,
@@ -42,6 +42,7 @@ export interface RenderNodeFileOptions {
   /** Without this, the node opens no port. */
   readonly network?: NetworkConfig | undefined;
   readonly placement?: Placement | undefined;
+  readonly http?: NodeConfig['http'];
 }
 
 export type Timing = Pick<NodeConfig, 'tickMs'> &
@@ -67,9 +68,14 @@ export function renderNodeFile(options: RenderNodeFileOptions): string {
     ...(options.timing && timingSettings(options.timing)),
     ...(options.network && networkSettings(options.network)),
   };
-  return Object.entries(settings).reduce((text, [key, value]) => {
+  const rendered = Object.entries(settings).reduce((text, [key, value]) => {
     return value === undefined ? text : withSetting(text, key, value);
   }, renderDefaults(options));
+  if (options.http === undefined) return rendered;
+  // The section [network] has a setting of the same name.
+  const at = rendered.indexOf('\n[http]');
+  const listen = `"${formatEndpoint(tcpEndpoint(options.http.host, options.http.port))}"`;
+  return rendered.slice(0, at) + withSetting(rendered.slice(at), 'listen', listen);
 }
 
 /**

@@ -19,9 +19,17 @@ export type Step =
   | { readonly kind: 'join'; readonly invitation: string }
   | { readonly kind: 'wait'; readonly reason: string };
 
+export interface NodeWithoutData extends Question {
+  /**
+   * The path of damaged data that the directory has set aside. It may be all that remains of a
+   * cluster, so the node can join one, but never helps to found one (M23).
+   */
+  readonly damagedCopy?: string | undefined;
+}
+
 /** The next step of a node without data. `answers` holds one round of answers, by address. */
 export function nextStep(
-  { address, members }: Question,
+  { address, members, damagedCopy }: NodeWithoutData,
   answers: ReadonlyMap<string, Answer>,
 ): Step {
   const others = members.filter((member) => member !== address);
@@ -34,22 +42,30 @@ export function nextStep(
     return answer?.kind === 'empty' ? [] : [`${other}: ${answer?.text ?? 'not asked yet'}`];
   });
   if (reasons.length > 0) return { kind: 'wait', reason: reasons.join('; ') };
+  if (damagedCopy !== undefined) {
+    return { kind: 'wait', reason: `all nodes are empty, but ${keepsCopy(damagedCopy)}` };
+  }
   if (members[0] === address) return { kind: 'found' };
   return { kind: 'wait', reason: `all nodes are empty, and ${members[0]} founds the cluster` };
 }
 
 /** The answer of a node without data. `isInstalling` is true while it founds or joins a cluster. */
 export function answerWithoutData(
-  own: Question & { readonly isInstalling: boolean },
+  own: NodeWithoutData & { readonly isInstalling: boolean },
   question: Question,
 ): Answer {
   if (own.isInstalling) return wait('it is founding or joining a cluster');
+  if (own.damagedCopy !== undefined) return wait(keepsCopy(own.damagedCopy));
   // With two different lists, two nodes could each be the first.
   if (own.members.join() !== question.members.join()) {
     return wait(`its --members is different: ${own.members.join(',')}`);
   }
   if (own.address === question.address) return wait(`it also calls itself ${own.address}`);
   return { kind: 'empty', text: '' };
+}
+
+function keepsCopy(path: string): string {
+  return `${path} holds the damaged data of a cluster; move it elsewhere to found a new one`;
 }
 
 export interface NodeView {

@@ -1,6 +1,22 @@
 /** The entry point of the founding module, with which `omnikv run --members` forms a cluster. */
 
 export {
+  answerToDamaged,
+  answerWhileDamaged,
+  DAMAGE_PSK_NAME,
+  damageAnswerCodec,
+  damagedNodeCodec,
+  isRepeatedDamage,
+  nextStepWhileDamaged,
+  planRelease,
+  REPEATED_DAMAGE_MS,
+  whyNotReplaced,
+  type DamageAnswer,
+  type DamagedCopy,
+  type DamagedNode,
+  type Release,
+} from './damage.js';
+export {
   answerWithData,
   answerWithoutData,
   FOUNDER,

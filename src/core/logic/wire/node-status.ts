@@ -83,6 +83,8 @@ export interface NodeStatus {
   readonly isDiskFull: boolean;
   /** Present while the node's listen address does not exist. The text is also in `warnings`. */
   readonly whyNotListening?: string | undefined;
+  /** The members that have damaged data, and are asking this node to replace them. */
+  readonly damagedPeers?: readonly number[] | undefined;
   /** Absent if the node's directory neither runs nor configures a gateway. */
   readonly redis?: GatewayStatus | undefined;
   /** Absent before protocol 12, and for a credential with a prefix. */

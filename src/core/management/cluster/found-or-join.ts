@@ -11,10 +11,8 @@
 import { existsSync } from 'node:fs';
 
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
-import type { HttpAddress } from '../../io/config/http-address.js';
-import type { NetworkConfig } from '../../io/config/network-config.js';
-import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
-import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
+import { formatEndpoint } from '../../base/endpoint.js';
+import { OmnikvError, reasonOf } from '../../base/errors.js';
 import {
   answerCodec,
   answerWithoutData,
@@ -22,52 +20,29 @@ import {
   FOUNDING_PSK_NAME,
   nextStep,
   questionCodec,
-  wait,
-  type Answer,
   type Question,
   type Step,
 } from '../../io/founding/index.js';
-import { MAX_PENDING_HANDSHAKES } from '../../base/limits.js';
-import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { realScheduler, sleep } from '../../io/platform/node/real-time.js';
-import type { Logger } from '../../io/platform/ports/index.js';
-import { serveHealth } from '../../io/transport/port/health-server.js';
-import { callWithPsk } from '../../io/transport/port/psk-call.js';
-import type { PskService } from '../../io/transport/port/psk-service.js';
-import { TlsListener } from '../../io/transport/port/tls-listener.js';
 import { ensureDirectory, removeIfThere, writeFileAtomically } from './directory/cluster-files.js';
+import { listDamagedCopies } from './directory/damaged-copies.js';
 import { findCluster } from './directory/find-cluster.js';
 import { followMove } from './follow-move.js';
 import { findRemains, initCluster } from './init-cluster.js';
 import { joinCluster, pendingKeys, rejoinIfPassedOver } from './join-cluster.js';
+import {
+  ASK_MS,
+  askOthers,
+  mayJoinLater,
+  waitForNode,
+  type MemberOptions,
+  type WaitingNode,
+} from './waiting-node.js';
 
-export interface FoundOrJoinOptions {
-  readonly directory: string;
-  readonly members: readonly TcpEndpoint[];
-  /** `advertise` is one of `members`. */
-  readonly network: NetworkConfig;
+export interface FoundOrJoinOptions extends MemberOptions {
   /** Whether `network.listen` comes from `--listen`, and is not the default. */
   readonly isListenGiven: boolean;
-  readonly key: Uint8Array;
-  /** Where to answer health checks while the directory has no node. */
-  readonly http: HttpAddress | undefined;
-  readonly logger: Logger;
 }
-
-const POLL_MS = 250;
-/** The limit for connecting to a node, for its answer, and for redeeming an invitation. */
-const ASK_MS = 5_000;
-/** After these errors of a join, the node asks for a new invitation. */
-const TRANSIENT: ReadonlySet<ErrorId | undefined> = new Set([
-  'OMNIKV_UNREACHABLE',
-  'OMNIKV_INVITATION_REJECTED',
-]);
-
-/** The alerts for a cluster without a leader and for a node that is not ready need these series. */
-const EMPTY_NODE_METRICS = ['omnikv_is_ready', 'omnikv_is_leader', 'omnikv_has_quorum']
-  .map((name) => `# HELP ${name} 0 while the node has no data.\n# TYPE ${name} gauge\n${name} 0\n`)
-  .join('');
 
 /** Resolves when the directory holds a node. Waits for as long as the other nodes require. */
 export async function foundOrJoin(options: FoundOrJoinOptions): Promise<void> {
@@ -81,7 +56,7 @@ export async function foundOrJoin(options: FoundOrJoinOptions): Promise<void> {
     if (!existsSync(foundingFile) && pendingKeys(layout).length === 0) requireEmpty(layout);
     ensureDirectory(fileSystem, layout.configDirectory);
     writeFileAtomically(fileSystem, foundingFile, new Uint8Array());
-    await new EmptyNode(options, layout).run();
+    await waitForNode(new EmptyNode(options, layout), options);
   }
   // A node that has once been the whole list may have taken writes, and must keep serving.
   if (members.length === 1) removeIfThere(fileSystem, layout.founderFile(FOUNDER));
@@ -97,7 +72,8 @@ function requireEmpty(layout: ClusterLayout): void {
   });
 }
 
-class EmptyNode implements PskService {
+class EmptyNode implements WaitingNode {
+  readonly isDamaged = false;
   readonly #options: FoundOrJoinOptions;
   readonly #layout: ClusterLayout;
   readonly #own: Question;
@@ -111,8 +87,11 @@ class EmptyNode implements PskService {
     this.#own = { address, members: options.members.map(formatEndpoint) };
   }
 
-  /** Whether another command, such as `omnikv restore`, has given the directory a node. */
-  get #isRestored(): boolean {
+  whyNotReady(): string {
+    return `the node has no data: ${this.#reason}`;
+  }
+
+  isSuperseded(): boolean {
     return existsSync(this.#layout.clusterFile);
   }
 
@@ -121,70 +100,30 @@ class EmptyNode implements PskService {
   }
 
   handle(_name: string, request: Uint8Array): Promise<Uint8Array> {
-    const own = { ...this.#own, isInstalling: this.#isInstalling || this.#isRestored };
+    const isInstalling = this.#isInstalling || this.isSuperseded();
+    const own = { ...this.#own, damagedCopy: this.#damagedCopy, isInstalling };
     return Promise.resolve(
       answerCodec.encode(answerWithoutData(own, questionCodec.decode(request))),
     );
   }
 
-  async run(): Promise<void> {
-    const { network, http, logger } = this.#options;
-    const listener = new TlsListener({
-      endpoint: network.listen,
-      pskServices: [this],
-      handshakeLimit: MAX_PENDING_HANDSHAKES,
-      clock: nodeClock,
-      scheduler: realScheduler,
-      logger,
+  async poll(): Promise<boolean> {
+    const answers = await askOthers(this.#options, {
+      name: FOUNDING_PSK_NAME,
+      request: questionCodec.encode(this.#own),
+      decode: (response) => answerCodec.decode(response),
+      ifKeyRejected: 'it has another token, or runs without --members',
     });
-    const source = {
-      metrics: () => EMPTY_NODE_METRICS,
-      whyNotReady: () => listener.whyWaiting ?? `the node has no data: ${this.#reason}`,
-    };
-    const health = http && (await serveHealth(http, source, logger));
-    try {
-      await listener.open();
-      // The address goes into the node's files, so nothing is installed while it may be wrong.
-      while (listener.whyWaiting !== undefined && !this.#isRestored) await sleep(POLL_MS);
-      while (!(await this.#perform(nextStep(this.#own, await this.#askAll()))))
-        await sleep(POLL_MS);
-    } finally {
-      listener.close();
-      await health?.close();
-    }
+    return await this.#perform(nextStep({ ...this.#own, damagedCopy: this.#damagedCopy }, answers));
   }
 
-  async #askAll(): Promise<ReadonlyMap<string, Answer>> {
-    const others = this.#options.members.filter(
-      (each) => formatEndpoint(each) !== this.#own.address,
-    );
-    const asked = others.map(
-      async (each) => [formatEndpoint(each), await this.#ask(each)] as const,
-    );
-    return new Map(await Promise.all(asked));
-  }
-
-  async #ask(endpoint: TcpEndpoint): Promise<Answer> {
-    try {
-      const response = await callWithPsk({
-        endpoint,
-        name: FOUNDING_PSK_NAME,
-        key: this.#options.key,
-        request: questionCodec.encode(this.#own),
-        scheduler: realScheduler,
-        timeoutMs: ASK_MS,
-      });
-      return answerCodec.decode(response);
-    } catch (error) {
-      if (!(error instanceof OmnikvError)) throw error;
-      const isRejected = error.code === 'OMNIKV_CERTIFICATE';
-      return wait(isRejected ? 'it has another token, or runs without --members' : error.message);
-    }
+  get #damagedCopy(): string | undefined {
+    return listDamagedCopies({ layout: this.#layout, fileSystem })[0]?.path;
   }
 
   /** Returns true once the directory holds a node. */
   async #perform(step: Step): Promise<boolean> {
-    if (this.#isRestored) return true;
+    if (this.isSuperseded()) return true;
     if (step.kind === 'wait') return this.#wait(step.reason);
     const { directory, network, logger } = this.#options;
     this.#isInstalling = true;
@@ -211,7 +150,7 @@ class EmptyNode implements PskService {
       logger.info('joined', { clusterId, node: pid });
       return true;
     } catch (error) {
-      if (!TRANSIENT.has(errorIdOf(error))) throw error;
+      if (!mayJoinLater(error)) throw error;
       this.#isInstalling = false;
       return this.#wait(reasonOf(error));
     }

@@ -21,6 +21,7 @@ import {
 import { encodeAddressesFile } from '../../io/config/addresses-file.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import type { NetworkConfig } from '../../io/config/network-config.js';
+import type { NodeConfig } from '../../io/config/node-config.js';
 import { placementOf, type Placement } from '../../io/config/placement.js';
 import { renderClusterFile, renderNodeFile } from '../../io/config/templates.js';
 import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
@@ -67,6 +68,10 @@ export interface JoinOptions {
   readonly replacesExisting?: boolean | undefined;
   /** How long to retry while the cluster cannot be reached or has no leader. */
   readonly timeoutMs?: number | undefined;
+  /** The settings of the directory's earlier node, which a new node keeps. */
+  readonly like?: NodeConfig | undefined;
+  /** Called with the directory locked, before a new node moves anything. It may throw to stop. */
+  readonly beforeMove?: ((welcome: Welcome) => void) | undefined;
 }
 
 export interface JoinReport {
@@ -211,6 +216,7 @@ async function install(
   return await withCliLock(before, { anyUser: true }, async () => {
     // Another join may have finished in this directory meanwhile.
     await requireUsable(before, options);
+    options.beforeMove?.(welcome);
     const movedTo = await replaceExisting(before);
     for (const path of [layout.configDirectory, layout.dataDirectory, layout.logDirectory]) {
       ensureDirectory(fileSystem, path);
@@ -225,11 +231,11 @@ async function install(
     // The certificate comes first, because it is what marks the key as omnikv's.
     createKeyFile(layout.authorityFile, welcome.authorityCertificate);
     createKeyFile(layout.authorityKeyFile, authorityKey);
-    const { network, placement } = options;
+    const { network, placement, like } = options;
     const pids = [...peers, pid];
     writeText(
       layout.nodeConfigFile(pid),
-      renderNodeFile({ fileSystem, pid, pids, network, timing, placement }),
+      renderNodeFile({ fileSystem, pid, pids, network, timing, placement, like, http: like?.http }),
     );
     writeText(layout.clusterFile, renderClusterFile({ fileSystem, clusterId, seeds }));
     fileSystem.syncDirectory(directory);

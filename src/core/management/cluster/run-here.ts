@@ -41,6 +41,7 @@ export interface RunHereOptions {
 /** The exports of `server/main.ts`. */
 interface NodeProgram {
   attachGateway(gateway: GatewayCompanion): void;
+  restartOnDamage(restart: (damage: string) => never): void;
 }
 
 /** What `--members` tells the node. */
@@ -49,6 +50,10 @@ interface Founding {
   /** This node's entry in `members`. */
   readonly address: string;
   readonly token: string;
+  /** The Unix time at which a damaged node of this directory last replaced itself. */
+  readonly replacedAtMs: number | undefined;
+  /** Starts `omnikv run` again in this process, so that it replaces the damaged node. */
+  readonly restart: ((damage: string) => never) | undefined;
 }
 
 /** The node handles these itself. */
@@ -70,6 +75,8 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   process.argv.push(...placementArguments(options.placement ?? {}));
   if (founding !== undefined) {
     process.argv.push(`--members=${founding.members.join()}`);
+    if (founding.replacedAtMs !== undefined)
+      process.argv.push(`--replaced-at=${founding.replacedAtMs}`);
     process.env.OMNIKV_TOKEN = founding.token;
   }
   // Remove the command's listeners only once the node has added its own, because a signal without
@@ -77,6 +84,7 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   const earlier = NODE_SIGNALS.map((signal) => [signal, process.listeners(signal)] as const);
   const program = createRequire(entry)(entry) as NodeProgram;
   if (gateway !== undefined) program.attachGateway(gateway);
+  if (founding?.restart !== undefined) program.restartOnDamage(founding.restart);
   for (const [signal, listeners] of earlier) {
     for (const listener of listeners) process.removeListener(signal, listener);
   }

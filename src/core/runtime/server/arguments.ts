@@ -1,7 +1,7 @@
 /**
  * The command line of the node process: `--dir CLUSTER --node PID [--recover] [--ipc]`.
  * `omnikv run` adds `--supervised` and passes on its `--http`, `--members`, `--zone`,
- * `--leader-priority` and `--leader-zone`.
+ * `--leader-priority` and `--leader-zone`. After damage, it adds `--replaced-at`.
  *
  * Other commands build this command line, not people, so it has no defaults. The node ignores
  * `--place DEV:INODE`, which only helps commands to find the process later.
@@ -28,6 +28,8 @@ export interface ServerArguments {
   readonly http: HttpAddress | undefined;
   /** The addresses of all nodes, if this node shares a token with them in OMNIKV_TOKEN (M14). */
   readonly members: readonly string[] | undefined;
+  /** The Unix time at which this node replaced a damaged one in its directory. */
+  readonly replacedAtMs: number | undefined;
   /** Replaces the zone and the priority in the configuration. The zone may be from OMNIKV_ZONE. */
   readonly placement: PlacementFlags;
 }
@@ -40,6 +42,7 @@ export function parseServerArguments(args: readonly string[]): ServerArguments {
     throw usage(`--node is ${String(values.node)}; allowed: 1 to ${MAX_PID}`);
   }
   const priority = values['leader-priority'];
+  const replacedAt = values['replaced-at'];
   return {
     directory: values.dir,
     pid,
@@ -48,6 +51,7 @@ export function parseServerArguments(args: readonly string[]): ServerArguments {
     isSupervised: values.supervised === true,
     http: values.http === undefined ? undefined : requireHttpAddress(values.http),
     members: values.members?.split(','),
+    replacedAtMs: replacedAt === undefined ? undefined : Number(replacedAt),
     placement: {
       zone: values.zone ?? zoneOfEnvironment(),
       leaderPriority: priority === undefined ? undefined : Number(priority),
@@ -67,6 +71,7 @@ function readValues(args: readonly string[]) {
         ipc: { type: 'boolean' },
         supervised: { type: 'boolean' },
         members: { type: 'string' },
+        'replaced-at': { type: 'string' },
         http: { type: 'string' },
         zone: { type: 'string' },
         'leader-priority': { type: 'string' },

@@ -38,11 +38,19 @@ import { ServerNode } from './server-node.js';
 import { readVersion } from '../../base/package-path.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 
+const START_AGAIN =
+  'Keep the files, check the disk, and run omnikv start. If the files are damaged, the node then replaces itself.';
+
 /** Undefined unless this process is `omnikv run`. */
 let supervision: Supervision | undefined;
 let logger: FileLogger | undefined;
 let runDirectory: RunDirectory | undefined;
 let gateway: GatewayCompanion | undefined;
+/** Whether `--members` names other nodes, which can replace this one. */
+let hasOtherHosts = false;
+let restart: ((damage: string) => never) | undefined;
+/** The message of the fatal error, if the process starts again instead of exiting. */
+let damage: string | undefined;
 
 /** `omnikv run --redis` calls this as soon as it has loaded the program. */
 export function attachGateway(companion: GatewayCompanion): void {
@@ -50,26 +58,45 @@ export function attachGateway(companion: GatewayCompanion): void {
   process.on('SIGHUP', () => companion.reload());
 }
 
+/** `omnikv run --members` calls this if it can replace a node whose data is damaged. */
+export function restartOnDamage(action: (damage: string) => never): void {
+  restart = action;
+}
+
 const fatal = new FatalHandler({
   report(reported, error) {
-    const fitted = fitSuggestions(reported, supervision).map((text) => {
+    if (reported.code === 'OMNIKV_CORRUPT_DATA' && restart !== undefined && !isStopping)
+      damage = reported.message;
+    const isReplaceable = reported.code === 'OMNIKV_CORRUPT_DATA' && hasOtherHosts;
+    const advice = isReplaceable ? [START_AGAIN] : fitSuggestions(reported, supervision);
+    const fitted = advice.map((text) => {
       return fitText(text, supervision).replaceAll(/\bNODE\b/g, String(supervision?.pid ?? 'NODE'));
     });
     const failure = { ...reported, suggestions: fitted };
     process.stderr.write(`${failure.code}: ${failure.message}\n`);
     // Without a command that waits for the node, nothing else would show the advice.
-    if (supervision !== undefined) for (const line of fitted) process.stderr.write(`  ${line}\n`);
+    if (supervision !== undefined && damage === undefined)
+      for (const line of fitted) process.stderr.write(`  ${line}\n`);
     logger?.error('fatal', { code: failure.code, exit: failure.exit, error });
     logger?.flushNow();
     runDirectory?.writeFailure(failure);
   },
-  exit: (status) => process.exit(status),
+  exit(status) {
+    try {
+      // A new program ends this one as abruptly as an exit does, and releases the data (D17).
+      if (damage !== undefined) restart?.(damage);
+    } catch {
+      // The next start finds the failure file instead.
+    }
+    return process.exit(status);
+  },
 });
 
 async function run(): Promise<void> {
   const args = parseServerArguments(process.argv.slice(2));
   const { directory, pid, isSupervised } = args;
   const founding = args.members && takeFounding(args.members);
+  hasOtherHosts = (founding?.members.length ?? 0) > 1;
   if (isSupervised) supervision = detectSupervision(founding !== undefined, pid);
   // `omnikv run` has already started the threads that write the log, and its supervisor decides
   // what it inherits.
@@ -111,6 +138,7 @@ async function run(): Promise<void> {
     logger: events,
     onFatal: fatal.end,
     founding,
+    replacedAtMs: args.replacedAtMs,
     supervision,
     seeds: [
       ...(args.members ?? []).map((member) => parseTcpEndpoint(member)),

@@ -33,6 +33,7 @@ import { tlsHandshakeLimit } from '../../io/transport/connection-limits.js';
 import type { PskService } from '../../io/transport/port/psk-service.js';
 import type { NodeStatus, RecoveredStatus, StoreStatus } from '../../logic/wire/node-status.js';
 import { NodeAccess } from './access/node-access.js';
+import { DamageService } from './access/damage-service.js';
 import { admitByAddress } from './access/founding-admission.js';
 import { FoundingService, type FoundingSettings } from './access/founding-service.js';
 import { PeerSearch } from './access/peer-search.js';
@@ -44,6 +45,7 @@ import { LowPriorityStart } from './low-priority-start.js';
 import { NodeMemory } from './memory-budget.js';
 import { describeIdentity } from '../../base/identity.js';
 import { BackupWatch } from './monitor/backup-watch.js';
+import { damageWarnings } from './monitor/damage-warnings.js';
 import { DiskWatch } from './monitor/disk-watch.js';
 import { Histogram } from './monitor/exposition.js';
 import { GatewayWatch } from './monitor/gateway-watch.js';
@@ -77,6 +79,8 @@ export interface ServerNodeOptions {
   readonly onFatal: (error: unknown) => never;
   /** Set if the node was started with `omnikv run --members`. */
   readonly founding: FoundingSettings | undefined;
+  /** The Unix time at which this node replaced a damaged one in its directory. */
+  readonly replacedAtMs?: number | undefined;
   /** Set if the node was started with `omnikv run`. */
   readonly supervision: Supervision | undefined;
   /** Where to look for peers that do not answer at their known addresses. */
@@ -113,6 +117,7 @@ export class ServerNode {
   /** The services that the port offers to callers without a certificate. */
   readonly #pskServices: PskService[] = [];
   readonly #founding: FoundingService | undefined;
+  readonly #damage: DamageService | undefined;
   readonly #watchdog: RunFileWatchdog;
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
   readonly #requests = new RequestMeter(nodeClock);
@@ -189,6 +194,7 @@ export class ServerNode {
     this.access = this.#buildAccess();
     this.#pskServices.push(this.access.invitations);
     this.#founding = options.founding && this.#buildFounding(options.founding);
+    this.#damage = options.founding && this.#buildDamageService(options.founding);
     this.#faults = new FaultLoader({
       pid: config.omniPaxos.pid,
       path: options.layout.linksFile,
@@ -432,6 +438,23 @@ export class ServerNode {
     return service;
   }
 
+  #buildDamageService({ key }: FoundingSettings): DamageService {
+    const { clusterId, config, logger } = this.#options;
+    const service = new DamageService({
+      clusterId,
+      pid: config.omniPaxos.pid,
+      key,
+      replica: this.#replica,
+      readRoster: () => this.access.readState(),
+      invite: (purpose, replaces) => this.#founding!.invite(purpose, replaces),
+      isConnected: (peer) => this.#host.links.isUp(peer),
+      clock: nodeClock,
+      logger,
+    });
+    this.#pskServices.push(service);
+    return service;
+  }
+
   #buildWatch(disk: DiskWatch): SymptomWatch {
     const { runDirectory, logger } = this.#options;
     return new SymptomWatch({
@@ -477,6 +500,7 @@ export class ServerNode {
       socketServer: this.#host.socketServer,
       network: this.#network,
       founding: this.#founding,
+      replacedAtMs: this.#options.replacedAtMs,
       gateway: this.gateway,
       reportedGateways: this.#reportedGateways,
       lockouts: this.#lockouts,
@@ -612,6 +636,19 @@ export class ServerNode {
     return { ...archive, location: undefined, archives };
   }
 
+  #describeWarnings(seesAll: boolean): string[] {
+    const { replacedAtMs, supervision } = this.#options;
+    const whyNotListening = this.#network?.whyWaiting;
+    const damagedPeers = this.#damage?.damagedPeers ?? [];
+    return [
+      ...(whyNotListening === undefined ? [] : [whyNotListening]),
+      ...(this.#succession?.warnings ?? []),
+      ...damageWarnings({ replacedAtMs, damagedPeers, nowMs: Date.now() }),
+      ...(seesAll ? this.#lockouts.warnings() : []),
+      ...this.#replica.warnings.map((text) => fitText(text, supervision)),
+    ];
+  }
+
   #describeStatus(seesAll: boolean, credential: string): string {
     const { config, version } = this.#options;
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
@@ -649,18 +686,14 @@ export class ServerNode {
       withoutQuorum: this.#quorum.withoutQuorum,
       isDiskFull: this.#replica.isDiskFull,
       whyNotListening,
+      damagedPeers: this.#damage?.damagedPeers,
       redis: this.gateway.status(),
       reportedGateways: seesAll ? this.#reportedGateways.list() : undefined,
       clientTraffic: this.#traffic.list(seesAll ? undefined : credential),
       assertionFailureCount: this.#replica.assertions.count,
       authority: this.#authority.status(),
       predecessors: replaced.length === 0 ? undefined : replaced.map(({ clusterId }) => clusterId),
-      warnings: [
-        ...(whyNotListening === undefined ? [] : [whyNotListening]),
-        ...(this.#succession?.warnings ?? []),
-        ...(seesAll ? this.#lockouts.warnings() : []),
-        ...this.#replica.warnings.map((text) => fitText(text, this.#options.supervision)),
-      ],
+      warnings: this.#describeWarnings(seesAll),
       loopDelay: this.#loopDelay.summary(),
       symptoms: this.#watch.symptoms,
       disk: this.#storage.diskSpace,

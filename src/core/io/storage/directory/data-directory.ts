@@ -51,6 +51,7 @@ const KNOWN_NAMES: ReadonlySet<string> = new Set([
   CLOCK_FILE,
   'backups.json',
   'zones.json',
+  'damaged.json',
   MEMBERSHIP_FILE,
   LOG_DIRECTORY,
   SNAPSHOT_DIRECTORY,

@@ -62,6 +62,8 @@ export interface ClusterExplanation {
   readonly connections?: ConnectionProblems;
   /** Set if the members that are left can go on through `member abandon`. */
   readonly lostHalf?: LostHalf | undefined;
+  /** The members that have damaged data, and have asked a running node to replace them. */
+  readonly damaged?: readonly number[];
   readonly members?: ClusterOverview['nodes'];
   /** Undefined if no node says whether the cluster has an archive, and null if it has none. */
   readonly archive?: ClusterOverview['archive'];
@@ -75,13 +77,19 @@ export async function explainCluster(
   const deadNodes = status.nodes.flatMap(({ pid, failure }) => (failure ? [{ pid, failure }] : []));
   const connections = connectionProblemsOf(status.nodes);
   const isArchiveKnown = status.nodes.some((node) => node.status?.archive !== undefined);
+  const damaged = [...new Set(status.nodes.flatMap((node) => node.status?.damagedPeers ?? []))];
+  // A damaged node on this host counts as down, but starting it again is no remedy.
+  const nodes = overview.nodes.map((node) => {
+    return node.state === 'down' && damaged.includes(node.pid) ? { ...node, hasData: false } : node;
+  });
   return {
     leader: explainLeader(overview),
-    stuck: explainStuck(overview),
+    stuck: explainStuck({ ...overview, nodes }),
     deadNodes,
     sickNodes: sickNodesOf(overview),
     connections,
     lostHalf: lostHalfOf(status),
+    damaged,
     members: overview.nodes,
     archive: overview.archive ?? (isArchiveKnown ? null : undefined),
   };

@@ -18,7 +18,8 @@ export interface LostHalf {
 export function lostHalfOf({ configuration, nodes, leader }: ClusterStatus): LostHalf | undefined {
   if (configuration === undefined || leader !== undefined) return undefined;
   const members = nodes.filter(({ standing }) => standing === 'member');
-  const isLost = ({ state, hasData }: NodeView): boolean => state === 'unreachable' || !hasData;
+  const isLost = ({ state, hasData, failure }: NodeView): boolean =>
+    state === 'unreachable' || !hasData || failure?.code === 'OMNIKV_CORRUPT_DATA';
   // A node on this host that still has its data can be started, so it counts as lost only if no
   // other node is. That is the case in a rehearsal with `omnikv crash`.
   const lost = members.filter(members.some(isLost) ? isLost : ({ state }) => state === 'down');

@@ -85,7 +85,7 @@ export function isSetAside(path: string): boolean {
   return /^old-\d{8}T\d{6}/.test(basename(path));
 }
 
-/** Lists all data that was ever moved aside. omnikv never deletes it. */
+/** Lists all data that was ever moved aside. Only `damaged-copies.ts` deletes any. */
 export function listSetAside({
   layout,
   fileSystem,

@@ -62,6 +62,13 @@ export class FoundingService implements PskService {
     return answerCodec.encode(await this.#answer(questionCodec.decode(request).address));
   }
 
+  /** Creates the invitation of a node. `purpose` tells the requests of different nodes apart. */
+  async invite(purpose: string, replaces: number | undefined): Promise<string> {
+    const id = this.#invitationId(purpose);
+    const request = { id, offer: { role: 'node', replaces }, validForMs: VALID_FOR_MS } as const;
+    return (await this.#options.access.invitations.create(request)).invitation;
+  }
+
   /** The address need not be in this node's list, so that a longer list can be rolled out. */
   async #answer(address: string): Promise<Answer> {
     const { pid, replica, access, isConnected, logger } = this.#options;
@@ -75,11 +82,9 @@ export class FoundingService implements PskService {
     const answer = answerWithData({ isMember: replica.isMember, namesake });
     if (answer.kind !== 'invite') return answer;
     try {
-      const offer = { role: 'node', replaces: answer.replaces } as const;
-      const id = this.#invitationId(address);
-      const invited = await access.invitations.create({ id, offer, validForMs: VALID_FOR_MS });
+      const text = await this.invite(address, answer.replaces);
       logger.info('empty-node-invited', { address, replaces: answer.replaces });
-      return { kind: 'invited', text: invited.invitation };
+      return { kind: 'invited', text };
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       return wait(`it is a member of a cluster, but cannot invite: ${error.message}`);
@@ -90,10 +95,10 @@ export class FoundingService implements PskService {
    * A node asks several members, and asks again after a restart. All of those requests get the same
    * invitation, until a node id is given out or the next 12-hour period of the wall clock begins.
    */
-  #invitationId(address: string): string {
+  #invitationId(purpose: string): string {
     const { stateMachine, wallMs } = this.#options;
     const period = Math.floor(wallMs() / (VALID_FOR_MS / 2));
-    const hash = createHash('sha256').update(`${address} ${stateMachine.access.lastPid} ${period}`);
+    const hash = createHash('sha256').update(`${purpose} ${stateMachine.access.lastPid} ${period}`);
     return hash.digest('hex').slice(0, 2 * INVITATION_ID_BYTES);
   }
 }

@@ -136,6 +136,11 @@ export class NodeAccess {
     });
   }
 
+  /** Reads the leader's access state, linearizably. */
+  readState(): Promise<AccessState> {
+    return this.#requests.readState();
+  }
+
   /** Resolves when `addresses.json` is no longer being written. */
   get saved(): Promise<void> {
     return this.#writer.saved;

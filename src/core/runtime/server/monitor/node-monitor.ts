@@ -47,6 +47,8 @@ export interface MonitoredNode {
     | undefined;
   /** Undefined unless the node was started with `omnikv run --members`. */
   readonly founding: { readonly whyWaiting: string | undefined } | undefined;
+  /** The Unix time at which this node replaced a damaged one in its directory. */
+  readonly replacedAtMs?: number | undefined;
   readonly gateway: GatewayWatch;
   readonly reportedGateways: ReportedGateways;
   readonly lockouts: Lockouts;
@@ -341,6 +343,17 @@ export class NodeMonitor implements HealthSource {
     const { storage, syncDurations } = this.#node;
     const space = storage.diskSpace;
     out.histogram('omnikv_log_sync_duration_seconds', 'Time to sync the log.', syncDurations);
+    // Only a process that has not started its node reports 1.
+    out.gauge(
+      'omnikv_is_damaged',
+      'Whether the node has damaged data, and waits to replace itself.',
+      false,
+    );
+    out.gauge(
+      'omnikv_self_replacement_timestamp_seconds',
+      'When this node replaced a damaged one in its directory, or 0.',
+      (this.#node.replacedAtMs ?? 0) / 1_000,
+    );
     out.gauge('omnikv_disk_free_bytes', 'Free space on the data disk.', space?.freeBytes);
     out.gauge(
       'omnikv_disk_reserve_bytes',

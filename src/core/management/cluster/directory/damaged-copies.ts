@@ -1,0 +1,95 @@
+/**
+ * The data of nodes that have replaced themselves. `damaged.json` marks such data before it moves
+ * aside, and moves with it, so the mark is right wherever the process is killed. Data without the
+ * mark is never deleted (M26).
+ */
+
+import { lstatSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+import * as z from 'zod/mini';
+
+import { parseJson } from '../../../base/json.js';
+import type { DamagedCopy } from '../../../io/founding/index.js';
+import {
+  listIfThere,
+  reading,
+  readIfThere,
+  removeIfEmpty,
+  writeFileAtomically,
+  writing,
+} from './cluster-files.js';
+import type { Cluster } from './find-cluster.js';
+import { listSetAside } from './move-aside.js';
+
+const MARK_FILE = 'damaged.json';
+const MARK = z.object({ clusterId: z.string(), pid: z.int(), atMs: z.int(), damage: z.string() });
+
+type Directory = Pick<Cluster, 'layout' | 'fileSystem'>;
+
+export interface Mark extends DamagedCopy {
+  /** What was found, as an error message. */
+  readonly damage: string;
+}
+
+export interface StoredCopy extends Mark {
+  /** The node's data directory. */
+  readonly path: string;
+}
+
+/** Includes marked data that is still in `data/`, because its move was interrupted. */
+export function listDamagedCopies(directory: Directory): readonly StoredCopy[] {
+  const { layout, fileSystem } = directory;
+  const isDirectory = (path: string): boolean =>
+    reading(path, () => fileSystem.status(path)?.kind === 'directory');
+  return [layout.dataDirectory, ...listSetAside(directory)]
+    .filter(isDirectory)
+    .flatMap((parent) => {
+      const names = listIfThere(fileSystem, parent).filter((name) => /^node\d+$/.test(name));
+      return names.map((name) => join(parent, name));
+    })
+    .filter(isDirectory)
+    .flatMap((path) => {
+      const parse = (bytes: Uint8Array) => MARK.safeParse(parseJson(bytes)).data;
+      const mark = readIfThere(fileSystem, join(path, MARK_FILE), parse);
+      return mark === undefined ? [] : [{ ...mark, path }];
+    });
+}
+
+/** From now on, the node never starts from this data again. */
+export function markDamaged({ layout, fileSystem }: Directory, mark: Mark): void {
+  const path = join(layout.nodeDataDirectory(mark.pid), MARK_FILE);
+  writeFileAtomically(fileSystem, path, new TextEncoder().encode(`${JSON.stringify(mark)}\n`));
+}
+
+/** The free space with which a new node can fetch the same state: two snapshots and the log (X13). */
+export function bytesToReplace({ fileSystem }: Directory, path: string): number {
+  const sizeOf = (name: string): number => {
+    const folder = join(path, name);
+    const files = listIfThere(fileSystem, folder).map((file) => join(folder, file));
+    return files.reduce((sum, file) => sum + reading(file, () => lstatSync(file).size), 0);
+  };
+  return 2 * sizeOf('snap') + sizeOf('log');
+}
+
+/** Deletes the log and the snapshots. The mark stays, because it records the replacement. */
+export function deleteContents({ fileSystem }: Directory, path: string): void {
+  // A half-deleted log could pass for a shorter one, but nothing opens data without an identity (P10).
+  remove(join(path, 'IDENTITY'));
+  writing(path, () => fileSystem.syncDirectory(path));
+  for (const name of ['snap', 'log']) remove(join(path, name));
+}
+
+/** Deletes a copy that has moved aside, with the settings and keys that moved with it. */
+export function deleteCopy(directory: Directory, { path }: StoredCopy): void {
+  const parent = dirname(path);
+  const hasMoved = parent !== directory.layout.dataDirectory;
+  deleteContents(directory, path);
+  if (hasMoved) remove(join(parent, 'config'));
+  remove(path);
+  if (hasMoved) removeIfEmpty(parent);
+}
+
+function remove(path: string): void {
+  writing(path, () => rmSync(path, { recursive: true, force: true }));
+}

@@ -1,0 +1,300 @@
+/**
+ * Replaces a node whose data is damaged by a new one, for `omnikv run --members`.
+ * `founding/damage.ts` has the decisions, and says why they are safe.
+ *
+ * A healthy start should not read its files twice. The process therefore starts again after the node
+ * has stopped with `OMNIKV_CORRUPT_DATA`, and checks the files only then. A process that cannot do
+ * that checks them before every start. The node is replaced only if the check finds damage.
+ *
+ * The process may be killed at any point. While `config/cluster.toml` is in place, the next start
+ * finds the damage or its mark again. After that, `found-or-join.ts` finishes the join.
+ */
+
+import { existsSync } from 'node:fs';
+
+import { formatEndpoint } from '../../base/endpoint.js';
+import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
+import { DISK_RESERVE_SEGMENTS } from '../../base/limits.js';
+import type { Welcome } from '../../io/certificates/index.js';
+import { readClusterConfig } from '../../io/config/cluster-config.js';
+import { loadNodeConfig, type NodeConfig } from '../../io/config/node-config.js';
+import { placementOf } from '../../io/config/placement.js';
+import { encodeRunDirectoryFile, parseFailureFile } from '../../io/config/run-file.js';
+import { readSuccessorsFile } from '../../io/config/successors-file.js';
+import {
+  answerCodec,
+  answerWhileDamaged,
+  DAMAGE_PSK_NAME,
+  damageAnswerCodec,
+  damagedNodeCodec,
+  FOUNDING_PSK_NAME,
+  isRepeatedDamage,
+  nextStepWhileDamaged,
+  planRelease,
+  whyNotReplaced,
+  type DamagedNode,
+  type Release,
+} from '../../io/founding/index.js';
+import { requireOwner } from '../../io/platform/node/ownership.js';
+import {
+  reading,
+  readIfThere,
+  removeIfThere,
+  writeFileAtomically,
+} from './directory/cluster-files.js';
+import {
+  bytesToReplace,
+  deleteContents,
+  deleteCopy,
+  listDamagedCopies,
+  markDamaged,
+  type StoredCopy,
+} from './directory/damaged-copies.js';
+import { findCluster, type Cluster } from './directory/find-cluster.js';
+import { joinCluster, pendingKeys } from './join-cluster.js';
+import { forgetNode, forgetProcess } from './processes/node-process.js';
+import {
+  ASK_MS,
+  askOthers,
+  mayJoinLater,
+  waitForNode,
+  type MemberOptions,
+  type WaitingNode,
+} from './waiting-node.js';
+
+export interface ReplaceDamagedOptions extends MemberOptions {
+  /** The error with which the node has just stopped, if this process then started again. */
+  readonly reportedDamage: string | undefined;
+  /** Whether the process will start again if the node finds damage. */
+  readonly canRestart: boolean;
+  /** Reads the log and the snapshot in a data directory, and describes the first damage. */
+  readonly verify: (path: string) => Promise<string | undefined>;
+}
+
+const WAITING_ADVICE =
+  'Keep the files of this node, which may hold the last copy of a write. While its process waits, the node replaces itself as soon as a quorum of the other members runs.';
+
+/**
+ * Resolves when the directory holds a node without known damage. Waits for as long as the other
+ * members have no quorum. Throws `OMNIKV_CORRUPT_DATA` if the node may not replace itself.
+ */
+export async function replaceIfDamaged(options: ReplaceDamagedOptions): Promise<void> {
+  const cluster = findCluster({ directory: options.directory });
+  const { layout, fileSystem, clusterId } = cluster;
+  const [pid, ...others] = cluster.pids;
+  if (pid === undefined) return;
+  // The process id has stayed the same, so the run file would still name a living node.
+  if (options.reportedDamage !== undefined) forgetProcess(cluster, pid, process.pid);
+  const isReplaceable = others.length === 0 && options.members.length > 1;
+  const damage = isReplaceable ? await findDamage(cluster, pid, options) : undefined;
+  if (damage === undefined) {
+    if (options.reportedDamage === undefined) return;
+    throw new OmnikvError('OMNIKV_CORRUPT_DATA', options.reportedDamage);
+  }
+  const config = loadNodeConfig({ fileSystem, layout, pid });
+  const own = { clusterId, pid, address: formatEndpoint(options.network.advertise) };
+  const { network } = config;
+  // The start reports the volume of another node.
+  if (network === undefined || formatEndpoint(network.advertise) !== own.address) return;
+  requireOwner(layout, [pid]);
+  if (isRepeatedDamage(own, listDamagedCopies(cluster), Date.now())) {
+    const reason = 'this is the second damage within a day, so the disk is probably failing';
+    throw notReplaced(damage, reason, 'Check the disk, and use another one if it is failing.');
+  }
+  const settings = { ...options, network, http: options.http ?? config.http };
+  await waitForNode(new WaitingDamagedNode({ cluster, own, config, damage }, settings), settings);
+}
+
+/** The Unix time at which a node of this directory last replaced itself in the current cluster. */
+export function lastReplacementMs(cluster: Cluster): number | undefined {
+  const own = listDamagedCopies(cluster).filter((copy) => copy.clusterId === cluster.clusterId);
+  return own.length === 0 ? undefined : Math.max(...own.map(({ atMs }) => atMs));
+}
+
+/** Returns undefined for every other problem, which the start of the node then reports. */
+async function findDamage(
+  cluster: Cluster,
+  pid: number,
+  { reportedDamage, canRestart, verify }: ReplaceDamagedOptions,
+): Promise<string | undefined> {
+  const { layout, fileSystem, clusterId } = cluster;
+  const path = layout.nodeDataDirectory(pid);
+  // A retired node may have writes that the restored cluster lacks (D48).
+  const { retiredFor, ignored } = readSuccessorsFile(fileSystem, layout.successorsFile(pid));
+  if (retiredFor !== undefined && !ignored.includes(retiredFor.clusterId)) return undefined;
+  const marked = listDamagedCopies(cluster).find((copy) => copy.path === path);
+  if (marked !== undefined) return marked.damage;
+  const failure = readIfThere(fileSystem, layout.failureFile(pid), parseFailureFile);
+  const isSuspect =
+    !canRestart || reportedDamage !== undefined || failure?.code === 'OMNIKV_CORRUPT_DATA';
+  const { readIdentity, readMembershipFile } = await import('../../io/storage/index.js');
+  try {
+    readIdentity({ fileSystem, path, expected: { clusterId, pid } });
+    readMembershipFile(fileSystem, path);
+    return isSuspect ? await verify(path) : undefined;
+  } catch (error) {
+    if (!(error instanceof OmnikvError)) throw error;
+    return error.code === 'OMNIKV_CORRUPT_DATA' ? error.message : undefined;
+  }
+}
+
+function notReplaced(damage: string, reason: string, advice: string): OmnikvError {
+  const message = `${damage}; the node does not replace itself: ${reason}`;
+  return new OmnikvError('OMNIKV_CORRUPT_DATA', message, {
+    // `fitSuggestions` turns the last sentence into the steps for the supervisor.
+    suggestions: [advice, 'Replace this node with a new one.'],
+  });
+}
+
+interface Finding {
+  readonly cluster: Cluster;
+  readonly own: DamagedNode;
+  readonly config: NodeConfig;
+  readonly damage: string;
+}
+
+class WaitingDamagedNode implements WaitingNode {
+  readonly isDamaged = true;
+  readonly #finding: Finding;
+  readonly #options: MemberOptions;
+  #reason = 'the other nodes have not been asked yet';
+
+  constructor(finding: Finding, options: MemberOptions) {
+    this.#finding = finding;
+    this.#options = options;
+    options.logger.error('data-damaged', { node: finding.own.pid, damage: finding.damage });
+    this.#recordFailure(finding.damage, [WAITING_ADVICE]);
+  }
+
+  whyNotReady(): string {
+    return `the node's data is damaged, and it waits to replace itself: ${this.#reason}`;
+  }
+
+  isSuperseded(): boolean {
+    const { cluster, own } = this.#finding;
+    const { layout, fileSystem } = cluster;
+    // A restore writes this file last.
+    if (!existsSync(layout.clusterFile)) return false;
+    const { clusterId } = readClusterConfig({ fileSystem, path: layout.clusterFile });
+    return clusterId !== own.clusterId || !layout.pids().includes(own.pid);
+  }
+
+  keyOf(name: string): Uint8Array | undefined {
+    return name === FOUNDING_PSK_NAME || name === DAMAGE_PSK_NAME ? this.#options.key : undefined;
+  }
+
+  handle(name: string): Promise<Uint8Array> {
+    const answer = answerWhileDamaged();
+    return Promise.resolve(
+      name === FOUNDING_PSK_NAME
+        ? answerCodec.encode(answer)
+        : damageAnswerCodec.encode({ kind: 'wait', text: answer.text }),
+    );
+  }
+
+  async poll(): Promise<boolean> {
+    const answers = await askOthers(this.#options, {
+      name: DAMAGE_PSK_NAME,
+      request: damagedNodeCodec.encode(this.#finding.own),
+      decode: (response) => damageAnswerCodec.decode(response),
+      ifKeyRejected: 'it has no data, has another token, or runs an older release',
+    });
+    if (this.isSuperseded()) return true;
+    if (!existsSync(this.#finding.cluster.layout.clusterFile))
+      return this.#wait('config/cluster.toml is gone, as it is during a restore');
+    const step = nextStepWhileDamaged(answers);
+    if (step.kind === 'join') return await this.#join(step.invitation);
+    if (step.kind === 'stop') throw this.#stop(step.reason);
+    return this.#wait(step.reason);
+  }
+
+  async #join(invitation: string): Promise<boolean> {
+    const { cluster, own, config } = this.#finding;
+    const { directory, network, logger } = this.#options;
+    try {
+      const { pid, movedTo } = await joinCluster({
+        directory,
+        invitation,
+        network,
+        placement: placementOf(config),
+        like: config,
+        replacesExisting: true,
+        timeoutMs: ASK_MS,
+        beforeMove: (welcome) => this.#giveUpData(welcome),
+      });
+      forgetNode(cluster, own.pid);
+      logger.warn('replaced-itself', { node: pid, replaces: own.pid, movedTo });
+      return true;
+    } catch (error) {
+      if (errorIdOf(error) === 'OMNIKV_CLUSTER_EXISTS' && this.isSuperseded()) return true;
+      if (!mayJoinLater(error)) throw error;
+      return this.#wait(reasonOf(error));
+    }
+  }
+
+  /** No damaged file changes before this call (M24). */
+  #giveUpData(welcome: Welcome): void {
+    const { cluster, own } = this.#finding;
+    if (this.isSuperseded()) {
+      const message = `${cluster.layout.directory} holds another node now`;
+      throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message);
+    }
+    const reason = whyNotReplaced(own, welcome);
+    if (reason !== undefined) throw this.#stop(reason);
+    for (const step of planRelease(own, listDamagedCopies(cluster))) this.#release(step);
+  }
+
+  #release(step: Release<StoredCopy>): void {
+    const { cluster, own, config, damage } = this.#finding;
+    const { logger } = this.#options;
+    switch (step.kind) {
+      case 'deleteCopy':
+        deleteCopy(cluster, step.copy);
+        logger.info('damaged-copy-deleted', {
+          path: step.copy.path,
+          reason: 'there is a newer one',
+        });
+        return;
+      case 'mark':
+        markDamaged(cluster, { clusterId: own.clusterId, pid: own.pid, atMs: Date.now(), damage });
+        return;
+      case 'deleteIfNoSpace': {
+        const path = cluster.layout.nodeDataDirectory(own.pid);
+        const reserveBytes = DISK_RESERVE_SEGMENTS * config.segmentBytes;
+        const freeBytes = reading(path, () => cluster.fileSystem.freeBytes(path));
+        if (freeBytes >= bytesToReplace(cluster, path) + reserveBytes) return;
+        deleteContents(cluster, path);
+        logger.warn('damaged-copy-deleted', { path, reason: 'the new node needs the space' });
+      }
+    }
+  }
+
+  #stop(reason: string): OmnikvError {
+    const { cluster, damage } = this.#finding;
+    // Such a key would let a later start mistake the files for those of an unfinished join.
+    for (const path of pendingKeys(cluster.layout)) removeIfThere(cluster.fileSystem, path);
+    const advice =
+      'The files are unchanged, and may hold writes that the others lack. Keep a copy.';
+    const error = notReplaced(damage, reason, advice);
+    this.#recordFailure(error.message, error.suggestions);
+    return error;
+  }
+
+  /** `status` and `why` on this host show the file. */
+  #recordFailure(message: string, suggestions: readonly string[]): void {
+    const { cluster, own } = this.#finding;
+    const code = 'OMNIKV_CORRUPT_DATA';
+    const bytes = encodeRunDirectoryFile({ code, message, exit: EXIT.corrupt, suggestions });
+    try {
+      writeFileAtomically(cluster.fileSystem, cluster.layout.failureFile(own.pid), bytes);
+    } catch (error) {
+      this.#options.logger.warn('failure-not-recorded', { reason: reasonOf(error) });
+    }
+  }
+
+  #wait(reason: string): false {
+    if (reason !== this.#reason) this.#options.logger.info('waiting', { reason });
+    this.#reason = reason;
+    return false;
+  }
+}

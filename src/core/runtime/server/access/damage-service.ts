@@ -1,0 +1,83 @@
+/** Invites a member whose data is damaged to take its own place with a new id (M25). */
+
+import { OmnikvError } from '../../../base/errors.js';
+import {
+  answerToDamaged,
+  DAMAGE_PSK_NAME,
+  damageAnswerCodec,
+  damagedNodeCodec,
+  type DamageAnswer,
+  type DamagedNode,
+} from '../../../io/founding/index.js';
+import type { Clock, Logger } from '../../../io/platform/ports/index.js';
+import type { PskService } from '../../../io/transport/port/psk-service.js';
+import type { Roster } from '../../../logic/kv/model/access.js';
+import type { Replica } from '../../replica/replica.js';
+
+export interface DamageServiceOptions {
+  readonly clusterId: string;
+  readonly pid: number;
+  readonly key: Uint8Array;
+  readonly replica: Pick<Replica, 'isMember' | 'configuration'>;
+  /** Reads linearizably, and rejects without a quorum. */
+  readonly readRoster: () => Promise<Roster>;
+  /** Resolves to an invitation. Requests with the same `purpose` share one. */
+  readonly invite: (purpose: string, replaces: number) => Promise<string>;
+  readonly isConnected: (pid: number) => boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** A damaged node asks again after each round, which two timeouts of 5 s bound. */
+const ASKER_KEPT_MS = 15_000;
+
+export class DamageService implements PskService {
+  readonly #options: DamageServiceOptions;
+  readonly #askedAtMs = new Map<number, number>();
+
+  constructor(options: DamageServiceOptions) {
+    this.#options = options;
+  }
+
+  /** The members that wait to replace themselves, in ascending order. */
+  get damagedPeers(): readonly number[] {
+    const { replica, clock, isConnected } = this.#options;
+    return (replica.configuration?.members ?? []).filter((pid) => {
+      const askedAtMs = this.#askedAtMs.get(pid) ?? -Infinity;
+      return clock.nowMs() - askedAtMs < ASKER_KEPT_MS && !isConnected(pid);
+    });
+  }
+
+  keyOf(name: string): Uint8Array | undefined {
+    return name === DAMAGE_PSK_NAME ? this.#options.key : undefined;
+  }
+
+  async handle(_name: string, request: Uint8Array): Promise<Uint8Array> {
+    return damageAnswerCodec.encode(await this.#answer(damagedNodeCodec.decode(request)));
+  }
+
+  async #answer(damaged: DamagedNode): Promise<DamageAnswer> {
+    const { clusterId, pid, replica, readRoster, invite, isConnected, clock, logger } =
+      this.#options;
+    const members = () => (replica.isMember ? (replica.configuration?.members ?? []) : []);
+    const isOwn = damaged.clusterId === clusterId;
+    if (isOwn && damaged.pid !== pid && members().includes(damaged.pid))
+      this.#askedAtMs.set(damaged.pid, clock.nowMs());
+    const roster = isOwn ? await readRoster().catch(messageOf) : 'not read';
+    const isReachable = damaged.pid === pid || isConnected(damaged.pid);
+    const answer = answerToDamaged(damaged, { clusterId, members: members(), roster, isReachable });
+    if (answer.kind !== 'invite') return answer;
+    try {
+      const text = await invite(`${damaged.address} damaged ${damaged.pid}`, damaged.pid);
+      logger.warn('damaged-node-invited', { address: damaged.address, replaces: damaged.pid });
+      return { kind: 'invited', text };
+    } catch (error) {
+      return { kind: 'wait', text: `it cannot invite: ${messageOf(error)}` };
+    }
+  }
+}
+
+function messageOf(error: unknown): string {
+  if (!(error instanceof OmnikvError)) throw error;
+  return error.message;
+}
