@@ -1,11 +1,12 @@
 /**
- * Compares the throughput of two commits. The exit status is 1 if HEAD has less than 0.9 of BASE's.
+ * Compares the throughput of two commits. The exit status is 1 if HEAD has less than 0.9 of BASE's,
+ * and 3 if the measurements cannot tell.
  *
- * npm run bench:gate -- BASE [HEAD] [--op put] [--concurrency 256] [--pairs 9] [--max-pairs 15]
+ * npm run bench:gate -- BASE [HEAD] [--op put] [--slice 200] [--starts 4] [--max-starts 12]
  *
- * A trial starts a cluster and a load process of each commit, warms both up, and measures three
- * pairs. Processes differ by chance, for example in what V8 has optimised, so the pairs of a trial
- * are not independent. The confidence interval therefore counts each trial as one sample.
+ * Both clusters run at once, and get the load in alternating slices of `--slice` milliseconds, so a
+ * drift of the machine affects both alike. Two starts of one build still differ by chance, for
+ * example in what V8 has optimised. The confidence interval therefore counts each start as one sample.
  */
 
 import { parseArgs } from 'node:util';
@@ -17,21 +18,21 @@ import { omnikvOf } from '../omnikv/omnikv-system.js';
 import { driverUrlOf, omnikvAlone } from '../systems/systems.js';
 import { withSystem } from '../systems/use-system.js';
 import { builtCommit, commitOf } from './builds.js';
-import { meanRatioOf, measurePair, orderOf, type Rates, type Side } from './pairs.js';
-import { intervalOf, lastVerdictOf, verdictOf, type Interval } from './verdict.js';
+import { measureSlices, orderOf, type Side } from './pairs.js';
+import { intervalOf, verdictOf, type Interval } from './verdict.js';
 
-/** A run of a few minutes cannot detect a loss of less than a tenth. */
 const BOUND = 0.9;
-const PAIRS_PER_TRIAL = 3;
-/** A side that was idle runs for this long before it is measured. */
-const LEAD_IN_MS = 500;
+/** Each slice follows this much load, in which the callers reach their full rate. */
+const LEAD_IN_MS = 50;
+const EXIT_STATUS = { passes: 0, fails: 1, undecided: 3 };
 
 interface GateOptions {
   readonly base: string;
   readonly head: string;
   readonly run: RunOptions;
-  readonly pairs: number;
-  readonly maxPairs: number;
+  readonly sliceMs: number;
+  readonly starts: number;
+  readonly maxStarts: number;
 }
 
 type Builds = Readonly<Record<Side, string>>;
@@ -41,16 +42,18 @@ function readOptions(): GateOptions {
     allowPositionals: true,
     options: {
       ...RUN_FLAGS,
-      duration: { type: 'string', default: '3' },
-      pairs: { type: 'string', default: '9' },
-      'max-pairs': { type: 'string', default: '15' },
+      slice: { type: 'string', default: '200' },
+      starts: { type: 'string', default: '4' },
+      'max-starts': { type: 'string', default: '12' },
     },
   });
   const [base, head = 'HEAD', ...more] = positionals;
   if (base === undefined || more.length > 0) throw new Error('expected BASE [HEAD]');
-  const pairs = Math.max(2 * PAIRS_PER_TRIAL, countOf('pairs', values.pairs));
-  const maxPairs = Math.max(pairs, countOf('max-pairs', values['max-pairs']));
-  return { base, head, run: readRunOptions(values), pairs, maxPairs };
+  const starts = countOf('starts', values.starts);
+  if (starts < 2) throw new Error(`--starts ${starts}: an interval needs at least 2`);
+  const maxStarts = Math.max(starts, countOf('max-starts', values['max-starts']));
+  const sliceMs = countOf('slice', values.slice);
+  return { base, head, run: readRunOptions(values), sliceMs, starts, maxStarts };
 }
 
 function buildBoth(options: GateOptions): Builds {
@@ -62,48 +65,48 @@ function buildBoth(options: GateOptions): Builds {
 /** Starts a cluster of a build, and a load process with the client of the same build. */
 function withSide<R>(
   build: string,
-  run: RunOptions,
-  use: (measureRate: () => Promise<number>) => Promise<R>,
+  { run, sliceMs }: GateOptions,
+  use: (measureSlice: () => Promise<number>) => Promise<R>,
 ): Promise<R> {
   const measured = { ...omnikvAlone, system: omnikvOf('omnikv', build) };
   return withSystem(measured, run.nodeCount, ({ address }) => {
-    const options = { ...run, address, warmUpMs: LEAD_IN_MS };
+    const options = { ...run, address, warmUpMs: LEAD_IN_MS, durationMs: sliceMs };
     return withLoad({ driverUrl: driverUrlOf(measured), options }, (runRound) =>
       use(async () => (await runRound()).result.opsPerSecond),
     );
   });
 }
 
-/** Returns the trial's ratio of head to base. */
-function runTrial(builds: Builds, run: RunOptions, trial: number): Promise<number> {
-  const [first, second] = orderOf(trial);
-  const warmUpPairs = Math.ceil(run.warmUpMs / (LEAD_IN_MS + run.durationMs));
-  return withSide(builds[first], run, (ofFirst) =>
-    withSide(builds[second], run, async (ofSecond) => {
+/** Starts both builds, and returns the ratio of head to base. The builds take turns to start first. */
+function measureStart(builds: Builds, options: GateOptions, start: number): Promise<number> {
+  const { run, sliceMs } = options;
+  const [first, second] = orderOf(start);
+  return withSide(builds[first], options, (ofFirst) =>
+    withSide(builds[second], options, async (ofSecond) => {
       const rateOf =
         first === 'base' ? { base: ofFirst, head: ofSecond } : { base: ofSecond, head: ofFirst };
-      const pairs: Rates[] = [];
-      for (let turn = 0; pairs.length < PAIRS_PER_TRIAL; turn++) {
-        const { base, head } = await measurePair(rateOf, trial + turn);
-        if (turn < warmUpPairs) continue;
-        const number = trial * PAIRS_PER_TRIAL + pairs.push({ base, head });
-        const rates = `base ${Math.round(base)}/s, head ${Math.round(head)}/s`;
-        say(`pair ${number}: ${rates}: ${(head / base).toFixed(2)}`);
-      }
-      return meanRatioOf(pairs);
+      await measureSlices(rateOf, Math.ceil(run.warmUpMs / (LEAD_IN_MS + sliceMs)));
+      // An even number lets each side go first equally often.
+      const { base, head } = await measureSlices(
+        rateOf,
+        2 * Math.ceil(run.durationMs / sliceMs / 2),
+      );
+      if (base === 0 || head === 0) throw new Error('no call ended within a slice: raise --slice');
+      const rates = `base ${Math.round(base)}/s, head ${Math.round(head)}/s`;
+      say(`start ${start + 1}: ${rates}: ${(head / base).toFixed(3)}`);
+      return head / base;
     }),
   );
 }
 
-/** Adds trials until the interval decides, or the pairs are used up. */
+/** Adds starts until the interval decides, or `maxStarts` is reached. */
 async function compareBuilds(builds: Builds, options: GateOptions): Promise<Interval> {
   const ratios: number[] = [];
   for (;;) {
-    ratios.push(await runTrial(builds, options.run, ratios.length));
-    const pairCount = ratios.length * PAIRS_PER_TRIAL;
-    if (pairCount < options.pairs) continue;
+    ratios.push(await measureStart(builds, options, ratios.length));
+    if (ratios.length < options.starts) continue;
     const interval = intervalOf(ratios);
-    if (verdictOf(interval, BOUND) !== 'undecided' || pairCount >= options.maxPairs)
+    if (verdictOf(interval, BOUND) !== 'undecided' || ratios.length >= options.maxStarts)
       return interval;
   }
 }
@@ -112,13 +115,13 @@ async function gate(): Promise<void> {
   const options = readOptions();
   const interval = await compareBuilds(buildBoth(options), options);
   const { ratio, low, high } = interval;
-  const verdict = lastVerdictOf(interval, BOUND);
-  const basis = verdictOf(interval, BOUND) === 'undecided' ? ' by the mean alone' : '';
+  const verdict = verdictOf(interval, BOUND);
   process.stdout.write(
     `${options.head} / ${options.base}: ${ratio.toFixed(3)}, 95 % between ${low.toFixed(3)} and ` +
-      `${high.toFixed(3)}: ${verdict}${basis} (bound ${BOUND})\n`,
+      `${high.toFixed(3)}: ${verdict} (bound ${BOUND})\n`,
   );
-  if (verdict === 'fails') process.exitCode = 1;
+  if (verdict === 'undecided') say('Use an idle machine, or raise --max-starts.');
+  process.exitCode = EXIT_STATUS[verdict];
 }
 
 await runScript('bench:gate', gate, 2);

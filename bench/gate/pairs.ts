@@ -17,8 +17,19 @@ export async function measurePair(
   return rates;
 }
 
-/** The geometric mean of head ÷ base. */
-export function meanRatioOf(pairs: readonly Rates[]): number {
-  const product = pairs.reduce((all, { base, head }) => all * (head / base), 1);
-  return product ** (1 / pairs.length);
+/**
+ * Alternates between the sides, and returns the mean rate of each. The slices have equal lengths, so a
+ * slice in which a side stalls counts with its true weight.
+ */
+export async function measureSlices(
+  rateOf: Readonly<Record<Side, () => Promise<number>>>,
+  pairCount: number,
+): Promise<Rates> {
+  const means = { base: 0, head: 0 };
+  for (let turn = 0; turn < pairCount; turn++) {
+    const { base, head } = await measurePair(rateOf, turn);
+    means.base += base / pairCount;
+    means.head += head / pairCount;
+  }
+  return means;
 }

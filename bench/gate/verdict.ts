@@ -43,13 +43,6 @@ export function verdictOf({ low, high }: Interval, bound: number): Verdict {
   return high < bound ? 'fails' : 'undecided';
 }
 
-/** When no more pairs will run, the mean decides an undecided interval. */
-export function lastVerdictOf(interval: Interval, bound: number): 'passes' | 'fails' {
-  const verdict = verdictOf(interval, bound);
-  if (verdict !== 'undecided') return verdict;
-  return interval.ratio >= bound ? 'passes' : 'fails';
-}
-
 function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0);
 }

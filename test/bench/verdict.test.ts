@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { intervalOf, lastVerdictOf, verdictOf } from '../../bench/gate/verdict.js';
+import { intervalOf, verdictOf } from '../../bench/gate/verdict.js';
 
 it('computes the textbook interval for five ratios', () => {
   // log ratios -0.1, -0.05, 0, 0.05, 0.1: mean 0, standard error 0.07906 / √5 = 0.03536, t = 2.776.
@@ -26,13 +26,6 @@ it('fails only if the whole interval is below the bound', () => {
   expect(verdictOf(intervalOf([0.8, 0.81, 0.79, 0.8]), 0.9)).toBe('fails');
   expect(verdictOf(intervalOf([0.8, 1.1, 0.7, 1]), 0.9)).toBe('undecided');
   expect(verdictOf(intervalOf([1, 1.02, 0.98, 1.01]), 0.9)).toBe('passes');
-});
-
-it('lets the mean decide an undecided interval after the last pair', () => {
-  const slower = intervalOf([0.6, 1.2, 0.7, 0.9]);
-  const faster = intervalOf([0.8, 1.4, 0.7, 1.1]);
-  expect([verdictOf(slower, 0.9), lastVerdictOf(slower, 0.9)]).toEqual(['undecided', 'fails']);
-  expect([verdictOf(faster, 0.9), lastVerdictOf(faster, 0.9)]).toEqual(['undecided', 'passes']);
 });
 
 it('rejects a single ratio, and accepts more ratios than its table covers', () => {
