@@ -1,6 +1,6 @@
 /** Starts, inspects and stops the processes of measured systems. Tests and scripts use this too. */
 
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
@@ -14,10 +14,11 @@ export function startProcess(
   command: string,
   args: readonly string[],
   logPath: string,
+  options: SpawnOptions = {},
 ): ChildProcess {
   const log = openSync(logPath, 'a');
   try {
-    return spawn(command, args, { stdio: ['ignore', log, log] });
+    return spawn(command, args, { ...options, stdio: ['ignore', log, log] });
   } finally {
     closeSync(log);
   }

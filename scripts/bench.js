@@ -15,6 +15,7 @@ const ENTRIES = new Map([
 ]);
 const USERS_OF_REDIS_CLIENTS = [
   'archive',
+  'cloud',
   'dashboard',
   'import',
   'large-store',

@@ -5,7 +5,8 @@ import { renderTable } from './figures.js';
 import { renderTargets, type Target } from './targets.js';
 
 export interface Row {
-  readonly cells: readonly [what: string, own: string, other: string, ratio: string];
+  /** What was measured, and then by default omnikv's figure, the other side's, and their ratio. */
+  readonly cells: readonly string[];
   /** The row's goal, if it has one. Goals are printed, and not written to the page. */
   readonly target?: Target | undefined;
 }
@@ -13,6 +14,7 @@ export interface Row {
 export function rowOf(comparison: Comparison): Row {
   const { what, unit, against, own, other, goal, interval } = comparison;
   const range = interval ? ` (${interval.low.toFixed(2)} to ${interval.high.toFixed(2)})` : '';
+  const noise = comparison.isWithinNoise === true ? ' (within the noise)' : '';
   // Capitalise a first word, but not the name of a program such as redis-benchmark.
   const title = what.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
   return {
@@ -20,7 +22,7 @@ export function rowOf(comparison: Comparison): Row {
       title,
       format(own, unit),
       `${against}: ${format(other, unit)}`,
-      comparison.isWithinNoise === true ? 'within the noise' : formatRatio(own, other) + range,
+      formatRatio(own, other) + range + noise,
     ],
     target: goal && targetOf(comparison),
   };
@@ -30,7 +32,8 @@ export function rowOf(comparison: Comparison): Row {
 export function reportRows(rows: readonly Row[], isJson: boolean): void {
   const targets = rows.flatMap(({ target }) => target ?? []);
   const isOk = targets.every(({ holds }) => holds !== false);
-  const tables = [renderTable(rows.map(({ cells }) => cells)), renderTargets(targets)];
+  const tables = [renderTable(rows.map(({ cells }) => cells))];
+  if (targets.length > 0) tables.push(renderTargets(targets));
   const json = JSON.stringify({ ok: isOk, targets, figures: rows });
   process.stdout.write(`${isJson ? json : tables.join('\n\n')}\n`);
   if (!isOk) process.exitCode = 1;

@@ -27,6 +27,7 @@ async function answersPing(socketPath: string): Promise<boolean> {
 export async function startRedis(
   directory: string,
   settings: readonly string[] = [],
+  env = process.env,
 ): Promise<RunningRedis> {
   const dataPath = join(directory, 'data');
   const socketPath = join(directory, 'redis.sock');
@@ -37,6 +38,7 @@ export async function startRedis(
     'redis-server',
     [...where, ...disk, ...settings],
     join(directory, 'redis.log'),
+    { env },
   );
   try {
     await untilReady('redis', () => answersPing(socketPath));

@@ -10,22 +10,27 @@ export interface Closable {
 
 export interface Queue extends Closable {
   add(name: string, data: unknown, options: object): Promise<unknown>;
-  addBulk(jobs: readonly { readonly name: string; readonly data: unknown }[]): Promise<unknown>;
+  addBulk(
+    jobs: readonly { readonly name: string; readonly data: unknown; readonly opts?: object }[],
+  ): Promise<unknown>;
   getJobCountByTypes(...types: readonly string[]): Promise<number>;
 }
 
-interface Worker extends Closable {
+export interface Worker extends Closable {
   on(event: 'error', listener: (error: Error) => void): this;
   on(event: 'completed', listener: (job: { readonly data: { readonly id: number } }) => void): this;
 }
 
 interface BullMq {
-  readonly Queue: new (name: string, options: object) => Queue;
+  readonly Queue: new (name: string, options: object, backend?: unknown) => Queue;
   readonly Worker: new (
     name: string,
     perform: (job: { readonly data: number }) => void,
     options: object,
+    backend?: unknown,
   ) => Worker;
+  readonly createPostgresBackend: unknown;
+  readonly runMigrations: (client: unknown) => Promise<unknown>;
 }
 
 export function loadBullMq(): BullMq {

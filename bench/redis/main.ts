@@ -38,6 +38,11 @@ const PACED_FIGURES: readonly (readonly [keyof PacedFigures, string])[] = [
   ['completedP99Ms', 'p99 until it is completed'],
   ['cpuMs', 'CPU time of all servers for each job'],
 ];
+/**
+ * At lower rates, the round trips of one job fill the time until the next. The CPU time then only
+ * shows that a core is busy, whatever a job costs.
+ */
+const MIN_RATE_FOR_CPU_TIME = 1_000;
 /** The goal for jobs, as a share of the rate of a Redis with as many synced copies. */
 const REPLICATED_GOAL = { atLeast: 0.7 };
 
@@ -52,7 +57,8 @@ async function comparePaced(
     owns.push(await pacedJobs(own, rate, durationMs));
     others.push(await pacedJobs(other, rate, durationMs));
   }
-  return PACED_FIGURES.map(([key, label]) => {
+  const figures = PACED_FIGURES.filter(([key]) => key !== 'cpuMs' || rate >= MIN_RATE_FOR_CPU_TIME);
+  return figures.map(([key, label]) => {
     const valuesOf = (all: PacedFigures[]) => all.slice(warmUpRounds).map((round) => round[key]);
     const what = `${rate.toLocaleString('en')} jobs/s: ${label}`;
     return {

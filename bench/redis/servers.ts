@@ -10,8 +10,8 @@ import { withRedis } from './ioredis.js';
 
 export interface Endpoint {
   readonly path: string;
-  /** Whether a write is replicated only once the client has sent `WAIT`. */
-  readonly needsWait?: boolean;
+  /** The number of replicas that the client must `WAIT` for, if any. */
+  readonly waitCount?: number;
 }
 
 export interface Servers extends Endpoint {
@@ -40,17 +40,36 @@ export async function startOmnikv(directory: string, command = runOmnikv): Promi
   };
 }
 
-/** Every server syncs each write. */
-async function startWithReplicas(directory: string, replicaCount: number): Promise<Servers> {
+interface RedisSetup {
+  readonly replicaCount: number;
+  readonly waitCount: number;
+  /** The primary's `appendfsync`. Replicas sync every write. */
+  readonly primarySync: 'always' | 'no';
+}
+
+export const REDIS_SETUPS = {
+  single: { replicaCount: 0, waitCount: 0, primarySync: 'always' },
+  waitForOne: { replicaCount: 2, waitCount: 1, primarySync: 'always' },
+  /** This has two synced copies after one sync, but stops when a replica fails. */
+  waitForBoth: { replicaCount: 2, waitCount: 2, primarySync: 'no' },
+} as const satisfies Record<string, RedisSetup>;
+
+export async function startRedisServers(
+  directory: string,
+  { replicaCount, waitCount, primarySync }: RedisSetup,
+  env = process.env,
+): Promise<Servers> {
   const port = String((await freePorts(1))[0]);
   const primary = ['--bind', '127.0.0.1', '--port', port, '--repl-diskless-sync-delay', '0'];
+  primary.push('--appendfsync', primarySync);
   const servers: RunningRedis[] = [];
   const stop = async () => void (await Promise.all(servers.map((server) => server.stop())));
   try {
     for (let at = 0; at <= replicaCount; at++) {
       const home = join(directory, String(at));
       await mkdir(home);
-      servers.push(await startRedis(home, at === 0 ? primary : ['--replicaof', '127.0.0.1', port]));
+      const role = at === 0 ? primary : ['--replicaof', '127.0.0.1', port];
+      servers.push(await startRedis(home, role, env));
     }
     const path = servers[0]!.socketPath;
     await withRedis({ path }, (client) =>
@@ -59,7 +78,7 @@ async function startWithReplicas(directory: string, replicaCount: number): Promi
         return (await client.call('WAIT', String(replicaCount), '100')) === replicaCount;
       }),
     );
-    return { path, needsWait: replicaCount > 0, osPids: servers.map(({ osPid }) => osPid), stop };
+    return { path, waitCount, osPids: servers.map(({ osPid }) => osPid), stop };
   } catch (error) {
     await stop();
     throw error;
@@ -68,9 +87,13 @@ async function startWithReplicas(directory: string, replicaCount: number): Promi
 
 /** `name` is `redis`, `replicated`, or a commit of omnikv. */
 export function peerNamed(name: string): Peer {
-  if (name === 'redis') return { name: 'Redis', start: (home) => startWithReplicas(home, 0) };
+  if (name === 'redis')
+    return { name: 'Redis', start: (home) => startRedisServers(home, REDIS_SETUPS.single) };
   if (name === 'replicated')
-    return { name: 'replicated Redis', start: (home) => startWithReplicas(home, 2) };
+    return {
+      name: 'replicated Redis',
+      start: (home) => startRedisServers(home, REDIS_SETUPS.waitForOne),
+    };
   const command = commandOf(builtCommit(commitOf(name)));
   return { name, start: (home) => startOmnikv(home, command) };
 }

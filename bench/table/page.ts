@@ -8,12 +8,22 @@ const END_MARKER = '<!-- end -->';
 const SETUP_BLOCK = 'setup';
 const BLOCK = /<!-- bench:table (\S+) -->\n([^]*?)\n<!-- end -->/g;
 const SETUP_LINE = /\n*^Measured at commit (.*)\.$/m;
+const COLUMNS = ['omnikv', 'Compared with', 'Ratio'];
 
-export function renderSection({ title }: Section, rows: readonly Row[]): string {
-  const header = ['', 'omnikv', 'Compared with', 'Ratio'];
-  const lines = [header, ...rows.map(({ cells }) => cells)].map((row) => `| ${row.join(' | ')} |`);
-  lines.splice(1, 0, '|---|---|---|---|');
+export function renderSection(
+  { title, columns = COLUMNS, repeatedLoads }: Omit<Section, 'name' | 'measure'>,
+  rows: readonly Row[],
+): string {
+  const header = ['', ...columns];
+  const body = rows.map(({ cells }) => (repeatedLoads?.test(cells[0]!) ? ratioOnly(cells) : cells));
+  const lines = [header, ...body].map((row) => `| ${row.join(' | ')} |`);
+  lines.splice(1, 0, `${'|---'.repeat(header.length)}|`);
   return `### ${title}\n\n${lines.join('\n')}`;
+}
+
+/** The other side's cell has the form "name: figure". */
+function ratioOnly([what = '', , other = '', ratio = '']: readonly string[]): readonly string[] {
+  return [what, '', other.slice(0, other.lastIndexOf(': ')), ratio];
 }
 
 /** Returns the page with new content in the named block. Throws if the page has no such block. */

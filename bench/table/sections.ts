@@ -6,6 +6,7 @@
 import { fileURLToPath } from 'node:url';
 import { execaNode } from 'execa';
 
+import { STORE_TITLES } from '../cloud/titles.js';
 import { format, type Comparison } from '../harness/comparison.js';
 import type { Run } from '../partitions/report.js';
 import { median } from '../harness/figures.js';
@@ -21,6 +22,13 @@ export interface Section {
   /** The name for `--only`, and in the page's markers. */
   readonly name: string;
   readonly title: string;
+  /** The headings of the columns after the first, if they are not those of a comparison. */
+  readonly columns?: readonly string[];
+  /**
+   * Matches the rows whose baseline an earlier row has measured already. The machine's speed drifts,
+   * so a second figure for the same load would contradict the first. These rows give only their ratio.
+   */
+  readonly repeatedLoads?: RegExp;
   measure(settings: Settings): Promise<readonly Row[]>;
 }
 
@@ -65,6 +73,7 @@ export const SECTIONS: readonly Section[] = [
   {
     name: 'overhead',
     title: 'The cost of TTLs and idle watches',
+    repeatedLoads: /^Puts/,
     measure: comparisonsOf('coordination/main.js', () => '--vs puts'),
   },
   {
@@ -75,11 +84,20 @@ export const SECTIONS: readonly Section[] = [
   {
     name: 'replicated',
     title: 'Jobs against a replicated Redis',
+    repeatedLoads: /jobs/,
     measure: comparisonsOf('redis/main.js', () => '--vs replicated'),
+  },
+  {
+    name: 'cloud',
+    title: 'Jobs on cloud disks and a network',
+    columns: Object.values(STORE_TITLES),
+    measure: ({ repetitions, durationSeconds }) =>
+      figuresOf('cloud/main.js', `--repetitions ${repetitions} --duration ${durationSeconds}`),
   },
   {
     name: 'tools',
     title: 'Archive, import and dashboard',
+    repeatedLoads: /^BullMQ jobs/,
     measure: async ({ repetitions, durationSeconds }) => [
       ...(await figuresOf<Row[]>(
         'archive/main.js',
@@ -95,11 +113,13 @@ export const SECTIONS: readonly Section[] = [
   {
     name: 'hosts',
     title: 'Several hosts',
+    repeatedLoads: /^Puts/,
     measure: comparisonsOf('hosts/main.js', () => '--vs unix'),
   },
   {
     name: 'skeleton',
     title: 'The cost of consensus',
+    repeatedLoads: /^Puts/,
     measure: comparisonsOf(
       'throughput/main.js',
       () => '--vs skeleton --only puts,one-caller,large-puts',
@@ -108,12 +128,18 @@ export const SECTIONS: readonly Section[] = [
   {
     name: 'sizing',
     title: 'Memory, restarts and snapshots',
+    repeatedLoads: /^Puts/,
     measure: async ({ repetitions }) => [
       ...(await figuresOf<Row[]>('sizing/main.js', `--repetitions ${repetitions}`)),
       ...(await figuresOf<Row[]>('large-store/main.js', '--keys 3000000')),
     ],
   },
-  { name: 'machine', title: 'Your own state machine', measure: comparisonsOf('machine/main.js') },
+  {
+    name: 'machine',
+    title: 'Your own state machine',
+    repeatedLoads: /on a follower$/,
+    measure: comparisonsOf('machine/main.js'),
+  },
   { name: 'core', title: 'The log library', measure: coreRows },
   { name: 'start', title: 'The command line', measure: startRows },
 ];

@@ -6,10 +6,12 @@ import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
 
 const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'omnikv-programs');
+/** Root's home is closed to the user that runs a program which rejects root. */
+const UNPRIVILEGED_CACHE = process.getuid?.() === 0 ? '/var/cache/omnikv-programs' : CACHE;
 
 /**
  * Each program comes from a package of Debian or of conda-forge. `command` is its name on the PATH,
- * and `check` is a shell command that succeeds if it is usable.
+ * and `check` is a shell command that succeeds if it is usable. `cache` is the folder for a conda package.
  */
 const PROGRAMS = {
   age: { debian: 'age' },
@@ -28,6 +30,11 @@ const PROGRAMS = {
   nft: { debian: 'nftables' },
   'node-24': { conda: 'nodejs=24.16', command: 'node', check: 'node --version | grep ^v24' },
   openssl: { debian: 'openssl' },
+  postgres: {
+    conda: 'postgresql=18',
+    cache: UNPRIVILEGED_CACHE,
+    check: 'postgres --version | grep -F ") 18."',
+  },
   promtool: { debian: 'prometheus' },
   'python3-redis': { debian: 'python3-redis', check: '/usr/bin/python3 -c "import redis"' },
   'redis-server': { debian: 'redis-server' },
@@ -57,9 +64,9 @@ const attempt = execa({ reject: false, stdio: ['ignore', 2, 2] });
 const linkFolder = (name) => join(CACHE, `${name}.bin`);
 
 async function install(name) {
-  const { debian, conda, command = name } = PROGRAMS[name];
+  const { debian, conda, command = name, cache = CACHE } = PROGRAMS[name];
   if (conda !== undefined) {
-    const prefix = join(CACHE, name);
+    const prefix = join(cache, name);
     await attempt`micromamba create --yes --quiet --prefix ${prefix} --channel conda-forge ${conda}`;
     mkdirSync(linkFolder(name), { recursive: true });
     rmSync(join(linkFolder(name), command), { force: true });

@@ -2,7 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { withResults } from '../../bench/table/page.js';
+import { renderSection, withResults } from '../../bench/table/page.js';
+import { rowOf } from '../../bench/harness/rows.js';
 import { SECTIONS } from '../../bench/table/sections.js';
 import { readRoot } from '../style/sources.js';
 
@@ -28,6 +29,42 @@ it('a section that fails in a complete run keeps its old commit', () => {
   const page = measure(old, others, 'new');
   expect(setupsIn(page)).toEqual(['new', 'old']);
   expect(page).toContain('table of redis\n\nMeasured at commit old.\n<!-- end -->');
+});
+
+it('a row that measures a baseline again gives only its ratio', () => {
+  const figures = {
+    unit: '/s',
+    against: 'plain',
+    own: 900,
+    other: 1_000,
+    goal: undefined,
+  } as const;
+  const rows = [
+    rowOf({ ...figures, what: 'Puts with a TTL' }),
+    rowOf({ ...figures, what: 'Puts with scrapes', isWithinNoise: true }),
+    rowOf({ ...figures, what: 'Gets' }),
+  ];
+  expect(renderSection({ title: 'T', repeatedLoads: /^Puts/ }, rows).split('\n').slice(4)).toEqual([
+    '| Puts with a TTL |  | plain | 0.9 × |',
+    '| Puts with scrapes |  | plain | 0.9 × (within the noise) |',
+    '| Gets | 900/s | plain: 1,000/s | 0.9 × |',
+  ]);
+});
+
+it('each pattern for repeated loads matches a row of its section', () => {
+  const page = readRoot('docs/reference/benchmarks.md');
+  for (const { name, repeatedLoads } of SECTIONS) {
+    if (repeatedLoads === undefined) continue;
+    const block = page.split(`<!-- bench:table ${name} -->`)[1]!.split('<!-- end -->')[0]!;
+    expect(block.match(/(?<=^\| )[^|]+(?= \|)/gm), name).toContainEqual(
+      expect.stringMatching(repeatedLoads),
+    );
+  }
+});
+
+it('a section can have columns of its own', () => {
+  const block = renderSection({ title: 'T', columns: ['A', 'B'] }, [{ cells: ['x', '1', '2'] }]);
+  expect(block).toBe('### T\n\n|  | A | B |\n|---|---|---|\n| x | 1 | 2 |');
 });
 
 it('a section without a block is an error', () => {

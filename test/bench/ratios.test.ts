@@ -52,7 +52,8 @@ it('the ratio of a row about sick nodes is that of the gaps', () => {
 it.each(['README.md', 'docs/reference/benchmarks.md'])(
   'every ratio in %s fits its figures',
   (path) => {
-    const comparisons = comparisonsIn(path);
+    // A row that repeats a baseline has no figures.
+    const comparisons = comparisonsIn(path).filter(([own]) => own !== '');
     expect(comparisons).not.toEqual([]);
     for (const cells of comparisons) expectQuotient(cells);
   },
