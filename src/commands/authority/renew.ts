@@ -11,8 +11,8 @@ import {
   moveToSuccessor,
   reachesQuorum,
   renewCredentials,
+  type RemoteCluster,
 } from '../../core/management/cluster/index.js';
-import type { RemoteCluster } from '../../core/management/cluster/directory/find-cluster.js';
 
 export default class AuthorityRenew extends StoreCommand {
   static override summary = "Renew this client's certificate after a rotation or a restore.";

@@ -44,7 +44,7 @@ export const SUCCESSOR_MUTANTS: readonly Mutant[] = [
     kill: checkCertificates,
   }),
   mutant(329, 'N48', 'a gateway leaves its cluster during an ordinary outage', {
-    file: 'src/core/management/cluster/successor/successor-watch.ts',
+    file: 'src/core/management/cluster/renewal/successor-watch.ts',
     find: '- lostAtMs >= SUCCESSOR_WAIT_MS',
     replace: '- lostAtMs >= 0',
     kill: async (load) => {

@@ -1,6 +1,6 @@
 /** Runs the watch for a successor in virtual time. */
 
-import { watchForSuccessor } from '../../../src/core/management/cluster/successor/successor-watch.js';
+import { watchForSuccessor } from '../../../src/core/management/cluster/renewal/successor-watch.js';
 
 export interface Scenario {
   readonly hasQuorumAt: (nowMs: number) => boolean;

@@ -36,7 +36,7 @@ import { AcceptedClient, type ClientHandshake } from './accepted-client.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { ConnectionLimits } from './connection-limits.js';
-import { remoteHostOf } from './port/remote-host.js';
+import { remoteHostOf } from './remote-host.js';
 import { FrameSocket } from './frame-socket.js';
 import { checkHello } from './check-hello.js';
 import { LogThrottle } from './log-throttle.js';

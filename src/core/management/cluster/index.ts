@@ -7,7 +7,7 @@
 export { CHAOS_KINDS, DEFAULT_CHAOS_MIX, parseChaosKinds } from './chaos-draws.js';
 export { runChaos, type ChaosAction, type ChaosReport } from './chaos.js';
 export { destroyCluster, finishDestroy, type DestroyReport } from './destroy-cluster.js';
-export { addressBookOf } from './directory/cluster-addresses.js';
+export { addressBookOf, knownAddresses } from './directory/cluster-addresses.js';
 export { connectToCluster } from './directory/connect-to-cluster.js';
 export {
   chooseCluster,
@@ -17,6 +17,7 @@ export {
   type Cluster,
   type ClusterEnvironment,
   type ClusterLocation,
+  type RemoteCluster,
 } from './directory/find-cluster.js';
 export { removeGroupAccess } from './directory/group-access.js';
 export { loopbackWarning } from './loopback-name.js';
@@ -53,10 +54,10 @@ export {
   isGatewayConfigured,
   type GatewayAddress,
 } from './redis/gateway-record.js';
-export { dataDirectoryOf, knownAddresses, reach, type ReachedCluster } from './reach-cluster.js';
+export { dataDirectoryOf, reach, type ReachedCluster } from './reach-cluster.js';
 export { runningClusters, type RunningCluster } from './running-clusters.js';
 export { raiseRedisLevel, requireRedisLevel, type LevelOutcome } from './redis/redis-level.js';
 export { placementToWrite, type Placement } from '../../io/config/placement.js';
-export { fetchRenewedFile, renewCredentials } from './renew-credentials.js';
-export { findSuccessor, moveToSuccessor } from './successor/find-successor.js';
-export { reachesQuorum, whileFollowing } from './successor/while-following.js';
+export { fetchRenewedFile, renewCredentials } from './renewal/renew-credentials.js';
+export { findSuccessor, moveToSuccessor } from './renewal/find-successor.js';
+export { reachesQuorum, whileFollowing } from './renewal/while-following.js';

@@ -3,7 +3,6 @@
 import type { ManagedCluster } from '../admin/nodes/managed-cluster.js';
 import { assert } from '../../base/assert.js';
 import { NO_LINKS } from '../../io/config/links-file.js';
-import { formatEndpoint } from '../../base/endpoint.js';
 import { membershipOf } from '../../base/membership.js';
 import { addressBookOf } from './directory/cluster-addresses.js';
 import { knownMembership, networkOf } from './directory/cluster-network.js';
@@ -37,12 +36,6 @@ export function reach(location: ClusterLocation): ReachedCluster {
 
 function noLocalNode(): never {
   assert(false, 'a cluster without a node on this host has no processes or files here');
-}
-
-/** The addresses of the members as they were last seen, or else the seeds. */
-export function knownAddresses(cluster: RemoteCluster): readonly string[] {
-  const addresses = addressBookOf(cluster).members.flatMap(({ address }) => address ?? []);
-  return addresses.length > 0 ? addresses : cluster.seeds.map(formatEndpoint);
 }
 
 /** The directory that holds the data of this host's nodes, if it has any. */

@@ -14,23 +14,9 @@ import {
 import { errorIdOf, OmnikvError, type ErrorId } from '../../base/errors.js';
 import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js';
 import type { callWithPsk } from '../../io/transport/port/psk-call.js';
+import { isTransient } from './renewal/transient-errors.js';
 
 const RETRY_MS = 200;
-
-/** Another node, or the same one a little later, may redeem the invitation after these errors. */
-const TRANSIENT: ReadonlySet<ErrorId> = new Set([
-  'OMNIKV_UNREACHABLE',
-  'OMNIKV_NOT_LEADER',
-  'OMNIKV_NO_QUORUM',
-  'OMNIKV_OVERLOADED',
-  'OMNIKV_SHUTTING_DOWN',
-  'OMNIKV_TIMEOUT',
-  'OMNIKV_UNKNOWN_OUTCOME',
-]);
-
-export function isTransient(code: ErrorId): boolean {
-  return TRANSIENT.has(code);
-}
 
 /** These errors prove that an attempt did not redeem the invitation. After others, it may have. */
 const REJECTIONS: ReadonlySet<ErrorId | undefined> = new Set([
@@ -65,11 +51,11 @@ export async function redeemInvitation(
         if (!REJECTIONS.has(errorIdOf(error))) onDoubt();
         if (!(error instanceof OmnikvError)) throw error;
         // A node of another cluster may have taken over one of the addresses.
-        if (!TRANSIENT.has(error.code) && error.code !== 'OMNIKV_CERTIFICATE') throw error;
+        if (!isTransient(error.code) && error.code !== 'OMNIKV_CERTIFICATE') throw error;
         errors.push(error);
       }
     }
-    const transient = errors.filter(({ code }) => TRANSIENT.has(code));
+    const transient = errors.filter(({ code }) => isTransient(code));
     if (transient.length === 0) {
       throw new OmnikvError('OMNIKV_INVITATION_REJECTED', errors[0]!.message);
     }

@@ -12,7 +12,7 @@ import type { Logger, Scheduler } from '../../platform/ports/index.js';
 import { FRAME_KIND } from '../../../logic/wire/index.js';
 import { encodePskReply } from '../../../logic/wire/psk-codec.js';
 import { FrameSocket } from '../frame-socket.js';
-import { remoteHostOf } from './remote-host.js';
+import { remoteHostOf } from '../remote-host.js';
 
 export interface PskService {
   /**

@@ -6,6 +6,7 @@
 import { readCredentials } from '../../../io/certificates/credentials.js';
 import { AddressBook, type MemberList } from '../../../runtime/client/dispatch/address-book.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { formatEndpoint } from '../../../base/endpoint.js';
 import { OmnikvError } from '../../../base/errors.js';
 import type { Credentials } from '../../../base/identity.js';
 import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
@@ -83,4 +84,10 @@ export function fileVersionOf(path: string): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** The addresses of the members as they were last seen, or else the seeds. */
+export function knownAddresses(cluster: RemoteCluster): readonly string[] {
+  const addresses = addressBookOf(cluster).members.flatMap(({ address }) => address ?? []);
+  return addresses.length > 0 ? addresses : cluster.seeds.map(formatEndpoint);
 }

@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import type { Caller } from '../../../base/identity.js';
 import { AUTHORITY_LOCK_MS, ROTATION_RETRY_MS } from '../../../base/limits.js';
+import type { Credentials } from '../../../base/identity.js';
 import {
   AuthorityDirectory,
   createKey,
@@ -27,7 +28,7 @@ import { nodeScheduler } from '../../../io/platform/node/node-scheduler.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import type { GateDecision } from '../../../io/transport/access-gate.js';
-import type { CallService } from '../../../io/transport/port/node-service.js';
+import type { CallService, NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
 import { formerHolders } from '../../../logic/kv/execute/execute-authority.js';
 import {
   NEVER_ROTATED,
@@ -42,12 +43,23 @@ import type { AnswerTo } from '../../../logic/wire/requests.js';
 import type { StateMachine } from '../../replica/ports/state-machine.js';
 import type { Replica } from '../../replica/replica.js';
 import { OwnRequests } from '../access/own-requests.js';
-import type { NodeNetwork } from '../node-network.js';
 import { AuthorityKeeper } from './authority-keeper.js';
 import { IssuerGate, type Sighting } from './issuer-gate.js';
 import { KEY_PROTOCOL, keyAnswerCodec, keyRequestCodec, KeyService } from './key-service.js';
 import { Renewals } from './renewals.js';
 import { SuccessorRenewals } from './successor-renewals.js';
+
+/** What a rotation needs of the node's port. */
+interface AuthorityNetwork {
+  readonly credentials: Credentials | undefined;
+  call(
+    address: string,
+    requestFor: NodeCall['requestFor'],
+    protocol: string,
+  ): Promise<NodeAnswer | undefined>;
+  /** Reads the credentials again, and returns why they are unusable. */
+  reload(): string | undefined;
+}
 
 export interface NodeAuthorityOptions {
   readonly layout: ClusterLayout;
@@ -56,7 +68,7 @@ export interface NodeAuthorityOptions {
   readonly replica: Replica;
   readonly stateMachine: StateMachine;
   /** Undefined if the node opens no port. */
-  readonly network: () => Pick<NodeNetwork, 'call' | 'reload' | 'credentials'> | undefined;
+  readonly network: () => AuthorityNetwork | undefined;
   /** The address of a node on another host. */
   readonly addressOf: (pid: number) => string | undefined;
   readonly gatewayReport: () => GatewayReport | undefined;

@@ -12,7 +12,7 @@ import {
   gatewayDirectoryOf,
   type GatewayRecord,
 } from '../../../management/cluster/redis/gateway-record.js';
-import { whileFollowing } from '../../../management/cluster/successor/while-following.js';
+import { whileFollowing } from '../../../management/cluster/renewal/while-following.js';
 import { EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
 import { FileLogger } from '../../../io/platform/node/file-logger.js';

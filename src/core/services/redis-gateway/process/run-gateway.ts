@@ -13,7 +13,7 @@ import {
   type GatewayAddress,
 } from '../../../management/cluster/redis/gateway-record.js';
 import { gatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
-import { whileFollowing } from '../../../management/cluster/successor/while-following.js';
+import { whileFollowing } from '../../../management/cluster/renewal/while-following.js';
 import { REDIS_SOCKET_NAME } from '../../../io/config/cluster-layout.js';
 import type { RedisConfig } from '../../../io/config/redis-config.js';
 import { reasonOf } from '../../../base/errors.js';

@@ -13,17 +13,17 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { AssertionError } from '../../base/assert.js';
-import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import type { Credentials } from '../../base/identity.js';
+import { AssertionError } from '../../../base/assert.js';
+import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
+import type { Credentials } from '../../../base/identity.js';
 import {
   RENEWAL_CALL_TIMEOUT_MS,
   RENEWAL_POLL_MS,
   RENEWAL_REPEAT_MS,
   ROTATION_RETRY_MS,
-} from '../../base/limits.js';
-import { systemError } from '../../base/system-error.js';
+} from '../../../base/limits.js';
+import { systemError } from '../../../base/system-error.js';
 import {
   readCredentials,
   RENEWAL_PROTOCOL,
@@ -31,17 +31,16 @@ import {
   renewalRequestCodec,
   renewedFile,
   type RenewalAnswer,
-} from '../../io/certificates/index.js';
-import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
-import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js';
-import type { Logger } from '../../io/platform/ports/index.js';
-import { callNode } from '../../io/transport/port/node-service.js';
-import type { Client } from '../../runtime/client/index.js';
-import { fileVersionOf } from './directory/cluster-addresses.js';
-import { connectToCluster } from './directory/connect-to-cluster.js';
-import { isRemote, type ClusterLocation, type RemoteCluster } from './directory/find-cluster.js';
-import { knownAddresses } from './reach-cluster.js';
-import { isTransient } from './redeem-invitation.js';
+} from '../../../io/certificates/index.js';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
+import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
+import { callNode } from '../../../io/transport/port/node-service.js';
+import type { Client } from '../../../runtime/client/index.js';
+import { fileVersionOf, knownAddresses } from '../directory/cluster-addresses.js';
+import { connectToCluster } from '../directory/connect-to-cluster.js';
+import { isRemote, type ClusterLocation, type RemoteCluster } from '../directory/find-cluster.js';
+import { isTransient } from './transient-errors.js';
 
 export interface RenewOptions {
   readonly timeoutMs: number;

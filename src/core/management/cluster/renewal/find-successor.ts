@@ -16,10 +16,10 @@ import { renderGuestFile } from '../../../io/config/templates.js';
 import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
 import { realScheduler } from '../../../io/platform/node/real-time.js';
 import { callNode, type NodeAnswer } from '../../../io/transport/port/node-service.js';
+import { knownAddresses } from '../directory/cluster-addresses.js';
 import { reading } from '../directory/cluster-files.js';
 import type { RemoteCluster } from '../directory/find-cluster.js';
-import { knownAddresses } from '../reach-cluster.js';
-import { replaceFile } from '../renew-credentials.js';
+import { replaceFile } from './renew-credentials.js';
 
 export interface Successor {
   readonly clusterId: string;

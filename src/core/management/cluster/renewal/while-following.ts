@@ -7,7 +7,7 @@ import type { Logger } from '../../../io/platform/ports/index.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { fileVersionOf } from '../directory/cluster-addresses.js';
 import { isRemote, type ClusterLocation, type RemoteCluster } from '../directory/find-cluster.js';
-import { whileRenewing } from '../renew-credentials.js';
+import { whileRenewing } from './renew-credentials.js';
 import { findSuccessor, moveToSuccessor } from './find-successor.js';
 import { watchForSuccessor } from './successor-watch.js';
 
