@@ -15,7 +15,7 @@ import {
 } from '../../core/management/cluster/index.js';
 
 export default class AuthorityRenew extends StoreCommand {
-  static override summary = "Renew this client's certificate after a rotation or a restore.";
+  static override summary = "Renew this client's certificate after a rotation or restore.";
   static override description =
     "Run it in a client's directory or with --url, once for each copy of the credentials. The client keeps " +
     'its key and rights, and running programs read the file at their next connection. After authority ' +

@@ -36,7 +36,7 @@ const registry = {
   OMNIKV_INVALID_KEY: {
     exit: EXIT.usage,
     meaning: 'The key is not 1 to 1024 bytes of UTF-8, or it holds a Redis collection.',
-    next: 'Use a key of 1 to 1024 bytes. omnikv get KEY --db 0 reads a Redis collection.',
+    next: 'Use a key of 1 to 1024 bytes that holds no Redis collection.',
   },
   OMNIKV_VALUE_TOO_LARGE: {
     exit: EXIT.usage,

@@ -82,7 +82,7 @@ class WatchedNode {
 
   /** Enough quick syncs that the next one runs on the event loop. */
   warmUp(): void {
-    for (let i = 0; i < 10; i++) this.sync(1);
+    for (let i = 0; i < 10; i++) this.sync(0.5);
     expect(this.pace.isQuick).toBe(true);
   }
 

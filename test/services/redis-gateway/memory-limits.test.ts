@@ -61,7 +61,8 @@ describe('when memory is short', () => {
       socket.send(command.slice(0, -10));
       await cluster.pass(1);
     }
-    expect(gateway.warnings).toMatchObject([{ event: 'bad-request', client: 2 }]);
+    const logins = [{ action: 'redis.login' }, { action: 'redis.login' }];
+    expect(gateway.warnings).toMatchObject([...logins, { event: 'bad-request', client: 2 }]);
   });
 
   test('the connection of a modest user stays, although it has the most unread replies', async () => {

@@ -51,8 +51,8 @@ export class ObservedGateway {
         const details = Object.values(fields).map((value) => reasonOf(value));
         const line = [event, ...details].join(' ');
         world.trace.record('client', `g${number}`, [number, event.length], () => line);
-        // The check of closed connections decides whether an abort had a cause.
-        if (event !== 'connection-aborted')
+        // An audit line is no failure. The check of closed connections decides whether an abort had a cause.
+        if (event !== 'audit' && event !== 'connection-aborted')
           world.violation ??= new InvariantViolation(54, `gateway ${number} has logged: ${line}`);
       },
     }).gateway;
