@@ -45,8 +45,8 @@ function filesWithErrors(files: readonly string[], edits: readonly Edit[]): stri
 
 const KIND: Edit = [MESSAGES, 'export type ClientRequestBody =', ` | { readonly kind: 'probe' }`];
 
-function row(columns: string): Edit {
-  const rights = `role: 'admin', reachOf: () => NO_DATA`;
+function row(columns: string, audit = 'always'): Edit {
+  const rights = `role: 'admin', audit: '${audit}', reachOf: () => NO_DATA`;
   const codec = `write: noFields, read: () => ({ kind: 'probe' })`;
   return [
     TABLE,
@@ -73,6 +73,11 @@ it.each<readonly [string, readonly Edit[], string]>([
   [
     'a relayable kind that only the client service serves',
     [KIND, row(`route: 'leader', isRelayable: true, handler: 'clientService'`), SERVED],
+    TABLE,
+  ],
+  [
+    "an admin's kind that is not audited",
+    [KIND, row(`route: 'anyNode', isRelayable: false, handler: 'clientService'`, 'never'), SERVED],
     TABLE,
   ],
   ['a kind that the client service does not serve', [KIND, rowFor('clientService')], SERVICE],
