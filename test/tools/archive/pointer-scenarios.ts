@@ -34,6 +34,10 @@ export async function checkPointers(root: string): Promise<void> {
   expect(await placeOf(root, second)).toBe(`${root}/${second}`);
   expect(await placeOf(`${root}/${second}/`, third)).toBe(`${root}/${third}`);
   expect(await placeOf(`${root}/${third}`)).toBe(`${root}/${third}`);
+  // A lifecycle rule expires the pointers too.
+  const store = await openStore(root);
+  for (const id of [second, third]) await store.delete(`${id}.successor`);
+  expect(await placeOf(root, third)).toBe(`${root}/${third}`);
 }
 
 export async function checkPointersInDirectory(): Promise<void> {

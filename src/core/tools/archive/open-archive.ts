@@ -20,7 +20,7 @@ import { Catalog } from './read/catalog.js';
 import { replayMoment } from './read/replay.js';
 import { findChanges, type Change, type Search } from './read/search.js';
 import { archiveStoreOf, runTask } from './real-store.js';
-import { choosePlace } from './successor-places.js';
+import { choosePlace, findContinuation } from './successor-places.js';
 
 export interface ArchiveSource extends StateSource {
   readonly history: number;
@@ -51,6 +51,9 @@ export async function openCatalog(
   key?: EncryptionKey,
   clusterId?: string,
 ): Promise<Catalog> {
+  // The predecessor's objects may need a retired identity, or may have expired with the pointer.
+  const below = clusterId === undefined ? undefined : await findContinuation(location, clusterId);
+  if (below !== undefined) return await openPlace(below, key);
   const catalog = await openPlace(location, key);
   const place = await choosePlace(catalog, clusterId);
   return place === undefined ? catalog : await openPlace(place, key);

@@ -36,6 +36,21 @@ export async function hasArchive(location: string, options: StoreCallOptions): P
   return isFound;
 }
 
+/** Returns the place below the location in which the cluster continues the archive, if it does. */
+export async function findContinuation(
+  location: string,
+  clusterId: string,
+): Promise<string | undefined> {
+  const place = placeBelow(location, clusterId);
+  try {
+    return (await hasArchive(place, {})) ? place : undefined;
+  } catch (error) {
+    // A policy may allow the listing of the location alone.
+    if (failureOf(error) !== 'rejected') throw error;
+    return undefined;
+  }
+}
+
 /** Can be repeated. The name says everything, so a pointer is not encrypted. */
 export async function storePointer(
   location: string,
