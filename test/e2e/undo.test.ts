@@ -64,6 +64,8 @@ it('waits for a flush that the archive lacks, and never proposes an older state 
   redis(0, 'SET', 'later', '1');
   const { error } = await cluster.json(...UNDO, '--dry-run', '--wait', '1ms');
   expect(error?.message).toContain('the undo needs entry');
+  const named = await cluster.json(...UNDO, '--dry-run', '--wait', '1ms', '--history', '1');
+  expect(named.error?.message).toContain('the undo needs entry');
   const why = await cluster.ok('why');
   expect(why).toContain('the Redis user shop ran FLUSHDB');
   expect(why).toContain(`omnikv undo ${archive}`);

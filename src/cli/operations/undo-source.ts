@@ -10,6 +10,7 @@ import {
   findRecentFlushes,
   formatTime,
   indexAfterLastFlush,
+  numberOf,
   openCatalog,
   type Catalog,
   type Flush,
@@ -107,8 +108,9 @@ function checkCluster({ clusterId, store }: Catalog, { cluster }: UndoContext): 
 /** Returns undefined if the user has chosen a moment that is not just before a flush. */
 async function chooseFlush(catalog: Catalog, context: UndoContext): Promise<Flush | undefined> {
   const { moment, flags, output, interruption } = context;
-  // The archiver adds only to the last history, so there is nothing to wait for in a named one.
-  if (moment.history === undefined) {
+  const last = catalog.contents.ranges.at(-1);
+  // The archiver adds only to the last history, so there is nothing to wait for in an earlier one.
+  if (moment.history === undefined || moment.history === (last && numberOf(last.history))) {
     interruption.begin();
     try {
       await runStep(output, 'waiting for the archive', () => catchUp(catalog, context));
