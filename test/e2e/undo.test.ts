@@ -1,10 +1,12 @@
 /** `omnikv undo` finds the flush, takes back only that, and never guesses for a script. */
 
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, mkdirSync } from 'node:fs';
+import { appendFileSync, mkdirSync, symlinkSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { commandLine } from '../../src/core/base/text.js';
+import { openCatalog } from '../../src/core/tools/archive/index.js';
+import { storePointer } from '../../src/core/tools/archive/successor-places.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -75,6 +77,13 @@ it('waits for a flush that the archive lacks, and never proposes an older state 
     added: 1,
     removed: 0,
   });
+});
+
+it("finds the cluster's own archive in a location that continues after a restore", async () => {
+  const clusterId = (await openCatalog(archive)).clusterId!;
+  await storePointer(cluster.path('continued'), { clusterId, isBeside: false }, {});
+  symlinkSync(archive, cluster.path('continued', clusterId));
+  expect(await cluster.json('undo', 'continued', '--dry-run')).toMatchObject({ added: 1 });
 });
 
 it('gives a script the command with the moment, which leaves the other databases alone', async () => {

@@ -6,6 +6,7 @@ import type { Client } from '../../core/runtime/client/index.js';
 import {
   archiveSource,
   awaitArchive,
+  findContinuation,
   findFlushAt,
   findRecentFlushes,
   formatTime,
@@ -48,8 +49,9 @@ const LISTED_COUNT = 10;
 
 /** `answer` has the fields that the command adds to its JSON result. */
 export async function openUndoSource(
-  context: UndoContext,
+  given: UndoContext,
 ): Promise<{ readonly data: ImportData; readonly answer: JsonObject }> {
+  const context = await withOwnArchive(given);
   const { flags, output, interruption } = context;
   const catalog = await openCatalog(context.source, context.key, flags.cluster);
   checkCluster(catalog, context);
@@ -84,6 +86,13 @@ export async function openUndoSource(
     output,
   );
   return { data, answer: { ...answer, databases: data.scope.databases } };
+}
+
+/** After a restore, the location has several archives, and an undo can use only the cluster's own. */
+async function withOwnArchive(context: UndoContext): Promise<UndoContext> {
+  if (context.flags.cluster !== undefined) return context;
+  const place = await findContinuation(context.source, context.cluster.clusterId);
+  return { ...context, source: place ?? context.source };
 }
 
 /** A flush leaves the other databases and all function libraries alone, and so does its undo (Y34). */

@@ -27,4 +27,5 @@ export {
   indexAfterLastFlush,
   type Flush,
 } from './recent-flushes.js';
+export { findContinuation } from './successor-places.js';
 export type { ArchiveEvent, GapCause } from './write/context.js';
