@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { ArchiverProcess } from '../support/archiver-process.js';
@@ -52,4 +53,21 @@ it('lists two archives, and forgets the one that an admin names', async () => {
   await cluster.ok('restart');
   const archives = [{ location: { path: next } }];
   expect(await cluster.json('status')).toMatchObject({ archive: { archives } });
+});
+
+it('counts a gap if the location was emptied while its archiver was stopped (Y27)', async () => {
+  const cluster = new TempCluster('c');
+  onTestFinished(() => cluster.dispose());
+  await cluster.ok('init', '--nodes', '1');
+  await cluster.ok('start');
+  const location = cluster.path('../archive');
+  for (const gaps of ['no gaps', '1 gap']) {
+    rmSync(location, { recursive: true, force: true });
+    const archiver = new ArchiverProcess(location, ['--dir', cluster.directory]);
+    onTestFinished(async () => void (await archiver.stop()));
+    await archiver.upToDate();
+    expect(await cluster.ok('status')).toContain(gaps);
+    expect(archiver.output.includes('its earlier archive is lost')).toBe(gaps === '1 gap');
+    await archiver.stop('SIGTERM');
+  }
 });

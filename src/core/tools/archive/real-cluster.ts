@@ -4,6 +4,7 @@ import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { SNAPSHOT_PIECE_BYTES } from '../../base/limits.js';
 import { withIo } from '../../io/storage/format/storage-errors.js';
 import type { ArchiveName, ArchiveReport } from '../../logic/wire/client-messages.js';
+import type { NodeStatus } from '../../logic/wire/node-status.js';
 import { unpackEntries } from '../../logic/wire/packed-entries.js';
 import type { AnswerTo } from '../../logic/wire/requests.js';
 import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
@@ -68,11 +69,21 @@ export class RealCluster implements ArchivedCluster {
   }
 
   *readLog(fromIdx: number): Task<LogPage> {
+    const page = yield* this.#withClient((client) => this.#read(client, fromIdx));
+    return { ...page, connectionCount: this.#connectionCount };
+  }
+
+  *recall() {
+    const { json } = yield* this.#withClient((client) => client.send({ kind: 'status' }));
+    const { archive } = JSON.parse(json) as NodeStatus;
+    return archive?.archives?.find(({ id }) => id === this.#archive.id);
+  }
+
+  *#withClient<Result>(use: (client: Client) => Promise<Result>): Task<Result> {
     const onConnected = (): void => void (this.#connectionCount += 1);
     try {
       this.#client ??= connectToCluster(this.#location, { signal: this.#signal, onConnected });
-      const page = yield* awaited(this.#read(yield* awaited(this.#client), fromIdx));
-      return { ...page, connectionCount: this.#connectionCount };
+      return yield* awaited(use(yield* awaited(this.#client)));
     } catch (error) {
       // A new client finds the nodes that were added to the directory meanwhile.
       this.close();

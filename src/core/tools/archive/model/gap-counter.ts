@@ -19,6 +19,11 @@ export class GapCounter {
     if (stranded !== undefined) this.#losses.push({ untilMs: stranded.toMs, count: 1 });
   }
 
+  /** The store has lost everything up to that time, and `gapCount` earlier gaps with it. */
+  noteEmptied(untilMs: number, gapCount: number): void {
+    this.#losses.push({ untilMs, count: 1 + gapCount });
+  }
+
   /** Returns true if the loss has cost the beginning of a range within the kept time. */
   noteLoss(before: Contents, after: Contents, sinceMs: number): boolean {
     const untilMs = Math.max(...before.ranges.map((range) => lostUntil(range, after.ranges)));

@@ -1,6 +1,7 @@
 /** What an archive's writer and readers need from their surroundings, real or simulated. */
 
 import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
+import type { ReportedArchive } from '../../../logic/wire/node-status.js';
 import type { StoredObject } from '../../object-store/store.js';
 
 /**
@@ -57,6 +58,8 @@ export interface ArchivedCluster {
   readLog(fromIdx: number): Task<LogPage>;
   /** Opens a new snapshot with every acknowledged write. */
   openSnapshot(): Task<Source & { readonly snapshotIdx: number }>;
+  /** What a node remembers of this archive's last report. */
+  recall?(): Task<Pick<ReportedArchive, 'ageMs' | 'gapCount'> | undefined>;
   /** Never throws. The nodes recognize the archive by its `histories` if its host changes (Y39). */
   report(report: ArchiveReport, hasFailedAssertion?: boolean, histories?: readonly string[]): Task;
 }

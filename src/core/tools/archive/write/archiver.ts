@@ -210,10 +210,11 @@ export class Archiver {
 
   /** Returns true if more can be copied at once. */
   *#copy(): Task<boolean> {
-    const copier = this.#copier;
+    const [copier, watch] = [this.#copier, this.#watch];
     this.#endBrokenHistory();
     let hasMore = false;
     const fetch = function* (): Task {
+      yield* watch.checkEmptied();
       hasMore = yield* copier.fetch();
     };
     // The last writes of a cluster that is lost must not stay in memory.

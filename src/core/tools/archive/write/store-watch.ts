@@ -5,7 +5,7 @@
  * that the latest state needs, so their cost does not grow with --keep (Y26).
  */
 
-import { lastTimeOf, lossesOf } from '../model/contents.js';
+import { lastTimeOf, lossesOf, objectsOf } from '../model/contents.js';
 import { GapCounter } from '../model/gap-counter.js';
 import { firstNeededName } from '../model/plan-upkeep.js';
 import type { Task } from '../model/ports.js';
@@ -26,6 +26,8 @@ export class StoreWatch {
   #lossCount = 0;
   #pauseMs: number;
   #isFailing = false;
+  /** Set if the store was empty at the start, until the nodes have said whether it was new. */
+  #mayBeEmptied = false;
   /** The catalog's `listedCount` at `#answeredAtMs`. */
   #listedCount = 0;
   /** These three are readings of the monotonic clock. */
@@ -45,6 +47,7 @@ export class StoreWatch {
   begin(): void {
     const { catalog, host, maxBytes } = this.#context;
     this.#listedAtMs = this.#listedAllAtMs = host.nowMs();
+    this.#mayBeEmptied = objectsOf(catalog.contents).length === 0;
     catalog.onLoss = ({ problem, objects, before }) => {
       const sinceMs = this.#owner.keptSinceMs();
       this.#lossCount += 1;
@@ -56,6 +59,17 @@ export class StoreWatch {
     // An interrupted deletion for --max-size also leaves recent log objects without a snapshot.
     if (maxBytes === Infinity) this.#gaps.noteStranded(catalog.contents);
     for (const problem of lossesOf(catalog.contents)) this.#owner.onLoss(problem);
+  }
+
+  /** Only the nodes know that an empty store has held an archive, until the next report (Y27). */
+  *checkEmptied(): Task {
+    const { catalog, cluster, host, keepMs } = this.#context;
+    if (!this.#mayBeEmptied || cluster.recall === undefined) return;
+    const { ageMs = null, gapCount } = (yield* cluster.recall()) ?? {};
+    this.#mayBeEmptied = false;
+    if (ageMs === null || ageMs >= keepMs) return;
+    this.#gaps.noteEmptied(host.wallMs() - ageMs, gapCount ?? 0);
+    this.#owner.onLoss(`${catalog.store.location} is empty, so its earlier archive is lost`);
   }
 
   /** Is called after each `listMs`. */
