@@ -12,7 +12,9 @@ export class EnrollingMember {
     audit: { around: (_actor, _entry, work) => work() },
     random: { bytes: (length) => new Uint8Array(length) },
     requests: {
-      readState: async () => this.log.state,
+      // As on a follower, to which the leader sends the state without the users.
+      readState: async () => ({ ...this.log.state, users: undefined }),
+      readUsers: async () => this.log.state.users ?? [],
       change: async (change) => this.log.change(change),
     },
     invitations: {

@@ -21,7 +21,7 @@ import type { OwnRequests } from './own-requests.js';
 export interface EnrolmentServiceOptions {
   /** Derived from the token. */
   readonly key: Uint8Array;
-  readonly requests: Pick<OwnRequests, 'readState' | 'change'>;
+  readonly requests: Pick<OwnRequests, 'readState' | 'readUsers' | 'change'>;
   readonly invitations: Pick<Invitations, 'create'>;
   readonly random: Pick<Random, 'bytes'>;
   readonly audit: Pick<AuditLog, 'around'>;
@@ -63,7 +63,8 @@ export class EnrolmentService implements PskService {
   /** Revokes the name's earlier credential and invitations, so that neither piles up. */
   async #release(name: string): Promise<void> {
     const { requests } = this.#options;
-    const { grants, invitations, users = [] } = await requests.readState();
+    const { grants, invitations } = await requests.readState();
+    const users = await requests.readUsers();
     if (users.some((user) => user.name === name)) {
       throw new OmnikvError('OMNIKV_NOT_ALLOWED', `a Redis user has the name ${name}`, {
         suggestions: [`If no application needs that user, run omnikv access revoke ${name}.`],

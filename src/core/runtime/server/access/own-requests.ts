@@ -2,7 +2,7 @@
 
 import { assert } from '../../../base/assert.js';
 import { OmnikvError } from '../../../base/errors.js';
-import type { AccessState } from '../../../logic/kv/model/access.js';
+import type { AccessState, User } from '../../../logic/kv/model/access.js';
 import { denialError } from '../../../logic/kv/model/denials.js';
 import { NONCE_BYTES } from '../../../logic/kv/model/nonce.js';
 import type { AccessChange } from '../../../logic/kv/operations/access.js';
@@ -53,6 +53,13 @@ export class OwnRequests {
     const answer = await this.#send({ kind: 'authorityState' });
     assert(answer.kind === 'authorityState', 'a response has the kind of its request');
     return { ...answer.state, authority: answer.authority };
+  }
+
+  /** A state that the leader has sent to a follower has no Redis users, so they need their own read. */
+  async readUsers(): Promise<readonly User[]> {
+    const answer = await this.#send({ kind: 'users' });
+    assert(answer.kind === 'users', 'a response has the kind of its request');
+    return answer.users;
   }
 
   /** Rejects with an `OmnikvError` if the change was not served, or was denied. */
