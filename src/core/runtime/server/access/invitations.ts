@@ -35,6 +35,7 @@ import type { AuditLog } from '../../../io/platform/audit-log.js';
 import { detailsOfOffer } from '../../../logic/wire/audit-details.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import type { Replica } from '../../replica/replica.js';
+import type { LogThrottle } from '../../../io/transport/log-throttle.js';
 import type { PskService } from '../../../io/transport/port/psk-service.js';
 import type { NewInvitation } from '../../../logic/wire/client-messages.js';
 import type { AddressBook } from './address-book.js';
@@ -55,6 +56,8 @@ export interface InvitationsOptions {
   readonly timing: Timing;
   readonly wallMs: () => number;
   readonly logger: Logger;
+  /** The holder of a used or revoked invitation can fail as often as it likes (N56). */
+  readonly warnings: Pick<LogThrottle, 'warn'>;
   readonly audit: Pick<AuditLog, 'around'>;
 }
 
@@ -121,7 +124,8 @@ export class Invitations implements PskService {
       );
       return welcomeCodec.encode(welcome);
     } catch (error) {
-      this.#options.logger.warn('invitation-rejected', { invitation: id, reason: reasonOf(error) });
+      const fields = { invitation: id, reason: reasonOf(error) };
+      this.#options.warnings.warn('invitation', 'invitation-rejected', fields);
       throw error;
     }
   }

@@ -27,6 +27,7 @@ import type { StateMachine } from '../../replica/ports/state-machine.js';
 import type { Replica } from '../../replica/replica.js';
 import type { Refusal } from '../../replica/requests/request.js';
 import type { GateDecision } from '../../../io/transport/access-gate.js';
+import { LogThrottle } from '../../../io/transport/log-throttle.js';
 import type { PeerLinks } from '../../../io/transport/peer-links.js';
 import { decodeAnnouncement, encodeAnnouncement } from '../../../logic/wire/announcement-codec.js';
 import type { MemberAddress } from '../../../logic/wire/client-messages.js';
@@ -119,6 +120,7 @@ export class NodeAccess {
       timing: { tickMs, electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout },
       wallMs: () => Date.now(),
       logger,
+      warnings: new LogThrottle(logger, nodeClock),
       audit: new AuditLog(logger, nodeClock),
     });
   }

@@ -28,6 +28,7 @@ import { nodeScheduler } from '../../../io/platform/node/node-scheduler.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import type { GateDecision } from '../../../io/transport/access-gate.js';
+import { LogThrottle } from '../../../io/transport/log-throttle.js';
 import type { CallService, NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
 import { formerHolders } from '../../../logic/kv/execute/execute-authority.js';
 import {
@@ -130,10 +131,11 @@ export class NodeAuthority {
       onSighting: (sighting) => this.#report(sighting),
     });
     const audit = new AuditLog(logger, nodeClock);
+    const warnings = new LogThrottle(logger, nodeClock);
     const configuration = () => replica.configuration;
     this.services = [
       new KeyService({ clusterId, state, configuration, directory, audit }),
-      new Renewals({ clusterId, requests, directory, logger, audit }),
+      new Renewals({ clusterId, requests, directory, warnings, audit }),
       this.#buildSuccessorRenewals(audit),
     ];
   }

@@ -18,7 +18,7 @@ import {
   type RenewalAnswer,
 } from '../../../io/certificates/index.js';
 import type { AuditLog } from '../../../io/platform/audit-log.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
+import type { LogThrottle } from '../../../io/transport/log-throttle.js';
 import type { CallService, ServiceCaller } from '../../../io/transport/port/node-service.js';
 import { renewalOf, trustedIn, type PublicAuthority } from '../../../logic/kv/model/authority.js';
 import { denialError } from '../../../logic/kv/model/denials.js';
@@ -29,7 +29,8 @@ export interface RenewalsOptions {
   readonly clusterId: string;
   readonly requests: Pick<OwnRequests, 'readAuthority' | 'change'>;
   readonly directory: Pick<AuthorityDirectory, 'keyOf'>;
-  readonly logger: Logger;
+  /** Any client can repeat a renewal, and must not push the audit lines out of the log with it (N56). */
+  readonly warnings: Pick<LogThrottle, 'warn'>;
   readonly audit: Pick<AuditLog, 'around'>;
 }
 
@@ -55,7 +56,7 @@ export class Renewals implements CallService {
   }
 
   async #renew(caller: ServiceCaller): Promise<RenewalAnswer> {
-    const { clusterId, requests, logger } = this.#options;
+    const { clusterId, requests, warnings } = this.#options;
     const { identity } = caller;
     const { serial } = identity;
     const who = describeIdentity(identity);
@@ -79,7 +80,8 @@ export class Renewals implements CallService {
     const keyHash = keyIdOf(caller.publicKey);
     const known = renewalOf(rotation, serial);
     if (known !== undefined && known.keyHash !== keyHash) {
-      logger.warn('renewal-rejected', { credential: who, reason: 'it has another key' });
+      const reason = 'it has another key';
+      warnings.warn('renewal', 'renewal-rejected', { credential: who, reason });
       throw denialError('otherKey');
     }
     const about = { nextId: next.id, serial };
@@ -88,7 +90,6 @@ export class Renewals implements CallService {
     if (identity.issuer !== next.name)
       return { ...answer, certificate: await this.#issue(caller, next) };
     await requests.change({ kind: 'authority', step: { kind: 'renewed', ...about } });
-    logger.info('credential-renewed', { credential: who });
     return answer;
   }
 
