@@ -27,3 +27,11 @@ it('the guide describes each value', () => {
   expect(names.filter((name) => !guide.includes(`\`${name}\``))).toEqual([]);
   expect(names).toContain('archive.url');
 });
+
+it('only the budget of a single node lets its unready pod be evicted at any time', () => {
+  const nodes = readRoot('deploy/helm/templates/nodes.yaml');
+  expect(nodes).toMatch(
+    /if eq \(int \.Values\.replicas\) 1 }}[^{]*unhealthyPodEvictionPolicy: AlwaysAllow/,
+  );
+  expect(readRoot('deploy/kubernetes.yaml')).not.toContain('AlwaysAllow');
+});

@@ -48,6 +48,11 @@ metadata:
     {{- include "omnikv.labels" (list . $name) | nindent 4 }}
 spec:
   maxUnavailable: 1
+  {{- if eq (int .Values.replicas) 1 }}
+  # By default, a budget that needs no healthy pod rejects the eviction of an unready one, so no
+  # update could repair it. A single pod has no quorum to protect.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  {{- end }}
   selector:
     matchLabels:
       app.kubernetes.io/name: {{ quote $name }}
