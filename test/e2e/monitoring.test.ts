@@ -81,6 +81,7 @@ describe('the metrics', () => {
     // This one needs a restored cluster. test/long/alerts.test.ts has one.
     wanted.delete('omnikv_successor_running');
     // These need an archiver. test/long/alerts.test.ts has one.
+    wanted.delete('omnikv_archive_age_seconds');
     wanted.delete('omnikv_archive_gaps');
     wanted.delete('omnikv_archive_error');
     let missing: string[] = [];
