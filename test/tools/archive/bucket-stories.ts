@@ -94,6 +94,24 @@ export const BUCKET_STORIES = {
     assert.ok(s.names('').every((name) => !s.store.cold.has(name)));
   },
 
+  'continues a wholly cold archive only if the nodes remember it (Y29)'(s: Scenario) {
+    const first = s.start();
+    s.write(3);
+    first.isAlive = false;
+    for (const name of s.names('')) s.store.cold.add(name);
+    const names = s.names('');
+    assert.throws(() => s.start({ keepMs: 1_000 }), /may be the archive of another cluster/);
+    assert.deepEqual(s.names(''), names);
+    s.start({
+      *recall() {
+        yield 1;
+        return { ageMs: 1_000, gapCount: 0 };
+      },
+    });
+    s.write(3);
+    s.assertLatest();
+  },
+
   'places a recent time although the objects before it are cold'(s: Scenario) {
     s.start({ keepMs: 200_000 });
     while (s.names('.snapshot').length < 2) s.write(1);

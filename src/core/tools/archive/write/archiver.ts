@@ -206,6 +206,18 @@ export class Archiver {
     const owner = catalog.clusterId ?? pointers[0]?.clusterId;
     if (owner !== undefined)
       throw new ForeignArchiveError(location, { owner, pointers }, cluster.clusterId);
+    if (objectsOf(catalog.contents).some(({ isCold }) => isCold)) yield* this.#requireKnown();
+  }
+
+  /** Cold objects do not tell their cluster, and those of another one must not be pruned (Y29). */
+  *#requireKnown(): Task {
+    const { catalog, cluster } = this.#context;
+    const { ageMs = null } = (cluster.recall && (yield* cluster.recall())) ?? {};
+    if (ageMs !== null) return;
+    const message = `${catalog.store.location} may be the archive of another cluster: its objects are in cold storage, and the nodes do not know it`;
+    throw new OmnikvError('OMNIKV_USAGE', message, {
+      suggestions: ['Thaw its newest snapshot, or name a new location.'],
+    });
   }
 
   /** Returns true if more can be copied at once. */

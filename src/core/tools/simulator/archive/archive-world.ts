@@ -25,6 +25,8 @@ export interface SimulatedProcess {
 
 export interface ArchiverPlan extends Omit<Context, 'cluster' | 'catalog' | 'host'> {
   readonly onReport: (report: ArchiveReport, client: StoreClient) => void;
+  /** What the nodes remember of the archive. By default they remember nothing. */
+  readonly recall?: Context['cluster']['recall'];
 }
 
 const SHORTEST_LOG = [
@@ -62,6 +64,7 @@ export class ArchiveWorld {
         clusterId: cluster.clusterId,
         readLog: (fromIdx) => cluster.readLog(fromIdx),
         openSnapshot: () => cluster.openSnapshot(),
+        ...(plan.recall && { recall: plan.recall }),
         *report(report) {
           plan.onReport(report, client);
           yield 1;
