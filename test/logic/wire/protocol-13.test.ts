@@ -1,0 +1,216 @@
+/**
+ * The bytes that protocol 13 added keep their meaning. So do the encodings of feature level 7 that the
+ * cluster in `test/fixtures/level-7` did not use.
+ */
+
+import { describe, expect, it } from 'vitest';
+
+import { decodeAll } from '../../../src/core/base/codec/decoded.js';
+import * as renewal from '../../../src/core/io/certificates/renewal.js';
+import * as founding from '../../../src/core/io/founding/index.js';
+import { accessStateField, type AccessState } from '../../../src/core/logic/kv/model/access.js';
+import type { AuthorityState } from '../../../src/core/logic/kv/model/authority.js';
+import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
+import {
+  decodeCommand,
+  encodeCommand,
+} from '../../../src/core/logic/kv/operations/command-codec.js';
+import type { Command } from '../../../src/core/logic/kv/operations/command.js';
+import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
+import { flusherOf, flushNoteOf } from '../../../src/core/logic/kv/redis/flush-note.js';
+import { decodeZoneNotice, encodeZoneNotice } from '../../../src/core/logic/wire/zone-codec.js';
+import {
+  keyAnswerCodec,
+  keyRequestCodec,
+} from '../../../src/core/runtime/server/authority/key-service.js';
+import {
+  claimCodec,
+  successorCodec,
+} from '../../../src/core/runtime/server/succession/messages.js';
+import { readRoot } from '../../style/sources.js';
+import { encodeEffects } from '../kv/redis/redis-state.js';
+import { bodyOf, valueOf } from './frames.js';
+import { reply, request, written, type Sample } from './protocol-samples.js';
+
+const WALL_MS = 1_800_000_000_000;
+const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
+const ADDRESS = 'db1.example:16664';
+const CURRENT = { id: 'a'.repeat(64), name: 'omnikv old', certificate: 'old certificate' };
+const NEXT = { id: 'b'.repeat(64), name: 'omnikv new', certificate: 'new certificate' };
+const KEY_HASH = 'c'.repeat(64);
+const OFFER = {
+  role: 'writer',
+  name: 'shop',
+  prefix: 'shop:',
+  prefixes: ['shop:', 'é:'],
+} as const;
+const USER = { ...OFFER, db: 4, isFlushDenied: true } as const;
+const PASSWORD_HASH = '01'.repeat(32);
+const SALT = '02'.repeat(16);
+const ACCESS = {
+  lastPid: 2,
+  nodes: [],
+  grants: [{ ...OFFER, serial: 20, sinceMs: WALL_MS }],
+  invitations: [],
+};
+const AUTHORITY: AuthorityState = {
+  phase: { idx: 900, name: 'both', current: CURRENT, next: NEXT },
+  confirmed: [1, 2],
+  rotation: {
+    startedAtMs: WALL_MS,
+    isReady: true,
+    renewals: [
+      { serial: 20, keyHash: KEY_HASH, status: 'issued', idx: 903 },
+      { serial: 21, keyHash: KEY_HASH, status: 'renewed', idx: 904 },
+      { serial: 22, keyHash: KEY_HASH, status: 'lapsed', idx: 905 },
+    ],
+    nextKeyHolders: { pids: [1, 2], abovePid: 4 },
+  },
+  keyHolders: { pids: [1], abovePid: 3 },
+  retired: ['d'.repeat(64)],
+  inheritedId: CURRENT.id,
+  droppedNext: { id: 'e'.repeat(64), name: 'omnikv dropped', certificate: 'dropped certificate' },
+};
+
+function zoneNotice(zone: string | undefined): Sample {
+  const decode = (frame: Uint8Array) => valueOf(decodeZoneNotice(bodyOf(frame)));
+  return { value: { zone }, bytes: encodeZoneNotice({ zone }), decode };
+}
+
+function payload<T>(
+  codec: { encode(value: T): Uint8Array; decode(bytes: Uint8Array): T },
+  value: NoInfer<T>,
+): Sample {
+  return { value, bytes: codec.encode(value), decode: (bytes) => codec.decode(bytes) };
+}
+
+function accessEntry(change: AccessChange): Sample {
+  const operation = { kind: 'access', change } as const;
+  const value: Command = { kind: 'request', sessionId: 7, sequence: 8, operation };
+  return { value, bytes: encodeCommand(value), decode: (bytes) => valueOf(decodeCommand(bytes)) };
+}
+
+function accessState(value: AccessState): Sample {
+  return {
+    value,
+    bytes: written((writer) => accessStateField.write(writer, value)),
+    decode: (bytes) => valueOf(decodeAll(bytes, (reader) => accessStateField.read(reader))),
+  };
+}
+
+const PROTOCOL_SAMPLES: Readonly<Record<string, Sample>> = {
+  zone: zoneNotice('east'),
+  noZone: zoneNotice(undefined),
+  finishUpgrade: request({ kind: 'finishUpgrade', level: 7 }),
+  abandon: request({ kind: 'abandon', ends: 5, survivors: [3, 4], isCheck: false }),
+  abandonCheck: request({ kind: 'abandon', ends: 5, survivors: [3, 4], isCheck: true }),
+  gatewayAssertions: request({
+    kind: 'gatewayAssertions',
+    notice: { host: 'app.example', place: '6379', failureCount: 2 },
+  }),
+  archiveAssertion: request({ kind: 'archiveAssertion' }),
+  authorityState: request({ kind: 'authorityState' }),
+  openRotation: reply({ kind: 'authorityState', state: ACCESS, authority: AUTHORITY }),
+  neverRotated: reply({ kind: 'authorityState', state: ACCESS, authority: undefined }),
+  rotateAuthority: request({ kind: 'rotateAuthority', phaseIdx: 900 }),
+  renewalStatus: request({ kind: 'renewalStatus' }),
+  awaitedRenewal: reply({ kind: 'renewalStatus', phaseIdx: 900, isAwaited: true }),
+  inviteWithPrefixes: request({
+    kind: 'invite',
+    id: '0123456789abcdef',
+    offer: OFFER,
+    validForMs: 60_000,
+  }),
+  gatewayClients: request({
+    kind: 'gatewayClients',
+    notice: {
+      gateway: 'app.example:6379',
+      clients: [
+        {
+          name: 'worker',
+          user: 'shop',
+          host: '192.0.2.1',
+          connectionCount: 3,
+          commandsPerSecond: 700,
+          inputBytesPerSecond: 8_000,
+          outputBytesPerSecond: 90_000,
+        },
+      ],
+    },
+  }),
+  namedArchiveReport: request({
+    kind: 'namedArchiveReport',
+    name: {
+      id: '0a1b2c3d',
+      location: { path: 's3://backups/shop', host: 'db1.example', isEncrypted: true },
+      histories: ['e7626845', '072725cb'],
+    },
+    report: { keepFromIdx: 900, ageMs: 250, windowStartMs: WALL_MS, gapCount: 2, error: 'full' },
+  }),
+  dropArchive: request({ kind: 'dropArchive', id: '0a1b2c3d' }),
+  dropAllArchives: request({ kind: 'dropArchive', id: undefined }),
+  successorClaim: payload(claimCodec, { address: ADDRESS, ageMs: 250 }),
+  strangerClaim: payload(claimCodec, { address: ADDRESS, ageMs: undefined }),
+  successor: payload(successorCodec, { clusterId: CLUSTER_ID, address: ADDRESS, ageMs: 250 }),
+  keyRequest: payload(keyRequestCodec, NEXT.id),
+  keyAnswer: payload(keyAnswerCodec, 'text in place of a key'),
+  noKey: payload(keyAnswerCodec, undefined),
+  renewalRequest: payload(renewal.renewalRequestCodec, {}),
+  successorRenewalRequest: payload(renewal.successorRequestCodec, { clusterId: CLUSTER_ID }),
+  renewalAnswer: payload(renewal.renewalAnswerCodec, {
+    certificate: 'client certificate',
+    authorities: [CURRENT.certificate, NEXT.certificate],
+    isRotating: true,
+  }),
+  enrolmentRequest: payload(founding.enrolmentRequestCodec, { name: 'omnikv-smoke-test' }),
+  enrolmentResponse: payload(founding.enrolmentResponseCodec, { invitation: 'an invitation' }),
+  damagedNode: payload(founding.damagedNodeCodec, {
+    clusterId: CLUSTER_ID,
+    pid: 2,
+    address: ADDRESS,
+  }),
+  damageInvited: payload(founding.damageAnswerCodec, { kind: 'invited', text: 'an invitation' }),
+  damageWait: payload(founding.damageAnswerCodec, { kind: 'wait', text: 'no leader' }),
+  damageRejected: payload(founding.damageAnswerCodec, { kind: 'rejected', text: 'no member' }),
+};
+
+const LEVEL_SAMPLES: Readonly<Record<string, Sample>> = {
+  userWithPrefixes: accessEntry({
+    kind: 'password',
+    user: USER,
+    passwordHash: PASSWORD_HASH,
+    nowMs: WALL_MS,
+  }),
+  stateWithUserAndAuthority: accessState({
+    ...ACCESS,
+    users: [{ ...USER, serial: 30, sinceMs: WALL_MS, passwordHash: PASSWORD_HASH, salt: SALT }],
+    authority: AUTHORITY,
+  }),
+  flushNoteOfUser: {
+    value: [{ user: 'shop' }, undefined],
+    bytes: encodeEffects(flushNoteOf({ userName: 'shop' })),
+    decode: (bytes) => Array.from(readEffects(bytes), flusherOf),
+  },
+};
+
+describe.each([
+  ['protocol-13.txt', PROTOCOL_SAMPLES],
+  ['level-7/encodings.txt', LEVEL_SAMPLES],
+])('%s', (file, samples) => {
+  const recordedLines = () => readRoot(`test/fixtures/${file}`).trim().split('\n');
+
+  it('has the bytes to which every sample encodes', () => {
+    const lines = Object.entries(samples).map(
+      ([name, { bytes }]) => `${name} ${Buffer.from(bytes).toString('hex')}`,
+    );
+    expect(lines).toEqual(recordedLines());
+  });
+
+  it('decodes to the same values', () => {
+    for (const line of recordedLines()) {
+      const [name, hex] = line.split(' ') as [string, string];
+      const { value, decode } = samples[name]!;
+      expect(decode(Uint8Array.from(Buffer.from(hex, 'hex'))), name).toEqual(value);
+    }
+  });
+});
