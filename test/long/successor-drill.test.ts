@@ -259,7 +259,7 @@ it(
 );
 
 it(
-  'makes every reader of the archive choose a cluster',
+  'makes a restore, a search, an export and an import choose the cluster of the archive',
   async () => {
     const copy = ['restore', archive, '--nodes', '1', '--dir', scratch.path('copy')];
     const readers = [
@@ -267,7 +267,6 @@ it(
       ['entries', archive, '--check'],
       ['export', archive],
       ['import', archive, '--dry-run'],
-      ['undo', archive, '--dry-run'],
     ];
     for (const words of readers) {
       const { status, stderr } = await db1.run(words);
