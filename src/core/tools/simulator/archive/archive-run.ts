@@ -12,6 +12,7 @@
 import { crc32 } from '../../../base/codec/checksum.js';
 import { errorIdOf, reasonOf } from '../../../base/errors.js';
 import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
+import { mayChangeData } from '../../archive/model/changes-data.js';
 import { numberOf } from '../../archive/model/names.js';
 import { latestPlace, type Moment } from '../../archive/model/plan-restore.js';
 import type { Task } from '../../archive/model/ports.js';
@@ -116,12 +117,18 @@ export class ArchiveRun {
       if (isUndone) continue;
       try {
         const place = atOnce(placeTime(catalog, { kind: 'at', timeMs }));
-        if (place.idx !== idx)
+        if (place.idx !== idx && !this.#isEquivalent(place.idx, idx))
           throw new InvariantViolation(46, `${timeMs} is placed at index ${place.idx}, not ${idx}`);
       } catch (error) {
         if (errorIdOf(error) === undefined) throw error;
       }
     }
+  }
+
+  /** If the clocks disagree, `--at` may choose among other places between which no write lies (Y23). */
+  #isEquivalent(otherIdx: number, idx: number): boolean {
+    const between = this.#world.cluster.log.slice(Math.min(otherIdx, idx), Math.max(otherIdx, idx));
+    return this.#met.has('wrongClock') && between.length > 0 && !between.some(mayChangeData);
   }
 
   #inject(fault: Fault): void {
@@ -198,7 +205,10 @@ export class ArchiveRun {
       const isRight =
         cluster.digests.has(digest) &&
         (moment.kind !== 'before' || stateMachine.appliedIdx === moment.idx) &&
-        (moment.kind !== 'at' || instant.isUndone || digest === instant.digest);
+        (moment.kind !== 'at' ||
+          instant.isUndone ||
+          digest === instant.digest ||
+          this.#isEquivalent(stateMachine.appliedIdx, instant.idx));
       const what = `${JSON.stringify(moment)} gives a wrong state at index ${stateMachine.appliedIdx}`;
       if (!isRight) throw new InvariantViolation(46, what);
       this.#options.onMark?.('archive restored');
