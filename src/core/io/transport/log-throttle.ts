@@ -2,7 +2,8 @@
  * Logs at most one warning per minute for each source of bad input (N5), so that a broken peer
  * cannot fill the log. The next warning reports how many were suppressed.
  *
- * A source is a pid or one of a few fixed names, never text from the wire, so the map stays small.
+ * A source is a fixed name, or an id that the cluster has issued. It is never text that a caller
+ * can choose, so the map stays small.
  */
 
 import { BAD_INPUT_LOG_INTERVAL_MS } from '../../base/limits.js';

@@ -125,7 +125,8 @@ export class Invitations implements PskService {
       return welcomeCodec.encode(welcome);
     } catch (error) {
       const fields = { invitation: id, reason: reasonOf(error) };
-      this.#options.warnings.warn('invitation', 'invitation-rejected', fields);
+      // The caller has proved this invitation's key, so it cannot hide another one's warning.
+      this.#options.warnings.warn(id, 'invitation-rejected', fields);
       throw error;
     }
   }
