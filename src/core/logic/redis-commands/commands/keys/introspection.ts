@@ -19,7 +19,7 @@ import { encodingOf } from '../common/encodings.js';
 const OBJECT_HELP = [
   'OBJECT ENCODING <key>: the encoding that Redis would choose for the value by default.',
   'OBJECT REFCOUNT <key>: 1 for a key that exists.',
-  'OBJECT FREQ and OBJECT IDLETIME fail, because omnikv does not record reads.',
+  'OBJECT FREQ and OBJECT IDLETIME fail, because omnikv does not report how keys are used.',
 ];
 const MEMORY_HELP = [
   'MEMORY USAGE <key> [SAMPLES <count>]: the bytes that the key counts under the quota.',
@@ -61,7 +61,7 @@ function object(args: ArgumentCursor, context: Context): Reply {
   if (subcommand === 'encoding') return encodingOf(context, value);
   if (subcommand === 'refcount') return 1;
   throw new CommandError(
-    `ERR omnikv does not record reads, so OBJECT ${subcommand.toUpperCase()} is not supported`,
+    `ERR omnikv does not report how keys are used, so OBJECT ${subcommand.toUpperCase()} is not supported`,
   );
 }
 
