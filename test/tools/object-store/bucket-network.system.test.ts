@@ -28,10 +28,10 @@ function certificateFor(subject: string) {
 }
 
 const TLS = certificateFor('IP:127.0.0.1');
-const LOGIN = `Basic ${Buffer.from('user:hush@1').toString('base64')}`;
+const LOGIN = `Basic ${Buffer.from('user:hush@1%zz').toString('base64')}`;
 
 /** Sets both variables, and returns the ports that the proxy has been asked for. */
-async function useProxy(login = 'user:hush%401'): Promise<number[]> {
+async function useProxy(login = 'user:hush%401%25zz'): Promise<number[]> {
   const ports: number[] = [];
   const isAllowed = ({ headers }: IncomingMessage) => headers['proxy-authorization'] === LOGIN;
   const server = createServer((request, response) => {
@@ -106,6 +106,13 @@ it.each([undefined, TLS])(
     await expect(storeAndRead()).rejects.toThrow(/the proxy http:\/\/localhost:\d+ answers 407/);
   },
 );
+
+it.each([undefined, TLS])("a proxy's password may have a bare percent sign (%#)", async (tls) => {
+  await useBucket(tls);
+  const ports = await useProxy('user:hush%401%zz');
+  await storeAndRead();
+  expect(ports).not.toEqual([]);
+});
 
 it("a certificate for the proxy's name does not pass for the bucket's", async () => {
   await useBucket(certificateFor('DNS:localhost'));

@@ -1,6 +1,7 @@
 /** Chooses the proxy for a URL from the variables that curl and AWS's command line follow. */
 
 import { BlockList, isIP } from 'node:net';
+import { unescape as decodeLeniently } from 'node:querystring';
 
 import { StoreError } from './store.js';
 
@@ -18,13 +19,20 @@ export function proxyFor(target: URL, environment: Environment): URL | undefined
   if (value === '' || exceptions.split(/[\s,]+/).some((each) => matches(target, each)))
     return undefined;
   const url = value.includes('://') ? value : `http://${value}`;
-  if (/^https?:/i.test(url) && URL.canParse(url)) return new URL(url);
+  if (/^https?:/i.test(url) && URL.canParse(url)) return withEncodedLogin(new URL(url));
   // The message omits the value, which may contain a password.
   throw new StoreError('rejected', `${name.toUpperCase()} is not an http:// or https:// URL`, {
     suggestions: [
       `Set it to a URL such as http://proxy:3128, or add ${target.hostname} to NO_PROXY.`,
     ],
   });
+}
+
+/** The proxy agents throw for a `%` that begins no escape, which curl sends as it is. */
+function withEncodedLogin(proxy: URL): URL {
+  proxy.username = encodeURIComponent(decodeLeniently(proxy.username));
+  proxy.password = encodeURIComponent(decodeLeniently(proxy.password));
+  return proxy;
 }
 
 function valueOf(name: string, environment: Environment): string {
