@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 
 export interface Behaviour {
+  isDown?: boolean;
   /** Any other key has expired. */
   validKeyId?: string;
   /** The policy denies an upload without these headers, and S3 rejects them on a part. */
@@ -117,6 +118,7 @@ export class MockBucket {
     const { validKeyId, demandedHeaders = {}, isCold, isThawed, ...is } = this.behaviour;
     const demanded = Object.entries(demandedHeaders);
     const isConditional = headers['if-none-match'] !== undefined;
+    if (is.isDown) return failure(503, 'ServiceUnavailable');
     if (validKeyId !== undefined && !headers.authorization?.includes(`=${validKeyId}/`))
       return failure(400, 'ExpiredToken');
     if (verb === 'PUT' || verb === 'BEGIN') {

@@ -8,8 +8,10 @@ import { connectToCluster } from '../../management/cluster/directory/connect-to-
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { failureOf } from '../object-store/store.js';
 import { followCluster } from './follow-cluster.js';
+import type { Pointer } from './model/names.js';
 import { hasArchive, placeBelow, storePointer } from './successor-places.js';
 import { ForeignArchiveError } from './write/archiver.js';
+import { PACE } from './write/context.js';
 
 type Options = Parameters<typeof followCluster>[1];
 
@@ -21,8 +23,8 @@ export async function continueArchive(cluster: ClusterLocation, options: Options
   const own = { clusterId: cluster.clusterId, isBeside: false };
   const place = placeBelow(location, own.clusterId);
   // A lifecycle rule may have expired the predecessor's objects, and the pointer with them.
-  // If the store fails, the archiver below waits for it and reports why.
-  const isContinued = await hasArchive(place, { signal }).catch(() => false);
+  const isContinued = await hasOwnPlace(cluster, options);
+  if (isContinued === undefined) return;
   let earlier: readonly string[] = [];
   if (!isContinued) {
     const foreign = await followCluster(cluster, options).catch((error: unknown) => {
@@ -44,7 +46,42 @@ export async function continueArchive(cluster: ClusterLocation, options: Options
   }, options);
   if (signal.aborted) return;
   onEvent({ kind: 'continued', location: place });
-  await followCluster(cluster, { ...options, location: place });
+  const ended = new AbortController();
+  const keeping = keepPointer(own, { ...options, signal: ended.signal });
+  await followCluster(cluster, { ...options, location: place }).finally(() => ended.abort());
+  await keeping;
+}
+
+/** Resolves to undefined if the signal aborts. */
+async function hasOwnPlace(
+  cluster: ClusterLocation,
+  options: Options,
+): Promise<boolean | undefined> {
+  const { location, signal } = options;
+  const check = (): Promise<boolean> =>
+    hasArchive(placeBelow(location, cluster.clusterId), { signal }).catch((error: unknown) => {
+      if (failureOf(error) === 'unavailable') throw error;
+      // The archiver reports a wrong setting, and a policy may allow the listing of the location alone.
+      return false;
+    });
+  const answer = await check().catch(() => undefined);
+  if (answer !== undefined) return answer;
+  // Only a restored cluster must wait here, or it could begin a second archive in the location.
+  // The archiver of any other cluster starts, and tells the nodes of the outage.
+  const predecessors = await persist(() => readPredecessors(cluster, options), options);
+  if (predecessors === undefined) return undefined;
+  return predecessors.length > 0 && (await persist(check, options));
+}
+
+/** Stores the pointer again after a lifecycle rule has expired it, until the signal aborts. */
+async function keepPointer(pointer: Pointer, options: Options): Promise<void> {
+  const { location, signal, onEvent, pace = PACE } = options;
+  while (await sleep(pace.listAllMs, true, { signal }).catch(() => false)) {
+    await storePointer(location, pointer, { signal }).catch((error: unknown) => {
+      const message = `the pointer to this cluster's archive cannot be stored: ${reasonOf(error)}`;
+      if (!signal.aborted) onEvent({ kind: 'problem', message });
+    });
+  }
 }
 
 async function readPredecessors(

@@ -1,0 +1,78 @@
+/** The archiver of a restored cluster stays in its own place, whatever a lifecycle rule deletes (Y37). */
+
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+
+import { freePorts } from '../../../bench/processes.js';
+import { findCluster } from '../../../src/core/management/cluster/directory/find-cluster.js';
+import { continueArchive } from '../../../src/core/tools/archive/index.js';
+import { type ArchiveEvent, PACE } from '../../../src/core/tools/archive/write/context.js';
+import { MockBucket } from '../../support/mock-bucket.js';
+import { useS3Endpoint } from '../../support/s3-server.js';
+import { TempCluster } from '../../support/temp-cluster.js';
+import { until } from '../../support/until.js';
+
+/** No other test uses this loopback address, so none can take the port during the restore. */
+const HOST = '127.0.0.137';
+const LOCATION = 's3://acme/shop';
+const PATIENT = ['--timeout', '60s'];
+const cluster = new TempCluster();
+const location = () => findCluster({ directory: cluster.directory });
+
+beforeAll(async () => {
+  const [port] = await freePorts(1);
+  const shape = ['--nodes', '1', '--listen', `${HOST}:${port}`];
+  await cluster.ok('init', ...shape);
+  await cluster.ok('start', ...PATIENT);
+  await cluster.ok('backup', 'old.omnikv', ...PATIENT);
+  await cluster.ok('stop');
+  await cluster.ok('restore', 'old.omnikv', ...shape, '--force', '--keep-authority', 'tls');
+  await cluster.ok('start', ...PATIENT);
+});
+afterEach(() => void vi.unstubAllEnvs());
+afterAll(() => cluster.dispose());
+
+/** Returns a bucket in which the cluster has a place, and from which everything else has expired. */
+async function expiredBucket() {
+  const bucket = new MockBucket({});
+  useS3Endpoint(await bucket.start());
+  const place = `shop/${location().clusterId}`;
+  bucket.objects.set(`${place}/0000000000000001.lease`, Buffer.from('released'));
+  return { bucket, place, pointer: `${place}.successor` };
+}
+
+function startArchiver(pace = PACE): readonly ArchiveEvent[] {
+  const events: ArchiveEvent[] = [];
+  const stop = new AbortController();
+  const running = continueArchive(location(), {
+    location: LOCATION,
+    maxBytes: Infinity,
+    keepMs: 86_400_000,
+    timeoutMs: 60_000,
+    pace,
+    signal: stop.signal,
+    onEvent: (event) => void events.push(event),
+  });
+  onTestFinished(() => (stop.abort(), running));
+  return events;
+}
+
+const untilEvent = (events: readonly ArchiveEvent[], kind: ArchiveEvent['kind']) =>
+  until(() => events.some((event) => event.kind === kind), `the event ${kind}`);
+
+it('stores the pointer again when it expires while the archiver runs', async () => {
+  const { bucket, pointer } = await expiredBucket();
+  await untilEvent(startArchiver({ ...PACE, listAllMs: 100 }), 'current');
+  expect(bucket.objects.delete(pointer)).toBe(true);
+  await until(() => bucket.objects.has(pointer), 'the pointer to return');
+});
+
+it('begins no second archive if it starts during an outage of the bucket', async () => {
+  const { bucket, place, pointer } = await expiredBucket();
+  bucket.behaviour.isDown = true;
+  const events = startArchiver();
+  await untilEvent(events, 'problem');
+  bucket.behaviour.isDown = false;
+  await untilEvent(events, 'current');
+  const outside = [...bucket.objects.keys()].filter((key) => !key.startsWith(`${place}/`));
+  expect(outside).toEqual([pointer]);
+});
