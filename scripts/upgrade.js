@@ -7,6 +7,9 @@
  * No request may fail, the clients' history must be linearizable, and all nodes must have the same state. The
  * earlier commit is built once and cached.
  *
+ * An upgrade from the last release also runs under BullMQ, which `node scripts/redis-clients.js` installs.
+ * Every job must run exactly once.
+ *
  * node scripts/upgrade.js --from da5c3d9a --concurrency 16 --pause-ms 0
  */
 
@@ -15,6 +18,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { builtCommit, resolveCommit } from './lab/built-commit.js';
 import { underCheckedLoad } from './lab/checked-load.js';
+import { startJobLoad } from './lab/job-load.js';
 import { createLab, killIfAlive, processesOf, withCleanup } from './lab/omnikv.js';
 import { readOptions } from './lab/options.js';
 import { connectToGateway, startQueueLoad, startRedisLoad } from './lab/redis-load.js';
@@ -244,6 +248,21 @@ async function underRedisLoad(lab, path, work) {
   }
 }
 
+/**
+ * Runs `work` while BullMQ passes jobs in both directions between the earlier release's gateway at
+ * `path` and the directory's gateway, which is upgraded and rolled back.
+ */
+async function underJobLoad(lab, path, work) {
+  const restartedPath = join(lab.directory, GATEWAY_SOCKET);
+  const stops = await Promise.all([
+    startJobLoad('to-restarted', path, restartedPath),
+    startJobLoad('from-restarted', restartedPath, path),
+  ]);
+  await work();
+  const counts = await Promise.all(stops.map((stop) => stop()));
+  process.stdout.write(`BullMQ ran each of ${counts.join(' and ')} jobs once\n`);
+}
+
 async function replaceNodes(lab, earlier) {
   const isRecent = options.from in LEVELS;
   const work = async () => {
@@ -252,7 +271,11 @@ async function replaceNodes(lab, earlier) {
     await lab.ok(['member', 'replace', '3']);
     await sleep(1_000);
   };
-  if (isRecent) await withFurtherGateway(lab, earlier, (path) => underRedisLoad(lab, path, work));
+  const workUnderLoads = (path) => {
+    const withJobs = () => underJobLoad(lab, path, work);
+    return underRedisLoad(lab, path, options.from === PREVIOUS ? withJobs : work);
+  };
+  if (isRecent) await withFurtherGateway(lab, earlier, workUnderLoads);
   else if (hasGateway) await underRedisLoad(lab, join(lab.directory, GATEWAY_SOCKET), work);
   else await work();
 }

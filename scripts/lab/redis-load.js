@@ -87,7 +87,7 @@ export async function startQueueLoad(open, pauseMs) {
 }
 
 /** The last round begins after the request to stop, so it sees everything that happened before. */
-function repeat(pauseMs, runRound) {
+export function repeat(pauseMs, runRound) {
   let isStopping = false;
   const work = async () => {
     for (let round = 1; ; round++) {

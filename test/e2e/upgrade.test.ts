@@ -7,6 +7,7 @@ import { IS_WHOLE_SWEEP, sweep } from '../support/sweep.js';
 import { LOAD_PAUSE_MS } from '../support/until.js';
 
 const UNAVAILABLE = 69;
+const TIMEOUT_MS = 1_200_000;
 const OLDER = IS_WHOLE_SWEEP ? ['35b0596', '220eb36', '18c3494f', '38d8db21'] : [];
 const RELEASES = [...OLDER, '7d7b0918', 'da5c3d9a'];
 const WORKERS = sweep({ part: 4, whole: 16 });
@@ -14,7 +15,7 @@ const LOAD = ['--concurrency', String(WORKERS), '--pause-ms', String(LOAD_PAUSE_
 
 it.for(RELEASES)(
   'a rolling upgrade from %s fails no request, and enables the new operations',
-  { timeout: 900_000 },
+  { timeout: TIMEOUT_MS },
   (release, context) => {
     const { status, stdout, stderr } = spawnSync(
       process.execPath,
@@ -22,6 +23,8 @@ it.for(RELEASES)(
       {
         cwd: ROOT,
         encoding: 'utf8',
+        // Vitest cannot interrupt a synchronous call.
+        timeout: TIMEOUT_MS,
       },
     );
     process.stdout.write(stdout + stderr);
