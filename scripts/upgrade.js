@@ -149,11 +149,15 @@ async function expectCluster(lab, level, bin) {
 }
 
 /** Restarts the directory's gateway, which must say `pattern` and then serve. */
-async function restartGateway(lab, pattern, bin) {
-  const { exit, stdout, stderr } = await lab.run(['restart', 'redis'], bin);
+async function restartGateway(lab, pattern) {
+  const { exit, stdout, stderr } = await lab.run(['restart', 'redis']);
   if (exit !== 0 || !pattern.test(stdout + stderr)) {
     throw new Error(`restart redis ended with ${exit}: ${stdout}${stderr}`);
   }
+  await expectGatewayToServe(lab);
+}
+
+async function expectGatewayToServe(lab) {
   const gateway = connectToGateway(join(lab.directory, GATEWAY_SOCKET));
   try {
     await gateway.expect('XADD restarts * by upgrade', /^\d+-\d+$/);
@@ -214,8 +218,11 @@ async function upgradeAndRollBack(lab, earlier) {
   await expectOutput(lab, ['upgrade'], /A rollback is possible/);
   await expectCluster(lab, level);
 
+  // These are the manual's steps. `restart redis` of 0.4.0 would make an upgraded leader raise the level.
+  await lab.ok(['stop', 'redis'], earlier);
+  await lab.ok(['start', 'redis'], earlier);
   await lab.ok(['restart', '--rolling'], earlier);
-  await restartGateway(lab, /started/, earlier);
+  await expectGatewayToServe(lab);
   await lab.ok(['export', 'upgraded.backup', '--output', 'upgraded.ndjson'], earlier);
   await lab.ok(['verify'], earlier);
   await expectCluster(lab, level, earlier);
