@@ -44,7 +44,7 @@ interface StartTimes {
 }
 
 /** A benchmark that runs for longer is interrupted, and then has `CLEANUP_MS` to stop its nodes. */
-const TIMEOUT_MS = 600_000;
+const TIMEOUT_MS = 1_200_000;
 const CLEANUP_MS = 20_000;
 const CUT_SECONDS = 8;
 const FAILURES = {
