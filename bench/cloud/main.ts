@@ -8,7 +8,7 @@
 
 import { readArguments } from '../harness/arguments.js';
 import { format, type Comparison } from '../harness/comparison.js';
-import { median } from '../harness/figures.js';
+import { median, renderTable } from '../harness/figures.js';
 import { reportRows, type Row } from '../harness/rows.js';
 import { runScript, withDirectory, withStarted } from '../harness/script.js';
 import { say } from '../harness/targets.js';
@@ -171,6 +171,8 @@ await runScript('cloud', async () => {
         rows.push({ cells: [`**${title}**`, ...sides.map(() => '')] });
         for (const load of LOADS) rows.push(...(await measure(sides, load, rounds)));
       }
+      // A failed check must not take the figures of the other systems with it.
+      say(renderTable(rows.map(({ cells }) => cells)));
       for (const { running } of sides) if (running.checkPlans) say(await running.checkPlans());
     });
   });
