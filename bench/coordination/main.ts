@@ -6,19 +6,21 @@
 
 import { readArguments } from '../harness/arguments.js';
 import { runScript } from '../harness/script.js';
-import { targetOf, withContestants } from '../harness/comparison.js';
+import { targetOf, withContestant, withContestants } from '../harness/comparison.js';
 import { reportTargets } from '../harness/targets.js';
+import { omnikvAlone } from '../systems/systems.js';
 import { compareWithEtcd, compareWithPlainPuts } from './comparisons.js';
 
 await runScript('coordination', async () => {
   const given = readArguments({ repetitions: '3', duration: '3', vs: 'etcd,puts' });
   const others = given.subset('vs');
   const rounds = { count: given.count('repetitions'), durationMs: given.count('duration') * 1_000 };
-  const figures = await withContestants('etcd', async (contestants) => [
-    ...(others.includes('etcd') ? await compareWithEtcd(contestants, rounds) : []),
-    ...(others.includes('puts')
-      ? await compareWithPlainPuts(contestants.own.directory, rounds)
-      : []),
-  ]);
+  const againstEtcd = others.includes('etcd')
+    ? await withContestants('etcd', (contestants) => compareWithEtcd(contestants, rounds))
+    : [];
+  const againstPuts = others.includes('puts')
+    ? await withContestant(omnikvAlone, ({ directory }) => compareWithPlainPuts(directory, rounds))
+    : [];
+  const figures = [...againstEtcd, ...againstPuts];
   reportTargets({ targets: figures.map(targetOf), figures }, given.isJson);
 });

@@ -43,18 +43,26 @@ export interface Comparison {
   readonly interval?: Interval;
 }
 
-/** Starts three nodes of each system and warms them up. One system is idle while the other is measured. */
+/** Starts three nodes of a system and warms them up. */
+export function withContestant<R>(
+  measured: MeasuredSystem,
+  use: (contestant: Contestant) => Promise<R>,
+): Promise<R> {
+  return withSystem(measured, 3, async (running, directory) => {
+    await loadPuts(measured, running, { concurrency: 256, keyCount: 1_000, durationMs: 1_000 });
+    return await use({ measured, running, directory });
+  });
+}
+
+/** One system is idle while the other is measured. */
 export async function withContestants<R>(
   against: string,
   use: (contestants: Contestants) => Promise<R>,
 ): Promise<R> {
   const [omnikv, peer] = systemsAgainst(against) as [MeasuredSystem, MeasuredSystem];
-  const warmed = <T>(measured: MeasuredSystem, next: (contestant: Contestant) => Promise<T>) =>
-    withSystem(measured, 3, async (running, directory) => {
-      await loadPuts(measured, running, { concurrency: 256, keyCount: 1_000, durationMs: 1_000 });
-      return await next({ measured, running, directory });
-    });
-  return await warmed(peer, (other) => warmed(omnikv, (own) => use({ own, other })));
+  return await withContestant(peer, (other) =>
+    withContestant(omnikv, (own) => use({ own, other })),
+  );
 }
 
 /** Warm-up rounds, by default one, come first, so that the code of both sides is compiled. */

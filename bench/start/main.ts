@@ -2,7 +2,7 @@
  * How long a command takes compared with an empty Node process, and how soon a new cluster accepts
  * its first write, from the command line and in a test.
  *
- * npm run bench -- start --repetitions 21 --starts 5
+ * npm run bench -- start --only get,put --repetitions 21 --starts 5
  *
  * Each command runs as its own process, interleaved with `node -e 0`.
  */
@@ -43,16 +43,16 @@ interface Commands {
   readonly commands: ReadonlyMap<string, readonly number[]>;
 }
 
-async function measureCommands(repetitions: number): Promise<Commands> {
+async function measureCommands(names: readonly string[], repetitions: number): Promise<Commands> {
   const node: number[] = [];
-  const commands = new Map(Object.keys(COMMANDS).map((name) => [name, [] as number[]]));
+  const commands = new Map(names.map((name) => [name, [] as number[]]));
   await withSystem(omnikvAlone, 3, async (_, directory) => {
     await runOmnikv(directory, 'put', 'same', '5');
     await runOmnikv(directory, 'put', 'key', '5');
     for (let repetition = 0; repetition < repetitions; repetition++) {
       node.push(await nodeStartMs());
-      for (const [name, args] of Object.entries(COMMANDS)) {
-        commands.get(name)?.push(await millisecondsOf([BIN, ...args, '--dir', directory]));
+      for (const [name, timesMs] of commands) {
+        timesMs.push(await millisecondsOf([BIN, ...COMMANDS[name]!, '--dir', directory]));
       }
     }
   });
@@ -66,6 +66,7 @@ interface Starts {
 
 async function measureStarts(starts: number): Promise<Starts> {
   const [clusterMs, nodeMs]: [number[], number[]] = [[], []];
+  if (starts === 0) return { clusterMs, nodeMs };
   await withSystem(omnikvAlone, 3, async (_, directory) => {
     for (let i = 0; i < starts; i++) {
       await runOmnikv(directory, 'stop');
@@ -91,8 +92,10 @@ async function measureTestCluster(nodeCount: number, starts: number): Promise<St
 }
 
 await runScript('start', async () => {
-  const given = readArguments({ repetitions: '21', starts: '5' });
-  const { node, commands } = await measureCommands(given.count('repetitions'));
+  const only = Object.keys(COMMANDS).join(',');
+  const given = readArguments({ only, repetitions: '21', starts: '5' });
+  const names = given.subset('only');
+  const { node, commands } = await measureCommands(names, given.count('repetitions'));
   const starts = await measureStarts(given.count('starts'));
   const tests: Target[] = [];
   for (const [nodeCount, maxRatio] of MAX_TEST_RATIOS) {

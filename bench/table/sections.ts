@@ -236,7 +236,7 @@ async function coreRows({ repetitions }: Settings): Promise<Row[]> {
 }
 
 async function startRows({ repetitions }: Settings): Promise<Row[]> {
-  const args = `--repetitions ${STARTS_PER_REPETITION * repetitions} --starts 0`;
+  const args = `--only get --repetitions ${STARTS_PER_REPETITION * repetitions} --starts 0`;
   const { node, commands } = await figuresOf<StartTimes>('start/main.js', args);
   return [
     rowOf({
