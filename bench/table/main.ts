@@ -7,8 +7,8 @@
  * the exit status 1. The goals are printed at the end; missing one does not affect the status.
  */
 
-import { readFile, writeFile } from 'node:fs/promises';
-import { availableParallelism, cpus } from 'node:os';
+import { readFile, statfs, writeFile } from 'node:fs/promises';
+import { availableParallelism, cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
@@ -23,6 +23,7 @@ import { SECTIONS, type Section } from './sections.js';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const PAGE = 'docs/reference/benchmarks.md';
+const TMPFS_MAGIC = 0x01021994;
 
 function sectionsNamed(names: readonly string[]): readonly Section[] {
   if (names.length === 0) return SECTIONS;
@@ -32,6 +33,12 @@ function sectionsNamed(names: readonly string[]): readonly Section[] {
     const known = SECTIONS.map((each) => each.name).join(', ');
     throw new Error(`--only ${name}: the sections are ${known}`);
   });
+}
+
+/** All systems keep their data in the temporary directory, which many distributions hold in memory. */
+async function requireDisk(): Promise<void> {
+  if ((await statfs(tmpdir())).type !== TMPFS_MAGIC) return;
+  throw new Error(`${tmpdir()} is a tmpfs, so syncs would cost nothing: set TMPDIR to a disk`);
 }
 
 async function describeCommit(): Promise<string> {
@@ -62,6 +69,7 @@ await runScript('bench:table', async () => {
   // Fail before measuring if the page lacks a block.
   const page = await readFile(path, 'utf8');
   for (const { name } of sections) withResults(page, name, '', '');
+  await requireDisk();
   const setup = `${await describeCommit()} on ${await describeMachine()}`;
   const targets: Target[] = [];
   const failures: string[] = [];
