@@ -18,7 +18,7 @@ import { byDefault, durationFlag } from './base/flags.js';
 import { renderMembers } from './views/render-members.js';
 
 export function learnTimeoutFlag() {
-  const description = 'how long the new nodes may take to learn all data';
+  const description = 'how long a change of members may take, with any copying of data';
   return durationFlag({ description, ...byDefault(DEFAULT_SNAPSHOT_TIMEOUT_MS) });
 }
 

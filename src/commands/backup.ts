@@ -75,16 +75,16 @@ export default class Backup extends ClusterCommand {
   static override flags = {
     follow: boolean({ description: 'keep an archive up to date in a directory or bucket' }),
     keep: retentionFlag({
-      description: `with --follow, how far back it reaches (${DEFAULT_KEEP})`,
+      description: `with --follow, how far back the archive reaches (${DEFAULT_KEEP})`,
     }),
     interval: durationFlag({
-      description: 'with --follow, how long a write may wait (1s; 5s for a bucket)',
+      description: 'with --follow, how often new writes are stored (1s; 5s for a bucket)',
     }),
     'max-size': sizeFlag({
-      description: 'with --follow, give up the oldest moments above this size',
+      description: 'with --follow, delete the oldest data if the archive exceeds this size',
     }),
     'append-only': boolean({
-      description: 'with --follow, delete nothing; a lifecycle rule ends old objects',
+      description: 'with --follow, delete nothing; leave old objects to a lifecycle rule',
       exclusive: ['max-size'],
     }),
     members: stringFlag({

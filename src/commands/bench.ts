@@ -37,10 +37,11 @@ type BenchFlags = InferredFlags<typeof Bench.flags> & { readonly keys: number };
 export default class Bench extends ClusterCommand {
   static override summary = 'Measure the throughput and latency of puts, gets or incrs.';
   static override description =
-    'Every put and incr is on the disks of a majority before it counts; every get is linearizable. ' +
-    'A value size of 8 stores numbers, any other that many bytes. mixed is half puts, half gets. ' +
-    'With --record the keys are new and few, no value is written twice, reads are mixed in, and ' +
-    'mixed is puts, gets, incrs, cas and deletes.';
+    'Every put and incr is on the disks of a majority before it counts, and every get is ' +
+    'linearizable. With a value size of 8, the values are numbers; with any other size, they are ' +
+    'bytes. --op mixed is half puts and half gets. With --record, the run uses a few new keys, ' +
+    'writes no value twice, and mixes in reads. --op mixed then has puts, gets, incrs, cas and ' +
+    'deletes.';
   static override examples = [
     '<%= config.bin %> bench --op put --concurrency 256 --duration 2s',
     '<%= config.bin %> bench --op get --concurrency 16 --keys 100 --duration 500ms --json',
@@ -67,7 +68,7 @@ export default class Bench extends ClusterCommand {
       description: 'the value size in bytes',
     }),
     keys: custom<number>()({
-      description: `different keys, 1 to ${MAX_KEYS}; ${RECORDED_KEYS} where a history is recorded`,
+      description: `different keys, 1 to ${MAX_KEYS} (${TYPICAL_KEYS}, or ${RECORDED_KEYS} with --record)`,
       helpValue: 'N',
       parse: parseCount({ command: 'bench', name: 'keys', max: MAX_KEYS, typical: TYPICAL_KEYS }),
     }),

@@ -21,7 +21,7 @@ export default class Destroy extends ClusterCommand {
     '<%= config.bin %> destroy --yes',
     '<%= config.bin %> destroy --yes --dir lab',
   ];
-  static override flags = { yes: boolean({ description: 'yes, remove the data' }) };
+  static override flags = { yes: boolean({ description: 'confirm that all data is removed' }) };
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Destroy);

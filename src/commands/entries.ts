@@ -33,10 +33,11 @@ export default class Entries extends LogCommand {
   static override readonly effect = 'reads';
   static override summary = "Show the entries in the nodes' logs, or search an archive.";
   static override description =
-    'Reads the files without asking the node, and never repairs. "accepted" is what the files do not ' +
-    'yet know to be decided. A write that was rejected, such as a cas that found another value, is an ' +
-    'entry as well: the nodes evaluate it after it is decided. For an archive, it shows the ' +
-    'ranges of time that can be restored, with --flushes when a database was flushed, or with --key when that key changed.';
+    'Reads the log files without asking the node, and changes nothing. An entry is shown as ' +
+    '"accepted" if the files do not yet record that it is decided. A write that failed, such as ' +
+    'a cas that found another value, is an entry too, because the nodes evaluate it after it is ' +
+    'decided. For an archive, the command shows the ranges of time that can be restored. ' +
+    '--flushes lists when databases were flushed, and --key when one key changed.';
   static override examples = [
     '<%= config.bin %> entries 1',
     '<%= config.bin %> entries 1 --from 2 --to 5 --json',
@@ -50,9 +51,9 @@ export default class Entries extends LogCommand {
   static override flags = {
     from: indexFlag({ description: 'the first index' }),
     to: indexFlag({ description: 'the last index, exclusive' }),
-    key: string({ description: 'of an archive, list the changes of this key', helpValue: 'KEY' }),
-    flushes: boolean({ description: 'of an archive, list flushes, swaps and replacements' }),
-    check: boolean({ description: 'of an archive, verify all files and the latest state' }),
+    key: string({ description: 'in an archive, list the changes of this key', helpValue: 'KEY' }),
+    flushes: boolean({ description: 'in an archive, list flushes, swaps and replacements' }),
+    check: boolean({ description: 'verify all files of an archive, and its latest state' }),
     history: historyFlag(),
     cluster: clusterFlag(),
     ...keyFileFlag(),

@@ -31,7 +31,7 @@ export default class Explain extends BaseCommand {
   ];
   static override args = {
     word: string({
-      description: 'a word or an error id; words or errors for a line on each',
+      description: 'a word or an error id; "words" or "errors" summarises all of them',
       multiple: true,
       ignoreStdin: true,
     }),

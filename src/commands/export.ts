@@ -58,11 +58,13 @@ export default class Export extends ClusterCommand {
   static override readonly effect = 'reads';
   static override summary = 'Print all keys and values, as JSON Lines, CSV or RDB.';
   static override description =
-    'The export is one consistent state, in key order: that of the running cluster, or of a backup. ' +
-    'omnikv import restores every key, value, kind and remaining TTL from each format. The TTLs ' +
-    'in a backup are shortened by its age, and keys that have expired since then are left out. ' +
-    'CSV cannot hold the data types, databases and binary keys of Redis. RDB is the format of ' +
-    'dump.rdb, which Redis 7.0 or later and Valkey load. The TTLs of hash fields need Redis 7.4.';
+    'The export is one consistent state, in key order: that of the running cluster, a backup or ' +
+    'an archive. omnikv import reads each format. The TTLs in a backup are shortened by its age, ' +
+    'and keys that have expired since then are left out. JSON Lines keeps every key, value, kind ' +
+    'and remaining TTL. CSV cannot hold the data types, databases and binary keys of Redis. RDB ' +
+    'stores numbers, text and bytes alike as strings. It is the format of dump.rdb, which Redis ' +
+    '7.0 or later and Valkey load. If a hash field has a TTL, the file needs Redis 7.4 or later, ' +
+    'and Valkey cannot load it.';
   static override examples = [
     '<%= config.bin %> export > data.ndjson',
     '<%= config.bin %> export --format csv',
@@ -89,7 +91,7 @@ export default class Export extends ClusterCommand {
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
     'native-only': boolean({ description: 'leave out the keys that only Redis clients see' }),
     listpacks: option({ options: LISTPACK_FORMS })({
-      description: 'whether RDB is for an old or a new server, if a warning asks (old)',
+      description: 'old or new: the form of streams in RDB; needed only after a warning (old)',
     }),
     ...momentFlags(),
     ...keyFileFlag(),

@@ -39,7 +39,7 @@ export default class Join extends BaseCommand {
     }),
     redis: string({
       helpValue: '[PORT|HOST:PORT]',
-      description: 'serve Redis clients here (as before, or at port 6379 of 127.0.0.1)',
+      description: 'serve Redis clients here (the previous address, or else 127.0.0.1:6379)',
     }),
     'cluster-mode': clusterModeFlag([]),
     start: boolean({

@@ -8,9 +8,10 @@ import { PUT } from '../cli/verbs/writes.js';
 export default class Put extends VerbCommand {
   static override summary = 'Store a value: a number, a text, or the bytes of a file.';
   static override description =
-    'What you type comes back exactly. Digits are a number, from 0 to 18446744073709551615; all else is ' +
-    'text, and with --text digits, too. --file PATH and - (standard input) store bytes, or text with --text. ' +
-    'With --ttl the key expires; without --ttl or --keep-ttl it is permanent, even if it had a TTL.';
+    'A value of digits without leading zeros is a number, from 0 to 18446744073709551615. Any ' +
+    'other value is text, and --text makes digits text too. Either way, get prints exactly what ' +
+    'you typed. --file PATH and - (standard input) store bytes, or text with --text. With --ttl ' +
+    'the key expires; without --ttl or --keep-ttl it is permanent, even if it had a TTL.';
   static override examples = [
     '<%= config.bin %> put key 5',
     "<%= config.bin %> put greeting 'hello world'",

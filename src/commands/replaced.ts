@@ -26,7 +26,7 @@ export default class Replaced extends StoreCommand {
     ...saveFlags(),
     ...keyFileFlag(),
     discard: boolean({ description: 'drop the keys without saving them' }),
-    yes: boolean({ description: 'yes, discard them' }),
+    yes: boolean({ description: 'confirm --discard' }),
     timeout: timeoutFlag(),
   };
 

@@ -19,11 +19,12 @@ import { resolveSelectors } from '../core/management/admin/index.js';
 export default class Restart extends ClusterCommand {
   static override summary = 'Restart nodes, which reloads their configuration.';
   static override description =
-    'Without --rolling, all nodes stop and then all start. With it, they restart one at a time and the ' +
-    'cluster stays available; the Redis gateway then keeps its connections, unless it is named. ' +
-    'Naming redis also raises a feature level below 6 to 6, after which 0.4.0 cannot read the data. ' +
-    '--check waits up to --timeout for other nodes that are catching up. ' +
-    'Under systemd, run omnikv restart --check && sudo systemctl restart omnikv.';
+    'Without --rolling, all nodes stop and then all start. With it, they restart one at a time ' +
+    'and the cluster stays available; the Redis gateway then keeps its connections, unless it is ' +
+    'named. If you name redis in a cluster below feature level 6, the command also raises the ' +
+    'level to 6, after which release 0.4.0 cannot read the data. --check waits up to --timeout ' +
+    'for other nodes that are catching up. Under systemd, run omnikv restart --check && sudo ' +
+    'systemctl restart omnikv.';
   static override examples = ['<%= config.bin %> restart 2', '<%= config.bin %> restart --rolling'];
   static override args = {
     nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),

@@ -27,13 +27,18 @@ import { workingDirectory } from '../core/io/platform/surroundings.js';
 export default class Restore extends BaseCommand {
   static override summary = 'Create a new cluster from a backup or an archive.';
   static override description =
-    'The cluster is created in this directory, or in --dir, and has an id of its own: the old one can ' +
-    'keep running, unless you keep its users, whose clients could then reach both. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
-    'for when half of the nodes or more are lost for good. Repeat it for copies from several hosts. Of these nodes and an archive it uses the most ' +
-    'up-to-date one; writes that only lost nodes had are lost with them. The quota is kept ' +
-    'and all locks are free. Other nodes must be invited again, and so must clients, unless you add --keep-clients. TTLs are shortened by the age of the data, so keys that have expired ' +
-    'since then do not come back. With --keep-authority, the old cluster stops when it meets the new one, if you add ' +
-    '--replace-cluster, or if --force replaces the directory of one of its members.';
+    'The cluster is created in this directory, or in --dir, and has an id of its own. It keeps ' +
+    'the quota, and all its locks are free. TTLs are shortened by the age of the data, so keys ' +
+    'that have expired since then do not come back. Other nodes must be invited again, and so ' +
+    'must clients, unless you add --keep-clients. If a majority of the nodes is lost for good, ' +
+    '--from reads the data directory of a stopped cluster, or of one of its nodes. Repeat it for ' +
+    'copies from several hosts. The command uses the newest of these copies and the archive, if ' +
+    'you name one. Writes that only lost nodes had are lost. If exactly half of the members are ' +
+    'lost, omnikv member abandon keeps the cluster and every write. The old cluster can keep ' +
+    'running beside the new one, but with --keep-users, the same Redis clients could then reach ' +
+    'both. To make the old nodes stop when they meet the new cluster, pass --keep-authority and ' +
+    '--replace-cluster. They also stop if you pass --keep-authority, and --force replaces the ' +
+    'directory of one of them.';
   static override examples = [
     '<%= config.bin %> restore monday.omnikv --dir copy',
     '<%= config.bin %> restore --from lost/data --dir rescued --nodes 3',
@@ -46,7 +51,7 @@ export default class Restore extends BaseCommand {
   };
   static override flags = {
     from: string({
-      description: 'the data directory of a stopped cluster, instead of FILE or beside an archive',
+      description: 'the data directory of a stopped cluster, alone or with an archive as FILE',
       helpValue: 'DIR',
       multiple: true,
       multipleNonGreedy: true,
@@ -61,7 +66,7 @@ export default class Restore extends BaseCommand {
       helpValue: 'DIR',
     }),
     'keep-clients': boolean({
-      description: 'let the clients of a replaced cluster follow; never after a theft',
+      description: 'keep the client credentials of the replaced cluster; never after a theft',
     }),
     'replace-cluster': boolean({
       description: 'make the nodes of the old cluster stop when they meet the new one',

@@ -63,7 +63,7 @@ export default class Run extends ClusterCommand {
   };
   static override flags = {
     http: string({
-      description: 'serve /metrics, /livez and /readyz here, instead of at listen under [http]',
+      description: 'serve /metrics, /livez and /readyz here; overrides [http] in the config',
       helpValue: 'IP:PORT',
     }),
     init: boolean({
@@ -80,12 +80,12 @@ export default class Run extends ClusterCommand {
       dependsOn: ['members'],
     }),
     advertise: string({
-      description: "this node's entry in --members (the one that starts with the host name)",
+      description: "this node's entry in --members (the one named like this host)",
       helpValue: 'HOST:PORT',
       dependsOn: ['members'],
     }),
     listen: string({
-      description: 'where a new node listens (its entry if that is an IP address, else [::])',
+      description: 'where a new node listens (its entry if an IP address or localhost, else [::])',
       helpValue: 'HOST:PORT',
       dependsOn: ['members'],
     }),

@@ -12,10 +12,11 @@ import { runScenario } from '../core/management/admin/index.js';
 export default class Scenario extends ClusterCommand {
   static override summary = 'Apply a named partial partition to the running cluster.';
   static override description =
-    'quorum-loss: one follower, the hub, keeps its links with all nodes, all other links are cut. ' +
-    'constrained: the same, the leader is cut off from the hub as well, and the log of the hub is ' +
-    'made to fall behind first (under writes). chained: the leader loses its link with one ' +
-    'follower. A scenario heals all other faults first; heal undoes it.';
+    'In quorum-loss, one follower, the hub, keeps its links with all nodes, and all other links ' +
+    'are cut. In constrained, the leader also loses its link with the hub. That link is cut ' +
+    "first, so that the hub's log falls behind if clients are writing. In chained, the leader " +
+    'loses its link with one follower. A scenario first heals all other faults, and omnikv heal ' +
+    'undoes it.';
   static override examples = [
     '<%= config.bin %> scenario quorum-loss',
     '<%= config.bin %> scenario constrained --for 30s',

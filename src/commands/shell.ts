@@ -22,10 +22,10 @@ const PROMPT = 'omnikv> ';
 export default class Shell extends StoreCommand {
   static override summary = 'Type operations on keys one after the other, in one session.';
   static override description =
-    'put, get, mget, del, incr, decr, cas, expire, scan, transaction and quota work like the commands, ' +
-    'with quotes and # as in a POSIX shell, ' +
-    '; between operations. help lists them; Ctrl-C abandons a line, Ctrl-D leaves. What is typed is ' +
-    'kept in $XDG_STATE_HOME/omnikv/history, except for lines that begin with a space.';
+    'put, get, mget, del, incr, decr, cas, expire, scan, transaction and quota work like the ' +
+    'commands, and help lists them. Quotes and # work as in a POSIX shell, and ; separates ' +
+    'operations. Ctrl-C abandons a line, and Ctrl-D leaves the shell. The history is saved in ' +
+    '$XDG_STATE_HOME/omnikv/history, except for lines that begin with a space.';
   static override examples = [
     "<%= config.bin %> shell -c 'put a 1; get a'",
     "printf 'incr visits\\nget visits\\n' | <%= config.bin %> shell",

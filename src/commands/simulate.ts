@@ -33,9 +33,10 @@ export default class Simulate extends BaseCommand {
   static override readonly effect = 'reads';
   static override summary = 'Run whole clusters with faults in virtual time, from a seed.';
   static override description =
-    'Each seed draws a cluster, its faults and its clients: crashes, power cuts, bad disks, ' +
-    'partitions, pauses. Every rule is checked after every event. The same seed and flags give the ' +
-    'same run, bit for bit. Exit status 1: a rule was broken, and the replay line is printed.';
+    'Each seed determines a cluster, its clients and its faults: crashes, power cuts, bad disks, ' +
+    'partitions and pauses. Every rule is checked after every event. The same seed and flags ' +
+    'give the same run, bit for bit. If a rule is broken, the exit status is 1, and the command ' +
+    'that repeats the run is printed.';
   static override examples = [
     '<%= config.bin %> simulate --seed 1 --nodes 5',
     '<%= config.bin %> simulate --seed 0x2a --for 1s --trace',

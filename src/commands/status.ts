@@ -28,9 +28,11 @@ export default class Status extends ClusterCommand {
   static override readonly effect = 'reads';
   static override summary = 'Show who leads, how far each node is, and what is wrong.';
   static override description =
-    'Exit status: 0 healthy, 3 degraded (a leader, some nodes down, cut off, stalled or out of disk space), 69 no quorum, 1 states differ. ' +
-    'If a link is faulty, the matrix of links follows: rows send, columns receive. ' +
-    '`omnikv explain LAG` explains a word of the table; `omnikv top` keeps the view updated.';
+    'The exit status is 0 if the cluster is healthy, 69 without a quorum, and 1 if the states of ' +
+    'the nodes differ. It is 3 if there is a leader, but some nodes are down, cut off, stalled ' +
+    'or out of disk space. If a link is faulty, a matrix of all links follows, with a row for ' +
+    'each sender and a column for each receiver. `omnikv explain LAG` explains a word of the ' +
+    'table, and `omnikv top` keeps the view updated.';
   static override examples = [
     '<%= config.bin %> status',
     '<%= config.bin %> status --json --timeout 1s',

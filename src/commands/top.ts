@@ -12,9 +12,10 @@ export default class Top extends ClusterCommand {
   static override readonly effect = 'reads';
   static override summary = 'Watch the cluster: throughput, nodes, links and events.';
   static override description =
-    'Redraws on a terminal until Ctrl-C; elsewhere each event is a line. Events: leader changes ' +
-    'with their reason, links cut and healed, nodes down, paused and back, relays; on a terminal also ' +
-    'the last ones before it began. Exit status 3 if full disks block writes when it exits.';
+    'On a terminal, the view is redrawn until Ctrl-C, and includes the last events from before ' +
+    'the command began. In a pipe or a file, each event is a line. The events are changes of ' +
+    'leader with their reason, links that are cut or healed, nodes that go down, pause or ' +
+    'return, and relays. The exit status is 3 if full disks block writes when the command exits.';
   static override examples = [
     '<%= config.bin %> top --for 1s',
     '<%= config.bin %> top --interval 200ms --for 1s --json',

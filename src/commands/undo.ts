@@ -24,11 +24,13 @@ const DEFAULT_WAIT_MS = 120_000;
 export default class Undo extends StoreCommand {
   static override summary = 'Undo a flush, or go back to an earlier time.';
   static override description =
-    "Lists the latest flushes in the cluster's archive, and proposes the state before the last one, for the " +
-    'databases that it emptied. If other flushes shortly precede it, the command asks which. It says what would ' +
-    'change before it asks, changes all keys in one step, and saves the previous ones in a file. ' +
-    '--at and --before choose another moment, and a script must pass one of them with --yes. ' +
-    'All databases then go back, unless --before names a flush. If the command is interrupted, run it again.';
+    "Lists the latest flushes in the cluster's archive, and proposes to set the databases that " +
+    'the last one emptied back to their state before it. If other flushes shortly precede that ' +
+    'one, the command asks which to undo. --at and --before choose another moment. All databases ' +
+    'then go back, unless --before names a flush, or --db or --only narrows the selection. The ' +
+    'selected keys lose every later write, so the command says what would change and asks first. ' +
+    'It then changes all keys in one step, and saves the previous ones in a file. A script must ' +
+    'pass --yes, with --at or --before. If the command is interrupted, run it again.';
   static override examples = [
     '<%= config.bin %> undo archive',
     "<%= config.bin %> undo archive --at '10m ago' --db 0 --dry-run",

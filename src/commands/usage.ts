@@ -31,7 +31,8 @@ export default class Usage extends StoreCommand {
   static override summary = 'Sum keys and bytes by prefix, and name the largest keys.';
   static override description =
     'A prefix ends with a colon or a slash. The sizes are those that count under the quota. The ' +
-    'keys are read in short steps while other clients work, so the sums are not of one moment.';
+    'keys are read in short steps while other clients work, so the sums are not an exact ' +
+    'snapshot.';
   static override examples = [
     '<%= config.bin %> usage',
     '<%= config.bin %> usage bull: --db 0 --depth 1 --top 20',
@@ -51,7 +52,7 @@ export default class Usage extends StoreCommand {
     top: countFlag({
       command: 'usage',
       name: 'top',
-      description: 'how many keys, and prefixes below each other one, to list',
+      description: 'how many keys to list, and how many prefixes under each prefix',
       typical: 10,
       max: 100,
     }),

@@ -51,11 +51,13 @@ export default class Why extends ClusterCommand {
   static override readonly effect = 'reads';
   static override summary = 'Explain why the leader leads, or why nothing is decided.';
   static override description =
-    'For a leader: who answers and follows it, and what keeps the others from taking over. For a ' +
-    'cluster that is stuck: the missing nodes and links, the addresses that were dialled, and the smallest remedies, as commands. ' +
-    'Then what the nodes have logged lately: crashes, pauses, cuts, new leaders, and how long no client could ' +
-    'write. For hosts that may be lost: the commands that replace or abandon them, or restore the cluster. ' +
-    'Exit status: 0 a leader serves, 3 full or stalled disks block writes, 69 no node leads with a quorum.';
+    'If there is a leader, the command shows which nodes follow it, and what keeps the others ' +
+    'from taking over. If the cluster is stuck, it shows the missing nodes and links, the ' +
+    'addresses that were dialled, and the smallest remedies, as commands. It then lists the ' +
+    'recent events in the logs of the nodes: crashes, pauses, cuts, new leaders, and how long no ' +
+    'client could write. If hosts may be lost, it prints the commands that replace or abandon ' +
+    'them, or restore the cluster. The exit status is 0 if a leader serves, 3 if full or stalled ' +
+    'disks block writes, and 69 if no node leads with a quorum.';
   static override examples = ['<%= config.bin %> why', '<%= config.bin %> why --json'];
   static override flags = {
     all: boolean({ description: 'show all events in the logs of the nodes' }),

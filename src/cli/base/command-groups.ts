@@ -60,7 +60,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Authority',
     about:
-      'Replace the certificate authority while clients work, so that former hosts lose their power.',
+      'Replace the certificate authority while clients work, so that its old key is worthless.',
     commands: [
       'authority',
       'authority rotate',

@@ -106,7 +106,7 @@ export const portFlag = custom<number>({
 
 export function ignoreSuccessorFlag() {
   return string({
-    description: 'never retire for the restored cluster with this id, which was a mistake',
+    description: 'keep serving although a mistaken restore with this id has replaced the cluster',
     helpValue: 'ID',
   });
 }

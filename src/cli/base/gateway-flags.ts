@@ -33,7 +33,7 @@ export function gatewayFlags(prefix: Prefix): Interfaces.FlagInput {
       'FILE',
       'present this certificate chain, and follow its renewals',
     ),
-    [`${prefix}key`]: text('FILE', 'its private key (in the same file)'),
+    [`${prefix}key`]: text('FILE', "the certificate's private key (in the same file)"),
     [`${prefix}password-file`]: text(
       'FILE',
       'the file that holds the password of the user default',

@@ -19,7 +19,10 @@ const FORMATS = [...IMPORT_FORMATS, 'rdb'] as const;
 
 export function textFlags() {
   return {
-    encoding: string({ description: 'such as windows-1252 (UTF-8 or UTF-16)', helpValue: 'NAME' }),
+    encoding: string({
+      description: 'the encoding of the file, such as windows-1252 (UTF-8 or UTF-16)',
+      helpValue: 'NAME',
+    }),
     delimiter: string({ description: 'the separator of a table (detected)', helpValue: 'CHAR' }),
     quoting: option({ options: QUOTINGS })({
       description: 'how a table is quoted: double, backslash or none (detected)',
@@ -67,7 +70,7 @@ export function redisUrlFlags() {
 
 export function skipFlag() {
   return {
-    'skip-unsupported': boolean({ description: 'copy a Redis without what cannot be copied' }),
+    'skip-unsupported': boolean({ description: 'leave out the Redis data that cannot be copied' }),
   };
 }
 
@@ -88,7 +91,7 @@ export function saveFlags(preset = '') {
 export function replacementFlags() {
   return {
     ...selectionFlags(),
-    ...saveFlags(' (.)'),
+    ...saveFlags(' (the working directory)'),
     yes: boolean({ description: 'replace without asking' }),
   };
 }

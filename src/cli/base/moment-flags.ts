@@ -65,7 +65,7 @@ const timeFlag = custom<number>({
 });
 
 export function historyFlag() {
-  return indexFlag({ description: 'of an archive, use only the history with this number' });
+  return indexFlag({ description: 'use only the history of the archive with this number' });
 }
 
 const clusterIdFlag = custom({
@@ -79,18 +79,19 @@ const clusterIdFlag = custom({
 
 export function clusterFlag() {
   return clusterIdFlag({
-    description: 'of an archive that continues after a restore, use this cluster',
+    description: 'the cluster to read, if the archive continues after a restore',
   });
 }
 
 export function momentFlags() {
   return {
-    at: timeFlag({ description: 'of an archive, the state at this time: ISO 8601, or "10m ago"' }),
+    at: timeFlag({ description: 'the archived state at this time: ISO 8601, or "10m ago"' }),
     clock: option({ options: ['both', 'leader'] as const })({
-      description: "with --at, leader ignores the archiver's clock; by default both must agree",
+      description:
+        "with --at, the clocks to use: both or leader; leader ignores the archiver's clock (both)",
     }),
     before: indexFlag({
-      description: 'of an archive, the state just before the entry at this index',
+      description: 'the archived state just before the entry at this index',
     }),
     history: historyFlag(),
     cluster: clusterFlag(),

@@ -29,7 +29,7 @@ export function placementFlags(
       max: MAX_PID,
     }),
     'leader-zone': string({
-      description: `give --leader-priority (then ${DEFAULT_LEADER_ZONE_PRIORITY}) only to nodes in this zone`,
+      description: `prefer a leader in this zone: its nodes get the priority ${DEFAULT_LEADER_ZONE_PRIORITY}, or --leader-priority`,
       helpValue: 'NAME',
     }),
   };

@@ -27,7 +27,7 @@ export const lockFlags = {
       await Promise.resolve(/^0(?:m?s)?$/.test(text) ? 0 : parseDuration(text)),
   }),
   'kill-after': durationFlag({
-    description: 'how long other processes of a stopped command may take to end',
+    description: 'how long the other processes of a stopped COMMAND get before SIGKILL',
     ...byDefault(DEFAULT_KILL_AFTER_MS),
   }),
   limit: countFlag({

@@ -18,7 +18,7 @@ export const PUT = writeVerb({
   summary: 'store a value',
   args: {
     key: KEY,
-    value: { type: 'value', description: 'a number, a text, or -', isRequired: true },
+    value: { type: 'value', description: 'a number, text, or - for stdin', isRequired: true },
   },
   flags: {
     ...KIND_FLAGS,

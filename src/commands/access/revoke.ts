@@ -7,9 +7,10 @@ import { revokeAccess, revokePassword } from '../../core/management/admin/index.
 export default class AccessRevoke extends StoreCommand {
   static override summary = "Revoke a client's credential, a Redis user or an invitation.";
   static override description =
-    "Each node closes the client's connections as soon as it applies the change, and each gateway " +
-    "a user's within about a second. The name can then be " +
-    'invited again. Revoking the invitation of a node that is not a member yet removes that node.';
+    "Each node closes a revoked client's connections as soon as it applies the change. Each " +
+    "gateway closes a revoked Redis user's connections within about a second. The name can then " +
+    'be invited again. Revoking the invitation of a node that is not a member yet removes that ' +
+    'node.';
   static override examples = [
     '<%= config.bin %> access revoke shop',
     '<%= config.bin %> access revoke 3f1b0c48ea23d597',

@@ -17,10 +17,12 @@ import {
 export default class AuthorityRenew extends StoreCommand {
   static override summary = "Renew this client's certificate after a rotation or restore.";
   static override description =
-    "Run it in a client's directory or with --url, once for each copy of the credentials. The client keeps " +
-    'its key and rights, and running programs read the file at their next connection. After authority ' +
-    'finish, it removes the old authority from the file. After restore --keep-clients, it moves the client to the ' +
-    'restored cluster, unless the old one has a quorum; restart the programs then. Any role may run it.';
+    "Run this command in a client's directory or with --url, once for each copy of the " +
+    'credentials. Any role may run it. The client keeps its key and rights, and running programs ' +
+    'read the renewed file at their next connection. After authority finish, the command removes ' +
+    'the old authority from the file. After restore --keep-clients, it moves the client to the ' +
+    'restored cluster, unless the old cluster still has a quorum. After a move, restart the ' +
+    "client's programs.";
   static override examples = [
     '<%= config.bin %> authority renew',
     '<%= config.bin %> authority renew --print',

@@ -15,9 +15,10 @@ import {
 export default class AuthoritySwitch extends AuthorityCommand {
   static override summary = 'Use only the new authority, or go back to the old.';
   static override description =
-    'Nodes and their gateways present certificates of the new authority, clients of the old one are ' +
-    'rejected, and unused invitations are withdrawn. It waits until all credentials are renewed. It cannot ' +
-    'see whether Redis clients have the new tls/ca.pem, and so it asks. It needs an admin.';
+    'After the switch, nodes and their gateways present certificates of the new authority, ' +
+    'clients of the old one are rejected, and unused invitations are withdrawn. The command ' +
+    'needs an admin, and first waits until all credentials are renewed. It cannot see whether ' +
+    'Redis clients have the new tls/ca.pem, so it asks you.';
   static override examples = [
     '<%= config.bin %> authority switch --yes',
     '<%= config.bin %> authority switch --back',

@@ -7,9 +7,10 @@ import { OmnikvError } from '../../core/base/errors.js';
 export default class LeaderMove extends ClusterCommand {
   static override summary = 'Transfer leadership to another node without downtime.';
   static override description =
-    'No request is rejected or lost: the leader stays in charge until the other node has taken over. ' +
-    'Without NODE, the node with the highest priority takes over, or the one with the longest log. The new ' +
-    'leader stays until it loses the leadership, even if another node has a higher priority.';
+    'No request is rejected or lost: the leader stays in charge until the other node has taken ' +
+    'over. Without NODE, an up-to-date follower with the highest priority takes over, or else ' +
+    'the follower with the longest log. The new leader stays until it loses the leadership, even ' +
+    'if another node has a higher priority.';
   static override examples = [
     '<%= config.bin %> leader move',
     '<%= config.bin %> leader move 2 --timeout 10s',

@@ -15,11 +15,12 @@ export default class LockCommand extends StoreCommand {
   static override usage = 'lock NAME [FLAGS] -- COMMAND...';
   static override description =
     'Waits for the lock, runs COMMAND with OMNIKV_LOCK_NAME and OMNIKV_LOCK_FENCE in its ' +
-    'environment, releases the lock, and exits with the status of COMMAND. Standard input, output ' +
-    'and signals are passed on; --json affects only errors of omnikv. If the lock is lost, COMMAND ' +
-    'and all that it started get SIGTERM, then SIGKILL after a twentieth of the TTL, and the status ' +
-    'is 69. They also end before the next holder starts if omnikv is stopped or killed. If --wait ' +
-    'passes, the status is 124.';
+    'environment, releases the lock, and exits with the status of COMMAND. Standard input, ' +
+    'output and signals are passed on; --json affects only errors of omnikv. If the lock is ' +
+    'lost, COMMAND and every process that it started get SIGTERM, then SIGKILL after a twentieth ' +
+    'of the TTL, and the status is 69. If omnikv itself is stopped or killed, those processes ' +
+    'also end before the next holder starts. If the lock is not acquired within --wait, the ' +
+    'status is 124.';
   static override examples = [
     '<%= config.bin %> lock nightly -- echo only one at a time',
     '<%= config.bin %> lock builds --limit 4 --wait 30s -- printenv OMNIKV_LOCK_FENCE',

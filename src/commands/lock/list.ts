@@ -13,7 +13,7 @@ export default class LockList extends StoreCommand {
   static override readonly effect = 'reads';
   static override summary = 'Show the holders and waiters of locks, in queue order.';
   static override description =
-    'EXPIRES is the time after which a ticket ends unless its owner renews it.';
+    'EXPIRES is the time after which a holder or waiter is removed, unless it renews its TTL.';
   static override examples = [
     '<%= config.bin %> lock list',
     '<%= config.bin %> lock list jobs: --json',

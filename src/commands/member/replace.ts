@@ -9,10 +9,10 @@ import { DEFAULT_INVITATION_MS } from '../../core/base/limits.js';
 export default class MemberReplace extends MemberCommand {
   static override summary = 'Replace nodes with new ones, for example after a lost disk.';
   static override description =
-    'The old nodes may be down, or without data. New nodes get new ids: what a node has promised is ' +
-    'lost with its disk, so it never comes back under the old one. Several are replaced one after the ' +
-    'other, those that are down first. If the command is interrupted, ' +
-    'run it again to continue; name the node by its id then, because the leader may have changed.';
+    'The old nodes may be down, or without data. The new nodes get new ids, because a node that ' +
+    'has lost its disk has forgotten its promises. Several nodes are replaced one after the ' +
+    'other, those that are down first. If the command is interrupted, run it again to continue. ' +
+    'Name the node by its id then, because a word such as leader may now mean another node.';
   static override examples = [
     '<%= config.bin %> member replace 2',
     '<%= config.bin %> member replace down',

@@ -13,9 +13,10 @@ import {
 export default class UpgradeFinish extends StoreCommand {
   static override summary = 'Raise the feature level, which rules out a rollback.';
   static override description =
-    'The features of this release that need the new level work from then on, and no earlier release ' +
-    'can read the data. It needs an admin, and refuses while a node or the archiver is older, or a ' +
-    'node does not answer. Older gateways and clients keep working.';
+    'The features of this release that need the new level work from then on, and no earlier ' +
+    'release can read the data. The command needs an admin. It fails while a node or the ' +
+    'archiver runs an earlier release, or a node does not answer. Older gateways and clients ' +
+    'keep working.';
   static override examples = [
     '<%= config.bin %> upgrade finish',
     '<%= config.bin %> upgrade finish --yes --json',

@@ -5,7 +5,7 @@ import { collectStatus, noLeaderError, upgradeOf } from '../../core/management/a
 
 export default class Upgrade extends ClusterCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Show the running releases, and if a rollback is possible.';
+  static override summary = 'Show the running releases, and whether you can roll back.';
   static override description =
     'Lists the release of each node, gateway and archiver, and the feature level of the cluster. It ' +
     'changes nothing. Without a leader the level is not known, and the exit status is 69.';
