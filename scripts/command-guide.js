@@ -29,15 +29,15 @@ function table(rows) {
 
 /** Splits a description such as `which nodes (all): 2 or 1,3` into its meaning and its syntax. */
 function argumentsOf(command) {
-  return Object.values(command.args).map(({ name, description, multiple, required }) => {
-    const [asked, ...form] = description.split(': ');
+  return Object.values(command.args).map(({ name, description, multiple, required, options }) => {
+    const [asked, ...form] = `${description}${choicesAfter(description, options)}`.split(': ');
     const shown = `${name.toUpperCase()}${multiple ? '…' : ''}`;
     const usage = required ? shown : `[${shown}]`;
     return { usage, shared: name.toUpperCase(), asked, form: form.join(': ') };
   });
 }
 
-/** Returns the list of a flag's values, unless its description already has that list. */
+/** Returns the allowed values of a flag or an argument, unless its description lists them. */
 function choicesAfter(description, options) {
   if (options === undefined) return '';
   const list = options.join(', ');
@@ -125,11 +125,13 @@ function contents() {
 function sharedTable() {
   const [{ flags }] = commands.values();
   const { dir, json } = flags;
+  const { url } = commands.get('status').flags;
   const many = [...said].filter(([, times]) => times > FEW).map(([key]) => key.split('\n'));
   return table(
     [
       [`--dir ${dir.helpValue}`, dir.description],
       [dir.env, 'an environment variable with the same meaning as --dir'],
+      [`--url ${url.helpValue}`, url.description],
       ['--json', json.description],
       ['-h, --help', 'show the help of the command'],
       ...many,
