@@ -8,6 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeAll } from '../../../src/core/base/codec/decoded.js';
 import * as renewal from '../../../src/core/io/certificates/renewal.js';
 import * as founding from '../../../src/core/io/founding/index.js';
+import { NODE_SERVICE_PROTOCOL } from '../../../src/core/io/transport/port/node-service.js';
 import { accessStateField, type AccessState } from '../../../src/core/logic/kv/model/access.js';
 import type { AuthorityState } from '../../../src/core/logic/kv/model/authority.js';
 import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
@@ -18,8 +19,10 @@ import {
 import type { Command } from '../../../src/core/logic/kv/operations/command.js';
 import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
 import { flusherOf, flushNoteOf } from '../../../src/core/logic/kv/redis/flush-note.js';
+import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
 import { decodeZoneNotice, encodeZoneNotice } from '../../../src/core/logic/wire/zone-codec.js';
 import {
+  KEY_PROTOCOL,
   keyAnswerCodec,
   keyRequestCodec,
 } from '../../../src/core/runtime/server/authority/key-service.js';
@@ -29,6 +32,7 @@ import {
 } from '../../../src/core/runtime/server/succession/messages.js';
 import { readRoot } from '../../style/sources.js';
 import { encodeEffects } from '../kv/redis/redis-state.js';
+import { LocalRedis } from '../redis-commands/local-redis.js';
 import { bodyOf, valueOf } from './frames.js';
 import { reply, request, written, type Sample } from './protocol-samples.js';
 
@@ -213,4 +217,31 @@ describe.each([
       expect(decode(Uint8Array.from(Buffer.from(hex, 'hex'))), name).toEqual(value);
     }
   });
+});
+
+it('the calls of protocol 13 keep the names by which a TLS handshake selects them', () => {
+  expect(NODE_SERVICE_PROTOCOL).toBe('omnikv-succession');
+  expect(KEY_PROTOCOL).toBe('omnikv-authority-key');
+  expect(renewal.RENEWAL_PROTOCOL).toBe('omnikv-renewal');
+  expect(renewal.SUCCESSOR_PROTOCOL).toBe('omnikv-successor-renewal');
+  expect(founding.ENROLMENT_PSK_NAME).toBe('enrolment');
+  expect(founding.DAMAGE_PSK_NAME).toBe('damaged');
+});
+
+it('a user with several prefixes finds its library under the recorded name of its owner', () => {
+  const owner = 'shop 4 no-flush cart:\xffshop:\xff\xc3\xa9:';
+  const code = "#!lua name=shop\nredis.register_function('answer', function() return 42 end)";
+  const put = (key: string, field: string, value: string): Effect => {
+    return { kind: 'edit', db: 18, key, edit: { kind: 'hashPut', field, value } };
+  };
+  const stored = [
+    put(`libraries ${owner}`, 'shop', code),
+    put(`functions ${owner}`, 'answer', '4fea9872a124042560e416fe549a3f6762fe9afb shop'),
+  ];
+  const redis = new LocalRedis();
+  redis.store.beginEffects(encodeEffects(stored), 0).run(Infinity);
+  const prefixes = ['shop:', '\xc3\xa9:', 'cart:'];
+  redis.rights = { mayWrite: true, userName: 'shop', db: 4, isFlushDenied: true, prefixes };
+  redis.db = 4;
+  expect(redis.run('FCALL', 'answer', '0')).toBe(':42\r\n');
 });

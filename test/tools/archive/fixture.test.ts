@@ -18,6 +18,7 @@ import { restored, START_MS } from './archived-world.js';
 const FIXTURE = join(import.meta.dirname, '../../fixtures/archive-1');
 const FORMAT_2 = join(import.meta.dirname, '../../fixtures/archive-2');
 const FORMAT_3 = join(import.meta.dirname, '../../fixtures/archive-3');
+const POINTERS = join(import.meta.dirname, '../../fixtures/archive-pointers');
 
 it('reads an archive of version 1, with its gap', async () => {
   const catalog = await openCatalog(FIXTURE);
@@ -110,4 +111,21 @@ it("reads an archive of version 3, with a slow leader and a step of the archiver
   expect(await noteAt(13)).toEqual(['at 12', true]);
   await expect(noteAt(23)).rejects.toThrow("behind the archiver's");
   expect(await noteAt(29)).toEqual(['at 28', true]);
+});
+
+it('follows the pointers to the archives of restored clusters, below and beside', async () => {
+  const [second, third] = ['0123456789abcdef0123456789abcdef', 'fedcba9876543210fedcba9876543210'];
+  const root = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  cpSync(POINTERS, root, { recursive: true });
+  for (const place of ['', second, third]) cpSync(FORMAT_3, join(root, place), { recursive: true });
+  const choicesAt = async (location: string) => {
+    const error = (await openCatalog(location).catch((thrown: unknown) => thrown)) as OmnikvError;
+    expect(error.code).toBe('OMNIKV_USAGE');
+    return error.suggestions.join('\n');
+  };
+  expect(await choicesAt(root)).toContain(`--cluster ${second} selects ${root}/${second},`);
+  const below = join(root, second);
+  expect(await choicesAt(below)).toContain(`--cluster ${third} selects ${root}/${third},`);
+  expect((await openCatalog(below, undefined, third)).store.location).toBe(join(root, third));
 });

@@ -17,6 +17,7 @@ import { AuthorityDirectory } from '../../../src/core/io/certificates/authority-
 import { isOwnAuthority, keyIdOf } from '../../../src/core/io/certificates/authority-names.js';
 import { formatBackupsFile, readBackupsFile } from '../../../src/core/io/config/backups-file.js';
 import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
+import { readRedisConfig } from '../../../src/core/io/config/redis-config.js';
 import {
   encodeSuccessorsFile,
   readSuccessorsFile,
@@ -196,6 +197,20 @@ describe('the directory of replicate', () => {
     onTestFinished(() => node.close());
     expect(await node.read((state) => state)).toEqual({ items: ['first', 'second'], count: 2 });
   });
+});
+
+it('the key of an open rotation is found under its recorded name', () => {
+  // The fixture has no private key, so the file holds the id in place of one.
+  writeFileSync(join(root, 'tls', `ca-1841731021340683-${NEW.id}.key`), NEW.id);
+  const layout = new ClusterLayout({ directory: root, fileSystem });
+  const options = { layout, clusterId: CLUSTER_ID, fileSystem, isOwnAuthority };
+  const directory = new AuthorityDirectory({ ...options, keyIdOf: (key) => key });
+  expect(directory.keyOf(NEW.id)).toBe(NEW.id);
+});
+
+it('redis.toml turns the cluster mode on', () => {
+  const layout = new ClusterLayout({ directory: root, fileSystem });
+  expect(readRedisConfig({ layout, fileSystem })).toEqual({ clusterMode: true });
 });
 
 describe('the JSON files', () => {
