@@ -184,7 +184,12 @@ describe('on three hosts', { timeout: 600_000 }, () => {
     const idle = await drill.addClient('reader', 'idle');
     const obstacle = db2.path('tls', 'ca.tmp', 'obstacle');
     mkdirSync(obstacle, { recursive: true });
-    await tryStep('rotate');
+    // The leader stores the new key first, so a rotation cannot begin while node 2 leads.
+    await until(async () => {
+      await db1.run(['leader', 'move', '1', ...PATIENT]);
+      const { error } = await tryStep('rotate');
+      return error?.message.includes('node 2 has not confirmed the phase');
+    }, 'a rotation that waits for node 2');
     await until(async () => {
       const { status, stdout, stderr } = await db1.run(['status']);
       return status === 0 && `${stdout}${stderr}`.includes('node 2 holds up the rotation');
