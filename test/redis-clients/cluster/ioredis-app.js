@@ -16,6 +16,8 @@ const cluster = new Cluster(
   SEEDS.split(',').map((host) => ({ host, port: 6379 })),
   {
     dnsLookup: (host, done) => done(null, host),
+    // If this check reaches a lost primary, `connect()` never settles, and BullMQ's worker awaits it.
+    enableReadyCheck: false,
     slotsRefreshInterval: 5_000,
     slotsRefreshTimeout: 3_000,
     redisOptions: { username, password, tls, connectTimeout: 3_000, socketTimeout: 15_000 },
