@@ -129,7 +129,8 @@ class Command {
       open: () => step().then(() => SOURCE),
       confirm: () => step().then(() => true),
       save: async (id) => {
-        await readAppliedIdx(client, { signal });
+        // The node that has answered may be dead by now, and its followers may lack the exchange.
+        while ((await readAppliedIdx(client, { signal })) > cluster.appliedIdx) continue;
         cluster.files.set(id, cluster.jobsIn(stagingOf(0)));
         await step();
       },
@@ -216,6 +217,10 @@ class Cluster {
     return hasList;
   }
 
+  get appliedIdx(): number {
+    return this.#newestMachine.appliedIdx;
+  }
+
   get status() {
     return replacementStatusOf(this.#store.redis);
   }
@@ -280,10 +285,14 @@ class Cluster {
   }
 
   get #store() {
+    return this.#newestMachine.store;
+  }
+
+  get #newestMachine() {
     const world = this.#world;
     const nodes = world.pids.map((pid) => world.node(pid)).filter(({ isAlive }) => isAlive);
     const machines = nodes.map(({ stateMachine }) => stateMachine);
-    return machines.sort((a, b) => b.appliedIdx - a.appliedIdx)[0]!.store;
+    return machines.sort((a, b) => b.appliedIdx - a.appliedIdx)[0]!;
   }
 
   async #run(durationMs: number, isReached: () => boolean): Promise<boolean> {
