@@ -13,7 +13,7 @@ import { execa } from 'execa';
 export const BRIDGE = '10.204.0.1';
 export const API_PORT = 6443;
 
-const TIMEOUT_MS = 90_000;
+export const TIMEOUT_MS = 90_000;
 const CONTROLLERS =
   'statefulset,disruption,job,garbagecollector,serviceaccount,persistentvolume-binder,pvc-protection';
 

@@ -9,6 +9,7 @@ import { inRoot } from '../build/files.js';
 import { builtCommit, resolveCommit } from '../lab/built-commit.js';
 import { BUCKET, startBucket } from './bucket.js';
 import { ControlPlane, until } from './control-plane.js';
+import { emergencies } from './emergencies.js';
 import { Machines, ZONE_LABEL } from './machines.js';
 import { CHART, derivedFiles, IMAGE, render } from './manifests.js';
 import { startPrometheus } from './prometheus.js';
@@ -248,10 +249,32 @@ async function* sizes(world) {
 
   await release.upgrade(['replicas=3', 'tls.secret=', 'tls.enabled=false']);
   assert.match(await release.test(), /wrote and read a key at cache-redis/);
-  assert.equal((await release.omnikv(2, 'status')).members.length, 3);
+  assert.equal(await release.memberCount(), 3);
   assert.equal((await release.omnikv(2, 'get', 'kept')).value.value, 'yes');
   assert.deepEqual(world.machines.secondLosses, []);
   yield 'it grows to three nodes without TLS';
+
+  const [, oldUid] = release.uids;
+  await release.type('kubectl delete pvc data-cache-1 --wait=false');
+  await release.type('kubectl delete pod cache-1');
+  await until('a new pod', () => release.uids[1] !== oldUid && release.pod(1).isReady);
+  assert.equal((await release.omnikv(1, 'get', 'kept')).value.value, 'yes');
+  assert.equal(await release.memberCount(), 3);
+  yield 'a pod with a new volume takes the place of its node';
+
+  for (const { pid, address } of (await release.omnikv(0, 'member', 'list')).nodes) {
+    if (!address.startsWith('cache-0.'))
+      await release.type(`kubectl exec cache-0 -- omnikv member remove ${pid}`);
+  }
+  await until('the removed nodes to exit', () =>
+    [1, 2].every((ordinal) => release.pod(ordinal).sandbox.exitCode === 78),
+  );
+  await release.upgrade(['replicas=1', 'membersRemoved=true']);
+  await release.type('kubectl delete pvc data-cache-1 data-cache-2');
+  await release.upgrade(['membersRemoved=false']);
+  assert.equal(await release.memberCount(), 1);
+  assert.equal((await release.omnikv(0, 'get', 'kept')).value.value, 'yes');
+  yield 'it shrinks to one node';
   await release.uninstall();
 }
 
@@ -308,7 +331,7 @@ async function* manifests(world) {
 /** Builds release 0.5.0 unless that has been done, which needs the network. */
 export const buildOldRelease = () => builtCommit(resolveCommit('da5c3d9a'));
 
-export const DRILLS = { templates, lifecycle, updates, sizes, adoption, manifests };
+export const DRILLS = { templates, lifecycle, updates, sizes, adoption, manifests, emergencies };
 
 /** Returns whether all drills have passed. */
 export async function runDrills(names, directory) {
@@ -332,6 +355,7 @@ export async function runDrills(names, directory) {
       hasPassed = false;
       print(`FAILED: ${error.stack}`);
       const workloads = ['statefulsets,jobs,pods', '--all', '--all-namespaces'];
+      machines.stranded.clear();
       await plane.run('kubectl', ['delete', ...workloads]);
       machines.heldDown.clear();
     }

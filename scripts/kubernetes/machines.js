@@ -15,13 +15,15 @@ import { Sandbox } from './sandbox.js';
 export const ZONE_LABEL = 'topology.kubernetes.io/zone';
 /** Most machines are in one zone, so pods that ignored the zones would gather there. */
 const ZONES = ['fra', 'fra', 'fra', 'fra', 'ams', 'ams', 'par'];
-const VOLUME_COUNT = 20;
+const VOLUME_COUNT = 40;
 const POLL_MS = 400;
 const RESTART_MS = 3_000;
 const REDIS_PORT = 6379;
 
-const isNode = ({ pod }) => pod.spec.containers[0].name === 'omnikv';
-const labelOf = ({ pod }) => pod.metadata.labels['app.kubernetes.io/name'];
+const labelOf = ({ pod }) => pod.metadata.labels?.['app.kubernetes.io/name'];
+/** The copy that `kubectl debug` makes of a node's pod has no labels, so no Service selects it. */
+const isNode = (entry) =>
+  entry.pod.spec.containers[0].name === 'omnikv' && labelOf(entry) !== undefined;
 
 export class Machines {
   /** Each ready node whose pod was deleted while another node of its StatefulSet was down. */
@@ -30,6 +32,8 @@ export class Machines {
   onOutput = () => undefined;
   /** The names of the pods whose containers are not restarted. */
   heldDown = new Set();
+  /** The uids of the pods whose machines are lost. No kubelet restarts them or confirms their deletion. */
+  stranded = new Set();
   #plane;
   #images;
   /** By uid: the pod, its sandbox, and what was last reported. */
@@ -109,6 +113,7 @@ export class Machines {
 
   async #sync(entry) {
     const { pod, sandbox } = entry;
+    if (this.stranded.has(pod.metadata.uid) && !entry.isGone) return;
     if (pod.metadata.deletionTimestamp !== undefined || entry.isGone)
       return await this.#terminate(entry);
     if (sandbox === undefined) return await this.#create(entry);
@@ -128,7 +133,7 @@ export class Machines {
     // The pod stays pending, as it does when its image cannot be pulled.
     if (image === undefined) return;
     const broken = structuredClone(pod);
-    broken.spec.containers[0].args.push('--unknown-flag');
+    broken.spec.containers[0].args?.push('--unknown-flag');
     entry.sandbox = new Sandbox(
       this.#plane,
       image.breaksNodes && isNode(entry) ? broken : pod,

@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { inRoot } from '../build/files.js';
-import { until } from './control-plane.js';
+import { TIMEOUT_MS, until } from './control-plane.js';
 import { CHART, IMAGE } from './manifests.js';
 
 /** Helm does not wait for the pods of an `OnDelete` StatefulSet, but it can wait for the Job. */
@@ -40,6 +40,24 @@ export class Release {
   async kubectl(words, input) {
     const flags = ['--warnings-as-errors', `--namespace=${this.namespace}`];
     return (await this.plane.run('kubectl', [...flags, ...words], { input })).stdout;
+  }
+
+  /**
+   * Runs a line that an operator would type, and returns its output. No kubelet serves
+   * `kubectl exec`, so the pod's sandbox stands in for it. `answer` is typed at a terminal.
+   */
+  async type(line, answer) {
+    const quote = (word) => `'${word.replaceAll("'", `'\\''`)}'`;
+    const script = line
+      .replaceAll(/kubectl (?:-n \S+ )?exec (?:-it? )?(\S+) --/g, (_, name) =>
+        this.machines.get(name).sandbox.execWords.map(quote).join(' '),
+      )
+      .replaceAll('kubectl ', `kubectl --namespace=${this.namespace} `);
+    const run = this.plane.run({ input: answer ?? '', timeout: TIMEOUT_MS });
+    const { stdout } = await (answer === undefined
+      ? run('bash', ['-o', 'pipefail', '-c', script])
+      : run('script', ['--quiet', '--return', '--command', script, '/dev/null']));
+    return stdout;
   }
 
   async helm(verb, ...words) {
@@ -111,6 +129,10 @@ export class Release {
     return JSON.parse(await this.pod(suffix).sandbox.exec('omnikv', ...words, '--json'));
   }
 
+  async memberCount() {
+    return (await this.omnikv(0, 'member', 'list')).members.length;
+  }
+
   /** Kills a node, which stays down until `revive`, and waits until the API server knows. */
   async takeDown(ordinal) {
     this.machines.heldDown.add(`${this.name}-${ordinal}`);
@@ -121,11 +143,21 @@ export class Release {
     );
   }
 
+  /** Kills the nodes together with their machines. New pods of the same names run elsewhere. */
+  async loseMachines(...ordinals) {
+    await Promise.all(ordinals.map((ordinal) => this.takeDown(ordinal)));
+    for (const ordinal of ordinals) this.machines.stranded.add(this.pod(ordinal).pod.metadata.uid);
+    this.revive();
+  }
+
   revive() {
     this.machines.heldDown.clear();
   }
 
-  /** Starts a BullMQ producer and worker on the Service. The result ends them, and checks every job. */
+  /**
+   * Starts a BullMQ producer and worker on the Service. The result ends them, and checks every job.
+   * A restore may lose jobs, so with `afterRestore` it checks only those that are added from then on.
+   */
   async startJobs() {
     const { password } = await this.omnikv(0, 'access', 'password', 'shop', '--role=writer');
     writeFileSync(
@@ -147,16 +179,18 @@ export class Release {
       await until('BullMQ to add jobs', () => idsOf('added').length > count + 10);
     };
     await progress();
-    return async () => {
+    return async ({ afterRestore = false } = {}) => {
+      const first = afterRestore ? idsOf('added').length : 0;
+      const expected = () => idsOf('added').slice(first);
       await progress();
       load.stdin.write('\n');
       await until('every acknowledged job to run', () => {
         const ran = new Set(idsOf('ran'));
-        return idsOf('added').every((id) => ran.has(id));
+        return expected().every((id) => ran.has(id));
       });
       load.kill('SIGKILL');
       assert.deepEqual(this.machines.secondLosses, []);
-      return `all ${idsOf('added').length} acknowledged jobs have run, and no second pod was taken down`;
+      return `all ${expected().length} acknowledged jobs have run, and no second pod was taken down`;
     };
   }
 }

@@ -80,6 +80,7 @@ export class Sandbox {
     for (const path of ['/etc/hosts', '/etc/nsswitch.conf']) this.#mount(path, path);
     for (const path of ['/dev/null', '/dev/urandom']) this.#mount(path, path, 'rw');
     this.#mount(process.execPath, NODE);
+    symlinkSync(OMNIKV, join(root, dirname(NODE), 'omnikv'));
     for (const file of IMAGE_FILES) this.#mount(join(this.build, file), `/opt/omnikv/${file}`);
     mkdirSync(join(root, WORKDIR), { recursive: true });
     for (const { name: volume, mountPath, readOnly } of this.#container.volumeMounts ?? []) {
@@ -140,10 +141,14 @@ export class Sandbox {
     if (pid !== undefined) process.kill(pid, signal);
   }
 
-  /** Does what `kubectl exec` does, and returns the output. `omnikv` is the image's program. */
-  async exec(program, ...args) {
+  /** The words that run a following command in the container, as `kubectl exec` does. */
+  get execWords() {
     const { runAsUser, runAsGroup } = this.pod.spec.securityContext;
-    const enter = [
+    return [
+      'env',
+      '--ignore-environment',
+      ...Object.entries(this.#environment).map(([name, value]) => `${name}=${value}`),
+      'nsenter',
       `--target=${this.#pid}`,
       '--net',
       '--mount',
@@ -154,9 +159,12 @@ export class Sandbox {
       `--setuid=${runAsUser}`,
       `--setgid=${runAsGroup}`,
     ];
-    const command = program === 'omnikv' ? [NODE, OMNIKV] : [program];
-    const options = { env: this.#environment, extendEnv: false };
-    return (await execa('nsenter', [...enter, ...command, ...args], options)).stdout;
+  }
+
+  /** Runs a command in the container, and returns its output. */
+  async exec(...command) {
+    const [program, ...words] = this.execWords;
+    return (await execa(program, [...words, ...command])).stdout;
   }
 
   async remove() {
@@ -234,7 +242,7 @@ export class Sandbox {
 
   #readField(path) {
     const [, field, key] = /^metadata\.(\w+)(?:\['(.*)'\])?$/.exec(path);
-    return key === undefined ? this.pod.metadata[field] : (this.pod.metadata[field][key] ?? '');
+    return key === undefined ? this.pod.metadata[field] : (this.pod.metadata[field]?.[key] ?? '');
   }
 
   async #readSecret(name) {
