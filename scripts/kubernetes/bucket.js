@@ -1,6 +1,6 @@
 /** An S3 server for the drills, which the pods reach at the bridge's address. It is SeaweedFS. */
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 
@@ -11,8 +11,8 @@ export const BUCKET = 'backups';
 /** Returns the variables that a client needs, and a function that stops the server. */
 export async function startBucket(plane) {
   const keys = { accessKey: 'test-access-key', secretKey: 'test-secret-key' };
-  const [dir, config] = [join(plane.directory, 'bucket'), join(plane.directory, 's3.json')];
-  mkdirSync(dir);
+  const dir = mkdtempSync(join(plane.directory, 'bucket-'));
+  const config = join(plane.directory, 's3.json');
   writeFileSync(
     config,
     JSON.stringify({ identities: [{ name: 'test', credentials: [keys], actions: ['Admin'] }] }),
