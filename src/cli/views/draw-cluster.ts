@@ -56,15 +56,22 @@ const STYLES = {
   nonMember: ['+', 'dim'],
 } as const satisfies Readonly<Record<string, NodeStyle>>;
 
-const NODE_HEADER = ['NODE', 'STATE', 'REACHES', 'BALLOT', 'DECIDED', 'ACCEPTED', 'LAG'] as const;
+const STATE_HEADER = ['STATE', 'REACHES', 'BALLOT', 'DECIDED', 'ACCEPTED', 'LAG'] as const;
 
 function drawNodes(overview: ClusterOverview, paint: Paint): string[] {
   const { nodes, outsiders } = overview;
   const hasZones = overview.zones !== undefined;
+  const hasHosts = [...nodes, ...outsiders].some(({ host }) => host !== undefined);
+  const names = ({ pid, host = '-' }: NodeOverview | NonMemberOverview) =>
+    hasHosts ? [String(pid), host] : [String(pid)];
   const rows = [
-    [...NODE_HEADER, ...(hasZones ? ['ZONE'] : [])],
-    ...nodes.map((node) => [...nodeCells(node, overview), ...(hasZones ? [node.zone ?? '-'] : [])]),
-    ...outsiders.map(nonMemberCells),
+    ['NODE', ...(hasHosts ? ['HOST'] : []), ...STATE_HEADER, ...(hasZones ? ['ZONE'] : [])],
+    ...nodes.map((node) => [
+      ...names(node),
+      ...nodeCells(node, overview),
+      ...(hasZones ? [node.zone ?? '-'] : []),
+    ]),
+    ...outsiders.map((node) => [...names(node), ...nonMemberCells(node)]),
   ];
   const styles = [...nodes.map(styleOf), ...outsiders.map(() => STYLES.nonMember)];
   return renderTable(rows).map((text, index) => {
@@ -74,9 +81,9 @@ function drawNodes(overview: ClusterOverview, paint: Paint): string[] {
 }
 
 function nonMemberCells(node: NonMemberOverview): readonly string[] {
-  const { pid, decidedIdx, lag } = node;
+  const { decidedIdx, lag } = node;
   const numbers = [decidedIdx, undefined, lag].map((number) => String(number ?? '-'));
-  return [String(pid), describeNonMember(node), '-', '-', ...numbers];
+  return [describeNonMember(node), '-', '-', ...numbers];
 }
 
 /** Describes a node that is not a member: `joining 43%`, `removed` or `joining, down`. */
@@ -87,10 +94,10 @@ export function describeNonMember({ state, standing, learned }: NonMemberOvervie
 }
 
 function nodeCells(node: NodeOverview, overview: ClusterOverview): readonly string[] {
-  const { pid, ballot, decidedIdx, acceptedIdx, lag } = node;
+  const { ballot, decidedIdx, acceptedIdx, lag } = node;
   const numbers = [decidedIdx, acceptedIdx, lag].map((number) => String(number ?? '-'));
   const shown = ballot === undefined ? '-' : `${ballot.n}@${ballot.pid}`;
-  return [String(pid), stateOf(node), reachOf(node, overview), shown, ...numbers];
+  return [stateOf(node), reachOf(node, overview), shown, ...numbers];
 }
 
 function stateOf(node: NodeOverview): string {

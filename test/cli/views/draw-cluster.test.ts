@@ -54,6 +54,21 @@ all well: node 1 leads in ballot 4; can survive one more node failure
 `);
   });
 
+  it('names the hosts if the cluster spans several', () => {
+    const status = labStatus({ nodes: 3, leader: 1 });
+    const nodes = status.nodes.map((node) => {
+      return { ...node, isRemote: node.pid > 1, address: `db${4 - node.pid}.example.com:16664` };
+    });
+    expect(drawCluster(overviewOf({ ...status, nodes })).slice(0, 4)).toEqual([
+      '  NODE  HOST  STATE      REACHES         BALLOT  DECIDED  ACCEPTED  LAG',
+      '★ 1     db3   leader     3 of 3, quorum  4@1     1204     1204      0',
+      '● 2     db2   follows 1  3 of 3, quorum  4@1     1204     1204      0',
+      '● 3     db1   follows 1  3 of 3, quorum  4@1     1204     1204      0',
+    ]);
+    const local = nodes.map((node) => ({ ...node, isRemote: false }));
+    expect(drawCluster(overviewOf({ ...status, nodes: local }))[0]).not.toContain('HOST');
+  });
+
   it('of three nodes in the chained cut shows which node relays', () => {
     expect(draw({ nodes: 3, leader: 2, cut: ['2-3'], relays: { 3: 1 } })).toBe(`
   NODE  STATE                REACHES         BALLOT  DECIDED  ACCEPTED  LAG

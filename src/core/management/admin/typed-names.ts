@@ -2,7 +2,7 @@
 
 import { linkFaultsOf } from './faults/link-faults.js';
 import { OTHERS } from './faults/resolve-links.js';
-import { NODE_WORDS } from './nodes/selectors.js';
+import { NODE_WORDS } from './nodes/host-names.js';
 import { linkNames } from './diagnosis/diagnosis.js';
 import type { ManagedCluster } from './nodes/managed-cluster.js';
 

@@ -7,11 +7,11 @@ import { nearest } from '../../../base/text.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { askUntil, NodeContact, nodesThatAre } from './node-contact.js';
 import { findLeader } from './find-leader.js';
+import { NODE_WORDS } from './host-names.js';
 import { allPids, notHere, type ManagedCluster } from './managed-cluster.js';
 import { zoneOf } from './node-zones.js';
 import { findMembers } from './remote-contact.js';
 
-export const NODE_WORDS = ['all', 'leader', 'followers', 'random', 'minority', 'down'] as const;
 type Word = (typeof NODE_WORDS)[number];
 
 interface ZoneSelector {

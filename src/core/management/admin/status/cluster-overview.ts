@@ -14,6 +14,7 @@ import {
 } from '../../../logic/omnipaxos/model/ballot.js';
 import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../../logic/wire/node-status.js';
 import type { Standing } from '../nodes/current-members.js';
+import { hostNameOf } from '../nodes/host-names.js';
 import { lacksDiskSpace, type ClusterStatus, type NodeView } from './cluster-status.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
@@ -50,6 +51,8 @@ export interface NodeOverview {
   readonly isRemote?: boolean | undefined;
   /** The `HOST:PORT` at which other hosts reach the node, if it has one. */
   readonly address?: string | undefined;
+  /** A name that commands accept for this node. Absent unless the cluster spans hosts. */
+  readonly host?: string;
   /** Absent if the node has no zone, or if its zone is not known. */
   readonly zone?: string;
   /** False if the node's disk is lost or not mounted. */
@@ -95,6 +98,7 @@ export interface NonMemberOverview {
   readonly pid: number;
   readonly state: NodeState;
   readonly isRemote?: boolean | undefined;
+  readonly host?: string;
   readonly standing: Exclude<Standing, 'member'>;
   readonly decidedIdx: number | undefined;
   readonly lag: number | undefined;
@@ -143,7 +147,8 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const views = status.nodes.filter(({ standing }) => standing === 'member');
   const links = linksBetween(views, status.faults);
   const decidedIdx = Math.max(0, ...status.nodes.map((view) => view.status?.decidedIdx ?? 0));
-  const facts = { views, quorum, links, decidedIdx, isStale: isStale(status) };
+  const hosts = hostsOf(status);
+  const facts = { views, hosts, quorum, links, decidedIdx, isStale: isStale(status) };
   const nodes = views.map((view) => nodeOf(view, facts));
   const outsiders = status.nodes.flatMap((view) => nonMemberOf(view, facts));
   const configurationId = status.configuration?.configurationId;
@@ -170,6 +175,17 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
     snapshotSteps: status.nodes.flatMap((view) => snapshotStepOf(view.status) ?? []),
   };
   return { leader, quorum, configurationId, decidedIdx, links, nodes, outsiders, ...states };
+}
+
+/** The names of the nodes' hosts, by id. The map is empty if all nodes are on this host. */
+function hostsOf({ nodes }: ClusterStatus): ReadonlyMap<number, string> {
+  const hosts = new Map<number, string>();
+  if (nodes.every(({ isRemote }) => isRemote !== true)) return hosts;
+  for (const node of nodes) {
+    const host = hostNameOf(node, nodes);
+    if (host !== undefined) hosts.set(node.pid, host);
+  }
+  return hosts;
 }
 
 /** Whether the node could be part of a quorum now. Its peers may hear a node that this host cannot. */
@@ -200,7 +216,19 @@ function nonMemberOf(view: NodeView, facts: Facts): readonly NonMemberOverview[]
   const decidedIdx = status?.decidedIdx;
   const lag = lagOf(status, facts);
   const learned = learnedOf(status, facts.decidedIdx);
-  return [{ pid, state, isRemote, standing, decidedIdx, lag, learned }];
+  const host = facts.hosts.get(pid);
+  return [
+    {
+      pid,
+      state,
+      isRemote,
+      ...(host !== undefined && { host }),
+      standing,
+      decidedIdx,
+      lag,
+      learned,
+    },
+  ];
 }
 
 /** The fraction of the log that a joining node has, from 0 to 1; undefined without a status. */
@@ -251,6 +279,7 @@ export function nodeIn(
 
 interface Facts {
   readonly views: readonly NodeView[];
+  readonly hosts: ReadonlyMap<number, string>;
   readonly quorum: FlexibleQuorum;
   readonly links: readonly LinkOverview[];
   readonly decidedIdx: number;
@@ -274,11 +303,13 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
   const isRunning = view.state === 'running';
   const isNew = status !== undefined && status.uptimeMs < NEW_FOR_MS;
   const symptoms = symptomsOf(view, facts.views);
+  const host = facts.hosts.get(view.pid);
   return {
     pid: view.pid,
     state: view.state,
     isRemote: view.isRemote,
     address: view.address,
+    ...(host !== undefined && { host }),
     ...(view.zone !== undefined && { zone: view.zone }),
     hasData: view.hasData,
     isAnswering: status !== undefined,
