@@ -105,8 +105,12 @@ export class AuthorityKeeper {
   poll(): void {
     if (!this.#isRunning || this.#isBusy) return;
     const { phase } = this;
-    if (phase === undefined || (phase.idx === this.#completedIdx && !this.#mustConfirm(phase)))
+    if (phase === undefined) return;
+    if (phase.idx === this.#completedIdx && !this.#mustConfirm(phase)) {
+      // A confirmation that timed out may have taken effect all the same.
+      this.problem = undefined;
       return;
+    }
     this.#isBusy = true;
     this.#timer?.cancel();
     void this.#complete(phase)
