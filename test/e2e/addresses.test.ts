@@ -11,7 +11,6 @@ import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
 import { until } from '../support/until.js';
 
 const TOKEN = '0123456789abcdef'.repeat(4);
-const PATIENT = ['--timeout', '60s'];
 
 let hosts: Hosts | undefined;
 
@@ -100,13 +99,13 @@ describe.skipIf(lacksHosts())('nodes with --members', () => {
     await setNames(both[0], { 'db1.old': 'fd77::1', 'db2.old': 'fd77::2' });
     const nodes = both.map((host) => run(host, '--members', 'db1.old,db2.old', http));
     await untilPage(both[1], 'http://[fd77::1]:16680/readyz', 'ok');
-    await both[0].ok('put', 'day', 'monday', ...PATIENT);
+    await both[0].ok('put', 'day', 'monday');
 
     for (const node of nodes) await node.stop();
     await setNames(both[0], { 'db1.new': 'fd77::1', 'db2.new': 'fd77::2' });
     for (const host of both) run(host, '--members', 'db1.new,db2.new', http);
     await untilPage(both[0], 'http://[fd77::2]:16680/readyz', 'ok');
-    expect(await both[1].ok('get', 'day', ...PATIENT)).toBe('monday');
+    expect(await both[1].ok('get', 'day')).toBe('monday');
   });
 });
 
@@ -115,7 +114,7 @@ describe.skipIf(lacksHosts())('a cluster that was set up with invitations', () =
     const cluster = await HostCluster.create(2);
     ({ hosts } = cluster);
     const both = [cluster.db(1), cluster.db(2)] as const;
-    await both[0].ok('put', 'day', 'monday', ...PATIENT);
+    await both[0].ok('put', 'day', 'monday');
     for (const [at, host] of both.entries()) {
       await host.ok('stop');
       await setAddress(host, `10.204.0.${at + 1}`);
@@ -130,29 +129,29 @@ describe.skipIf(lacksHosts())('a cluster that was set up with invitations', () =
     await both[1].ok('stop');
     await both[1].ok('start');
     await cluster.statusOnce(({ health }) => health === 'healthy', both[0]);
-    expect(await both[0].ok('get', 'day', ...PATIENT)).toBe('monday');
+    expect(await both[0].ok('get', 'day')).toBe('monday');
   });
 
   it('works for a client that reaches one follower through a forwarded port', async () => {
     const cluster = await HostCluster.create(2);
     ({ hosts } = cluster);
-    await cluster.app.ok('leader', 'move', '1', ...PATIENT);
+    await cluster.app.ok('leader', 'move', '1');
     const laptop = await hosts.add('laptop');
     for (const name of ['db1', 'db2']) hosts.cut('laptop', name);
     const tunnel = `net.createServer((a) => { const b = net.connect(16664, 'db2');
       stream.pipeline(a, b, a, () => {}); }).listen(7000)`;
     cluster.app.spawn([process.execPath, '--eval', tunnel]);
-    const { invitation } = await cluster.app.json('invite', 'admin', 'laptop', ...PATIENT);
+    const { invitation } = await cluster.app.json('invite', 'admin', 'laptop');
     const joined = await laptop.json('join', String(invitation).replace(/.*\//, 'app:7000/'));
     expect(joined.url).toMatch(/^omnikv:\/\/app:7000,/);
 
-    await laptop.ok('put', 'day', 'monday', ...PATIENT);
-    await laptop.ok('backup', 'day.omnikv', ...PATIENT);
-    expect(await laptop.ok('export', ...PATIENT)).toContain('monday');
-    await laptop.ok('invite', 'reader', 'grafana', ...PATIENT);
-    expect(await laptop.ok('metrics', '1', ...PATIENT)).toContain('node="1"');
-    expect(await laptop.ok('verify', ...PATIENT)).toMatch(/^2 nodes have applied/);
+    await laptop.ok('put', 'day', 'monday');
+    await laptop.ok('backup', 'day.omnikv');
+    expect(await laptop.ok('export')).toContain('monday');
+    await laptop.ok('invite', 'reader', 'grafana');
+    expect(await laptop.ok('metrics', '1')).toContain('node="1"');
+    expect(await laptop.ok('verify')).toMatch(/^2 nodes have applied/);
     await cluster.statusOnce(({ health }) => health === 'healthy', laptop);
-    await laptop.ok('leader', 'move', '2', ...PATIENT);
+    await laptop.ok('leader', 'move', '2');
   });
 });

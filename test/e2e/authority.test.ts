@@ -30,7 +30,7 @@ import {
   KEY_PROTOCOL,
   keyRequestCodec,
 } from '../../src/core/runtime/server/authority/key-service.js';
-import { PATIENT, RotationDrill, trustOf } from '../support/rotation-drill.js';
+import { RotationDrill, trustOf } from '../support/rotation-drill.js';
 import type { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -90,7 +90,7 @@ function connect(node: TempCluster, credentials: Credentials, role: 'peer' | 'cl
 }
 
 it('says that a removed node keeps the key, and stays healthy', async () => {
-  const removal = await ada.run(['member', 'remove', '3', ...PATIENT]);
+  const removal = await ada.run(['member', 'remove', '3']);
   expect(removal.stderr).toContain("keeps the authority's key");
   await until(async () => {
     const { status, stdout, stderr } = await db1.run(['status']);
@@ -128,18 +128,18 @@ it('rotates with four commands, and closes the connections of the old authority'
   );
   expect(open.map((socket) => typeof socket)).toEqual(['object', 'object']);
 
-  await ada.ok('authority', 'rotate', ...PATIENT);
+  await ada.ok('authority', 'rotate');
   const bundle = trustOf(db2);
   expect(await drill.verifiesGateway(bundle)).toBe(true);
   const early = await ada.json('authority', 'switch', '--yes', '--timeout', '1s');
   expect(early.error?.message).toMatch(/nothing was switched; .* not renewed: .*ada/);
-  expect(await ada.json('authority', 'renew', ...PATIENT)).toMatchObject({ outcome: 'renewed' });
-  expect((await ada.json('authority', 'switch', ...PATIENT)).error?.code).toBe('OMNIKV_USAGE');
-  await ada.ok('authority', 'switch', '--yes', ...PATIENT);
+  expect(await ada.json('authority', 'renew')).toMatchObject({ outcome: 'renewed' });
+  expect((await ada.json('authority', 'switch')).error?.code).toBe('OMNIKV_USAGE');
+  await ada.ok('authority', 'switch', '--yes');
   expect(await drill.verifiesGateway(bundle)).toBe(true);
   expect(await drill.verifiesGateway(oldTrust)).toBe(false);
   await drill.moreJobs();
-  expect(await ada.json('authority', 'finish', ...PATIENT)).toMatchObject({
+  expect(await ada.json('authority', 'finish')).toMatchObject({
     phase: 'finished',
     revoked: [],
     formerKeyHolders: [],
@@ -180,7 +180,7 @@ it('gives a complete copy of the former node nothing, as a node or as a client',
   const token = parseInvitation(await drill.invite('admin', 'bob'));
   const key = invitationKey(readSavedAuthority(stolen.path('db3')), token.id);
   for (const invitation of [earlierInvitation, formatInvitation({ ...token, key })]) {
-    const { error } = await stolen.json('join', invitation, '--dir', 'thief', ...PATIENT);
+    const { error } = await stolen.json('join', invitation, '--dir', 'thief');
     expect(error?.code).toBe('OMNIKV_INVITATION_REJECTED');
   }
 });
@@ -194,7 +194,7 @@ it('lets a second renewal, and a gateway by itself, drop the old authority', asy
 });
 
 it('rejects the retired authority in a restore, and in a restore of that restore', async () => {
-  await ada.ok('backup', stolen.path('state.omnikv'), ...PATIENT);
+  await ada.ok('backup', stolen.path('state.omnikv'));
   const restore = (source: readonly string[], saved: string, name: string) =>
     stolen.run(['restore', ...source, '--nodes', '1', '--keep-authority', saved, '--dir', name]);
   expect(await restore(['state.omnikv'], db1.path('tls'), 'right')).toMatchObject({

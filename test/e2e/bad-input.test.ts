@@ -75,7 +75,7 @@ const CASES: readonly Case[] = [
 // Each case is a separate process and needs no node, so they run concurrently.
 describe('bad input', () => {
   it.concurrent.each(CASES)('$args → $code', async ({ args, code, status, says }) => {
-    const plain = await cluster.run(args.filter((word) => word !== '--json'));
+    const plain = await cluster.runAsTyped(args.filter((word) => word !== '--json'));
     expect(plain.stderr).toContain(code);
     expect(plain.stderr).toMatch(/\n {2}try: ./);
     expect(plain.status).toBe(status);
@@ -86,7 +86,7 @@ describe('bad input', () => {
     expect(plain.stderr.length).toBeLessThan(1_000);
     if (says !== undefined) expect(plain.stderr).toMatch(says);
     if (args.includes('--json')) {
-      const envelope = envelopeOf(await cluster.run(args));
+      const envelope = envelopeOf(await cluster.runAsTyped(args));
       expect(envelope.ok).toBe(false);
       expect(envelope.error).toMatchObject({ code, exit: status });
       expect(envelope.error?.suggestions).not.toEqual([]);
@@ -95,8 +95,8 @@ describe('bad input', () => {
 
   it('gives one envelope and the same exit status under --json for every kind of error (U10)', async () => {
     for (const args of [['put'], ['putt'], ['put', 'k', '5', '--x'], ['get', 'k'], ['init']]) {
-      const plain = await cluster.run(args, { process: 'own' });
-      const json = await cluster.run([...args, '--json'], { process: 'own' });
+      const plain = await cluster.runAsTyped(args, { process: 'own' });
+      const json = await cluster.runAsTyped([...args, '--json'], { process: 'own' });
       expect(json.status).toBe(plain.status);
       expect(json.stderr).toBe('');
       expect(envelopeOf(json)).toMatchObject({ ok: false, error: { exit: plain.status } });
@@ -104,10 +104,10 @@ describe('bad input', () => {
   });
 
   it('suggests a similar command and runs nothing', async () => {
-    const near = await cluster.run(['destory', '--yes']);
+    const near = await cluster.runAsTyped(['destory', '--yes']);
     expect(near.stderr).toContain('try: omnikv destroy');
     expect(near.status).toBe(64);
-    expect((await cluster.run(['status'])).status).toBe(69);
+    expect((await cluster.runAsTyped(['status'])).status).toBe(69);
   });
 });
 

@@ -172,7 +172,10 @@ describe('omnikv batch', () => {
   it('gives up early on a million lines if the cluster does not respond', async () => {
     await cluster.ok('stop');
     const input = 'get e\n'.repeat(50_000);
-    const { status, stdout, stderr } = await cluster.run(['batch'], { input, process: 'own' });
+    const { status, stdout, stderr } = await cluster.runAsTyped(['batch'], {
+      input,
+      process: 'own',
+    });
     expect(status).toBe(69);
     expect(stdout.split('\n').length).toBeLessThan(5_000);
     expect(stderr).toContain('did not answer');

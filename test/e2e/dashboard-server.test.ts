@@ -107,7 +107,7 @@ describe('the dashboard', () => {
   });
 
   it('never accepts an action with the token of a --read-only run', async () => {
-    await cluster.ok('put', 'shown', '1', '--timeout', '60s');
+    await cluster.ok('put', 'shown', '1');
     const run = new Run(['--no-open', '--read-only']);
     const { picture } = await run.scene(({ picture }) => (picture.keyCount ?? 0) > 0);
     expect(picture.nodes.some(({ memoryBytes = 0 }) => memoryBytes > 2 ** 20)).toBe(true);
@@ -115,8 +115,8 @@ describe('the dashboard', () => {
     expect(await run.do('put', 'shown', '2')).toMatchObject(refusal);
     expect(await run.ask('POST', '/api/writers', { nodes: [1] })).toMatchObject(refusal);
     expect(await run.scenes()).toMatchObject({ isReadOnly: true, deeds: [] });
-    expect(await cluster.ok('get', 'shown', '--timeout', '60s')).toBe('1');
-    await cluster.ok('del', 'shown', '--timeout', '60s');
+    expect(await cluster.ok('get', 'shown')).toBe('1');
+    await cluster.ok('del', 'shown');
     const url = await run.url();
     await run.end('SIGINT');
     expect(await new Run(['--no-open']).url()).not.toContain(url.split('#')[1]);

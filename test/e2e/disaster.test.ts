@@ -17,7 +17,6 @@ import { until } from '../support/until.js';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.48';
-const PATIENT = ['--timeout', '60s'];
 const PASSWORD = 'correct hörse battery';
 
 const [redisPort = 0, localPort = 0, ...nodePorts] = await freePorts(5);
@@ -34,7 +33,7 @@ afterAll(async () => {
 });
 
 async function invite(host: TempCluster, ...words: readonly string[]): Promise<string> {
-  return String((await host.json('invite', ...words, ...PATIENT)).invitation);
+  return String((await host.json('invite', ...words)).invitation);
 }
 
 function connect(url: string, options: { readonly tls?: { readonly ca: Buffer } } = {}): Redis {
@@ -50,19 +49,19 @@ function connect(url: string, options: { readonly tls?: { readonly ca: Buffer } 
 it('an application gets a URL from join --redis, and another with a chosen password', async () => {
   await db1.ok('init', '--nodes', '1', '--listen', addressOf(1));
   writeFileSync(db1.path('config', 'redis.toml'), `listen = "${HOST}:${redisPort}"\ntls = true\n`);
-  await db1.ok('start', ...PATIENT);
+  await db1.ok('start');
   for (const [at, host] of [db2, db3].entries()) {
-    await host.ok('join', await invite(db1, 'node'), '--listen', addressOf(at + 2), ...PATIENT);
-    await host.ok('start', ...PATIENT);
+    await host.ok('join', await invite(db1, 'node'), '--listen', addressOf(at + 2));
+    await host.ok('start');
   }
   const create = ['access', 'password', 'shop', '--role', 'writer', '--password-file', '-'];
   expect((await db1.run(create, { input: 'fifteen letters\n' })).status).toBe(64);
-  const created = await db1.run([...create, ...PATIENT], { input: `${PASSWORD}\n` });
+  const created = await db1.run([...create], { input: `${PASSWORD}\n` });
   expect([created.status, created.stdout]).toEqual([0, 'shop has the chosen password\n']);
-  revokedPassword = await db1.ok('access', 'password', 'intern', '--role', 'reader', ...PATIENT);
+  revokedPassword = await db1.ok('access', 'password', 'intern', '--role', 'reader');
 
   const invitation = await invite(db1, 'writer', 'web');
-  const joined = await app.ok('join', invitation, '--redis', String(localPort), ...PATIENT);
+  const joined = await app.ok('join', invitation, '--redis', String(localPort));
   expect(joined).toContain(`$(cat config/gateway.password)@127.0.0.1:${localPort}`);
   const local = readFileSync(app.path('config', 'gateway.password'), 'utf8').trim();
   const tls = { ca: readFileSync(db1.path('tls', 'ca.pem')) };
@@ -76,7 +75,7 @@ it('a port that is in use does not waste the invitation', async () => {
   const invitation = await invite(db1, 'admin', 'backups');
   const refused = await safe.json('join', invitation, '--redis', String(localPort));
   expect(refused.error?.code).toBe('OMNIKV_PORT_IN_USE');
-  await safe.ok('join', invitation, ...PATIENT);
+  await safe.ok('join', invitation);
 });
 
 it('restart --check fails only if the quorum needs the node', async () => {
@@ -109,8 +108,8 @@ async function archiveMistake(): Promise<number> {
   await once(archiver.stdout, 'data');
   await clients[0]!.incr('visits');
   await clients[0]!.flushall();
-  await db1.ok('access', 'revoke', 'intern', ...PATIENT);
-  await db1.ok('put', 'last', '1', ...PATIENT);
+  await db1.ok('access', 'revoke', 'intern');
+  await db1.ok('put', 'last', '1');
   const isWritten = ({ change }: Change) => !change.includes('flush');
   await until(async () => (await changesOf('last')).some(isWritten), 'the last write');
   return (await changesOf('visits')).at(-1)!.index;
@@ -140,15 +139,15 @@ it('both clients go on after a restore, and the old credentials and revoked user
   expect(restored).toMatchObject({ keptUsers: ['shop'], droppedUsers: [], keptAuthority: true });
   expect(JSON.stringify(restored.notes)).toContain('join INVITATION --force --redis');
   cpSync(safe.path('redis.toml'), newDb1.path('config', 'redis.toml'));
-  await newDb1.ok('start', ...PATIENT);
-  await db2.ok('join', await invite(newDb1, 'node'), '--listen', addressOf(2), ...PATIENT);
-  await db2.ok('start', ...PATIENT);
+  await newDb1.ok('start');
+  await db2.ok('join', await invite(newDb1, 'node'), '--listen', addressOf(2));
+  await db2.ok('start');
 
   const [local, direct] = clients as [Redis, Redis];
   expect(await direct.incr('visits')).toBe(4);
   await expect(direct.auth('intern', revokedPassword)).rejects.toThrow('WRONGPASS');
   expect((await safe.run(['get', 'visits', '--timeout', '1s'])).status).not.toBe(0);
-  await app.ok('join', '--force', '--redis', await invite(newDb1, 'writer', 'web'), ...PATIENT);
+  await app.ok('join', '--force', '--redis', await invite(newDb1, 'writer', 'web'));
   expect(await local.incr('visits')).toBe(5);
   expect(await app.ok('stop')).toBe('Redis gateway stopped');
 });

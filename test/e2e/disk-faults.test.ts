@@ -18,7 +18,7 @@ beforeAll(async () => {
 
 beforeEach(async () => {
   await cluster.ok('heal');
-  await cluster.ok('wait', '--for', 'synced', '--timeout', '30s');
+  await cluster.ok('wait', '--for', 'synced');
 });
 
 function eventsOf(pid: number): readonly string[] {
@@ -64,12 +64,12 @@ describe('omnikv disk', () => {
     await cluster.ok('disk', 'all', '--stall');
     expect((await cluster.run(['put', 'a', '1', '--timeout', '300ms'])).status).not.toBe(0);
     await cluster.ok('disk', '--heal');
-    await cluster.ok('put', 'b', '2', '--timeout', '30s');
+    await cluster.ok('put', 'b', '2');
   });
 
   it('makes a rolling restart refuse to stop a node that the quorum needs', async () => {
     await cluster.ok('disk', '3', '--stall');
-    await cluster.ok('put', 'd', '4', '--timeout', '30s');
+    await cluster.ok('put', 'd', '4');
     await until(
       async () => /has stalled/.test((await cluster.run(['why'])).stdout),
       'why to name the stalled disk',
@@ -86,7 +86,7 @@ describe('omnikv disk', () => {
 
   it('lets a stalled node stop cleanly, and keeps the fault across a restart', async () => {
     await cluster.ok('disk', '2', '--stall');
-    await cluster.ok('put', 'c', '3', '--timeout', '30s');
+    await cluster.ok('put', 'c', '3');
     await cluster.ok('stop', '2');
     expect(eventsOf(2).at(-1)).toBe('stopped');
     await cluster.ok('start', '2');

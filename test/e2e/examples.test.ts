@@ -100,7 +100,7 @@ async function runRotationExample(example: string) {
     const [port] = await freePorts(1);
     await rotated.ok('init', '--nodes', '1', '--listen', `127.0.0.1:${port}`);
     await rotated.ok('start');
-    const { invitation } = await rotated.json('invite', 'reader', 'ada', '--timeout', '60s');
+    const { invitation } = await rotated.json('invite', 'reader', 'ada');
     await rotated.ok('join', String(invitation), '--dir', 'ada');
   })();
   await rotating;

@@ -83,7 +83,7 @@ describe('pause and resume', () => {
     expect(nodes[1]?.state).toBe('paused');
     expect(nodes[0]?.links['2']?.state).toBe('paused');
     await cluster.ok('put', 'during', '1');
-    const verified = await cluster.run(['verify', '--timeout', '60s']);
+    const verified = await cluster.run(['verify']);
     expect(verified.stdout).toMatch(/^4 nodes have applied 0\.\.\d+ with digest [0-9a-f]+$/m);
     expect(verified.stderr).toContain('node 2 is paused: not compared');
     expect((await cluster.run(['recover', '2'])).stderr).toMatch(/next: omnikv resume 2/);
@@ -168,7 +168,7 @@ describe('chaos', () => {
       expect(deeds('crash') + deeds('pause')).toBeGreaterThan(1);
       expect([deeds('crash'), deeds('pause')]).toEqual([deeds('recover'), deeds('resume')]);
       expect(await statesOf()).toBe(ALL_RUN);
-      expect(await cluster.ok('verify', '--timeout', '20s')).toMatch(/^5 nodes have applied/);
+      expect(await cluster.ok('verify')).toMatch(/^5 nodes have applied/);
       expect(await cluster.ok('check', 'h.ndjson')).toMatch(/^VALID: \d+ operations/);
     },
   );

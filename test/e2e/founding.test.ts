@@ -61,7 +61,7 @@ async function untilWaiting(node: RunProcess, reason: string): Promise<void> {
 }
 
 async function ask(host: number, ...words: readonly string[]): Promise<string> {
-  return await root.ok(...words, '--dir', directoryOf(host), '--timeout', '60s');
+  return await root.ok(...words, '--dir', directoryOf(host));
 }
 
 /** Stands in for a node that says that it is empty, and then does nothing. */

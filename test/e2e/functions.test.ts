@@ -9,7 +9,7 @@ import { libraryOf, NOT_FOUND } from '../logic/redis-commands/function-scenarios
 import { TempCluster } from '../support/temp-cluster.js';
 import { SourceRedis } from '../tools/redis-transfer/source-redis.js';
 
-const REPLACE = ['--replace', '--yes', '--timeout', '60s'];
+const REPLACE = ['--replace', '--yes'];
 const MISSING = NOT_FOUND.trim();
 /** This library needs several log entries, and is not valid UTF-8. */
 const LARGE = libraryOf('large', 'return 2', `--${'\xff'.repeat(1_200_000)}`);

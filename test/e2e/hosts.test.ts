@@ -52,19 +52,19 @@ describe.skipIf(lacksHosts())('a cluster on three hosts', () => {
 
   it('replaces a host that is destroyed with its disk, although it was the only seed', async () => {
     await cluster.healthy();
-    await cluster.app.ok('leader', 'move', '1', '--timeout', '60s');
+    await cluster.app.ok('leader', 'move', '1');
     await cluster.hosts.destroy('db1');
     await Promise.all([remote.progress(), local.progress()]);
     const { summary } = await cluster.statusOnce(({ leader }) => leader !== null, cluster.db(2));
     expect(summary).toContain('node 1 is unreachable');
     await cluster.addNode(4, cluster.db(2), '--replace', '1');
     expect((await cluster.healthy()).members).toEqual([2, 3, 4]);
-    await cluster.db(4).ok('leader', 'move', '4', '--timeout', '60s');
+    await cluster.db(4).ok('leader', 'move', '4');
     await Promise.all([remote.progress(), local.progress()]);
   });
 
   it('has linearizable histories and equal states, and has lost no acknowledged write', async () => {
     await Promise.all([remote.expectCorrect(), local.expectCorrect()]);
-    expect(await cluster.db(4).ok('verify', '--timeout', '60s')).toMatch(/^3 nodes have applied/);
+    expect(await cluster.db(4).ok('verify')).toMatch(/^3 nodes have applied/);
   });
 });

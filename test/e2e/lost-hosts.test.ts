@@ -14,7 +14,6 @@ import { until } from '../support/until.js';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.51';
-const PATIENT = ['--timeout', '60s'];
 
 const [redisPort, ...ports] = await freePorts(4);
 const survivor = new TempCluster("ada's db");
@@ -29,18 +28,18 @@ function newHost(): TempCluster {
 beforeAll(async () => {
   const first = newHost();
   await first.ok('init', '--nodes', '1', '--listen', `${HOST}:${ports[0]}`);
-  await first.ok('start', ...PATIENT);
+  await first.ok('start');
   for (const [at, host] of [survivor, newHost()].entries()) {
-    const { invitation } = await first.json('invite', 'node', ...PATIENT);
-    await host.ok('join', String(invitation), '--listen', `${HOST}:${ports[at + 1]}`, ...PATIENT);
-    await host.ok('start', ...PATIENT);
+    const { invitation } = await first.json('invite', 'node');
+    await host.ok('join', String(invitation), '--listen', `${HOST}:${ports[at + 1]}`);
+    await host.ok('start');
   }
   writeFileSync(
     survivor.path('config', 'redis.toml'),
     `listen = "${HOST}:${redisPort}"\ntls = true\n`,
   );
-  await survivor.ok('start', 'redis', ...PATIENT);
-  const password = await first.ok('access', 'password', 'shop', '--role', 'writer', ...PATIENT);
+  await survivor.ok('start', 'redis');
+  const password = await first.ok('access', 'password', 'shop', '--role', 'writer');
   application = new Redis(`rediss://shop:${password}@${HOST}:${redisPort}`, {
     tls: { ca: readFileSync(first.path('tls', 'ca.pem')) },
     maxRetriesPerRequest: null,
@@ -75,8 +74,7 @@ async function follow(advice: string): Promise<void> {
     for (const [, line = ''] of paragraph.matchAll(/^ {2}omnikv (.*)$/gm)) {
       const script = `printf '%s\\n' ${line.replace('INVITATION', invitation)}`;
       const words = execFileSync('sh', ['-c', script], { encoding: 'utf8' }).trimEnd().split('\n');
-      const patience = words.includes('restore') ? [] : PATIENT;
-      const { status, stdout, stderr } = await survivor.run([...words, ...patience], { cwd });
+      const { status, stdout, stderr } = await survivor.run(words, { cwd });
       expect(status, `${line}\n${stderr}`).toBe(0);
       invitation = /^omnikv join (\S+)/.exec(stdout)?.[1] ?? invitation;
     }

@@ -219,7 +219,7 @@ describe('omnikv member', () => {
         await cluster.ok('member', 'replace', '2');
       }
       expect(await members()).toEqual([1, 3, 4]);
-      expect(await cluster.ok('verify', '--timeout', '60s')).toMatch(/^3 nodes have applied/);
+      expect(await cluster.ok('verify')).toMatch(/^3 nodes have applied/);
       await cluster.ok('crash', '1');
       await load.hasGoneOn();
       await load.end();

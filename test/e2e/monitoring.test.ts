@@ -153,7 +153,7 @@ describe('the HTTP server', () => {
 
   it('is not ready during a stall, which the status, the metrics and the log name', async () => {
     await cluster.ok('disk', '1', '--stall');
-    await cluster.ok('put', 'key', '1', '--timeout', '60s');
+    await cluster.ok('put', 'key', '1');
     const isStalled = async () => /^the disk has stalled/.test((await get('/readyz'))[1]);
     await until(isStalled, 'the stall');
     expect((await get('/readyz'))[0]).toBe(503);

@@ -78,7 +78,7 @@ describe('a cluster that gets a port', { sequential: true }, () => {
   it('has no port and no keys while it is local', async () => {
     await cluster.ok('init', '--nodes', '2');
     await cluster.ok('start');
-    await cluster.ok('put', 'a', 'kept', '--timeout', '60s');
+    await cluster.ok('put', 'a', 'kept');
     expect([countTcpSockets(osPidOf(1)), existsSync(cluster.path('tls'))]).toEqual([0, false]);
   });
 
@@ -94,7 +94,7 @@ describe('a cluster that gets a port', { sequential: true }, () => {
     await cluster.ok('start');
     expect([await greet(port), await greet(port + 1)]).toMatchObject([{ pid: 1 }, { pid: 2 }]);
     expect(countTcpSockets(osPidOf(1))).toBeGreaterThan(0);
-    expect(await cluster.ok('get', 'a', '--timeout', '60s')).toBe('kept');
+    expect(await cluster.ok('get', 'a')).toBe('kept');
   });
 
   it('keeps its certificate if the file is damaged, and loads a new one on SIGHUP', async () => {
@@ -158,7 +158,7 @@ describe('a local cluster', () => {
       await local.ok('init', '--nodes', '1');
       const running = local.run(['run'], { nodeOptions: ['--require', probe] });
       await until(() => existsSync(local.path('run', 'node1.json')), 'the node runs');
-      const put = await local.run(['put', 'a', '1', '--timeout', '60s'], {
+      const put = await local.run(['put', 'a', '1'], {
         nodeOptions: ['--require', probe],
       });
       await local.ok('stop');

@@ -10,7 +10,7 @@ beforeAll(async () => {
 });
 beforeEach(async () => {
   await cluster.ok('heal');
-  await cluster.ok('wait', '--for', 'synced', '--timeout', '30s');
+  await cluster.ok('wait', '--for', 'synced');
 });
 afterAll(async () => await cluster.dispose());
 

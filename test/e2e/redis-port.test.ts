@@ -100,7 +100,7 @@ describe('omnikv run --redis', () => {
     );
     expect((await cluster.json('stop', 'redis')).error?.code).toBe('OMNIKV_GATEWAY_RUNS');
     const before = gatewayPid();
-    await cluster.ok('restart', 'redis', '--timeout', '60s');
+    await cluster.ok('restart', 'redis');
     expect(gatewayPid()).not.toBe(before);
 
     expect(await node.stop('SIGTERM')).toBe(0);
@@ -117,7 +117,7 @@ describe('omnikv run --redis', () => {
         return (gateways as { state: string }[] | undefined)?.[0]?.state === state;
       }, `the gateway to be ${state}`);
     };
-    await cluster.ok('start', '2', '--timeout', '60s');
+    await cluster.ok('start', '2');
     await node.readiness(200);
     await cluster.ok('crash', '2');
     await gatewayIs('noQuorum');
@@ -277,9 +277,7 @@ describe('omnikv start --redis PORT', () => {
 });
 
 describe('the first minute', () => {
-  const PATIENT = ['--timeout', '60s'];
-  const startOpen = () =>
-    cluster.run(['start', '--redis', String(port), '--no-password', ...PATIENT]);
+  const startOpen = () => cluster.run(['start', '--redis', String(port), '--no-password']);
   const ping = () => ask(connect(port, host), 'PING');
 
   it('--no-password serves localhost until a start with a port omits it', async () => {
@@ -292,10 +290,10 @@ describe('the first minute', () => {
     for (const method of ['POST', 'PUT']) {
       await ask(connect(port, host), `${method} / HTTP/1.1\r\nHost: localhost\r\n\r\nINCR n`);
     }
-    await cluster.ok('restart', 'redis', ...PATIENT);
+    await cluster.ok('restart', 'redis');
     expect(await ask(connect(port, host), 'INCR n')).toBe(':2\r\n');
     expect((await cluster.run(['status'])).stdout).toContain('without a password');
-    await cluster.ok('start', '--redis', `localhost:${port}`, ...PATIENT);
+    await cluster.ok('start', '--redis', `localhost:${port}`);
     expect(await ping()).toMatch(/^-NOAUTH/);
   });
 
@@ -306,17 +304,17 @@ describe('the first minute', () => {
     const open = connect(port, host).on('error', () => undefined);
     open.write('PING\n');
     await once(open, 'data');
-    const create = ['access', 'password', 'shop', '--role', 'reader', ...PATIENT];
+    const create = ['access', 'password', 'shop', '--role', 'reader'];
     expect((await cluster.run(create)).stderr).toContain('excludes Redis users');
-    const { invitation } = await cluster.json('invite', 'admin', 'laptop', ...PATIENT);
-    await cluster.ok('join', String(invitation), '--dir', 'laptop', ...PATIENT);
+    const { invitation } = await cluster.json('invite', 'admin', 'laptop');
+    await cluster.ok('join', String(invitation), '--dir', 'laptop');
     await cluster.ok(...create, '--dir', 'laptop');
     await until(() => open.closed, 'the connection to close');
     expect(await ping()).toMatch(/^-NOAUTH/);
-    for (const { stderr } of [await startOpen(), await cluster.run(['start', ...PATIENT])]) {
+    for (const { stderr } of [await startOpen(), await cluster.run(['start'])]) {
       expect(stderr).toContain('the cluster has the user shop');
     }
-    await cluster.run(['restart', 'redis', ...PATIENT]);
+    await cluster.run(['restart', 'redis']);
     expect(await ping()).toMatch(/^-NOAUTH/);
   });
 
@@ -346,7 +344,7 @@ describe('the first minute', () => {
     writeFileSync(cluster.path('.gitignore'), '.env');
     await cluster.ok('init', '--nodes', '1');
     await cluster.ok('init', '--force', '--nodes', '1', '--listen', `127.0.0.50:${port}`);
-    expect(await cluster.ok('start', '--redis', address, ...PATIENT)).toContain(`@${address}`);
+    expect(await cluster.ok('start', '--redis', address)).toContain(`@${address}`);
     await cluster.ok('stop');
     for (const path of [...own, '.env']) writeFileSync(cluster.path(path), '');
     const git = (...words: string[]) =>
@@ -361,17 +359,16 @@ describe('the first minute', () => {
 });
 
 it('a rotation closes only the connections of the old password, also after a restore (N33)', async () => {
-  const patiently = (...words: string[]) => cluster.ok(...words, '--timeout', '60s');
   await cluster.ok('init', '--nodes', '1');
-  await patiently('start', '--redis', String(port));
-  const first = await patiently('access', 'password', 'shop', '--role', 'reader');
+  await cluster.ok('start', '--redis', String(port));
+  const first = await cluster.ok('access', 'password', 'shop', '--role', 'reader');
   const secondFromFile = async (name: string, password: string) => {
     writeFileSync(cluster.path('password'), `${password}\n`);
-    const flags = ['--second', '--password-file', 'password', '--timeout', '60s'];
+    const flags = ['--second', '--password-file', 'password'];
     return (await cluster.json('access', 'password', name, ...flags)).error?.message;
   };
   expect(await secondFromFile('shop', first)).toContain('is the current password');
-  await patiently(
+  await cluster.ok(
     'access',
     'password',
     'chosen',
@@ -382,12 +379,12 @@ it('a rotation closes only the connections of the old password, also after a res
   );
   expect(await secondFromFile('chosen', first)).toContain('is the current password');
   expect(await secondFromFile('chosen', `not ${first}`)).toBeUndefined();
-  await patiently('access', 'revoke', 'chosen');
-  const second = await patiently('access', 'password', 'shop', '--second');
+  await cluster.ok('access', 'revoke', 'chosen');
+  const second = await cluster.ok('access', 'password', 'shop', '--second');
   await cluster.ok('stop');
   const restore = ['restore', '--from', 'data', '--force', '--nodes', '1', '--keep-users'];
   expect(await cluster.json(...restore)).toMatchObject({ keptUsers: ['shop'] });
-  await patiently('start');
+  await cluster.ok('start');
   const logIn = async (password: string): Promise<Socket> => {
     const socket = connect(port, host).on('error', () => undefined);
     socket.write(`AUTH shop ${password}\n`);
@@ -395,7 +392,7 @@ it('a rotation closes only the connections of the old password, also after a res
     return socket;
   };
   const [old, current] = [await logIn(first), await logIn(second)];
-  await patiently('access', 'revoke', 'shop', '--password', 'old');
+  await cluster.ok('access', 'revoke', 'shop', '--password', 'old');
   await until(() => old.closed, 'the old connection to close');
   expect(await ask(current, 'EXISTS a\nSET a 1')).toMatch(/^:0\r\n-NOPERM/);
   expect(await ask(connect(port, host), `AUTH shop ${first}`)).toMatch(/^-WRONGPASS/);

@@ -15,8 +15,6 @@ import {
 import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
 
 const HAS_OPENSSL = spawnSync('openssl', ['version']).status === 0;
-/** A busy machine can need more than the default five seconds for one write of an import. */
-const PATIENT = ['--timeout', '60s'];
 const PASSWORD = 'p@ss/wörd';
 
 describe.skipIf(!HAS_REDIS)('Redis data', () => {
@@ -74,7 +72,7 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
   });
 
   it('equals its source after an import, which names what it skips', async () => {
-    const result = await first.json('import', redis.url, '--skip-unsupported', ...PATIENT);
+    const result = await first.json('import', redis.url, '--skip-unsupported');
     expect(result.error).toBeUndefined();
     expect(result).toMatchObject({ ok: true, imported: SAMPLE_KEY_COUNT, skipped: 4 });
     expect(result.notes).toHaveLength(4);
@@ -87,9 +85,7 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     expect(await first.ok('export', '--output', path)).toBe(`${path}: ${SAMPLE_KEY_COUNT} keys`);
     await second.ok('put', 'hash', 'is replaced');
     for (let round = 0; round < 2; round++) {
-      expect(await second.ok('import', path, ...PATIENT)).toBe(
-        `imported ${SAMPLE_KEY_COUNT} keys (json)`,
-      );
+      expect(await second.ok('import', path)).toBe(`imported ${SAMPLE_KEY_COUNT} keys (json)`);
     }
     expect(firstDifference(await redis.dumpCluster(second.directory), expected)).toBeUndefined();
     expect(readFileSync(path, 'utf8')).toContain(
@@ -110,9 +106,7 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
 
     await loaded.run([['SET', 'native', 'changed']]);
     writeFileSync(second.path('dump.gz'), gzipSync(await loaded.save()));
-    expect(await second.ok('import', 'dump.gz', ...PATIENT)).toBe(
-      `imported ${SAMPLE_KEY_COUNT} keys (rdb)`,
-    );
+    expect(await second.ok('import', 'dump.gz')).toBe(`imported ${SAMPLE_KEY_COUNT} keys (rdb)`);
     expect(contents(await redis.dumpCluster(second.directory))).toEqual(
       contents(await loaded.dump()),
     );

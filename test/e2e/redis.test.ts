@@ -238,16 +238,8 @@ it('a guest directory and a URL serve a remote cluster, with the rights of their
     await close();
     await host.ok('init', '--nodes', '1', '--listen', `127.0.0.1:${port}`);
     await host.ok('start');
-    const patient = ['--timeout', '60s'];
-    const { invitation } = await host.json(
-      'invite',
-      'writer',
-      'app',
-      '--prefix',
-      'app:',
-      ...patient,
-    );
-    const { url } = await guest.json('join', String(invitation), ...patient);
+    const { invitation } = await host.json('invite', 'writer', 'app', '--prefix', 'app:');
+    const { url } = await guest.json('join', String(invitation));
 
     await guest.ok('start', 'redis');
     expect((await guest.json('status')).redis).toMatchObject({ state: 'running' });

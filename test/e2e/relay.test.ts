@@ -76,7 +76,7 @@ describe('the chained cut', () => {
     const status = await clientOf(cutOff).status(cutOff);
     for (const link of Object.values(status.links)) expect(link).toMatchObject({ state: 'down' });
     await cluster.ok('heal');
-    await cluster.ok('wait', '--for', 'synced', '--timeout', '60s');
+    await cluster.ok('wait', '--for', 'synced');
     expect((await clientOf(cutOff).get('while-away'))?.value).toEqual({ kind: 'u64', value: 7n });
   });
 });

@@ -12,12 +12,12 @@ import type { ActionRecord, ScenesAnswer } from '../../src/core/services/dashboa
 import { packagePath } from '../../src/core/base/package-path.js';
 import { cliEnvironment, envelopeOf, outputOf, RUN_JS } from '../support/cli.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
+import { PATIENT } from '../support/patience.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.45';
-const PATIENT = ['--timeout', '60s'];
 
 const ports = await freePorts(3);
 const addressOf = (pid: number): string => `${HOST}:${ports[pid - 1]}`;
@@ -33,7 +33,7 @@ async function join(
   offer: readonly string[],
   ...flags: string[]
 ): Promise<void> {
-  const { invitation } = await one.json('invite', ...offer, ...PATIENT);
+  const { invitation } = await one.json('invite', ...offer);
   await host.ok('join', String(invitation), ...flags);
 }
 
@@ -90,11 +90,11 @@ const RUNS: readonly (readonly [name: string, args: readonly string[], output: R
   // Only node 1 knows of its start. Starts within a second of each other share a line.
   ['why', ['--all'], /ago +nodes? 1\b.* started[^]*the members are 1, 2, 3 now/],
   ['wait', ['--for', 'node=1:up'], /node 1 leads/],
-  ['verify', PATIENT, /^3 nodes have applied/],
+  ['verify', [], /^3 nodes have applied/],
   ['leader', [], /^node 1 leads$/],
   ['leader move', ['1'], /^$/],
   ['upgrade', PATIENT, /the upgrade is finished/],
-  ['upgrade finish', PATIENT, /^$/],
+  ['upgrade finish', [], /^$/],
   ['member list', [], /^3 +member .*127\.0\.0\.45:\d+$/m],
   ['member replace', ['1'], /^omnikv join /],
   ['metrics', ['1'], /^omnikv_is_leader 1$/m],
@@ -141,7 +141,7 @@ describe('in a guest directory', () => {
   });
 
   it('import --replace works for an admin, and not for a writer', async () => {
-    const args = ['import', '-', '--replace', '--prefix', 'replaced/', '--yes', ...PATIENT];
+    const args = ['import', '-', '--replace', '--prefix', 'replaced/', '--yes'];
     const input = '{"b":"1"}';
     expect(await guest.run(args, { input })).toMatchObject({ status: 0 });
     await join(nowhere, ['writer', 'will'], '--dir', 'will');
@@ -156,7 +156,7 @@ describe('in a guest directory', () => {
       await archiver.upToDate();
       await guest.ok('put', 'kept', '1');
       const { version } = await guest.json('put', 'undone', '1');
-      const undo = ['undo', 'archive', '--before', String(version), '--yes', ...PATIENT];
+      const undo = ['undo', 'archive', '--before', String(version), '--yes'];
       expect(await guest.json(...undo)).toMatchObject({ ok: true, removed: 1 });
     } finally {
       await archiver.stop('SIGTERM');
@@ -187,7 +187,7 @@ describe('in a guest directory', () => {
   it('backup downloads a snapshot of many pieces, which has the same data as the cluster', async () => {
     for (const key of ['large/1', 'large/2', 'large/3']) {
       writeFileSync(guest.path('value'), randomBytes(1_000_000));
-      await guest.ok('put', key, '--file', 'value', ...PATIENT);
+      await guest.ok('put', key, '--file', 'value');
     }
     await guest.ok('backup', 'saved.omnikv');
     const saved = await guest.ok('export', 'saved.omnikv');
@@ -330,7 +330,7 @@ describe('after members are removed', () => {
       });
       await until(() => one.livingProcesses().length === 0, 'node 1 to exit');
       await kv.put('seed', 'gone', { deadlineMs: 60_000 });
-      expect(await guest.ok('get', 'seed', ...PATIENT)).toBe('gone');
+      expect(await guest.ok('get', 'seed')).toBe('gone');
     } finally {
       await kv.close();
     }

@@ -7,11 +7,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { commandLine } from '../../src/core/base/text.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { holdAt } from '../support/held-command.js';
+import { PATIENT } from '../support/patience.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { firstDifference } from '../tools/redis-transfer/sample-data.js';
 import { SourceRedis } from '../tools/redis-transfer/source-redis.js';
 
-const REPLACE = ['--replace', '--yes', '--timeout', '60s'];
+const REPLACE = ['--replace', '--yes'];
 
 const cluster = new TempCluster();
 const redis = new SourceRedis();
@@ -110,8 +111,7 @@ describe('a replacement', () => {
       'import',
       ...sourceOf('asked'),
       '--replace',
-      '--timeout',
-      '60s',
+      ...PATIENT,
     ]);
     const options = { cwd: cluster.directory, env: cliEnvironment() };
     const answer = (input: string) =>

@@ -16,7 +16,6 @@ import { until } from '../support/until.js';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.85';
-const PATIENT = ['--timeout', '60s'];
 
 const addresses = (await freePorts(4)).map((port) => `${HOST}:${port}`);
 const [db1, db2, db3] = [new TempCluster(), new TempCluster(), new TempCluster()];
@@ -26,11 +25,11 @@ let successorId: string;
 
 beforeAll(async () => {
   await db1.ok('init', '--nodes', '1', '--listen', addresses[0]!);
-  await db1.ok('start', ...PATIENT);
+  await db1.ok('start');
   for (const [at, host] of [db2, db3].entries()) {
-    const { invitation } = await db1.json('invite', 'node', ...PATIENT);
-    await host.ok('join', String(invitation), '--listen', addresses[at + 1]!, ...PATIENT);
-    await host.ok('start', ...PATIENT);
+    const { invitation } = await db1.json('invite', 'node');
+    await host.ok('join', String(invitation), '--listen', addresses[at + 1]!);
+    await host.ok('start');
   }
   const archiver = new ArchiverProcess(archive, ['--dir', db1.directory]);
   try {
@@ -39,7 +38,7 @@ beforeAll(async () => {
     const isKnown = () => isArchiveReported(readBackupsFile(nodeFileSystem, path));
     await until(isKnown, 'node 3 to know of the archive');
     await db3.ok('stop');
-    await db1.ok('put', 'archived', '1', ...PATIENT);
+    await db1.ok('put', 'archived', '1');
     await until(async () => (await db1.ok('export', archive)).includes('archived'), 'the write');
   } finally {
     await archiver.stop();
@@ -81,10 +80,10 @@ it('nodes that serve retire when the successor appears, and keep the writes that
   const restored = await db3.json('restore', ...words);
   expect(restored).toMatchObject({ sources: [{}, { path: archive }] });
   successorId = String(restored.clusterId);
-  await Promise.all([db1, db2].map((host) => host.ok('start', ...PATIENT)));
-  await db1.ok('put', 'late', '1', ...PATIENT);
-  await db3.ok('start', ...PATIENT);
-  expect(await db3.ok('scan', '--keys', ...PATIENT)).toBe('archived');
+  await Promise.all([db1, db2].map((host) => host.ok('start')));
+  await db1.ok('put', 'late', '1');
+  await db3.ok('start');
+  expect(await db3.ok('scan', '--keys')).toBe('archived');
   for (const host of [db1, db2]) {
     const hasRetired = async () => (await host.run(['status'])).stderr.includes('has retired');
     await until(hasRetired, 'the node to retire');
@@ -94,11 +93,11 @@ it('nodes that serve retire when the successor appears, and keep the writes that
 
 it('they stay retired without the successor, until they are told to ignore it', async () => {
   await db3.ok('stop');
-  expect((await db1.json('start', ...PATIENT)).status).toBe(78);
-  await db3.ok('start', ...PATIENT);
-  const start = ['start', '--ignore-successor', successorId, ...PATIENT];
+  expect((await db1.json('start')).status).toBe(78);
+  await db3.ok('start');
+  const start = ['start', '--ignore-successor', successorId];
   await Promise.all([db1, db2].map((host) => host.ok(...start)));
-  expect(await db1.ok('get', 'late', ...PATIENT)).toBe('1');
+  expect(await db1.ok('get', 'late')).toBe('1');
   const warns = async () => (await db1.run(['status'])).stderr.includes('two clusters');
   await until(warns, 'a warning of two clusters');
 }, 180_000);

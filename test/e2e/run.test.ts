@@ -93,11 +93,7 @@ describe('omnikv run', () => {
   it('names the variable that raises its heap budget, which its metrics show', async () => {
     await cluster.ok('init', '--nodes', '1');
     const budget = async (): Promise<number> => {
-      return Number(
-        /^omnikv_heap_budget_bytes (\d+)$/m.exec(
-          await cluster.ok('metrics', '--timeout', '60s'),
-        )?.[1],
-      );
+      return Number(/^omnikv_heap_budget_bytes (\d+)$/m.exec(await cluster.ok('metrics'))?.[1]);
     };
     const withHeap = async (megabytes: number): Promise<RunProcess> => {
       const NODE_OPTIONS = `--max-semi-space-size=8 --max-old-space-size=${megabytes}`;
@@ -107,7 +103,7 @@ describe('omnikv run', () => {
     };
     const small = await withHeap(48);
     const smallBytes = await budget();
-    const put = (key: string) => ['put', key, '--text', '-', '--timeout', '60s'];
+    const put = (key: string) => ['put', key, '--text', '-'];
     const input = 'x'.repeat(1_000_000);
     let last = await cluster.run(put('key'), { input });
     for (let count = 0; last.status === 0 && count < 30; count++) {
@@ -184,7 +180,7 @@ describe.skipIf(!isRoot)('omnikv run in a container', () => {
   it('can be backed up and restored where only its own directory is writable', async () => {
     await cluster.ok('init', '--nodes', '1');
     await run([]).logged('leader-ready');
-    await cluster.ok('put', 'key', 'kept', '--timeout', '60s');
+    await cluster.ok('put', 'key', 'kept');
     mkdirSync(cluster.path('read-only'));
     const script = `mount -t tmpfs -o ro none read-only; export TMPDIR=$PWD/read-only
       "$@" backup - | gzip > state.gz; "$@" export state.gz; "$@" restore state.gz --dir restored`;

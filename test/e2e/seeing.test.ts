@@ -13,7 +13,7 @@ beforeAll(async () => {
 beforeEach(async () => {
   await cluster.ok('heal');
   await cluster.ok('recover');
-  await cluster.ok('wait', '--for', 'synced', '--timeout', '20s');
+  await cluster.ok('wait', '--for', 'synced');
 });
 afterEach(() => {
   for (const child of watching.splice(0)) child.kill('SIGKILL');

@@ -26,7 +26,7 @@ interface Seen {
 const BY_OCLIF = ['--timeout', '5s'];
 
 async function seen(args: readonly string[], directory = '.'): Promise<Seen> {
-  const { status, stdout, stderr } = await cluster.run(args, {
+  const { status, stdout, stderr } = await cluster.runAsTyped(args, {
     // The shared process enters at oclif, so only a process of its own takes the short path.
     process: args.includes('--timeout') ? 'shared' : 'own',
     environment: { OMNIKV_DIR: directory },
@@ -91,7 +91,7 @@ describe('a plain command', () => {
 
   it('prints text and bytes the same both ways', async () => {
     await cluster.ok('put', 'text', 'hello\u0007', '--text');
-    await cluster.run(['put', 'bytes', '-'], { input: Uint8Array.from([0, 255, 7]) });
+    await cluster.runAsTyped(['put', 'bytes', '-'], { input: Uint8Array.from([0, 255, 7]) });
     for (const key of ['text', 'bytes']) {
       await expectAlike(['get', key]);
       await expectAlike(['get', key, '--json']);

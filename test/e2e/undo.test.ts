@@ -9,11 +9,12 @@ import { openCatalog } from '../../src/core/tools/archive/index.js';
 import { storePointer } from '../../src/core/tools/archive/successor-places.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
+import { patiently } from '../support/patience.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 const cluster = new TempCluster();
 const archive = cluster.path('archive');
-const UNDO = ['undo', 'archive', '--timeout', '60s'];
+const UNDO = ['undo', 'archive'];
 let archiver: ArchiverProcess;
 
 const startArchiver = () => (archiver = new ArchiverProcess(archive, ['--dir', cluster.directory]));
@@ -24,7 +25,7 @@ function redis(db: number, ...words: string[]): string {
 }
 
 function onTerminal(input: string) {
-  const command = commandLine([process.execPath, RUN_JS, ...UNDO]);
+  const command = commandLine([process.execPath, RUN_JS, ...patiently(UNDO)]);
   const options = {
     cwd: cluster.directory,
     env: cliEnvironment(),
@@ -36,7 +37,7 @@ function onTerminal(input: string) {
 
 beforeAll(async () => {
   await cluster.ok('init', '--nodes', '1', '--redis');
-  await cluster.ok('start', '--timeout', '60s');
+  await cluster.ok('start');
   await startArchiver().upToDate();
 });
 afterAll(async () => {

@@ -20,7 +20,7 @@ let client: Client;
 let writeCount = 0;
 
 const writeLarge = () => client.put(`large${writeCount++ % 6}`, LARGE);
-const verify = () => cluster.json('verify', '--timeout', '60s');
+const verify = () => cluster.json('verify');
 
 beforeAll(async () => {
   await cluster.ok('init', '--nodes', '3');

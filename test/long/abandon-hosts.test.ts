@@ -12,10 +12,10 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { packagePath } from '../../src/core/base/package-path.js';
 import { Hosts, lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
+import { PATIENT } from '../support/patience.js';
 import { OMNIKV } from '../support/run-process.js';
 import { until } from '../support/until.js';
 
-const PATIENT = ['--timeout', '120s'];
 const WAIT_MS = 180_000;
 
 /** Prints `added N` for each acknowledged job, and `ran N` for each run. */
@@ -54,14 +54,14 @@ class Sites {
     const [app, first] = [sites.app, sites.db(1)];
     await first.ok('init', '--nodes', '1', '--listen', 'db1:16664');
     await sites.start(1);
-    await first.ok('wait', '--for', 'leader', ...PATIENT);
+    await first.ok('wait', '--for', 'leader');
     // Both clients join first, so that their only seed is lost later.
-    await app.ok('join', await sites.invite(1, 'admin', 'ada'), ...PATIENT);
+    await app.ok('join', await sites.invite(1, 'admin', 'ada'));
     const invitation = await sites.invite(1, 'writer', 'shop');
-    await app.ok('join', invitation, '--redis', '6379', '--dir', 'gateway', ...PATIENT);
+    await app.ok('join', invitation, '--redis', '6379', '--dir', 'gateway');
     for (let pid = 2; pid <= nodeCount; pid++) await sites.add(pid, 1);
     // The admin's directory learns the other addresses through this command.
-    await app.ok('leader', 'move', '1', ...PATIENT);
+    await app.ok('leader', 'move', '1');
     const password = readFileSync(join(app.disk, 'gateway/config/gateway.password'), 'utf8');
     sites.#jobLines = linesOf(app.spawn([process.execPath, '--eval', JOBS, password.trim()]));
     await sites.expectJobsToRunOnce();
@@ -77,13 +77,13 @@ class Sites {
   }
 
   async invite(at: number, ...offer: readonly string[]): Promise<string> {
-    return String((await this.db(at).json('invite', ...offer, ...PATIENT)).invitation);
+    return String((await this.db(at).json('invite', ...offer)).invitation);
   }
 
   async add(pid: number, inviter: number): Promise<void> {
     const host = await this.hosts.add(`db${pid}`);
     const invitation = await this.invite(inviter, 'node');
-    await host.ok('join', invitation, '--listen', `${host.name}:16664`, ...PATIENT);
+    await host.ok('join', invitation, '--listen', `${host.name}:16664`);
     await this.start(pid);
     const isMember = async () => (await this.membersAt(inviter)).includes(pid);
     await until(isMember, `node ${pid} to become a member`, WAIT_MS);
@@ -206,8 +206,7 @@ describe.skipIf(lacksHosts())('a lost site', { timeout: 1_200_000 }, () => {
       () => holderLines.join('\n'),
       WAIT_MS,
     );
-    const fences = async () =>
-      /"fence":"?\d+/.exec(await app.ok('lock', 'list', '--json', ...PATIENT))![0];
+    const fences = async () => /"fence":"?\d+/.exec(await app.ok('lock', 'list', '--json'))![0];
     const before = { fence: await fences(), id: (await here.json('status')).clusterId };
     const words = ['member', 'abandon', ...lost.map(String), '--yes'];
     expect((await here.run(words)).stderr).toMatch(/NOT_ABANDONED nothing was changed/);
@@ -240,7 +239,7 @@ describe.skipIf(lacksHosts())('a lost site', { timeout: 1_200_000 }, () => {
     expect(await sites.membersAt(survivors[0]!)).toEqual([...survivors, ...added]);
     report(`${lost.length} and ${lost.length} hosts`, await sites.expectJobsToRunOnce());
 
-    await app.ok('put', 'last', 'archived', ...PATIENT);
+    await app.ok('put', 'last', 'archived');
     const isArchived = async () => {
       return (await app.run(['export', 'archive', '--native-only'])).stdout.includes('archived');
     };

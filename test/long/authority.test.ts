@@ -15,7 +15,8 @@ import { openCatalog } from '../../src/core/tools/archive/index.js';
 import { ROOT } from '../style/sources.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { cliEnvironment, envelopeOf, RUN_JS } from '../support/cli.js';
-import { PATIENT, RotationDrill, trustOf } from '../support/rotation-drill.js';
+import { PATIENT } from '../support/patience.js';
+import { RotationDrill, trustOf } from '../support/rotation-drill.js';
 import { RunProcess } from '../support/run-process.js';
 import type { TempCluster } from '../support/temp-cluster.js';
 import { until, wallClockMs } from '../support/until.js';
@@ -47,7 +48,7 @@ describe('on three hosts', { timeout: 600_000 }, () => {
   const { db1 } = drill;
   const saved = drill.newDirectory();
   let db2: TempCluster, db3: TempCluster, archiver: ArchiverProcess;
-  const step = (...words: string[]) => drill.admin.ok('authority', ...words, ...PATIENT);
+  const step = (...words: string[]) => drill.admin.ok('authority', ...words);
   const tryStep = (...words: string[]) =>
     drill.admin.json('authority', ...words, '--timeout', '3s');
 
@@ -78,27 +79,27 @@ describe('on three hosts', { timeout: 600_000 }, () => {
     await until(() => holder.output.includes('held'), 'the lock');
     for (const round of [1, 2]) {
       await step('rotate');
-      await old.ok('authority', 'renew', ...PATIENT);
+      await old.ok('authority', 'renew');
       await step(...SWITCH);
       await step('finish');
       await drill.moreJobs();
       const put = background(program, ['put', 'round', String(round), ...PATIENT], old.directory);
       expect(await put.child).toMatchObject({ exitCode: 0 });
     }
-    expect(await db1.ok('lock', 'list', ...PATIENT)).toContain('job');
+    expect(await db1.ok('lock', 'list')).toContain('job');
     writeFileSync(old.path('done'), '');
     expect(await holder.child).toMatchObject({ exitCode: 0 });
-    await db1.ok('access', 'revoke', 'old', ...PATIENT);
+    await db1.ok('access', 'revoke', 'old');
   });
 
   it('waits for a node that is stopped in each phase, and restores with the tls/ of each', async () => {
     const save = async (name: string): Promise<void> => {
       cpSync(db1.path('tls'), saved.path(name), { recursive: true });
-      await db1.ok('backup', saved.path(`${name}.omnikv`), ...PATIENT);
+      await db1.ok('backup', saved.path(`${name}.omnikv`));
     };
     await save('before');
     await archiver.passed(wallClockMs());
-    const beforeIdx = String((await db1.json('put', 'mark', '1', ...PATIENT)).version);
+    const beforeIdx = String((await db1.json('put', 'mark', '1')).version);
     const steps = [
       ['both', ['rotate'], SWITCH],
       ['switched', SWITCH, ['finish']],
@@ -115,7 +116,7 @@ describe('on three hosts', { timeout: 600_000 }, () => {
         expect(error?.message).toContain('node 3 has not confirmed the phase (it does not answer)');
       }
       await drill.moreJobs();
-      await db3.ok('start', ...PATIENT);
+      await db3.ok('start');
       expect(await drill.settled()).toMatchObject({ phase });
       await save(phase);
     }
@@ -171,13 +172,13 @@ describe('on three hosts', { timeout: 600_000 }, () => {
     await until(serves, 'the gateway to return');
 
     // Renewing another copy does not hide that the gateway still has the old certificate.
-    await shop.ok('authority', 'renew', ...PATIENT);
+    await shop.ok('authority', 'renew');
     await until(awaits('shop'), 'the old copy to show');
-    writeFileSync(file, await shop.ok('authority', 'renew', '--print', ...url, ...PATIENT));
+    writeFileSync(file, await shop.ok('authority', 'renew', '--print', ...url));
     await step(...SWITCH);
     await until(serves, 'the renewed gateway');
     await step('finish');
-    await db1.ok('access', 'revoke', 'shop', ...PATIENT);
+    await db1.ok('access', 'revoke', 'shop');
   });
 
   it('serves with a node that cannot write its files, and rotates without the first node', async () => {
@@ -186,7 +187,7 @@ describe('on three hosts', { timeout: 600_000 }, () => {
     mkdirSync(obstacle, { recursive: true });
     // The leader stores the new key first, so a rotation cannot begin while node 2 leads.
     await until(async () => {
-      await db1.run(['leader', 'move', '1', ...PATIENT]);
+      await db1.run(['leader', 'move', '1']);
       const { error } = await tryStep('rotate');
       return error?.message.includes('node 2 has not confirmed the phase');
     }, 'a rotation that waits for node 2');
@@ -194,7 +195,7 @@ describe('on three hosts', { timeout: 600_000 }, () => {
       const { status, stdout, stderr } = await db1.run(['status']);
       return status === 0 && `${stdout}${stderr}`.includes('node 2 holds up the rotation');
     }, 'a healthy status that names the node');
-    await db2.ok('restart', ...PATIENT);
+    await db2.ok('restart');
     await drill.moreJobs();
     rmSync(join(obstacle, '..'), { recursive: true });
     await drill.settled();
@@ -211,13 +212,13 @@ describe('on three hosts', { timeout: 600_000 }, () => {
     );
     await step(...SWITCH, '--force');
     const late = await drill.addClient('reader', 'late');
-    const finish = await db4.run(['authority', 'finish', '--json', ...PATIENT]);
+    const finish = await db4.run(['authority', 'finish', '--json']);
     expect(envelopeOf(finish)).toMatchObject({
       revoked: ['idle'],
       formerKeyHolders: [1],
     });
-    await db4.ok('put', 'last', '1', ...PATIENT);
-    expect(await late.ok('get', 'last', ...PATIENT)).toBe('1');
+    await db4.ok('put', 'last', '1');
+    expect(await late.ok('get', 'last')).toBe('1');
     expect((await idle.json('get', 'last')).error?.code).toBe('OMNIKV_CERTIFICATE');
   });
 
@@ -248,7 +249,7 @@ it('replaces a lost volume in each phase, under --members', { timeout: 600_000 }
   await drill.startJobs();
   const lost = hosts[2]!;
   for (const words of [['rotate'], SWITCH, ['finish']]) {
-    await drill.db1.ok('authority', ...words, ...PATIENT);
+    await drill.db1.ok('authority', ...words);
     await nodes[2]!.stop();
     rmSync(lost.directory, { recursive: true });
     mkdirSync(lost.directory);
@@ -268,11 +269,11 @@ it('rotates three nodes that share a directory, and destroy removes all keys', a
   onTestFinished(() => drill.dispose());
   const { db1 } = drill;
   await db1.ok('init', '--nodes', '3', '--listen', `${drill.host}:16664`);
-  await db1.ok('start', ...PATIENT);
+  await db1.ok('start');
   await drill.startJobs();
   for (const words of [['rotate'], SWITCH, ['switch', '--back'], SWITCH, ['finish'], ['rotate']])
-    await db1.ok('authority', ...words, ...PATIENT);
-  await db1.ok('restart', '--rolling', ...PATIENT);
+    await db1.ok('authority', ...words);
+  await db1.ok('restart', '--rolling');
   await drill.moreJobs();
   await drill.expectEveryJobOnce();
   await db1.ok('destroy', '--yes');

@@ -34,6 +34,6 @@ describe.skipIf(lacksHosts())('a cluster on five hosts', () => {
   it('has a linearizable history and equal states, and has lost no acknowledged write', async () => {
     await cluster.healthy();
     await load.expectCorrect();
-    expect(await cluster.app.ok('verify', '--timeout', '60s')).toMatch(/^5 nodes have applied/);
+    expect(await cluster.app.ok('verify')).toMatch(/^5 nodes have applied/);
   });
 });

@@ -10,7 +10,7 @@ import { describe, expect, it } from 'vitest';
 import { RUN_JS } from '../support/cli.js';
 import { lacksHosts, type Host } from '../support/hosts.js';
 import { BUCKET, startS3OnHost } from '../support/s3-server.js';
-import { clusterIdOf, PATIENCE_MS, PATIENT, SiteDrill } from '../support/site-drill.js';
+import { clusterIdOf, PATIENCE_MS, SiteDrill } from '../support/site-drill.js';
 import { during, until } from '../support/until.js';
 
 const ARCHIVE = `s3://${BUCKET}/shop`;
@@ -20,8 +20,8 @@ const KEY = ['--key-file', 'backup.key'];
 async function startArchive({ hosts, db1 }: SiteDrill) {
   const host = await hosts.add('backup');
   await startS3OnHost(host);
-  const { invitation } = await db1.json('invite', 'admin', 'archive', ...PATIENT);
-  await host.ok('join', String(invitation), ...PATIENT);
+  const { invitation } = await db1.json('invite', 'admin', 'archive');
+  await host.ok('join', String(invitation));
   await host.ok('keygen', 'backup.key');
   const archiver = host.spawn([process.execPath, RUN_JS, 'backup', ARCHIVE, '--follow', ...KEY]);
   for (const stream of [archiver.child.stdout, archiver.child.stderr]) stream?.resume();
@@ -34,7 +34,7 @@ async function startArchive({ hosts, db1 }: SiteDrill) {
 }
 
 async function untilArchived(db1: Host, backup: Host): Promise<void> {
-  await db1.ok('put', 'marker', '1', ...PATIENT);
+  await db1.ok('put', 'marker', '1');
   const exported = () => backup.ok('export', ARCHIVE, ...KEY, '--native-only');
   await until(async () => (await exported()).includes('"marker"'), 'the marker', PATIENCE_MS);
 }
@@ -51,7 +51,7 @@ describe.skipIf(lacksHosts())('a site with two of three hosts', { timeout: 1_200
     await oldJobs.progress(50);
     const safe = oldJobs.added;
     if (newest === 'archive') await untilArchived(db1, backup.host);
-    else await db1.ok('wait', '--for', 'synced', ...PATIENT);
+    else await db1.ok('wait', '--for', 'synced');
 
     drill.cutSites();
     for (const host of [db1, db2]) await host.ok('crash', 'all');
@@ -71,7 +71,7 @@ describe.skipIf(lacksHosts())('a site with two of three hosts', { timeout: 1_200
     // The old application has kept trying, and its gateway has kept running.
     const oldCount = oldJobs.added.length;
     hosts.heal();
-    const starts = await Promise.all([db1, db2].map((host) => host.json('start', ...PATIENT)));
+    const starts = await Promise.all([db1, db2].map((host) => host.json('start')));
     for (const { error } of starts) expect(error?.code).toBe('OMNIKV_CLUSTER_REPLACED');
     expect((await db1.run(['run'])).status).toBe(78);
     expect((await db1.run(['put', 'late', '1', '--timeout', '3s'])).status).toBe(69);
@@ -93,34 +93,34 @@ describe.skipIf(lacksHosts())('a site with two of three hosts', { timeout: 1_200
     const jobs = drill.startJobs(db1);
     await jobs.progress(10);
 
-    await db3.ok('stop', ...PATIENT);
+    await db3.ok('stop');
     const trial = '--from data --nodes 1 --listen db3:16664 --keep-users --keep-authority tls';
     await db3.ok('restore', ...trial.split(' '), '--dir', 'trial');
-    await db3.ok('start', '--dir', 'trial', ...PATIENT);
+    await db3.ok('start', '--dir', 'trial');
     // A node that has just started would retire if the trial named its cluster.
-    await db2.ok('stop', ...PATIENT);
-    await db2.ok('start', ...PATIENT);
+    await db2.ok('stop');
+    await db2.ok('start');
     await during(5_000, () => jobs.progress(10));
-    await db3.ok('stop', '--dir', 'trial', ...PATIENT);
-    await db3.ok('start', ...PATIENT);
+    await db3.ok('stop', '--dir', 'trial');
+    await db3.ok('start');
 
     drill.cutSites();
     await drill.paste((await drill.advice()).restore);
     hosts.heal();
     const alert = `omnikv_successor_running{cluster="${clusterIdOf(db1)}",successor="${clusterIdOf(db3)}"} 1`;
     for (const [at, host] of [db1, db2].entries()) {
-      const metrics = () => host.ok('metrics', String(at + 1), ...PATIENT);
+      const metrics = () => host.ok('metrics', String(at + 1));
       await until(async () => (await metrics()).includes(alert), alert, PATIENCE_MS);
     }
     await during(5_000, () => jobs.progress(10));
 
     // A node that restarts now retires, and runs again once the operator has chosen its cluster.
-    await db2.ok('stop', ...PATIENT);
-    expect((await db2.json('start', ...PATIENT)).error?.code).toBe('OMNIKV_CLUSTER_REPLACED');
-    await db3.ok('stop', ...PATIENT);
+    await db2.ok('stop');
+    expect((await db2.json('start')).error?.code).toBe('OMNIKV_CLUSTER_REPLACED');
+    await db3.ok('stop');
     const ignore = ['--ignore-successor', clusterIdOf(db3)];
-    await db2.ok('start', '--no-wait', ...ignore, ...PATIENT);
-    await db1.ok('start', ...ignore, ...PATIENT);
+    await db2.ok('start', '--no-wait', ...ignore);
+    await db1.ok('start', ...ignore);
     await jobs.progress(10);
     await jobs.expectToRun();
   });

@@ -36,7 +36,7 @@ async function archivedCluster(commit: string) {
   const isArchived = async (value: string) =>
     (await cluster.run(['export', '../archive'])).stdout.includes(value);
   const archive = async (value: string): Promise<void> => {
-    await cluster.ok('put', 'key', value, '--timeout', '60s');
+    await cluster.ok('put', 'key', value);
     await until(
       () => isArchived(value),
       () => `${value} in the archive:\n${said.output}`,
@@ -48,7 +48,7 @@ async function archivedCluster(commit: string) {
 it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at level 6', async () => {
   const { cluster, archiver, archive, said } = await archivedCluster(FIFTH_RELEASE);
   await archive('before the upgrade');
-  await cluster.ok('restart', '--rolling', '--timeout', '60s');
+  await cluster.ok('restart', '--rolling');
   await archive('after the upgrade');
   expect(await cluster.statusOnce(0)).toMatchObject({
     store: { level: 5 },
@@ -58,7 +58,7 @@ it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at lev
   // The nodes compact these writes, and keep them for an archiver that knows nothing of that.
   archiver.kill('SIGSTOP');
   for (let count = 0; count < 60; count++) {
-    const result = await cluster.run(['put', 'key', '-', '--timeout', '60s'], {
+    const result = await cluster.run(['put', 'key', '-'], {
       input: 'v'.repeat(1e6),
     });
     expect(result.status, result.stderr).toBe(0);
@@ -91,7 +91,7 @@ it('an upgrade is not finished before the archiver of 0.5.0 is replaced', async 
   const archiverIs = (release: string) =>
     until(async () => (await cluster.json('upgrade')).archiver === release, `${release} archiver`);
   await archive('before the upgrade');
-  await cluster.ok('restart', '--rolling', '--timeout', '60s');
+  await cluster.ok('restart', '--rolling');
   await archive('after the upgrade');
   await archiverIs('older');
   expect((await cluster.json('upgrade', 'finish', '--yes')).error).toMatchObject({

@@ -12,7 +12,6 @@ import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
 import { until } from '../support/until.js';
 
 const NODES = ['db1', 'db2', 'db3'];
-const PATIENT = ['--timeout', '60s'];
 
 /** Increments a counter of its own through a URL, and prints each result with its time. */
 const COUNTER = `
@@ -64,7 +63,7 @@ function deployed(name: string): string {
 }
 
 async function invite(hosts: Hosts, ...words: readonly string[]): Promise<string> {
-  return String((await hosts.get('db1').json('invite', ...words, ...PATIENT)).invitation);
+  return String((await hosts.get('db1').json('invite', ...words)).invitation);
 }
 
 async function startNodes(hosts: Hosts): Promise<void> {
@@ -72,7 +71,7 @@ async function startNodes(hosts: Hosts): Promise<void> {
     const host = hosts.get(name);
     const network = ['--listen', '[::]:16664', '--advertise', name];
     if (name === 'db1') await host.ok('init', '--nodes', '1', ...network);
-    else await host.ok('join', await invite(hosts, 'node'), ...network, ...PATIENT);
+    else await host.ok('join', await invite(hosts, 'node'), ...network);
     host.spawn([process.execPath, RUN_JS, 'run', '--http', '[::]:16680', '--redis', '[::]:6379']);
     await until(async () => (await host.json('status')).health === 'healthy', name);
   }
@@ -80,7 +79,7 @@ async function startNodes(hosts: Hosts): Promise<void> {
 
 async function throughHaproxy(hosts: Hosts): Promise<Counter> {
   const [db1, host] = [hosts.get('db1'), hosts.get('proxy')];
-  const password = await db1.ok('access', 'password', 'shop', '--role', 'writer', ...PATIENT);
+  const password = await db1.ok('access', 'password', 'shop', '--role', 'writer');
   copyFileSync(join(db1.disk, 'tls/ca.pem'), join(host.disk, 'ca.pem'));
   host.spawn(['haproxy', '-db', '-f', packagePath('deploy/haproxy.cfg')]);
   return new Counter(host, `rediss://shop:${password}@localhost:6379`, 'haproxy');
@@ -88,7 +87,7 @@ async function throughHaproxy(hosts: Hosts): Promise<Counter> {
 
 async function throughUnit(hosts: Hosts): Promise<Counter> {
   const host = hosts.get('app');
-  await host.ok('join', await invite(hosts, 'writer', 'app'), '--redis', '6379', ...PATIENT);
+  await host.ok('join', await invite(hosts, 'writer', 'app'), '--redis', '6379');
   const commands = deployed('omnikv-redis.service').matchAll(/^ExecStart.* omnikv (.*)$/gm);
   const [before = [], start = []] = [...commands].map((match) => match[1]!.split(' '));
   await host.ok(...before);
@@ -99,7 +98,7 @@ async function throughUnit(hosts: Hosts): Promise<Counter> {
 
 async function throughSidecar(hosts: Hosts): Promise<Counter> {
   const host = hosts.get('pod');
-  await host.ok('join', await invite(hosts, 'writer', 'pod'), '--dir', 'secret', ...PATIENT);
+  await host.ok('join', await invite(hosts, 'writer', 'pod'), '--dir', 'secret');
   const secret = join(host.directory, 'secret/tls');
   writeFileSync(join(host.disk, 'secret/tls/password'), 'secret');
   const manifest = deployed('kubernetes-sidecar.yaml')
@@ -125,11 +124,11 @@ describe.skipIf(lacksHosts() || lacksHaproxy())('one URL', () => {
     const progress = () => Promise.all(counters.map((counter) => counter.progress()));
     await progress();
     for (const [at, silent] of NODES.entries()) {
-      await hosts.get('db1').ok('leader', 'move', String(at + 1), ...PATIENT);
+      await hosts.get('db1').ok('leader', 'move', String(at + 1));
       for (const other of names) if (other !== silent) hosts.cut(silent, other);
       await progress();
       hosts.heal();
-      await hosts.get(silent).ok('wait', '--for', 'synced', ...PATIENT);
+      await hosts.get(silent).ok('wait', '--for', 'synced');
       await progress();
     }
     for (const { name, counts, longestPauseMs } of counters) {

@@ -12,7 +12,6 @@ import { OMNIKV } from '../support/run-process.js';
 import { until } from '../support/until.js';
 
 const NAMES = ['db1', 'db2', 'db3'];
-const PATIENT = ['--timeout', '60s'];
 const lacksRedisCli = spawnSync('redis-cli', ['--version']).error !== undefined;
 
 describe.skipIf(lacksHosts() || lacksRedisCli)('the deployment guide', { timeout: 600_000 }, () => {
@@ -36,25 +35,13 @@ describe.skipIf(lacksHosts() || lacksRedisCli)('the deployment guide', { timeout
       const host = hosts.get(name);
       const network = ['--listen', '[::]:16664', '--advertise', name];
       if (index === 0) await host.ok('init', '--nodes', '1', ...network);
-      else
-        await host.ok(
-          'join',
-          String((await db1.json('invite', 'node', ...PATIENT)).invitation),
-          ...network,
-        );
+      else await host.ok('join', String((await db1.json('invite', 'node')).invitation), ...network);
       host.spawn([...OMNIKV, 'run', ...runFlags]).child.stderr?.resume();
       await gatewaysAreReady(index + 1);
     }
     expect(await db1.ok('status')).toContain('Redis gateway of node 3 at rediss://db3:6379: ready');
 
-    const { password } = await db1.json(
-      'access',
-      'password',
-      'shop',
-      '--role',
-      'writer',
-      ...PATIENT,
-    );
+    const { password } = await db1.json('access', 'password', 'shop', '--role', 'writer');
     const { stdout: authority } = await db1.exec(['cat', 'tls/ca.pem']);
     await app.exec(['sh', '-c', 'cat > ca.pem'], { input: authority });
     const [, command = ''] = /^(export REDIS_URL=rediss:.*\nredis-cli .*)$/m.exec(guide) ?? [];

@@ -201,7 +201,6 @@ it(
 
 describe.skipIf(lacksHosts())('over TLS between hosts', { timeout: TIMEOUT_MS }, () => {
   const NAMES = ['db1', 'db2', 'db3'];
-  const PATIENT = ['--timeout', '60s'];
 
   function loggedBytes({ disk }: Host): number {
     const data = join(disk, 'data');
@@ -230,28 +229,21 @@ describe.skipIf(lacksHosts())('over TLS between hosts', { timeout: TIMEOUT_MS },
       const network = ['--listen', '[::]:16664', '--advertise', name];
       if (index === 0) await host.ok('init', '--nodes', '1', ...network);
       else {
-        const { invitation } = await db1.json('invite', 'node', ...PATIENT);
+        const { invitation } = await db1.json('invite', 'node');
         await host.ok('join', String(invitation), ...network);
       }
       run(host);
       await ready(index + 1);
     }
-    await app.ok('join', String((await db1.json('invite', 'admin', 'app', ...PATIENT)).invitation));
-    const { password } = await db1.json(
-      'access',
-      'password',
-      'shop',
-      '--role',
-      'writer',
-      ...PATIENT,
-    );
+    await app.ok('join', String((await db1.json('invite', 'admin', 'app')).invitation));
+    const { password } = await db1.json('access', 'password', 'shop', '--role', 'writer');
     const authority = readFileSync(join(db1.disk, 'tls', 'ca.pem'));
     await app.exec(['sh', '-c', 'cat > ca.pem'], { input: authority });
 
     /** Makes the node the leader, and returns a function that kills its process without delay. */
     const prepareKill = async (pid: number) => {
       await until(async () => (await app.json('status')).health === 'healthy', 'a healthy cluster');
-      await app.ok('leader', 'move', String(pid), ...PATIENT);
+      await app.ok('leader', 'move', String(pid));
       const { nodes } = (await hostOf(pid).json('status')) as unknown as Status;
       const command = `read line && kill -9 ${nodes[pid - 1]!.osPid}`;
       const { child } = hostOf(pid).spawn(['sh', '-c', command], { input: '' });

@@ -29,7 +29,7 @@ describe.skipIf(!HAS_REDIS)('a large Redis', () => {
       const expected = await redis.dump();
       expect(expected).toHaveLength(KEY_COUNT);
       const succeed = async (cluster: TempCluster, ...args: string[]) => {
-        const { status, stderr } = await cluster.run([...args, '--timeout', '120s'], OPTIONS);
+        const { status, stderr } = await cluster.run([...args], OPTIONS);
         expect(status, stderr).toBe(0);
       };
       const expectCopy = async ({ directory }: TempCluster) => {

@@ -23,7 +23,6 @@ const { Queue, Worker } = createRequire(join(import.meta.dirname, '../redis-clie
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.76';
-const PATIENT = ['--timeout', '60s'];
 const PATIENCE_MS = 240_000;
 const ARCHIVE = `s3://${BUCKET}/shop`;
 
@@ -55,11 +54,11 @@ async function startHosts([first, ...others]: typeof oldHosts): Promise<void> {
     first.path('config', 'redis.toml'),
     `listen = "${HOST}:${redisPort}"\ntls = true\n`,
   );
-  await first.ok('start', ...PATIENT);
+  await first.ok('start');
   for (const [at, host] of others.entries()) {
-    const { invitation } = await first.json('invite', 'node', ...PATIENT);
-    await host.ok('join', String(invitation), '--listen', addressOf(at + 2), ...PATIENT);
-    await host.ok('start', ...PATIENT);
+    const { invitation } = await first.json('invite', 'node');
+    await host.ok('join', String(invitation), '--listen', addressOf(at + 2));
+    await host.ok('start');
   }
 }
 
@@ -96,7 +95,7 @@ function startApplication(password: string) {
 it('every archived job runs after all hosts were lost', { timeout: 900_000 }, async () => {
   await db1.ok('init', '--nodes', '1', '--listen', addressOf(1));
   await startHosts(oldHosts);
-  const password = await db1.ok('access', 'password', 'shop', '--role', 'writer', ...PATIENT);
+  const password = await db1.ok('access', 'password', 'shop', '--role', 'writer');
   await db1.ok(...fromManual('keygen'));
   for (const name of ['backup.key', 'tls'])
     cpSync(db1.path(name), newDb1.path('saved', name), { recursive: true });
@@ -122,7 +121,7 @@ it('every archived job runs after all hosts were lost', { timeout: 900_000 }, as
   await addJobs(30);
   await server.start();
   const archived = [...added];
-  await db1.ok('put', 'marker', '1', ...PATIENT);
+  await db1.ok('put', 'marker', '1');
   const exported = () => db1.ok('export', ARCHIVE, '--key-file', 'backup.key', '--native-only');
   await until(
     async () => (await exported()).includes('"marker"'),

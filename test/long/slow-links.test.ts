@@ -8,7 +8,6 @@ import { HostCluster } from '../support/host-cluster.js';
 import { lacksHosts } from '../support/hosts.js';
 
 const PIDS = [1, 2, 3];
-const PATIENT = ['--timeout', '60s'];
 const LIMIT = 'tc qdisc add dev eth0 root tbf rate 3mbit burst 32k latency 200ms';
 
 describe.skipIf(lacksHosts())(
@@ -24,7 +23,7 @@ describe.skipIf(lacksHosts())(
         .join()
         .split('leader-ready').length;
     const putLarge = async (): Promise<void> => {
-      const result = await cluster.app.run(['put', 'large', '-', ...PATIENT], {
+      const result = await cluster.app.run(['put', 'large', '-'], {
         input: 'x'.repeat(1 << 20),
         timeoutMs: 90_000,
       });
@@ -42,7 +41,7 @@ describe.skipIf(lacksHosts())(
           readFileSync(path, 'utf8').replace(/^# (election_tick_timeout) = .*$/m, '$1 = 100'),
         );
         await cluster.db(pid).ok('stop');
-        await cluster.db(pid).ok('start', ...PATIENT);
+        await cluster.db(pid).ok('start');
         expect(await cluster.db(pid).exec(LIMIT.split(' '))).toMatchObject({ status: 0 });
       }
       ({ leader } = await cluster.healthy());
@@ -60,7 +59,7 @@ describe.skipIf(lacksHosts())(
       const [late, other] = PIDS.filter((pid) => pid !== leader).map((pid) => cluster.db(pid));
       await late!.ok('stop');
       await Promise.all([putLarge(), putLarge(), putLarge()]);
-      await late!.ok('start', ...PATIENT);
+      await late!.ok('start');
       await other!.ok('stop');
       await putLarge();
       expect(electionCount()).toBe(before);

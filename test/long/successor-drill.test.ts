@@ -36,7 +36,7 @@ import {
   keyRequestCodec,
 } from '../../src/core/runtime/server/authority/key-service.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
-import { PATIENT, RotationDrill } from '../support/rotation-drill.js';
+import { RotationDrill } from '../support/rotation-drill.js';
 import type { TempCluster } from '../support/temp-cluster.js';
 import { until, wallClockMs } from '../support/until.js';
 
@@ -75,7 +75,7 @@ async function restoreOnDb1(...source: string[]) {
   const kept = ['--keep-users', '--keep-authority', 'tls', '--replace-cluster', '--keep-clients'];
   const report = await restore(db1, ...source, '--from', 'data', ...target, ...kept);
   ids.push(report.clusterId);
-  await db1.ok('start', ...PATIENT);
+  await db1.ok('start');
   return report;
 }
 
@@ -195,7 +195,7 @@ it(
     );
     expect(readdirSync(trial.directory)).toEqual([]);
     await trial.ok(...words);
-    await trial.ok('start', ...PATIENT);
+    await trial.ok('start');
     const declined = 'was not restored to replace';
     expect((await ada.json('authority', 'renew')).error?.message).toContain(declined);
     await until(() => gatewayLog().includes(declined), gatewayLog);
@@ -297,8 +297,8 @@ it(
   'follows a second restore, from both authorities of an open rotation and from the first cluster',
   async () => {
     const firstCertificate = credentialsOf(app).pem().cert;
-    await ada.ok('authority', 'rotate', ...PATIENT);
-    await ada.ok('authority', 'renew', ...PATIENT);
+    await ada.ok('authority', 'rotate');
+    await ada.ok('authority', 'renew');
     await until(() => credentialsOf(app).pem().cert !== firstCertificate, "the gateway's renewal");
     await restoreOnDb1(archive, '--cluster', ids[1]!);
 

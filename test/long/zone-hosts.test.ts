@@ -19,7 +19,6 @@ import { until } from '../support/until.js';
 
 const ZONES = ['fra', 'ams', 'far-away'];
 const FAR = 3;
-const PATIENT = ['--timeout', '120s'];
 const WAIT_MS = 180_000;
 const RETURN_MS = 60_000;
 
@@ -65,11 +64,11 @@ class Zones {
 
   async setUp(): Promise<void> {
     const invite = async (...offer: readonly string[]): Promise<string> =>
-      String((await this.db(1).json('invite', ...offer, ...PATIENT)).invitation);
+      String((await this.db(1).json('invite', ...offer)).invitation);
     for (const pid of [1, 2, 3]) {
       const listen = ['--listen', `db${pid}:16664`];
       if (pid === 1) await this.#found(listen);
-      else await this.db(pid).ok('join', await invite('node'), ...listen, ...PATIENT);
+      else await this.db(pid).ok('join', await invite('node'), ...listen);
       this.#delayFarLinks(pid);
       this.start(pid);
       await this.statusOnce(1, ({ health, members }) => {
@@ -77,7 +76,7 @@ class Zones {
       });
     }
     const app = this.hosts.get('app');
-    await app.ok('join', await invite('writer', 'shop'), '--redis', '6379', ...PATIENT);
+    await app.ok('join', await invite('writer', 'shop'), '--redis', '6379');
     const password = readFileSync(join(app.disk, 'config/gateway.password'), 'utf8');
     this.#jobLines = linesOf(app.spawn([process.execPath, '--eval', JOBS, password.trim()]));
   }

@@ -16,7 +16,7 @@ it(`logs at most 9 effects for each BullMQ job, with ${CONCURRENCY} jobs at a ti
   const cluster = new TempCluster();
   onTestFinished(() => cluster.dispose());
   await cluster.ok('init', '--redis', '--nodes', '1');
-  await cluster.ok('start', '--timeout', '60s');
+  await cluster.ok('start');
   const path = cluster.path('run', 'redis.sock');
   const connection = new Redis({ path, maxRetriesPerRequest: null });
   const queue = new Queue('jobs', { connection });
@@ -53,7 +53,7 @@ it('completes a lone BullMQ job in three log entries: add and wake, fetch, and f
   const cluster = new TempCluster();
   onTestFinished(() => cluster.dispose());
   await cluster.ok('init', '--redis', '--nodes', '1');
-  await cluster.ok('start', '--timeout', '60s');
+  await cluster.ok('start');
   const path = cluster.path('run', 'redis.sock');
   const connection = new Redis({ path, maxRetriesPerRequest: null });
   const queue = new Queue('jobs', { connection });

@@ -24,7 +24,6 @@ const [UNDO, IMPORT_LATER] = codeBlocks('docs/operate/undo.md', 'sh').flatMap((b
 );
 const ARCHIVE = `s3://${BUCKET}/shop`;
 const KEY = ['--key-file', 'backup.key'];
-const PATIENT = ['--timeout', '60s'];
 /** Short locks let BullMQ find the jobs soon that were active at the flush or at the undo. */
 const WORKER = { lockDuration: 2_000, stalledInterval: 500, maxStalledCount: 100, drainDelay: 1 };
 
@@ -79,7 +78,7 @@ it(
     const cluster = new TempCluster();
     onTestFinished(() => cluster.dispose());
     await cluster.ok('init', '--redis');
-    await cluster.ok('start', ...PATIENT);
+    await cluster.ok('start');
     await cluster.ok('keygen', 'backup.key');
     const options = {
       cwd: cluster.directory,
@@ -112,17 +111,13 @@ it(
     const redis = new Redis(connection);
     await redis.flushall().finally(() => redis.disconnect());
     // Without a terminal, the command waits for the flush, and prints the command that undoes it.
-    const { error } = await cluster.json(
-      ...wordsOf(UNDO.replace('archive', ARCHIVE)),
-      ...KEY,
-      ...PATIENT,
-    );
+    const { error } = await cluster.json(...wordsOf(UNDO.replace('archive', ARCHIVE)), ...KEY);
     expect(error.code, error.message).toBe('OMNIKV_USAGE');
     const undo = wordsOf(error.suggestions[0]);
 
     const staged = await holdAt(cluster, 'to remove', undo);
     await Promise.all([staged.kill(), killLeader()]);
-    await cluster.ok('recover', ...PATIENT);
+    await cluster.ok('recover');
     const exchanged = await holdAt(cluster, 'replaced all keys', undo);
     await Promise.all([exchanged.kill(), killLeader()]);
     await add('after the undo');
@@ -135,11 +130,7 @@ it(
     );
     const files = readdirSync(cluster.directory).filter((name) => name.startsWith('replaced-'));
     expect(files).toHaveLength(1);
-    await cluster.ok(
-      ...wordsOf(IMPORT_LATER.replace('replaced-*.omnikv', files[0])),
-      ...KEY,
-      ...PATIENT,
-    );
+    await cluster.ok(...wordsOf(IMPORT_LATER.replace('replaced-*.omnikv', files[0])), ...KEY);
     startWorker('later:bull');
     await until(() => acknowledged.every((name) => ran.has(name)), 'the newer jobs');
   },

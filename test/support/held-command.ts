@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { onTestFinished } from 'vitest';
 import { cliEnvironment, RUN_JS } from './cli.js';
+import { patiently } from './patience.js';
 import type { TempCluster } from './temp-cluster.js';
 import { until } from './until.js';
 
@@ -33,7 +34,7 @@ export async function holdAt(cluster: TempCluster, start: string, args: readonly
     extendEnv: false,
     reject: false,
   };
-  const child = execa(process.execPath, ['--import', preload, RUN_JS, ...args], options);
+  const child = execa(process.execPath, ['--import', preload, RUN_JS, ...patiently(args)], options);
   const kill = async (): Promise<void> => {
     child.kill('SIGKILL');
     await child;

@@ -59,7 +59,7 @@ export class HostCluster {
   /** Runs `invite node` on `inviter`, and `join` and `start` on a new host. */
   async addNode(pid: number, inviter: Host, ...flags: readonly string[]): Promise<void> {
     const host = await this.hosts.add(`db${pid}`);
-    const invited = await inviter.json('invite', 'node', ...flags, '--timeout', '60s');
+    const invited = await inviter.json('invite', 'node', ...flags);
     expect(invited.error).toBeUndefined();
     await host.ok('join', String(invited.invitation), '--listen', `${host.name}:16664`);
     await host.ok('start');

@@ -8,6 +8,7 @@ import {
 } from '../../bench/hosts/namespaces.js';
 import { cliEnvironment, envelopeOf, resultOf, RUN_JS } from './cli.js';
 import type { CliOptions, CliResult, Envelope } from './cli.js';
+import { patiently } from './patience.js';
 
 export type { HostProcess };
 
@@ -87,9 +88,9 @@ export class Host {
     return await resultOf(this.spawn(command, options).child, options);
   }
 
-  /** Runs `omnikv` with these arguments. */
+  /** Runs `omnikv` with the patient timeout, unless the arguments have a timeout. */
   async run(args: readonly string[], options: HostOptions = {}): Promise<CliResult> {
-    return await this.exec([process.execPath, RUN_JS, ...args], options);
+    return await this.exec([process.execPath, RUN_JS, ...patiently(args)], options);
   }
 
   /** Runs an `omnikv` command that must succeed, and returns its trimmed output. */

@@ -15,7 +15,6 @@ import { TempCluster } from './temp-cluster.js';
 import { until } from './until.js';
 
 const JOBS_PROGRAM = fileURLToPath(new URL('rotation-jobs.js', import.meta.url));
-export const PATIENT = ['--timeout', '90s'];
 
 export class RotationDrill {
   readonly db1: TempCluster;
@@ -50,7 +49,7 @@ export class RotationDrill {
     const listen = `listen = "127.0.0.1:${this.redisPort}"`;
     const settings = [listen, 'tls = true', 'password_file = "password"'];
     writeFileSync(db1.path('config', 'redis.toml'), settings.join('\n'));
-    await db1.ok('start', ...PATIENT);
+    await db1.ok('start');
   }
 
   /** Waits until every node has confirmed the phase, and returns the state of the rotation. */
@@ -62,27 +61,27 @@ export class RotationDrill {
   }
 
   async invite(...offer: readonly string[]): Promise<string> {
-    return String((await this.admin.json('invite', ...offer, ...PATIENT)).invitation);
+    return String((await this.admin.json('invite', ...offer)).invitation);
   }
 
   async addNode(...flags: readonly string[]): Promise<TempCluster> {
     const node = this.newDirectory();
     const listen = ['--listen', await this.#newAddress(node)];
-    await node.ok('join', await this.invite('node', ...flags), ...listen, ...PATIENT);
-    await node.ok('start', ...PATIENT);
+    await node.ok('join', await this.invite('node', ...flags), ...listen);
+    await node.ok('start');
     return node;
   }
 
   async addClient(role: string, name: string, ...flags: readonly string[]): Promise<TempCluster> {
     const client = this.newDirectory();
-    await client.ok('join', await this.invite(role, name), ...flags, ...PATIENT);
+    await client.ok('join', await this.invite(role, name), ...flags);
     return client;
   }
 
   /** Returns the directory of the application's gateway, whose credential is `app`. */
   async startJobs(): Promise<TempCluster> {
     const app = await this.addClient('writer', 'app', '--redis');
-    await app.ok('start', ...PATIENT);
+    await app.ok('start');
     this.#jobs = spawn(process.execPath, [JOBS_PROGRAM, app.path('run', 'redis.sock')]);
     for (const stream of [this.#jobs.stdout!, this.#jobs.stderr!])
       stream.on('data', (chunk: Buffer) => (this.#printed += String(chunk)));

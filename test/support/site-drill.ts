@@ -8,9 +8,9 @@ import { expect, onTestFinished } from 'vitest';
 import { RUN_JS } from './cli.js';
 import { Hosts, type Host, type HostProcess } from './hosts.js';
 import { until } from './until.js';
+import { PATIENT } from './patience.js';
 
 const JOBS_PROGRAM = fileURLToPath(new URL('host-jobs.js', import.meta.url));
-export const PATIENT = ['--timeout', '90s'];
 export const PATIENCE_MS = 240_000;
 
 export class SiteDrill {
@@ -32,14 +32,14 @@ export class SiteDrill {
     await db1.ok('init', '--nodes', '1', '--listen', 'db1:16664');
     for (const host of [db1, db2, db3]) {
       if (host !== db1) {
-        const { invitation } = await db1.json('invite', 'node', ...PATIENT);
-        await host.ok('join', String(invitation), '--listen', `${host.name}:16664`, ...PATIENT);
+        const { invitation } = await db1.json('invite', 'node');
+        await host.ok('join', String(invitation), '--listen', `${host.name}:16664`);
       }
       const gateway = `listen = "${host.name}:6379"\ntls = true\n`;
       if (host !== db2) writeFileSync(join(host.disk, 'config', 'redis.toml'), gateway);
-      await host.ok('start', ...PATIENT);
+      await host.ok('start');
     }
-    drill.#password = await db1.ok('access', 'password', 'shop', '--role', 'writer', ...PATIENT);
+    drill.#password = await db1.ok('access', 'password', 'shop', '--role', 'writer');
     return drill;
   }
 

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { envelopeOf, runCli } from './cli.js';
 import type { CliOptions, CliResult, Envelope } from './cli.js';
+import { patiently } from './patience.js';
 import { until } from './until.js';
 
 export class TempCluster {
@@ -30,11 +31,14 @@ export class TempCluster {
     mkdirSync(this.directory, { recursive: true });
   }
 
+  /** Runs a command with the patient timeout, unless it has a timeout of its own. */
   async run(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
-    // The default timeout of five seconds suits people, but a busy test machine needs more.
-    const isPatient = args[0] === 'wait' && !args.includes('--timeout');
-    const words = isPatient ? [...args, '--timeout', '60s'] : args;
-    return await runCli(words, { cwd: this.directory, process: this.#process, ...options });
+    return await this.runAsTyped(patiently(args), options);
+  }
+
+  /** For tests of the command line's syntax, its default timeouts, and its short path. */
+  async runAsTyped(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
+    return await runCli(args, { cwd: this.directory, process: this.#process, ...options });
   }
 
   /**

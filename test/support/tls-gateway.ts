@@ -21,7 +21,7 @@ export const ROTATION_STEPS = [
 ] as const;
 
 export async function takeStep(cluster: TempCluster, words: readonly string[]): Promise<void> {
-  if (words.length > 0) await cluster.ok('authority', ...words, '--timeout', '60s');
+  if (words.length > 0) await cluster.ok('authority', ...words);
 }
 
 export async function startTlsGateway(cluster: TempCluster): Promise<TlsGateway> {
@@ -32,7 +32,7 @@ export async function startTlsGateway(cluster: TempCluster): Promise<TlsGateway>
   writeFileSync(cluster.path('password'), 'secret');
   const settings = [`listen = "127.0.0.1:${port}"`, 'tls = true', 'password_file = "password"'];
   writeFileSync(cluster.path('config', 'redis.toml'), settings.join('\n'));
-  await cluster.ok('start', '--timeout', '60s');
+  await cluster.ok('start');
   return {
     urls: ['localhost', '127.0.0.1'].map((host) => `rediss://default:secret@${host}:${port}`),
     authorityFile: cluster.path('tls', 'ca.pem'),

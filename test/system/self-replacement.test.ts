@@ -29,7 +29,7 @@ async function untilWaiting(node: RunProcess, reason: string): Promise<void> {
 }
 
 async function expectAllWrites(host: number): Promise<void> {
-  const { stdout } = await ask(host, 'scan', '--timeout', '60s');
+  const { stdout } = await ask(host, 'scan');
   const keys = new Set(stdout.split('\n').map((line) => line.split('\t')[0]));
   expect(acknowledged.filter((key) => !keys.has(key))).toEqual([]);
 }

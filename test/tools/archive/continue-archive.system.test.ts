@@ -14,7 +14,6 @@ import { until } from '../../support/until.js';
 /** No other test uses this loopback address, so none can take the port during the restore. */
 const HOST = '127.0.0.137';
 const LOCATION = 's3://acme/shop';
-const PATIENT = ['--timeout', '60s'];
 const cluster = new TempCluster();
 const location = () => findCluster({ directory: cluster.directory });
 
@@ -22,11 +21,11 @@ beforeAll(async () => {
   const [port] = await freePorts(1);
   const shape = ['--nodes', '1', '--listen', `${HOST}:${port}`];
   await cluster.ok('init', ...shape);
-  await cluster.ok('start', ...PATIENT);
-  await cluster.ok('backup', 'old.omnikv', ...PATIENT);
+  await cluster.ok('start');
+  await cluster.ok('backup', 'old.omnikv');
   await cluster.ok('stop');
   await cluster.ok('restore', 'old.omnikv', ...shape, '--force', '--keep-authority', 'tls');
-  await cluster.ok('start', ...PATIENT);
+  await cluster.ok('start');
 });
 afterEach(() => void vi.unstubAllEnvs());
 afterAll(() => cluster.dispose());
