@@ -76,7 +76,7 @@ const MODULES = {
   page:      { imports: ['text'], types: ['admin', 'dashboard'], packages: ['preact', 'uplot'] },
 };
 
-const SHARED_FILES = '^src/core/base/(limits/)?[^/]+$';
+const SHARED_FILES = '^src/core/base/(advice/|limits/|text/)?[^/]+$';
 const SHARED = [SHARED_FILES, pathOf('codec')];
 
 function pathOf(name) {

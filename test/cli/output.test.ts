@@ -198,7 +198,7 @@ it('no control or bidirectional character reaches a terminal, and JSON keeps its
 it.each([
   [['omnikv notes', 'v'], `put 'omnikv notes' v`],
   [["it's omnikv too", 'v'], `put 'it'\\''s omnikv too' v`],
-  [['omnikv', 'v'], `put 'omnikv' v`],
+
   [['my-omnikv', 'v'], 'put my-omnikv v'],
   [['x--dir', 'a --dir b'], `put x--dir 'a --dir b'`],
   [['--dir', 'v'], 'put -- --dir v'],

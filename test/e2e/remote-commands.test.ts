@@ -6,7 +6,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
-import { COMMAND_PLACES } from '../../src/core/base/command-places.js';
+import { COMMAND_PLACES } from '../../src/core/base/advice/command-places.js';
 import { connect } from '../../src/core/entry-points/api/connect.js';
 import type { ActionRecord, ScenesAnswer } from '../../src/core/services/dashboard/scene.js';
 import { packagePath } from '../../src/core/base/package-path.js';

@@ -22,7 +22,7 @@ import {
 import { describeFailures, findDeadNodes, whoRuns } from '../../core/management/admin/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { givenDirectory } from './arguments.js';
-import { COMMAND_PLACES } from '../../core/base/command-places.js';
+import { COMMAND_PLACES } from '../../core/base/advice/command-places.js';
 import { withHostAdvice } from './unavailable-error.js';
 import { BaseCommand } from './base-command.js';
 import { describeTooFew } from '../../core/management/admin/diagnosis/describe-diagnosis.js';

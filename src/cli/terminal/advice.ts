@@ -1,6 +1,6 @@
 /** Finds the omnikv commands in a note or a suggestion, so that they can name the user's cluster. */
 
-import { COMMAND_PLACES } from '../../core/base/command-places.js';
+import { COMMAND_PLACES } from '../../core/base/advice/command-places.js';
 
 /** A quoted word, which is the user's text. An apostrophe within a word does not begin one. */
 export const QUOTED = /(?<!\S)(?:\$'(?:\\.|[^'\\])*'|'[^']*'(?:\\''[^']*')*|"(?:\\.|[^"\\])*")/g;

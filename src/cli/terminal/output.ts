@@ -8,8 +8,9 @@
  * strings in JSON. Colour never carries information on its own, and is used only on a terminal.
  */
 
+import { renderAdvice, SHELL, type Advice, type Audience } from '../../core/base/advice/index.js';
 import { parseClusterUrl } from '../../core/base/cluster-url.js';
-import type { OmnikvError } from '../../core/base/errors.js';
+import { adviceOf, type OmnikvError } from '../../core/base/errors.js';
 import { fitSuggestions, fitText, type Supervision } from '../../core/base/supervision.js';
 import { escapeControls, printable, shellQuote } from '../../core/base/text.js';
 import { QUOTED, withClusterFlag } from './advice.js';
@@ -60,7 +61,7 @@ export class Output {
   findSupervision: () => Supervision | undefined = () => undefined;
   readonly #options: Required<Omit<OutputOptions, 'directory' | 'url'>>;
   /** The flag that named the cluster, with its value. */
-  readonly #clusterFlag: string | undefined;
+  readonly #clusterFlag: Audience['cluster'];
   readonly #notes: string[] = [];
   #warningCount = 0;
 
@@ -69,6 +70,11 @@ export class Output {
     this.#options = { stdout, stderr, environment, ...options };
     this.isJson = options.isJson;
     this.#clusterFlag = clusterFlagOf(options);
+  }
+
+  /** The reader of this command's advice. */
+  get audience(): Audience {
+    return { ...(this.findSupervision() ?? SHELL), cluster: this.#clusterFlag };
   }
 
   get isTerminal(): boolean {
@@ -155,7 +161,7 @@ export class Output {
    * Prints a note on standard error, or adds it to the JSON envelope. With `isCommand`, the note is
    * not wrapped, so that it can be pasted.
    */
-  note(note: string, options: { readonly isCommand?: boolean } = {}): void {
+  note(note: Advice, options: { readonly isCommand?: boolean } = {}): void {
     const text = this.advise(note);
     if (this.isJson) this.#notes.push(text);
     else {
@@ -175,7 +181,9 @@ export class Output {
   }
 
   failure(error: OmnikvError, answer: JsonObject = {}): void {
-    const fitted = fitSuggestions(error, this.findSupervision());
+    const advice = adviceOf(error);
+    const isText = advice.every((item) => typeof item === 'string');
+    const fitted = isText ? fitSuggestions(error, this.findSupervision()) : advice;
     const suggestions = [...new Set(fitted.map((text) => this.advise(text)))];
     if (this.isJson) {
       const { code, message, exit } = error;
@@ -221,9 +229,10 @@ export class Output {
   }
 
   /** Like `fit`, and also adds the flag that named the cluster. */
-  advise(advice: string): string {
-    const text = this.fit(advice);
-    return this.#clusterFlag === undefined ? text : withClusterFlag(text, this.#clusterFlag);
+  advise(advice: Advice): string {
+    if (typeof advice !== 'string') return renderAdvice(advice, this.audience);
+    const [text, flag] = [this.fit(advice), this.#clusterFlag];
+    return flag === undefined ? text : withClusterFlag(text, `${flag[0]} ${shellQuote(flag[1])}`);
   }
 
   /**
@@ -277,12 +286,12 @@ export function renderTable(rows: readonly (readonly string[])[]): string[] {
 }
 
 /** An invalid URL is never repeated, because it may contain a password or a key. */
-function clusterFlagOf({ directory, url }: OutputOptions): string | undefined {
-  if (directory !== undefined) return `--dir ${shellQuote(directory)}`;
+function clusterFlagOf({ directory, url }: OutputOptions): Audience['cluster'] {
+  if (directory !== undefined) return ['--dir', directory];
   if (url === undefined) return undefined;
   try {
     parseClusterUrl(url);
-    return `--url ${shellQuote(url)}`;
+    return ['--url', url];
   } catch {
     return undefined;
   }

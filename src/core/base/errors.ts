@@ -3,6 +3,7 @@
  * the specific call that failed.
  */
 
+import { renderAll, type Advice } from './advice/index.js';
 import { describeError, isErrorId, type ErrorId } from './error-ids.js';
 import type { ExitStatus } from './exit-status.js';
 
@@ -16,6 +17,20 @@ export interface OmnikvErrorOptions {
   readonly cause?: unknown;
 }
 
+/** Like `OmnikvErrorOptions`, with suggestions that omnikv can still word for another reader. */
+interface AdvisedErrorOptions {
+  readonly suggestions?: readonly Advice[] | undefined;
+  readonly cause?: unknown;
+}
+
+/** Programs see only the rendered `suggestions`, so the actions behind them are kept apart. */
+const ADVICE = new WeakMap<OmnikvError, readonly Advice[]>();
+
+/** Returns the suggestions of an error as data. Pass these on when you wrap the error. */
+export function adviceOf(error: OmnikvError): readonly Advice[] {
+  return ADVICE.get(error) ?? error.suggestions;
+}
+
 /**
  * The base class of the errors that omnikv reports to callers. `AssertionError` does not extend it.
  * Distinguish errors by `code`, which is stable.
@@ -27,12 +42,14 @@ export class OmnikvError extends Error {
   readonly suggestions: readonly string[];
 
   /** `message` says what happened to this call. */
-  constructor(code: ErrorId, message: string, options: OmnikvErrorOptions = {}) {
+  constructor(code: ErrorId, message: string, options: AdvisedErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     const { exit, next } = describeError(code);
     this.exit = exit;
-    this.suggestions = [...(options.suggestions ?? [next])];
+    const advice = options.suggestions ?? [next];
+    this.suggestions = renderAll(advice);
+    ADVICE.set(this, advice);
   }
 }
 

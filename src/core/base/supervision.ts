@@ -6,21 +6,11 @@
  * keeps failing has no shell in which to type them.
  */
 
+import { SUPERVISORS, type Supervision } from './advice/index.js';
 import type { ErrorId } from './errors.js';
 import { READ_ONLY_ADVICE } from './system-error.js';
 
-export const SUPERVISORS = ['systemd', 'kubernetes', 'container', 'other'] as const;
-
-export interface Supervision {
-  readonly supervisor: (typeof SUPERVISORS)[number];
-  /** The name of the unit, the pod or the container. */
-  readonly name: string;
-  /** The Kubernetes namespace of the pod, if it is known. */
-  readonly namespace?: string | undefined;
-  /** With `--members`, a node without data joins by itself. */
-  readonly hasMembers: boolean;
-  readonly pid?: number | undefined;
-}
+export { SUPERVISORS, type Supervision };
 
 /** The Redis gateway that `omnikv run --redis` keeps beside its node, as the node sees it. */
 export interface GatewayCompanion {

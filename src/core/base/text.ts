@@ -1,5 +1,9 @@
 /** String helpers: UTF-8 length, edit distance, number formatting, escaping and shell quoting. */
 
+import { printable, printableLine } from './text/escape.js';
+
+export * from './text/escape.js';
+
 /**
  * The length of `text` in UTF-8 bytes, or -1 if it has a lone surrogate, which UTF-8 cannot encode.
  */
@@ -99,27 +103,6 @@ export function formatByteRate(bytesPerSecond: number): string {
 }
 
 /**
- * Escapes control characters other than tab and newline, so that a key or file name is safe to
- * print to a terminal.
- */
-export function printable(text: string): string {
-  return text.replaceAll(
-    /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]/g,
-    (character) => {
-      const code = character.codePointAt(0) ?? 0;
-      return code < 0x80
-        ? `\\x${code.toString(16).padStart(2, '0')}`
-        : `\\u${code.toString(16).padStart(4, '0')}`;
-    },
-  );
-}
-
-/** Like `printable`, for text that must not begin a new line or column either. */
-export function printableLine(text: string): string {
-  return printable(text).replaceAll('\n', '\\x0a').replaceAll('\t', '\\x09');
-}
-
-/**
  * Parses the JSON of another process, whose strings may in turn come from a client. Every string is
  * made safe to print, so that no view has to remember which ones those are.
  */
@@ -130,28 +113,4 @@ export function parseReport(json: string): unknown {
   return JSON.parse(json, (_key, value: unknown) =>
     typeof value === 'string' ? printableLine(value) : value,
   );
-}
-
-/** Replaces control and bidirectional characters, except tab and newline, with JSON escapes. */
-export function escapeControls(text: string): string {
-  return text.replaceAll(
-    /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028\u2029\u202a-\u202e\u2066-\u2069\ufeff]/g,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
-}
-
-/** Quotes a word so that a suggested command works when it is pasted into a shell. */
-export function shellQuote(word: string): string {
-  // zsh expands =ls to the path of ls.
-  if (/^(?!=)[A-Za-z0-9_@%+=:,./-]+$/.test(word)) return word;
-  // Control characters need `$'…'` quoting, which bash, zsh and POSIX 2024 support.
-  if (printable(word) !== word) return `$'${printable(word.replaceAll(/[\\']/g, '\\$&'))}'`;
-  return `'${word.replaceAll("'", `'\\''`)}'`;
-}
-
-export function commandLine(words: readonly string[]): string {
-  // In quotes, an argument cannot be mistaken for the start of another command.
-  return words
-    .map((word, at) => (at > 0 && word === 'omnikv' ? `'${word}'` : shellQuote(word)))
-    .join(' ');
 }

@@ -1,0 +1,175 @@
+/**
+ * Advice as data. Code says what should be done, and `renderAdvice` words it for its reader, who may
+ * sit at a shell, administer a unit or a pod, or write a test. No code edits the resulting text.
+ */
+
+/** A command of omnikv. Those that start or stop nodes are a `ProcessAction` instead. */
+export interface CommandAction {
+  readonly kind: 'command';
+  /** The arguments, unquoted. */
+  readonly words: readonly string[];
+  /** Set if the command runs on another host, where this cluster directory means nothing. */
+  readonly isElsewhere?: boolean | undefined;
+}
+
+/** A supervisor must start and stop its node itself, so these have another command under each. */
+export interface ProcessAction {
+  readonly kind: 'start' | 'recover' | 'stop' | 'restart';
+  /** Empty for the nodes of the reader's host. */
+  readonly pids: readonly number[];
+}
+
+/** An action on nodes that are not known yet if `pids` is empty. `forNode` supplies them. */
+export interface NodeAction {
+  readonly kind: 'replaceNode' | 'replaceLostData' | 'showLogs' | 'verifyFiles';
+  readonly pids: readonly number[];
+}
+
+/** The remedies that need no argument. Most are rendered as a sentence instead of a command. */
+export const PLAIN_ACTIONS = [
+  'upgrade',
+  'raiseHeap',
+  'raiseLimits',
+  'makeWritable',
+  'freeNodePort',
+  'useLocalDisk',
+  'rejoin',
+] as const;
+
+export interface PlainAction {
+  readonly kind: (typeof PLAIN_ACTIONS)[number];
+}
+
+/** Starts a retired node although another cluster has replaced its own. */
+export interface IgnoreSuccessorAction {
+  readonly kind: 'ignoreSuccessor';
+  readonly clusterId: string;
+}
+
+/** Lets an empty host join, either as a further member or in place of the node `replaces`. */
+export interface JoinHostAction {
+  readonly kind: 'joinHost';
+  /** The DNS name of the host, whose first label is the name of its pod under Kubernetes. */
+  readonly host: string;
+  /** `--listen` and `--advertise`, with their values. */
+  readonly addressFlags: readonly string[];
+  readonly replaces?: number | undefined;
+}
+
+/** Stops the node of this host, runs `restore` on its directory, and starts it again. */
+export interface RestoreHereAction {
+  readonly kind: 'restoreHere';
+  /** The arguments after `restore`. */
+  readonly words: readonly string[];
+  /** The DNS names of all other members, whose data is given up. */
+  readonly otherHosts: readonly string[];
+}
+
+export type Action =
+  | CommandAction
+  | ProcessAction
+  | NodeAction
+  | PlainAction
+  | IgnoreSuccessorAction
+  | JoinHostAction
+  | RestoreHereAction;
+
+/** Prose with actions in it. */
+export interface Sentence {
+  readonly kind: 'sentence';
+  readonly parts: readonly (string | Action)[];
+}
+
+/** A plain string is shown as it is, so it must not contain a command that the reader should run. */
+export type Advice = string | Action | Sentence;
+
+type Word = string | number | bigint;
+
+/**
+ * Creates a command, as in omnikv`get ${key} --meta`. Spaces in the template separate the words. A
+ * value is always part of one word, whatever it contains, and an array supplies several words.
+ */
+export function omnikv(
+  template: TemplateStringsArray,
+  ...values: readonly (Word | readonly Word[])[]
+): CommandAction {
+  const words: string[] = [];
+  let isInWord = false;
+  const append = (text: string): void => {
+    words.push(isInWord ? `${words.pop()!}${text}` : text);
+    isInWord = true;
+  };
+  template.forEach((literal, at) => {
+    literal.split(' ').forEach((piece, index) => {
+      if (index > 0) isInWord = false;
+      if (piece !== '') append(piece);
+    });
+    const value = values[at];
+    if (typeof value === 'object') words.push(...value.map(String));
+    else if (value !== undefined) append(String(value));
+  });
+  return { kind: 'command', words };
+}
+
+/** Marks a command as one for another host, which the surrounding sentence names. */
+export function elsewhere(command: CommandAction): CommandAction {
+  return { ...command, isElsewhere: true };
+}
+
+/** Creates a sentence, as in advice`Delete keys, or run ${omnikv`quota SIZE`}.` */
+export function advice(
+  template: TemplateStringsArray,
+  ...values: readonly (Advice | number | bigint)[]
+): Sentence {
+  const parts = template.flatMap((literal, at) => {
+    const value = values[at] ?? '';
+    return [literal, ...partsOf(typeof value === 'object' ? value : String(value))];
+  });
+  return { kind: 'sentence', parts: parts.filter((part) => part !== '') };
+}
+
+/** Like `Array.join`, but keeps the actions. */
+export function joinAdvice(items: readonly Advice[], separator: string): Sentence {
+  const parts = items.flatMap((item, at) => [...(at > 0 ? [separator] : []), ...partsOf(item)]);
+  return { kind: 'sentence', parts };
+}
+
+export function partsOf(item: Advice): readonly (string | Action)[] {
+  return typeof item === 'object' && item.kind === 'sentence' ? item.parts : [item];
+}
+
+export function actionsOf(item: Advice): readonly Action[] {
+  return partsOf(item).filter((part) => typeof part === 'object');
+}
+
+/** Lets the actions that name no node apply to `pid`. */
+export function forNode(item: Advice, pid: number): Advice {
+  if (typeof item === 'string') return item;
+  const bind = (action: Action): Action =>
+    'pids' in action && action.pids.length === 0 ? { ...action, pids: [pid] } : action;
+  if (item.kind !== 'sentence') return bind(item);
+  return {
+    ...item,
+    parts: item.parts.map((part) => (typeof part === 'string' ? part : bind(part))),
+  };
+}
+
+export const startNodes = (...pids: readonly number[]): Action => ({ kind: 'start', pids });
+/** Like `startNodes`, for nodes that have died while others may run. */
+export const recoverNodes = (...pids: readonly number[]): Action => ({ kind: 'recover', pids });
+export const stopNodes = (...pids: readonly number[]): Action => ({ kind: 'stop', pids });
+export const restartNodes = (...pids: readonly number[]): Action => ({ kind: 'restart', pids });
+/** The command, or the steps, that put an empty node in the place of each of these. */
+export const replaceNodes = (...pids: readonly number[]): Action => ({ kind: 'replaceNode', pids });
+/** Sentences that say when to replace a node whose data is lost, and when to restore. */
+export const replaceLostData = (...pids: readonly number[]): Action => ({
+  kind: 'replaceLostData',
+  pids,
+});
+export const showLogs = (...pids: readonly number[]): Action => ({ kind: 'showLogs', pids });
+export const verifyFiles = (...pids: readonly number[]): Action => ({ kind: 'verifyFiles', pids });
+
+/** Restarts all nodes with the installed version, one after another. */
+export const UPGRADE_NODES: Action = { kind: 'upgrade' };
+/** The setting that gives a node a larger heap. */
+export const RAISE_HEAP: Action = { kind: 'raiseHeap' };
