@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -25,7 +25,7 @@ function setUp(stampMs = 1_000, level = 6) {
       compactedIdx: () => 3,
       wallMs: () => node.nowMs,
     });
-  return { node, start, watch: start() };
+  return { node, path, start, watch: start() };
 }
 
 function samplesOf(watch: BackupWatch, isWithoutQuorum = false): string[] {
@@ -54,6 +54,20 @@ it('shows what was reported of backups and the archive, also after a restart', a
   expect(samplesOf(watch)).toEqual(expected);
   expect(samplesOf(start())).toEqual(expected);
   expect(node.keptFromIdx).toBe(7);
+});
+
+it('keeps the times of a healthy archive through a restart without rewriting backups.json', async () => {
+  const { node, path, start, watch } = setUp();
+  await watch.recordArchive(HEALTHY);
+  const first = readFileSync(path, 'utf8');
+  node.nowMs += 3_600_000;
+  await watch.recordArchive({ ...HEALTHY, keepFromIdx: 9, windowStartMs: 8_000 });
+  expect(readFileSync(path, 'utf8')).toBe(first);
+  expect(start().archive).toMatchObject({ ageMs: 1_000, windowStartMs: 8_000 });
+
+  // A release that knows only backups.json has run in between.
+  writeFileSync(path, JSON.stringify({ archive: node.nowMs - 50 }));
+  expect(start().archive).toMatchObject({ ageMs: 50, windowStartMs: null });
 });
 
 it('warns at once of an archive that can restore nothing, whose age goes on growing', async () => {

@@ -1,7 +1,16 @@
-/** `data/nodeN/backups.json` holds what clients last told a node about backups and archives. */
+/**
+ * `data/nodeN/backups.json` holds what clients last told a node about backups and archives.
+ *
+ * Most reports only advance an archive's times. These go to `backups.latest`, because a `.json` file
+ * that keeps changing would restart an application under nodemon. That file has the same fields, and
+ * the checksum of the `backups.json` that it supersedes. It is ignored once the checksum differs, as
+ * after a rollback to a release that writes only `backups.json`.
+ */
 
 import * as z from 'zod/mini';
 
+import { crc32 } from '../../base/codec/checksum.js';
+import { parseJson } from '../../base/json.js';
 import type { FileSystem } from '../platform/ports/index.js';
 
 export const BACKUPS_FILE = 'backups.json';
@@ -36,6 +45,8 @@ const FILE = z.object({
   archives: z.optional(z.array(ARCHIVE)),
 });
 
+const LATEST_FILE = z.extend(FILE, { supersedes: z.int() });
+
 export type StoredArchive = z.infer<typeof ARCHIVE>;
 
 export interface BackupReports {
@@ -52,8 +63,10 @@ export function isArchiveReported({ archives }: BackupReports): boolean {
 /** A file that is missing or invalid holds no reports, because the clients repeat them. */
 export function readBackupsFile(fileSystem: FileSystem, path: string): BackupReports {
   try {
-    const text = new TextDecoder().decode(fileSystem.readFile(path));
-    const { file, archives, ...only } = FILE.parse(JSON.parse(text));
+    const bytes = fileSystem.readFile(path);
+    const latest = readLatestFile(fileSystem, latestFileOf(path));
+    const isCurrent = latest?.supersedes === crc32(bytes);
+    const { file, archives, ...only } = FILE.parse(isCurrent ? latest : parseJson(bytes));
     const { reportedAtMs = only.archive } = only;
     if (archives !== undefined || reportedAtMs === undefined)
       return { file, archives: archives ?? [] };
@@ -61,6 +74,24 @@ export function readBackupsFile(fileSystem: FileSystem, path: string): BackupRep
   } catch {
     return { archives: [] };
   }
+}
+
+function readLatestFile(fileSystem: FileSystem, path: string) {
+  try {
+    return LATEST_FILE.parse(parseJson(fileSystem.readFile(path)));
+  } catch {
+    return undefined;
+  }
+}
+
+/** The path of `backups.latest`, given that of `backups.json`. */
+export function latestFileOf(path: string): string {
+  return `${path.replace(/\.json$/, '')}.latest`;
+}
+
+/** `superseded` is the present content of `backups.json`. */
+export function formatLatestFile(reports: BackupReports, superseded: Uint8Array): string {
+  return JSON.stringify({ ...reports, supersedes: crc32(superseded) });
 }
 
 /** The report of `worst` is repeated at the top, where a node finds it after a rollback to 0.5.0. */

@@ -4,6 +4,9 @@
  * This class never creates, changes or removes a file. If the sockets cannot be stored in `run/`
  * (N2), `run/sockets` names a directory with a short path for them, which
  * `cluster/directory/socket-directory.ts` creates.
+ *
+ * An application often shares the directory, and nodemon restarts it whenever a `.json` file changes.
+ * A file that a running process keeps rewriting must therefore have another extension.
  */
 
 import { unixEndpoint, type Endpoints } from '../../base/endpoint.js';
@@ -45,6 +48,8 @@ export class ClusterLayout {
   readonly linksFile: string;
   /** The dashboard's port and token, readable only by the owner. */
   readonly dashboardFile: string;
+  /** Lists the dashboard's test writers that may have left a key. */
+  readonly dashboardWritersFile: string;
   /** Names the socket directory if that is not `run/`. See `socket-pointer.ts`. */
   readonly socketPointerFile: string;
   /** The certificate and key of a guest directory, which has no nodes of its own. */
@@ -60,6 +65,8 @@ export class ClusterLayout {
   readonly redisRunFile: string;
   /** The running gateway rewrites this file with its state and its counters. */
   readonly redisReportFile: string;
+  /** Release 0.6.0 and earlier ones write and read the report here. */
+  readonly legacyRedisReportFile: string;
   readonly redisLogFile: string;
   /** The base name of the gateway's socket, run files and log. */
   readonly gatewayName: string;
@@ -78,6 +85,7 @@ export class ClusterLayout {
     this.cliLockFile = join(this.runDirectory, 'cli.lock');
     this.linksFile = join(this.runDirectory, 'links.json');
     this.dashboardFile = join(this.runDirectory, 'dashboard.json');
+    this.dashboardWritersFile = join(this.runDirectory, 'dashboard.writers');
     this.socketPointerFile = join(this.runDirectory, 'sockets');
     this.clientCredentialsFile = join(this.#root, 'tls', 'client.pem');
     this.knownMembersFile = join(this.runDirectory, 'members.json');
@@ -86,7 +94,8 @@ export class ClusterLayout {
     this.redisConfigFile = join(this.configDirectory, 'redis.toml');
     this.gatewayName = options.gatewayName ?? 'redis';
     this.redisRunFile = join(this.runDirectory, `${this.gatewayName}.json`);
-    this.redisReportFile = join(this.runDirectory, `${this.gatewayName}.report.json`);
+    this.redisReportFile = join(this.runDirectory, `${this.gatewayName}.report`);
+    this.legacyRedisReportFile = `${this.redisReportFile}.json`;
     this.redisLogFile = join(this.logDirectory, `${this.gatewayName}.log`);
     this.#fileSystem = options.fileSystem;
   }

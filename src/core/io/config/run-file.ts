@@ -45,6 +45,8 @@ const RUN_FILE = z.extend(SPAWN_FILE, {
   version: TEXT,
   /** The `digest` of the `NodeConfig` that the node was started with. */
   configDigest: TEXT,
+  /** A node without this field looks for the gateway's report only in `legacyRedisReportFile`. */
+  readsReportFile: z.catch(z.optional(z.boolean()), undefined),
 });
 
 const FAILURE_FILE = z.object({

@@ -598,6 +598,7 @@ export class ServerNode {
       startedAt: new Date().toISOString(),
       version,
       configDigest: config.digest,
+      readsReportFile: true,
     });
   }
 

@@ -36,7 +36,7 @@ import {
   type Routes,
 } from './http.js';
 import { KeyBrowser } from './key-browser.js';
-import { readLastRun, writeLastRun } from './last-run.js';
+import { readLastRun, writeLastRun, writeWriters } from './last-run.js';
 import { openKey } from './redis-keys.js';
 import { readCode, readKeyPageQuery, readKeyQuery, readNodes, readWords } from './requests.js';
 import { runOmnikv } from './run-omnikv.js';
@@ -128,10 +128,9 @@ export class Dashboard {
     this.url = urlOf(this.port, token);
     this.#server = server;
     this.#guard = new Guard({ token, run: this.#run });
-    const remember = (writers: readonly number[]) => {
-      writeLastRun(cluster, { port: this.port, token, writers, isReadOnly });
-    };
+    const remember = (writers: readonly number[]) => writeWriters(cluster, writers);
     remember(left);
+    writeLastRun(cluster, { port: this.port, token, isReadOnly });
     const connect = connector(cluster);
     this.#keyClient = connect(undefined);
     this.#writers = new Writers({ connect, onKeys: remember, left: isReadOnly ? [] : left });

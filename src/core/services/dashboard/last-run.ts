@@ -2,6 +2,8 @@
  * `run/dashboard.json` stores the dashboard's port and token. With them, an open page reconnects
  * after a restart, and a second `omnikv dashboard` can print the address of the first.
  *
+ * The test writers start and stop while the dashboard runs, so `run/dashboard.writers` lists them.
+ *
  * Only the owner can read the file (mode 0600). It records the identity of the cluster directory,
  * so a copy of the directory ignores it and gets its own dashboard.
  */
@@ -22,16 +24,24 @@ import { otherOwnerOf } from '../../io/platform/node/ownership.js';
 export interface LastRun {
   readonly port: number;
   readonly token: string;
-  /** The nodes whose writers (the dashboard's test load) may have left a key in the cluster. */
-  readonly writers: readonly number[];
   /** Older versions omit this field. */
   readonly isReadOnly?: boolean;
 }
 
+interface StoredRun extends LastRun {
+  /** The nodes whose writers (the dashboard's test load) may have left a key in the cluster. */
+  readonly writers: readonly number[];
+  readonly osPid: number;
+  readonly isRunning: boolean;
+}
+
+const WRITERS = z.array(z.int());
+
 const FILE = z.object({
   port: z.int(),
   token: z.string(),
-  writers: z.array(z.int()),
+  /** Release 0.6.0 and earlier ones list their writers here, and require the field. */
+  writers: WRITERS,
   isReadOnly: z.optional(z.boolean()),
   osPid: z.int(),
   startTime: z.int(),
@@ -43,26 +53,37 @@ const FILE = z.object({
  * Returns undefined if no dashboard has run in this directory, if the file is invalid or was copied
  * from another directory, or if a URL names the cluster.
  */
-export async function readLastRun(
-  cluster: ReachedCluster,
-): Promise<(LastRun & { readonly osPid: number; readonly isRunning: boolean }) | undefined> {
+export async function readLastRun(cluster: ReachedCluster): Promise<StoredRun | undefined> {
   const { layout } = cluster;
   if (layout === undefined) return undefined;
   const stored = FILE.safeParse(readIfThere(fileSystem, layout.dashboardFile, parseJson)).data;
   if (stored === undefined || stored.place !== layout.identity) return undefined;
-  return { ...stored, isRunning: (await machine.processes.inspect(stored)) !== undefined };
+  const listed = WRITERS.safeParse(readIfThere(fileSystem, layout.dashboardWritersFile, parseJson));
+  const writers = [...new Set([...stored.writers, ...(listed.data ?? [])])];
+  return { ...stored, writers, isRunning: (await machine.processes.inspect(stored)) !== undefined };
+}
+
+export function writeLastRun(cluster: ReachedCluster, run: LastRun): void {
+  const place = cluster.layout?.identity ?? '';
+  store(cluster, 'dashboardFile', { ...run, writers: [], ...machine.processes.current(), place });
+}
+
+export function writeWriters(cluster: ReachedCluster, writers: readonly number[]): void {
+  store(cluster, 'dashboardWritersFile', writers);
 }
 
 /**
  * Does nothing if the cluster has been destroyed, if a URL names it, or if it belongs to another
  * user.
  */
-export function writeLastRun(cluster: ReachedCluster, run: LastRun): void {
-  const { layout } = cluster;
+function store(
+  { layout, pids }: ReachedCluster,
+  file: 'dashboardFile' | 'dashboardWritersFile',
+  content: object,
+): void {
   if (layout === undefined || fileSystem.status(layout.clusterFile) === undefined) return;
   // The owner's next dashboard could not read a file that root wrote.
-  if (otherOwnerOf(layout, cluster.pids) !== undefined) return;
-  const stored = { ...run, ...machine.processes.current(), place: layout.identity ?? '' };
+  if (otherOwnerOf(layout, pids) !== undefined) return;
   ensureDirectory(fileSystem, layout.runDirectory);
-  writeFileAtomically(fileSystem, layout.dashboardFile, Buffer.from(`${JSON.stringify(stored)}\n`));
+  writeFileAtomically(fileSystem, layout[file], Buffer.from(`${JSON.stringify(content)}\n`));
 }

@@ -50,6 +50,7 @@ const KNOWN_NAMES: ReadonlySet<string> = new Set([
   LOCK_FILE,
   CLOCK_FILE,
   'backups.json',
+  'backups.latest',
   'zones.json',
   'damaged.json',
   MEMBERSHIP_FILE,

@@ -5,13 +5,15 @@
  * The client tells every node, and each node keeps the times of its own clock in a file.
  */
 
-import { rename, writeFile } from 'node:fs/promises';
+import { readFile, rename, writeFile } from 'node:fs/promises';
 
 import { ARCHIVE_WARNING_MS, MAX_ARCHIVES } from '../../../base/limits.js';
 import { escapeControls } from '../../../base/text.js';
 import {
   formatBackupsFile,
+  formatLatestFile,
   isArchiveReported,
+  latestFileOf,
   readBackupsFile,
   UNNAMED_ARCHIVE,
   type BackupReports,
@@ -257,18 +259,27 @@ export class BackupWatch {
   }
 
   #update(change: Partial<BackupReports>, isNews: boolean): Promise<void> {
-    const { path, wallMs } = this.#options;
+    const { wallMs } = this.#options;
     this.#reports = { ...this.#reports, ...change };
     if (!isNews && Math.abs(wallMs() - this.#savedAtMs) < SAVE_INTERVAL_MS) return this.#saving;
     this.#savedAtMs = wallMs();
     // A lost report only makes the backup look older after a restart.
-    const format = () => formatBackupsFile(this.#reports, this.#worstOf(this.#reports.archives));
-    this.#saving = this.#saving
-      .then(() => writeFile(`${path}.tmp`, format(), { mode: 0o600 }))
-      .then(() => rename(`${path}.tmp`, path))
-      .catch(() => undefined);
+    this.#saving = this.#saving.then(() => this.#save(isNews)).catch(() => undefined);
     return this.#saving;
   }
+
+  async #save(isNews: boolean): Promise<void> {
+    const { path } = this.#options;
+    const stored = isNews ? undefined : await readFile(path).catch(() => undefined);
+    const reports = this.#reports;
+    if (stored !== undefined) await replace(latestFileOf(path), formatLatestFile(reports, stored));
+    else await replace(path, formatBackupsFile(reports, this.#worstOf(reports.archives)));
+  }
+}
+
+async function replace(path: string, text: string): Promise<void> {
+  await writeFile(`${path}.tmp`, text, { mode: 0o600 });
+  await rename(`${path}.tmp`, path);
 }
 
 /** A name appears in suggested commands, where it must not pose as a flag. */

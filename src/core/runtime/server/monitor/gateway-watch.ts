@@ -16,7 +16,8 @@ export class GatewayWatch {
   isExpected: boolean;
   #layout: ClusterLayout;
   #companion: GatewayCompanion | undefined;
-  #last: GatewayReport | undefined;
+  /** The last complete report in each file. */
+  readonly #last = new Map<string, GatewayReport>();
 
   constructor(layout: ClusterLayout) {
     this.#layout = layout;
@@ -45,13 +46,18 @@ export class GatewayWatch {
   }
 
   #read(): GatewayReport | undefined {
+    const { redisReportFile, legacyRedisReportFile } = this.#layout;
+    return this.#readFile(redisReportFile) ?? this.#readFile(legacyRedisReportFile);
+  }
+
+  #readFile(path: string): GatewayReport | undefined {
     try {
-      this.#last = JSON.parse(readFileSync(this.#layout.redisReportFile, 'utf8')) as GatewayReport;
+      this.#last.set(path, JSON.parse(readFileSync(path, 'utf8')) as GatewayReport);
     } catch (error) {
       // The gateway overwrites the file in place, so a read can see parts of two reports.
-      if (!(error instanceof SyntaxError)) this.#last = undefined;
+      if (!(error instanceof SyntaxError)) this.#last.delete(path);
     }
-    const report = this.#last;
+    const report = this.#last.get(path);
     const isFresh = Math.abs(Date.now() - (report?.atEpochMs ?? 0)) < MAX_REPORT_AGE_MS;
     return isFresh && isAlive(report!.osPid) ? report : undefined;
   }

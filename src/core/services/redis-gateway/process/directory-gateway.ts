@@ -46,8 +46,7 @@ export async function serveDirectory(options: DirectoryGatewayOptions): Promise<
   let reporting: Promise<void> | undefined;
   try {
     options.onReady(await publish(options));
-    const file = cluster.pids.length > 0 ? cluster.layout.redisReportFile : undefined;
-    reporting = server.report(ending.signal, file);
+    reporting = server.report(ending.signal, cluster.pids.length > 0 ? cluster : undefined);
     await watchFiles(options);
   } finally {
     ending.abort();

@@ -27,7 +27,7 @@ import { GatewayReporter } from './gateway-reporter.js';
 import { acceptTcp, listenOnPort, listenOnSocket } from './listeners.js';
 import { NetworkPort } from './network-port.js';
 import { OpenAccess } from './open-access.js';
-import { clusterSink, fileSink, withTraffic } from './report-sinks.js';
+import { clusterSink, fileSink, withTraffic, type ReportDirectory } from './report-sinks.js';
 import { SecretFiles } from './secret-files.js';
 
 const MAX_HANDSHAKES = 4_096;
@@ -176,11 +176,11 @@ export class GatewayServer {
     else void this.#openAccess.accept(socket);
   }
 
-  /** Reports every second until `signal` aborts: to `file` if a node reads one, or else to all members. */
-  report(signal: AbortSignal, file?: string): Promise<void> {
+  /** Reports every second until `signal` aborts: to the nodes of `directory`, or else to all members. */
+  report(signal: AbortSignal, directory?: ReportDirectory): Promise<void> {
     const { client } = this.#options;
     const socket = this.#unix!.path;
-    const sink = file === undefined ? clusterSink(client, socket, signal) : fileSink(file);
+    const sink = directory ? fileSink(directory) : clusterSink(client, socket, signal);
     const measure = (ownHost: string) => this.#gateway.measureTraffic(ownHost);
     return this.#reporter.run(withTraffic(sink, { client, socket, signal }, measure), signal);
   }

@@ -1,9 +1,11 @@
 /** The ways in which a gateway's reports reach the nodes. */
 
 import { constants } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 
+import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { parseRunFile } from '../../../io/config/run-file.js';
 import { Digest } from '../../../logic/kv/digest.js';
 import type { ClientTraffic } from '../../../logic/wire/client-traffic.js';
 import type { GatewayReport } from '../../../logic/wire/node-status.js';
@@ -21,15 +23,29 @@ const STOP_DEADLINE_MS = 300;
  */
 const REPORT_BYTES = 1_024;
 
+/** The gateway's own directory, and the nodes in it. */
+export interface ReportDirectory {
+  readonly layout: ClusterLayout;
+  readonly pids: readonly number[];
+}
+
 /** Reports to the nodes of the gateway's own directory, whatever their version. */
-export function fileSink(path: string): ReportSink {
+export function fileSink({ layout, pids }: ReportDirectory): ReportSink {
   const options = { flag: constants.O_WRONLY | constants.O_CREAT, mode: 0o600 };
   return async (report) => {
     if (report === undefined) return;
-    await writeFile(path, JSON.stringify(report).padEnd(REPORT_BYTES), options).catch(
-      () => undefined,
-    );
+    const text = JSON.stringify(report).padEnd(REPORT_BYTES);
+    const write = (path: string) => writeFile(path, text, options).catch(() => undefined);
+    await write(layout.redisReportFile);
+    // Nodes are upgraded and rolled back while the gateway runs, so each report checks again.
+    const needs = await Promise.all(pids.map((pid) => needsLegacyFile(layout.runFile(pid))));
+    if (needs.includes(true)) await write(layout.legacyRedisReportFile);
   };
+}
+
+async function needsLegacyFile(runFile: string): Promise<boolean> {
+  const node = await readFile(runFile).then(parseRunFile, () => undefined);
+  return node !== undefined && node.readsReportFile !== true;
 }
 
 /** Reports to every member. A gateway that restarts at the same socket replaces its old report. */
