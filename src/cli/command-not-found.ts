@@ -5,6 +5,7 @@
  * of two. It never runs the suggestion.
  */
 
+import { omnikv } from '../core/base/advice/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { nearest } from '../core/base/text.js';
 import { OTHER_FLAGS, OTHER_WORDS } from './base/other-words.js';
@@ -28,7 +29,7 @@ export function describe(words: readonly string[], commands: readonly string[]):
   if (known !== undefined) {
     const extra = quoteForMessage(typed.slice(known.length + 1));
     return new OmnikvError('OMNIKV_USAGE', `${known} takes no argument, and got ${extra}`, {
-      suggestions: [OTHER_FLAGS.get(typed) ?? `omnikv ${known} --help`],
+      suggestions: [OTHER_FLAGS.get(typed) ?? omnikv`${known.split(' ')} --help`],
     });
   }
   const [first = ''] = words;
@@ -44,6 +45,6 @@ export function describe(words: readonly string[], commands: readonly string[]):
     .map((candidate) => nearest(candidate, [...commands, 'help']))
     .find(Boolean);
   return new OmnikvError('OMNIKV_USAGE', `there is no command ${quoteForMessage(typed)}`, {
-    suggestions: [...(guess === undefined ? [] : [`omnikv ${guess}`]), 'omnikv help'],
+    suggestions: [...(guess === undefined ? [] : [omnikv`${guess.split(' ')}`]), 'omnikv help'],
   });
 }

@@ -2,6 +2,7 @@
 
 import { relative } from 'node:path';
 
+import { advice, omnikv, startNodes } from '../core/base/advice/index.js';
 import { formatEndpoint } from '../core/base/endpoint.js';
 import { errorIdOf, OmnikvError } from '../core/base/errors.js';
 import { printable, shellQuote } from '../core/base/text.js';
@@ -42,8 +43,7 @@ export function wantedPortOf(flags: { readonly redis: string | undefined }): Wan
   return wanted;
 }
 
-const NEEDS_PASSWORD =
-  'omnikv start --redis PORT, without --no-password, gives the port a password';
+const NEEDS_PASSWORD = advice`${omnikv`start --redis PORT`}, without --no-password, gives the port a password`;
 
 export function storesNoPassword(cluster: Cluster): boolean {
   try {
@@ -146,7 +146,7 @@ export async function setUpGateway(
   const isClient = pid === undefined;
   if (plan === undefined) {
     if (isClient && isGatewayConfigured(cluster))
-      output.note('the Redis gateway is down; next: omnikv start');
+      output.note(advice`the Redis gateway is down; next: ${startNodes()}`);
     return {};
   }
   try {
@@ -156,11 +156,16 @@ export async function setUpGateway(
       return renderGatewayStart(output, { ...started, howToConnect: howToConnect(configured) });
     }
     output.line(howToConnect(configured));
-    if (isClient) output.note('the gateway serves once its unit or omnikv start has started it');
+    if (isClient)
+      output.note(
+        advice`the gateway serves once its unit or ${omnikv`start redis`} has started it`,
+      );
     return { redis: { outcome: 'configured', port: configured.endpoint.port } };
   } catch (error) {
     const place = shellQuote(String(plan.wanted.listen ?? plan.wanted.port ?? 'PORT'));
-    output.note(`the host has joined, but has no gateway; next: omnikv start --redis ${place}`);
+    output.note(
+      advice`the host has joined, but has no gateway; next: ${omnikv`start --redis ${place}`}`,
+    );
     throw error;
   }
 }

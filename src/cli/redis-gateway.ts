@@ -1,5 +1,6 @@
 /** The part that the Redis gateway has in start, stop, restart, status and logs. */
 
+import { advice, omnikv } from '../core/base/advice/index.js';
 import {
   describeGateway,
   type GatewayOverview,
@@ -229,7 +230,7 @@ export async function renderGatewayStatus(
     };
   } else if (cluster !== undefined && isGatewayConfigured(cluster)) {
     if (own !== undefined || local.length === 0)
-      output.line('Redis gateway: down; next: omnikv start redis');
+      output.line(advice`Redis gateway: down; next: ${omnikv`start redis`}`);
     json = { redis: { state: 'down' } };
   }
   for (const gateway of reported) {

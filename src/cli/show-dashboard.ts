@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { omnikv } from '../core/base/advice/index.js';
 import { findMembers } from '../core/management/admin/index.js';
 import type { ReachedCluster } from '../core/management/cluster/index.js';
-import { commandLine } from '../core/base/text.js';
 import type { Interruption } from './terminal/interruption.js';
 import type { JsonObject, Output } from './terminal/output.js';
 import { openPastEvents } from './views/read-past-events.js';
@@ -59,7 +59,7 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   } finally {
     output.endLine();
     const keys = await dashboard.close();
-    const remove = commandLine(['omnikv', 'del', ...keys]);
+    const remove = omnikv`del ${keys}`;
     if (keys.length > 0 && !isDemo) {
       output.note('the keys of the writers could not be deleted; to delete them, run:');
       output.note(remove, { isCommand: true });

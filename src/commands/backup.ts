@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 
 import { string } from '@oclif/core/args';
 import { boolean, custom, string as stringFlag } from '@oclif/core/flags';
+import { advice, omnikv } from '../core/base/advice/index.js';
 import {
   checkDirectoryFlag,
   ClusterCommand,
@@ -161,7 +162,9 @@ export default class Backup extends ClusterCommand {
       const { id, remaining } = await forgetArchive(client, name).finally(() => client.close());
       this.output.line(`the nodes have forgotten ${name}, unless its archiver reports again`);
       if (remaining.length === 0)
-        this.output.note('they still expect an archive; omnikv backup --no-archive ends that');
+        this.output.note(
+          advice`they still expect an archive; ${omnikv`backup --no-archive`} ends that`,
+        );
       this.output.success({ forgotten: id, remaining });
       return;
     }

@@ -1,4 +1,5 @@
 import { string } from '@oclif/core/args';
+import { advice, omnikv } from '../core/base/advice/index.js';
 import { BatchCommand, batchFlags } from '../cli/operations/batch-command.js';
 import { Input } from '../core/tools/files/index.js';
 
@@ -25,7 +26,7 @@ export default class Batch extends BatchCommand {
     const { args, flags } = await this.parse(Batch);
     const path = args.file ?? '-';
     this.reachCluster(flags);
-    const input = new Input(path, 'omnikv batch FILE names a file, - is standard input');
+    const input = new Input(path, advice`${omnikv`batch FILE`} names a file, - is standard input`);
     if (path === '-') this.askTerminalFor('operations, one per line');
     await this.runBatch(flags, input).finally(() => input.close());
   }

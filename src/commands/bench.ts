@@ -6,13 +6,13 @@
 
 import { custom, option, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
+import { advice, omnikv } from '../core/base/advice/index.js';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { byDefault, countFlag, durationFlag, parseCount, timeoutFlag } from '../cli/base/flags.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { LineFile } from '../cli/operations/line-file.js';
 import { renderTable } from '../cli/terminal/output.js';
-import { shellQuote } from '../core/base/text.js';
 import { withNextStep } from '../cli/base/unavailable-error.js';
 import { connectToCluster, type ClusterLocation } from '../core/management/cluster/index.js';
 import type { LoadOperation, LoadReport } from '../core/tools/load/index.js';
@@ -99,7 +99,7 @@ export default class Bench extends ClusterCommand {
     if (report.firstError !== undefined)
       this.output.note(`the first error: ${report.firstError.code} ${report.firstError.message}`);
     if (options.record !== undefined && !isRecordPiped)
-      this.output.note(`omnikv check ${shellQuote(options.record)} checks the history`);
+      this.output.note(advice`${omnikv`check ${options.record}`} checks the history`);
     this.output.success(answer(options, report));
   }
 

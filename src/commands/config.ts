@@ -12,7 +12,7 @@ import {
 import { resolveSelectors } from '../core/management/admin/index.js';
 import type { NodeConfig } from '../core/io/config/node-config.js';
 import { formatEndpoint, tcpEndpoint } from '../core/base/endpoint.js';
-import { OmnikvError } from '../core/base/errors.js';
+import { adviceOf, OmnikvError } from '../core/base/errors.js';
 
 type FileReport = Omit<ConfigReport, 'pid'>;
 
@@ -108,7 +108,7 @@ function errorOf(reports: readonly FileReport[]): OmnikvError | undefined {
   if (first === undefined) return undefined;
   const count = `${errors.length} of ${reports.length} files`;
   const message = `${count} are not valid: ${first.message}`;
-  const suggestions = [...new Set(errors.flatMap((error) => error.suggestions))];
+  const suggestions = [...new Set(errors.flatMap((error) => adviceOf(error)))];
   return new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions });
 }
 

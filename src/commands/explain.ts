@@ -1,12 +1,19 @@
 import { string } from '@oclif/core/args';
+import { actionsOf, omnikv, renderAdvice, type Supervision } from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
+import { helpOf } from '../cli/base/to-omnikv-error.js';
 import { nearest } from '../core/base/text.js';
 import { findEntry, readGlossary, toLookupKey } from '../cli/glossary.js';
 import type { GlossaryEntry } from '../cli/glossary.js';
 import { quoteForMessage, renderTable } from '../cli/terminal/output.js';
 import { SCREEN_WIDTH, wrapText } from '../cli/terminal/wrap-text.js';
-import { ERROR_IDS, OmnikvError, describeError, isErrorId } from '../core/base/errors.js';
-import { fitSuggestions, fitText, type Supervision } from '../core/base/supervision.js';
+import {
+  adviceFor,
+  ERROR_IDS,
+  OmnikvError,
+  describeError,
+  isErrorId,
+} from '../core/base/errors.js';
 import type { ErrorId } from '../core/base/errors.js';
 
 const PREFIX = 'OMNIKV_';
@@ -120,9 +127,9 @@ export default class Explain extends BaseCommand {
     const message = `${quoteForMessage(text)} is neither a word of the glossary nor an error id`;
     return new OmnikvError('OMNIKV_USAGE', message, {
       suggestions: [
-        ...(isCommand ? [`omnikv ${command} --help`] : []),
-        ...(guess === undefined ? [] : [`omnikv explain ${guess}`]),
-        'omnikv explain',
+        ...(isCommand ? [helpOf(command)] : []),
+        ...(guess === undefined ? [] : [omnikv`explain ${guess}`]),
+        omnikv`explain`,
       ],
     });
   }
@@ -130,13 +137,16 @@ export default class Explain extends BaseCommand {
 
 /** The next step for the shipped unit and manifest, if it differs from the usual one. */
 function supervisedSteps(code: ErrorId): readonly string[] {
-  const { next } = describeError(code);
+  const advice = adviceFor(code);
+  // Every command differs in a pod, which is worth no paragraph unless the step itself differs.
+  if (actionsOf(advice).every(({ kind }) => kind === 'command')) return [];
+  const next = renderAdvice(advice);
   const ways: Readonly<Record<string, Supervision>> = {
     'Under systemd': { supervisor: 'systemd', name: 'omnikv', hasMembers: false },
     'In a pod': { supervisor: 'kubernetes', name: 'omnikv-1', hasMembers: true },
   };
   return Object.entries(ways).flatMap(([label, way]) => {
-    const text = fitText(fitSuggestions({ code, suggestions: [next] }, way).join(' '), way);
+    const text = renderAdvice(advice, way);
     return text === next ? [] : [`${label}: ${text}`];
   });
 }

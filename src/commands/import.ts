@@ -8,6 +8,7 @@
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
+import { advice, omnikv } from '../core/base/advice/index.js';
 import {
   contentFlags,
   dryRunFlag,
@@ -32,7 +33,7 @@ import type { JsonObject } from '../cli/terminal/output.js';
 import { runMeasuredStep } from '../cli/terminal/progress.js';
 import { listKeys, repeatAdvice } from '../cli/views/render-import.js';
 import type { Client } from '../core/runtime/client/index.js';
-import { EXIT, OmnikvError } from '../core/base/errors.js';
+import { adviceOf, EXIT, OmnikvError } from '../core/base/errors.js';
 import { Input } from '../core/tools/files/index.js';
 import {
   describeLibraries,
@@ -172,7 +173,7 @@ export default class Import extends BatchCommand {
       return { imported, error: interruption.error(done, advice) };
     }
     if (!isOwn) throw cause;
-    const details = { suggestions: [...cause.suggestions, ...advice], cause };
+    const details = { suggestions: [...adviceOf(cause), ...advice], cause };
     return { imported, error: new OmnikvError(cause.code, `${done}: ${cause.message}`, details) };
   }
 
@@ -197,7 +198,7 @@ export default class Import extends BatchCommand {
     if (collections !== undefined && collections.count > 0) {
       const message = `a file without Redis types cannot replace ${listKeys(collections, 'Redis collection')}`;
       const suggestions = [
-        'Delete those keys with omnikv del, or add --prefix or --keep-existing.',
+        advice`Delete those keys with ${omnikv`del`}, or add --prefix or --keep-existing.`,
       ];
       if (!flags['dry-run']) throw new OmnikvError('OMNIKV_INVALID_KEY', message, { suggestions });
       this.output.warn(`the import would fail: ${message}`);

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 
 import { boolean } from '@oclif/core/flags';
+import { advice, omnikv, startNodes } from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
@@ -18,7 +19,6 @@ import { withPortOffset } from '../core/io/config/network-config.js';
 import { parseZone } from '../core/io/config/placement.js';
 import { formatEndpoint } from '../core/base/endpoint.js';
 import { OmnikvError } from '../core/base/errors.js';
-import { shellQuote } from '../core/base/text.js';
 import { MAX_INIT_NODES } from '../core/base/limits.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 
@@ -50,9 +50,7 @@ export default class Init extends BaseCommand {
       return;
     }
     const message = '--redis takes no port in init; start opens a port';
-    const suggestions = [
-      `omit --redis here, and then run omnikv start --redis ${shellQuote(port)}`,
-    ];
+    const suggestions = [advice`omit --redis here, and then run ${omnikv`start --redis ${port}`}`];
     await super.catch(new OmnikvError('OMNIKV_USAGE', message, { suggestions }));
   }
 
@@ -84,7 +82,9 @@ export default class Init extends BaseCommand {
       this.output.line(`the cluster in ${cluster.directory} ${outcome} a Redis gateway`);
       if (!this.output.isJson)
         this.output.note(
-          cluster.pids.length > 0 ? 'next: omnikv start' : 'next: omnikv start redis',
+          cluster.pids.length > 0
+            ? advice`next: ${startNodes()}`
+            : advice`next: ${omnikv`start redis`}`,
         );
       this.output.success({ ...cluster, movedTo: null });
       return;
@@ -111,7 +111,7 @@ export default class Init extends BaseCommand {
     if (nodeCount < DEFAULT_INIT_NODES) {
       this.output.note(`${count} cannot survive any failure; 3 nodes survive one`);
     }
-    if (!this.output.isJson) this.output.note('next: omnikv start');
+    if (!this.output.isJson) this.output.note(advice`next: ${startNodes()}`);
     this.output.success({ ...report, movedTo: report.movedTo ?? null });
   }
 }

@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
+import { advice, omnikv, startNodes } from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
@@ -114,7 +115,7 @@ export default class Restore extends BaseCommand {
         network,
         hasRedis: flags.redis,
         mode: flags.force ? 'replace' : 'new',
-        typed: flags.from === undefined ? 'omnikv restore FILE' : 'omnikv restore --from DIR',
+        typed: flags.from === undefined ? omnikv`restore FILE` : omnikv`restore --from DIR`,
         signal: this.interruption.signal,
         keepsDeadlines: flags['keep-deadlines'],
         users: kept.keepsUsers ? users : undefined,
@@ -171,12 +172,7 @@ export default class Restore extends BaseCommand {
     const accessFields = renderRestoredAccess(this.output, access, state.oldAccess);
     notePredecessors(this.output, report);
     if (movedTo !== undefined) this.output.note(`the old data is in ${movedTo}`);
-    if (report.lacksGateway && !isAwaited)
-      this.output.note(
-        'Redis clients need a gateway: omnikv init --redis adds one, and keeps the data',
-      );
-    const next = isAwaited ? 'omnikv run --members now starts this node' : 'next: omnikv start';
-    if (!this.output.isJson) this.output.note(next);
+    this.#noteNextSteps(report, isAwaited);
     return {
       directory,
       clusterId: report.clusterId,
@@ -193,6 +189,18 @@ export default class Restore extends BaseCommand {
       predecessors: report.predecessors.map(({ clusterId }) => clusterId),
       ...accessFields,
     };
+  }
+
+  #noteNextSteps({ lacksGateway }: { readonly lacksGateway: boolean }, isAwaited: boolean): void {
+    const { output } = this;
+    if (lacksGateway && !isAwaited)
+      output.note(
+        advice`Redis clients need a gateway: ${omnikv`init --redis`} adds one, and keeps the data`,
+      );
+    if (output.isJson) return;
+    output.note(
+      isAwaited ? 'omnikv run --members now starts this node' : advice`next: ${startNodes()}`,
+    );
   }
 }
 

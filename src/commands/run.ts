@@ -39,7 +39,7 @@ import { MAX_PID } from '../core/base/limits.js';
 import { streamLogger } from '../core/io/platform/node/file-logger.js';
 import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
 import type { Logger } from '../core/io/platform/ports/index.js';
-import { detectSupervision } from '../core/io/platform/supervisor.js';
+import { detectSupervision, exitAudience } from '../core/io/platform/supervisor.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 export default class Run extends ClusterCommand {
@@ -123,7 +123,8 @@ export default class Run extends ClusterCommand {
       ignoredSuccessor: flags['ignore-successor'],
     };
     const fitAdvice = (pid?: number): void => {
-      this.output.findSupervision = () => detectSupervision(flags.members !== undefined, pid);
+      this.output.findSupervised = () =>
+        exitAudience(detectSupervision(flags.members !== undefined, pid), directory);
     };
     fitAdvice();
     const makePrivate = (directory: string): void => {

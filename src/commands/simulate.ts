@@ -7,6 +7,7 @@
 import { availableParallelism } from 'node:os';
 import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
+import { omnikv } from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { durationFlag, indexFlag } from '../cli/base/flags.js';
 import {
@@ -139,11 +140,11 @@ function* jobsOf(flags: SimulateFlags, seedCount: number) {
 }
 
 function violated(seed: bigint, what: string, flags: SimulateFlags): OmnikvError {
-  const nodes = flags.nodes === undefined ? '' : ` --nodes ${flags.nodes}`;
-  const time = flags.for === undefined ? '' : ` --for ${flags.for}ms`;
-  const replay = `omnikv simulate --seed ${formatSeed(seed)}${nodes}${time}`;
+  const nodes = flags.nodes === undefined ? [] : ['--nodes', flags.nodes];
+  const time = flags.for === undefined ? [] : ['--for', `${flags.for}ms`];
+  const replay = omnikv`simulate --seed ${formatSeed(seed)} ${nodes} ${time}`;
   return new OmnikvError('OMNIKV_INVARIANT_VIOLATED', `seed ${formatSeed(seed)}: ${what}`, {
-    suggestions: [replay, `${replay} --trace`],
+    suggestions: [replay, omnikv`${replay.words} --trace`],
   });
 }
 

@@ -70,13 +70,13 @@ export default class Status extends ClusterCommand {
       ...workloadLines(overview, this.output.drawing.columns),
       ...usageLines(status, flags.detail),
     ];
-    for (const line of lines) this.output.line(this.output.fit(line));
+    for (const line of lines) this.output.line(line);
     const paragraphs = [...placementLines(status, overview), ...archiveLines(status)];
-    for (const line of paragraphs) this.output.paragraph(this.output.fit(line));
+    for (const line of paragraphs) this.output.paragraph(line);
     const details = flags.detail
       ? ['', ...detailTable(status), ...loopDelays(status), ...roundTripTable(status)]
       : [];
-    for (const line of details) this.output.line(this.output.fit(line));
+    for (const line of details) this.output.line(line);
     const gateway = await renderGatewayStatus(this.output, cluster, overview.gateways);
     for (const note of statusNotes(status)) this.output.note(note);
     this.conclude(

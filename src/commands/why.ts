@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 
 import { boolean } from '@oclif/core/flags';
+import { advice, elsewhere, omnikv, showLogs } from '../core/base/advice/index.js';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
 import { timeoutFlag } from '../cli/base/flags.js';
@@ -10,8 +11,8 @@ import {
   stepsForDamagedNodes,
   stepsForLostHosts,
   type KnownArchive,
-  type RecoveryStep,
 } from '../cli/views/lost-hosts.js';
+import { renderSteps, type RenderedStep } from '../cli/views/recovery-steps.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
 import { checkHosts, lostMajority } from '../cli/views/render-status.js';
 import {
@@ -36,7 +37,7 @@ import {
 } from '../core/management/cluster/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import type { TcpEndpoint } from '../core/base/endpoint.js';
-import { commandLine, printable } from '../core/base/text.js';
+import { printable } from '../core/base/text.js';
 import { readBackupsFile } from '../core/io/config/backups-file.js';
 import { loadNodeConfig } from '../core/io/config/node-config.js';
 import { defaultListen } from '../core/io/founding/index.js';
@@ -75,7 +76,7 @@ export default class Why extends ClusterCommand {
     const readPast = await openPastEvents(cluster, flags.all ? Infinity : undefined);
     const past = readPast();
     const shownCount = flags.all ? Infinity : SHOWN_PAST;
-    for (const line of renderWhy(why)) this.output.prose(this.output.fit(line), '    ');
+    for (const line of renderWhy(why)) this.output.prose(line, '    ');
     for (const line of renderPast(past, shownCount)) this.output.prose(line, AGO_INDENT);
     const lately = past.events.slice(-shownCount).map(pastEventToJson);
     if (lately.some(({ kind }) => kind === 'flushed')) this.#adviseOnFlush(why);
@@ -89,40 +90,31 @@ export default class Why extends ClusterCommand {
     output.line('');
     if (archive === null || archive === undefined || archive.isInherited) {
       output.prose(
-        'omnikv undo takes a flush back if the cluster has an archive. Without one, omnikv import FILE --replace goes back to a backup file.',
+        advice`${omnikv`undo ARCHIVE`} takes a flush back if the cluster has an archive. Without one, ${omnikv`import FILE --replace`} goes back to a backup file.`,
       );
       return;
     }
     const { path = 'ARCHIVE', host = hostname(), isEncrypted = false } = archive.location ?? {};
     const where = host === hostname() || isBucketUrl(path) ? '' : ` on ${host}`;
-    const command = commandLine([
-      'omnikv',
-      'undo',
-      path,
-      ...(isEncrypted ? ['--key-file', 'FILE'] : []),
-    ]);
+    const command = omnikv`undo ${path} ${isEncrypted ? ['--key-file', 'FILE'] : []}`;
     output.prose(printable(`If that flush was a mistake, take it back${where}:`));
-    // The directory of this host means nothing on another one.
-    output.line(printable(`  ${where === '' ? output.advise(command) : command}`));
+    output.line(printable(`  ${output.advise(where === '' ? command : elsewhere(command))}`));
   }
 
-  #adviseOnLostHosts(why: ClusterExplanation, cluster: ReachedCluster): readonly RecoveryStep[] {
+  #adviseOnLostHosts(why: ClusterExplanation, cluster: ReachedCluster): readonly RenderedStep[] {
     const { output } = this;
     // The hosts of a retired cluster are not lost, and another restore would create a third cluster.
     if (why.deadNodes?.some(({ failure }) => failure?.code === 'OMNIKV_CLUSTER_REPLACED'))
       return [];
     const local = isRemote(cluster) ? undefined : cluster;
-    const advise = (command: string): string => output.advise(command);
     const remedies =
-      stepsInsteadOfRestore(why, advise) ??
+      stepsInsteadOfRestore(why) ??
       stepsForLostHosts(why, {
         directory: local?.layout.directory,
         listenOf: (pid, address) => (local && listenOf(local, pid)) ?? defaultListen(address),
-        supervision: output.findSupervision(),
-        advise,
         archive: local && findArchive(why, local),
       });
-    const steps = [...stepsForDamagedNodes(why), ...remedies];
+    const steps = renderSteps([...stepsForDamagedNodes(why), ...remedies], output.audience);
     for (const { text, commands = [] } of steps) {
       output.line('');
       output.prose(printable(text));
@@ -185,7 +177,7 @@ function errorOf(
       ]);
     case 'willMove':
       return new OmnikvError('OMNIKV_NO_QUORUM', 'no node leads with a quorum yet', {
-        suggestions: ['omnikv wait --for leader'],
+        suggestions: [omnikv`wait --for leader`],
       });
     case 'stuck': {
       const [smallest] = stuck.remedies.sets;
@@ -197,7 +189,7 @@ function errorOf(
       // A damaged node has just called a member, so its network and its address are not the problem.
       const silent = unreachable.filter((pid) => !damaged.includes(pid));
       const dials = (connections?.dials ?? []).filter(({ to }) => !damaged.includes(to));
-      const check = silent.length > 0 ? checkHosts(silent) : 'omnikv logs';
+      const check = silent.length > 0 ? checkHosts(silent) : showLogs();
       const commands = smallest === undefined ? [check] : commandsOf(smallest.remedies);
       const mayHaveMoved = silent.length + dials.length > 0;
       const suggestions = withFailureRemedies(deadNodes, [

@@ -5,6 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
+import { advice, elsewhere, omnikv, startNodes } from '../../src/core/base/advice/index.js';
 import { OmnikvError } from '../../src/core/base/errors.js';
 import { Output, quoteForMessage, renderTable, toJson } from '../../src/cli/terminal/output.js';
 import { printable, shellQuote } from '../../src/core/base/text.js';
@@ -50,12 +51,12 @@ describe('output', () => {
   it('suggests commands for the cluster that --dir named, and no other (U2)', () => {
     const memory = memoryOutput({ directory: '../my lab' });
     const suggestions = [
-      'omnikv init --force moves its data aside',
-      'omnikv help',
-      'omnikv --version',
+      advice`${omnikv`init --force`} moves its data aside`,
+      omnikv`help`,
+      omnikv`--version`,
     ];
     memory.output.failure(new OmnikvError('OMNIKV_CLUSTER_EXISTS', 'x', { suggestions }));
-    memory.output.note('next: omnikv start');
+    memory.output.note(advice`next: ${startNodes()}`);
     expect(memory.stderr().split('\n').slice(1)).toEqual([
       "  try: omnikv --dir '../my lab' init --force moves its data aside",
       '  try: omnikv help',
@@ -65,15 +66,8 @@ describe('output', () => {
     ]);
   });
 
-  it.each([
-    'database 20: omnikv has only 16',
-    'another omnikv member command runs',
-    'Name a file that omnikv backup has written.',
-    'Import it as omnikv export wrote it.',
-    'the file was read as the output of omnikv scan',
-    'Run omnikv invite on a node.',
-    'omnikv restart --check && sudo systemctl restart omnikv (on one host after another)',
-  ])('adds no --dir to a sentence, or to a command for another host: %s', (text) => {
+  it('never changes a text, whatever command it mentions', () => {
+    const text = 'omnikv status was interrupted';
     const memory = memoryOutput({ directory: 'lab' });
     memory.output.note(text);
     expect(memory.stderr()).toBe(`${text}\n`);
@@ -82,7 +76,7 @@ describe('output', () => {
   it('adds --dir to the part of the advice that is for this host', () => {
     const memory = memoryOutput({ directory: 'lab' });
     memory.output.note(
-      'run omnikv invite node --replace 2 on another member, and omnikv join here',
+      advice`run ${elsewhere(omnikv`invite node --replace 2`)} on another member, and ${omnikv`join`} here`,
     );
     expect(memory.stderr()).toBe(
       'run omnikv invite node --replace 2 on another member, and omnikv --dir lab join here\n',

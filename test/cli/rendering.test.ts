@@ -311,9 +311,4 @@ describe('an error', () => {
     const thrown = Object.assign(new Error('ENOENT'), { code: 'ENOENT', syscall: 'uv_cwd' });
     expect(toOmnikvError(thrown)).toMatchObject({ code: 'OMNIKV_USAGE', exit: 64 });
   });
-
-  it('that names a node has commands for that node', () => {
-    const error = new OmnikvError('OMNIKV_NODE_DOWN', 'node 2 does not run');
-    expect(toOmnikvError(error).suggestions).toEqual(['omnikv recover 2 brings it back.']);
-  });
 });

@@ -14,7 +14,7 @@ import {
   knownAddresses,
   locateCluster,
   reach,
-  supervisionOf,
+  supervisedAudienceOf,
   type Cluster,
   type LocalCluster,
   type ReachedCluster,
@@ -69,7 +69,7 @@ export abstract class ClusterCommand extends BaseCommand {
     checkDirectoryFlag(flags);
     const cluster = reach(locateCluster(this.clusterName(flags)));
     this.#cluster = cluster;
-    if (!isRemote(cluster)) this.output.findSupervision = () => supervisionOf(cluster);
+    if (!isRemote(cluster)) this.output.findSupervised = () => supervisedAudienceOf(cluster);
     return cluster;
   }
 

@@ -6,12 +6,9 @@
  * else is a bug and is reported as OMNIKV_INTERNAL, without a stack trace.
  */
 
-import {
-  nodeNamedIn,
-  oclifFlagProblemIn,
-  oclifMissingFlagIn,
-} from '../../core/base/error-texts.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { omnikv, type Advice } from '../../core/base/advice/index.js';
+import { oclifFlagProblemIn, oclifMissingFlagIn } from '../../core/base/error-texts.js';
+import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 import { systemError } from '../../core/base/system-error.js';
 import { nearest } from '../../core/base/text.js';
 import { OTHER_FLAGS } from './other-words.js';
@@ -32,7 +29,7 @@ const NO_COMMAND: CommandFacts = { command: '', flags: [] };
 
 export function toOmnikvError(thrown: unknown, facts: CommandFacts = NO_COMMAND): OmnikvError {
   if (thrown instanceof OmnikvError) {
-    return withOwnerAdvice(withNode(withoutParserNoise(thrown, facts)));
+    return withOwnerAdvice(withoutParserNoise(thrown, facts));
   }
   if (!(thrown instanceof Error)) {
     return new OmnikvError('OMNIKV_INTERNAL', `something was thrown: ${String(thrown)}`);
@@ -54,17 +51,6 @@ export function toOmnikvError(thrown: unknown, facts: CommandFacts = NO_COMMAND)
 }
 
 /**
- * Replaces NODE in the suggestions with the node that the message names, so that they can be
- * pasted.
- */
-function withNode(error: OmnikvError): OmnikvError {
-  const pid = nodeNamedIn(error.message);
-  if (pid === undefined || !error.suggestions.some((text) => /\bNODE\b/.test(text))) return error;
-  const suggestions = error.suggestions.map((text) => text.replaceAll(/\bNODE\b/g, pid));
-  return new OmnikvError(error.code, error.message, { suggestions, cause: error });
-}
-
-/**
  * Removes the "Parsing --timeout \n\t…\nSee more help with --help" that oclif wraps around our
  * messages.
  */
@@ -73,7 +59,7 @@ function withoutParserNoise(error: OmnikvError, facts: CommandFacts): OmnikvErro
   const isUsage = error.code === 'OMNIKV_USAGE';
   if (problem === undefined && !(isUsage && error.suggestions.length === 0)) return error;
   const message = problem ?? error.message;
-  const suggestions = error.suggestions.length > 0 ? error.suggestions : helpSuggestions(facts);
+  const suggestions = error.suggestions.length > 0 ? adviceOf(error) : helpSuggestions(facts);
   return new OmnikvError(error.code, message, { suggestions, cause: error });
 }
 
@@ -87,7 +73,7 @@ function parseError(thrown: Error, facts: CommandFacts): OmnikvError {
 
 interface ParseErrorText {
   readonly message: string;
-  readonly hints: readonly string[];
+  readonly hints: readonly Advice[];
 }
 
 function describeParseError(thrown: Error, facts: CommandFacts): ParseErrorText {
@@ -123,7 +109,7 @@ const TAKES_KEYS = /^(?:put|get|del|incr|cas|scan)$/;
 
 function unknownFlags(flags: readonly string[], facts: CommandFacts): ParseErrorText {
   const shown = flags.map((flag) => printable(flag.slice(0, 60))).join(', ');
-  const hints: string[] = [];
+  const hints: Advice[] = [];
   for (const flag of flags) {
     const name = flag.replace(/^-+/, '').split('=')[0] ?? '';
     const other = OTHER_FLAGS.get(`${facts.command} --${name}`);
@@ -138,11 +124,16 @@ function unknownFlags(flags: readonly string[], facts: CommandFacts): ParseError
   return { message: `${facts.command} has ${kind} ${shown}`, hints };
 }
 
-function helpSuggestions(facts: CommandFacts): readonly string[] {
-  return [facts.command === '' ? 'omnikv --help' : `omnikv ${facts.command} --help`];
+function helpSuggestions(facts: CommandFacts): readonly Advice[] {
+  return [helpOf(facts.command)];
+}
+
+/** `command` is the name as typed, such as `leader move`, or empty for the general help. */
+export function helpOf(command: string): Advice {
+  return omnikv`${command === '' ? [] : command.split(' ')} --help`;
 }
 
 /** Creates the error for arguments that are valid individually but not in combination. */
 export function usageError(command: string, message: string): OmnikvError {
-  return new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`omnikv ${command} --help`] });
+  return new OmnikvError('OMNIKV_USAGE', message, { suggestions: [helpOf(command)] });
 }

@@ -5,6 +5,13 @@
 
 import { existsSync } from 'node:fs';
 
+import {
+  advice,
+  elsewhere,
+  omnikv,
+  recoverNodes,
+  startNodes,
+} from '../../core/base/advice/index.js';
 import { isRemote, manage, type ClusterLocation } from '../../core/management/cluster/index.js';
 import {
   describeFailures,
@@ -12,7 +19,7 @@ import {
   whoRuns,
   withFailureRemedies,
 } from '../../core/management/admin/index.js';
-import { OmnikvError, type ErrorId } from '../../core/base/errors.js';
+import { adviceOf, OmnikvError, type ErrorId } from '../../core/base/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { describeTooFew } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 
@@ -44,14 +51,14 @@ export async function withNextStep(cluster: ClusterLocation, thrown: Error): Pro
       ...describeFailures(dead),
     ];
     return new OmnikvError(thrown.code, facts.join('; '), {
-      suggestions: withFailureRemedies(dead, ['omnikv start']),
+      suggestions: withFailureRemedies(dead, [startNodes()]),
       cause: thrown,
     });
   }
   const suggestions = [
-    ...(paused.length === 0 ? [] : [`omnikv resume ${paused.join(',')}`]),
-    ...(down.length === 0 ? [] : [`omnikv recover ${down.join(',')}`]),
-    'omnikv status',
+    ...(paused.length === 0 ? [] : [omnikv`resume ${paused.join(',')}`]),
+    ...(down.length === 0 ? [] : [recoverNodes(...down)]),
+    omnikv`status`,
   ];
   const isReason = nodes.running < nodes.needed && thrown.code !== 'OMNIKV_UNREACHABLE';
   const code = isReason ? 'OMNIKV_NO_QUORUM' : thrown.code;
@@ -72,8 +79,8 @@ export function withHostAdvice(cluster: ClusterLocation, thrown: Error): Error {
   const { layout, pids } = cluster;
   const hasData = pids.some((pid) => existsSync(`${layout.nodeDataDirectory(pid)}/IDENTITY`));
   if (hasData || !existsSync(layout.authorityKeyFile)) return thrown;
-  const replace = `If the cluster has nodes on other hosts, run invite node --replace ${pids[0]} there, and join --force here.`;
-  const suggestions = [replace, ...error.suggestions];
+  const replace = advice`If the cluster has nodes on other hosts, run ${elsewhere(omnikv`invite node --replace ${pids[0]!}`)} there, and ${omnikv`join INVITATION --force`} here.`;
+  const suggestions = [replace, ...adviceOf(error)];
   const advised = new OmnikvError(error.code, error.message, { suggestions, cause: error });
   return thrown instanceof AnsweredError ? new AnsweredError(advised, thrown.answer) : advised;
 }

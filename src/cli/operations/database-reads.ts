@@ -1,5 +1,6 @@
 /** `get` and `scan` with --db, which read keys of every type through Redis commands. */
 
+import { omnikv } from '../../core/base/advice/index.js';
 import {
   arrayOfBytes,
   bytesOfText,
@@ -70,7 +71,7 @@ export async function printKey(
     if (fallback === undefined) {
       const message = `${describeKey({ db, key })} has no value`;
       throw new OmnikvError('OMNIKV_KEY_NOT_FOUND', message, {
-        suggestions: [`omnikv scan --db ${db}`],
+        suggestions: [omnikv`scan --db ${db}`],
       });
     }
     output.line(fallback);

@@ -5,6 +5,7 @@
  * deleted.
  */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import {
   checkKey,
   expectReply,
@@ -173,7 +174,7 @@ export async function* unambiguous(
     if (other !== undefined) {
       const message = `the line ${quoteForMessage(line)} is how scan prints another key, ${quoteForMessage(other)}`;
       throw new OmnikvError('OMNIKV_INVALID_KEY', message, {
-        suggestions: ['omnikv scan PREFIX --keys --null | omnikv del --stdin --null'],
+        suggestions: [advice`${omnikv`scan PREFIX --keys --null`} | ${omnikv`del --stdin --null`}`],
       });
     }
     yield line;

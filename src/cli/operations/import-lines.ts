@@ -3,8 +3,9 @@
  * value is any JSON, and the summary line that ends the output of `export --json`.
  */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { bytesOfText } from '../../core/base/codec/byte-string.js';
-import { OmnikvError, reasonOf } from '../../core/base/errors.js';
+import { adviceOf, OmnikvError, reasonOf } from '../../core/base/errors.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import {
   FormatError,
@@ -65,7 +66,7 @@ export function recordsOfLine(text: string, line: number): readonly KeyRecord[] 
   const parsed = parseImportLine(text);
   if (parsed === undefined) return [];
   if (parsed.kind === 'bad') {
-    throw new FormatError(line, parsed.error.message, ...parsed.error.suggestions);
+    throw new FormatError(line, parsed.error.message, ...adviceOf(parsed.error));
   }
   const change = parsed.operation.kind === 'change' ? parsed.operation.operation : undefined;
   if (change?.kind === 'put' && change.condition === undefined && change.ttlMs !== 'keep') {
@@ -73,7 +74,7 @@ export function recordsOfLine(text: string, line: number): readonly KeyRecord[] 
   }
   const message =
     '--prefix, --dry-run, --keep-existing, --replace and --encoding work only if every operation is a plain put';
-  throw new FormatError(line, message, 'omnikv batch FILE runs any operation');
+  throw new FormatError(line, message, advice`${omnikv`batch FILE`} runs any operation`);
 }
 
 /** Names the keys that the puts of a list of operations replace, by looking each one up first. */

@@ -1,5 +1,6 @@
 /** Opens the source of `omnikv import`, and validates all of it. */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { archiveSource, openCatalog } from '../../core/tools/archive/index.js';
 import { sourceOfBackup, type StateSource } from '../../core/tools/backup/index.js';
 import {
@@ -82,7 +83,7 @@ export async function openSource(
   }
   const input = await openInput(path, {
     key: context.key,
-    hint: 'omnikv import FILE names a file, - is standard input',
+    hint: advice`${omnikv`import FILE`} names a file, - is standard input`,
   });
   let opened: ImportData | Input | undefined;
   try {

@@ -1,6 +1,7 @@
 /** The flags of `omnikv lock`, and the lock that they describe. */
 
 import { string } from '@oclif/core/flags';
+import { omnikv } from '../../core/base/advice/index.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import { MIN_LOCK_TTL_MS } from '../../core/runtime/client/kv/call-check.js';
 import { KvHandle } from '../../core/runtime/client/kv/kv-handle.js';
@@ -67,6 +68,6 @@ function parseTtl(text: string): number {
   const ttlMs = parseDuration(text);
   if (ttlMs >= MIN_LOCK_TTL_MS) return ttlMs;
   throw new OmnikvError('OMNIKV_USAGE', `--ttl is at least ${MIN_LOCK_TTL_MS}ms, not ${text}`, {
-    suggestions: ['omnikv lock NAME --ttl 10s -- COMMAND'],
+    suggestions: [omnikv`lock NAME --ttl 10s -- COMMAND`],
   });
 }

@@ -8,6 +8,7 @@
  * errors that are not an operation's outcome are thrown.
  */
 
+import { omnikv } from '../../core/base/advice/index.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import { OmnikvError, UnknownOutcomeError } from '../../core/base/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
@@ -70,7 +71,7 @@ function unknown(operation: KeyOperation, error: UnknownOutcomeError): Outcome {
 function withReads(error: UnknownOutcomeError, operation: KeyOperation): OmnikvError {
   const suggestions = keysOf(operation).map((key) => keyCommand('get', [key]));
   return new OmnikvError(error.code, error.message, {
-    suggestions: suggestions.length === 0 ? ['omnikv quota'] : suggestions.slice(0, 3),
+    suggestions: suggestions.length === 0 ? [omnikv`quota`] : suggestions.slice(0, 3),
     cause: error,
   });
 }

@@ -7,7 +7,7 @@
  * status 1.
  */
 
-import { OmnikvError } from '../../core/base/errors.js';
+import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 import type { Outcome } from './operation-outcome.js';
 import type { JsonObject } from '../terminal/output.js';
 
@@ -74,7 +74,7 @@ export class OutcomeTally {
     const message = `${this.describe()}; line ${line}: ${error.message}`;
     const isMixed = this.#firstUnknown === undefined && this.#isMixed;
     if (isMixed) return new OmnikvError('OMNIKV_OPERATIONS_FAILED', message);
-    const { suggestions } = error;
+    const suggestions = adviceOf(error);
     return new OmnikvError(error.code, message, { suggestions, cause: error });
   }
 

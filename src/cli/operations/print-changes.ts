@@ -1,5 +1,6 @@
 /** Runs a watch and prints its events. */
 
+import { omnikv } from '../../core/base/advice/index.js';
 import { checkQuery } from '../../core/runtime/client/callback-client.js';
 import { Alarm } from '../../core/runtime/client/coordination/alarm.js';
 import type {
@@ -18,7 +19,7 @@ import { changeToJson, changeToLine } from '../views/render-changes.js';
 export function selectorOf(prefix: string | undefined, key: string | undefined): KeySelector {
   if (prefix !== undefined && key !== undefined) {
     throw new OmnikvError('OMNIKV_USAGE', 'watch takes a prefix or --key, not both', {
-      suggestions: ['omnikv watch PREFIX', 'omnikv watch --key KEY'],
+      suggestions: [omnikv`watch PREFIX`, omnikv`watch --key KEY`],
     });
   }
   const selector = { key: key ?? prefix ?? '', isPrefix: key === undefined };

@@ -1,5 +1,6 @@
 /** Opens the state that `restore` is to use: a backup, an archive, or the newest of several sources. */
 
+import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { errorIdOf } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import type { AccessState, Grant, StoredUser } from '../../core/logic/kv/model/access.js';
@@ -119,10 +120,10 @@ async function latestAuthority(catalog: Catalog) {
   }
 }
 
-function describeOmittedArchive(paths: readonly string[]): string {
+function describeOmittedArchive(paths: readonly string[]): Advice {
   const subject = paths.length > 1 ? 'archives' : 'an archive';
   const archive = paths.length === 0 ? subject : `${subject} in ${printable(paths.join(' and '))}`;
-  return `the cluster has ${archive}, which may have later writes; omnikv restore ARCHIVE --from DIR takes the newer of the two`;
+  return advice`the cluster has ${archive}, which may have later writes; ${omnikv`restore ARCHIVE --from DIR`} takes the newer of the two`;
 }
 
 function describeEnd({ path, endIdx, timeMs, isCompared }: SourceEnd): string {

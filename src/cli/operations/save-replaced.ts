@@ -3,6 +3,7 @@
 import { statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
 
+import { omnikv } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../core/base/limits.js';
 import { commandLine, printable } from '../../core/base/text.js';
@@ -62,7 +63,7 @@ export function saveOptionsOf(context: SaveContext): SaveOptions<Saved> {
     saveAdvice: (saved) => {
       const file = saved?.file ?? 'FILE';
       const encryption = [...keyFlagOf(context.flags), ...bucketFlagWords(context.flags)];
-      return commandLine(['omnikv', 'replaced', '--save', file, ...encryption]);
+      return omnikv`replaced --save ${file} ${encryption}`;
     },
   };
 }

@@ -6,10 +6,11 @@
  * cluster could mistake a new id with an old index for an expired one (K7).
  */
 
+import { joinAdvice, partsOf, type Action } from '../../core/base/advice/index.js';
 import { scanAll, type Client } from '../../core/runtime/client/index.js';
-import { EXIT, OmnikvError } from '../../core/base/errors.js';
+import { adviceOf, EXIT, OmnikvError } from '../../core/base/errors.js';
 import { parseOperation, splitOperations } from '../verbs/operation-line.js';
-import type { Statement } from '../syntax/line-syntax.js';
+import { quoteWord, type Statement } from '../syntax/line-syntax.js';
 import { outcomeToJson, runOperation } from './operation-outcome.js';
 import type { Outcome } from './operation-outcome.js';
 import { OutcomeTally } from './outcome-tally.js';
@@ -178,14 +179,23 @@ export class ShellRun {
   }
 }
 
-const OPERATION = new RegExp(`^omnikv (?=(?:${VERB_NAMES.join('|')}) )`);
-
-/** Adapts an error's suggestions to the shell, where operations have no `omnikv` prefix. */
+/** Adapts an error's suggestions to the shell, where an operation is typed as a line. */
 function asTypedHere(error: OmnikvError): OmnikvError {
-  // The line syntax has no $'…', and would read such a word as another key.
-  const usable = error.suggestions.filter((next) => !/^omnikv .* \$'/.test(next));
-  const suggestions = usable.map((next) => next.replace(OPERATION, ''));
+  const suggestions = adviceOf(error).map((item) => joinAdvice(partsOf(item).map(asLine), ''));
   return new OmnikvError(error.code, error.message, { suggestions, cause: error });
+}
+
+function asLine(part: string | Action): string | Action {
+  if (typeof part === 'string' || part.kind !== 'command') return part;
+  const [verb = '', ...words] = part.words;
+  // `keyCommand` has already written a line for a key that no argument can name.
+  if (verb === 'shell' && words[0] === '-c') return words[1]!;
+  if (!VERB_NAMES.includes(verb)) return part;
+  const lastFlagAt = words.includes('--') ? words.indexOf('--') : words.length;
+  const typed = words.map((word, at) =>
+    at <= lastFlagAt && word.startsWith('--') ? word : quoteWord(word),
+  );
+  return [verb, ...typed].join(' ');
 }
 
 function failed(error: OmnikvError): Outcome {

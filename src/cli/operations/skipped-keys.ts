@@ -1,5 +1,6 @@
 /** Warns of the keys that a native command leaves out, because only Redis clients can read them. */
 
+import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { bytesOfText, type ByteString } from '../../core/base/codec/byte-string.js';
 import { reasonOf } from '../../core/base/errors.js';
 import type { Client } from '../../core/runtime/client/index.js';
@@ -34,7 +35,7 @@ const UNREADABLE =
 const COMMANDS = {
   scan: {
     databases: ALL_DATABASES,
-    reason: `omnikv scan --db N shows ${UNREADABLE}`,
+    reason: advice`${omnikv`scan --db N`} shows ${UNREADABLE}`,
   },
   watch: {
     databases: ALL_DATABASES,
@@ -62,7 +63,9 @@ export async function warnOfSkippedKeys(
     const found = await search(cluster, databases, range);
     if (found.count === 0 && found.isComplete) return false;
     const amount = `${found.isComplete ? '' : 'at least '}${listKeys(found)}`;
-    output.warn(`${command} ${found.count === 0 ? 'may skip keys' : `skips ${amount}`}. ${reason}`);
+    output.warn(
+      advice`${command} ${found.count === 0 ? 'may skip keys' : `skips ${amount}`}. ${reason}`,
+    );
   } catch (error) {
     if (lacksRedisReads(error)) return false;
     output.warn(`cannot tell whether ${command} skips keys of Redis clients: ${reasonOf(error)}`);
@@ -92,7 +95,7 @@ export class ScanWarning {
       this.#covered = characters.join('');
       range = { ...scan, prefix: this.#covered, from: undefined, to: undefined };
     }
-    const warn = (text: string): void => {
+    const warn = (text: Advice): void => {
       if (!this.#hasWarned) this.#output.warn(text);
       this.#hasWarned = true;
     };

@@ -9,7 +9,7 @@
 
 import type { Client } from '../../core/runtime/client/index.js';
 import { connectToCluster, type ClusterLocation } from '../../core/management/cluster/index.js';
-import { EXIT, OmnikvError, UnknownOutcomeError } from '../../core/base/errors.js';
+import { adviceOf, EXIT, OmnikvError, UnknownOutcomeError } from '../../core/base/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { ClusterCommand } from '../base/cluster-command.js';
 import type { DirectoryFlags } from '../base/cluster-command.js';
@@ -120,7 +120,7 @@ export abstract class StoreCommand extends ClusterCommand {
     const interrupted = new OmnikvError(
       'OMNIKV_INTERRUPTED',
       `${this.commandName} was interrupted and may have taken effect: ${error.message}`,
-      { suggestions: error.suggestions, cause: error },
+      { suggestions: adviceOf(error), cause: error },
     );
     return new AnsweredError(interrupted, thrown instanceof AnsweredError ? thrown.answer : {});
   }

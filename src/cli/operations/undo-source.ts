@@ -1,7 +1,8 @@
 /** Decides which state `omnikv undo` goes back to, and in which databases, and opens that state. */
 
+import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
-import { commandLine, formatDuration } from '../../core/base/text.js';
+import { formatDuration } from '../../core/base/text.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import {
   archiveSource,
@@ -77,7 +78,7 @@ export async function openUndoSource(
     state.close();
     const message = 'a part of that state cannot be copied; nothing was replaced';
     throw new OmnikvError('OMNIKV_INVALID_VALUE', message, {
-      suggestions: ['omnikv import --replace --skip-unsupported brings back the rest.'],
+      suggestions: [advice`${omnikv`import --replace --skip-unsupported`} brings back the rest.`],
     });
   }
   const data = selectFrom(
@@ -109,7 +110,7 @@ function checkCluster({ clusterId, store }: Catalog, { cluster }: UndoContext): 
   throw new OmnikvError('OMNIKV_WRONG_CLUSTER', message, {
     suggestions: [
       'Check the archive, and --dir or --url.',
-      'To copy a state of another cluster on purpose, use omnikv import with --replace.',
+      advice`To copy a state of another cluster on purpose, use ${omnikv`import`} with --replace.`,
     ],
   });
 }
@@ -183,7 +184,7 @@ async function askWhich(listed: readonly Flush[], context: UndoContext): Promise
   context.output.note(
     'other flushes shortly precede the last one; if a mistake was repeated, choose its first flush',
   );
-  context.output.note(`to list all flushes: ${commandOn('entries', context, '--flushes')}`, {
+  context.output.note(advice`to list all flushes: ${commandOn('entries', context, '--flushes')}`, {
     isCommand: true,
   });
   const { interruption } = context;
@@ -215,7 +216,7 @@ function needsMoment(
       String(index),
       ...(hasHistories ? ['--history', String(history)] : []),
     ];
-    return commandLine(['omnikv', 'undo', ...moment, ...(needsYes ? ['--yes'] : []), ...words]);
+    return omnikv`undo ${moment} ${needsYes ? ['--yes'] : []} ${words}`;
   });
   const message = 'nothing was replaced: a script must choose the moment with --before or --at';
   return new AnsweredError(new OmnikvError('OMNIKV_USAGE', message, { suggestions }), {
@@ -250,7 +251,7 @@ function archiveIsBehind(catalog: Catalog, neededIdx: number, context: UndoConte
     {
       suggestions: [
         'Start the archiver if omnikv status says that it is not running, and run the same command again.',
-        `To go back to the archive's last state instead: ${commandOn('import', context, '--replace')}`,
+        advice`To go back to the archive's last state instead: ${commandOn('import', context, '--replace')}`,
       ],
     },
   );
@@ -268,8 +269,8 @@ function archiveIsAhead(context: UndoContext): OmnikvError {
 }
 
 /** Returns another command on the same archive. */
-function commandOn(name: string, { source, flags }: UndoContext, ...words: string[]): string {
+function commandOn(name: string, { source, flags }: UndoContext, ...words: string[]): Advice {
   const key = flags['key-file'] === undefined ? [] : ['--key-file', flags['key-file']];
   const cluster = flags.cluster === undefined ? [] : ['--cluster', flags.cluster];
-  return commandLine(['omnikv', name, source, ...cluster, ...words, ...key]);
+  return omnikv`${name} ${source} ${cluster} ${words} ${key}`;
 }

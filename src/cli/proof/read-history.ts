@@ -6,6 +6,7 @@
  * operation whose result was in that line then has an unknown outcome.
  */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { parseJson } from '../../core/base/json.js';
 import { HistoryParser, type HistoryEntry } from '../../core/tools/checker/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
@@ -46,7 +47,7 @@ export async function readHistory(path: string): Promise<ReadHistory> {
 }
 
 async function* textOf(path: string): AsyncGenerator<string> {
-  const input = new Input(path, 'omnikv bench --record FILE writes a history');
+  const input = new Input(path, advice`${omnikv`bench --record FILE`} writes a history`);
   // The decoder is never flushed: an incomplete last character belongs to a truncated line.
   const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   try {

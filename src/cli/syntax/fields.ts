@@ -3,6 +3,7 @@
  * operation such as `put`, and its fields are its arguments and flags.
  */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { checkKey, type Value } from '../../core/runtime/client/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import {
@@ -104,7 +105,7 @@ export function argument(text: string): Word {
   // Node replaces invalid UTF-8 with U+FFFD, which would name another key.
   const message = 'an argument holds U+FFFD, which stands for bytes that are not UTF-8';
   throw new OmnikvError('OMNIKV_USAGE', message, {
-    suggestions: ['printf … | omnikv put KEY - stores bytes as they are'],
+    suggestions: [advice`printf … | ${omnikv`put KEY -`} stores bytes as they are`],
   });
 }
 
@@ -120,7 +121,7 @@ function valueFromWord(word: Word, { words, flags, input }: WordContext): Value 
   if (input !== undefined && words.includes(word)) return input;
   if (text === '-' && !isQuoted) {
     const message = '- is standard input for a command, and not a value in a line';
-    throw new LineError(at, message, ["'-' is the text", 'omnikv put KEY -']);
+    throw new LineError(at, message, ["'-' is the text", omnikv`put KEY -`]);
   }
   return flags.has('base64') ? fromBase64(text) : typedValue(text, flags.has('text'));
 }

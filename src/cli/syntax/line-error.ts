@@ -1,6 +1,7 @@
 /** A syntax or validation error in a line of operations, with its position. */
 
-import { OmnikvError } from '../../core/base/errors.js';
+import type { Advice } from '../../core/base/advice/index.js';
+import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 import type { ErrorId } from '../../core/base/errors.js';
 
 export class LineError extends OmnikvError {
@@ -8,7 +9,7 @@ export class LineError extends OmnikvError {
   /** The offset in the line, in UTF-16 code units from 0. */
   readonly at: number;
 
-  constructor(at: number, message: string, next: readonly string[], code?: ErrorId) {
+  constructor(at: number, message: string, next: readonly Advice[], code?: ErrorId) {
     super(code ?? 'OMNIKV_USAGE', message, { suggestions: next });
     this.at = at;
   }
@@ -19,7 +20,7 @@ export class LineError extends OmnikvError {
       return work();
     } catch (error) {
       if (!(error instanceof OmnikvError) || error instanceof LineError) throw error;
-      throw new LineError(at, error.message, error.suggestions, error.code);
+      throw new LineError(at, error.message, adviceOf(error), error.code);
     }
   }
 }

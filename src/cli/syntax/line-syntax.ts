@@ -160,7 +160,7 @@ export function columnOf(line: string, at: number): number {
 
 /** Quotes a word, if necessary, so that `splitLine` reads it back unchanged. */
 export function quoteWord(word: string): string {
-  if (word !== 'omnikv' && /^[\w@%+=:,./][\w@%+=:,./-]*$/.test(word)) return word;
+  if (/^[\w@%+=:,./][\w@%+=:,./-]*$/.test(word)) return word;
   const isPlain = escapeControls(word) === word && !/[\t\n\p{Surrogate}]/u.test(word);
   if (isPlain && !word.includes("'")) return `'${word}'`;
   return escapeControls(JSON.stringify(word));

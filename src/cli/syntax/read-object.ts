@@ -6,6 +6,7 @@
  * responses. A bare string is rejected, because "5" could mean the number or the text.
  */
 
+import type { Advice } from '../../core/base/advice/index.js';
 import { jsonPositionIn } from '../../core/base/error-texts.js';
 import type { Value } from '../../core/runtime/client/index.js';
 import { nearest } from '../../core/base/text.js';
@@ -19,7 +20,7 @@ import { readFields, type Syntax } from './verb.js';
 interface JsonContext {
   readonly name: string;
   readonly field: Field;
-  readonly wrong: (name: string, problem: string, next: readonly string[]) => LineError;
+  readonly wrong: (name: string, problem: string, next: readonly Advice[]) => LineError;
 }
 
 const JSON_READERS: {
@@ -62,7 +63,7 @@ export function readObject<R>(verbs: ReadonlyMap<string, Syntax<R>>, line: strin
   const object = readJson(line);
   // The first occurrence of the name is close enough for an error message.
   const placeOf = (name: string) => Math.max(0, line.indexOf(JSON.stringify(name)));
-  const wrong = (name: string, problem: string, next: readonly string[]) => {
+  const wrong = (name: string, problem: string, next: readonly Advice[]) => {
     const isMissing = !(name in object) && placeOf(name) === 0;
     return new LineError(
       placeOf(name),

@@ -4,6 +4,7 @@
  * and completion are all derived from that, so a verb means the same wherever it is written.
  */
 
+import { omnikv, type Advice } from '../../core/base/advice/index.js';
 import type {
   Client,
   Consistency,
@@ -12,7 +13,6 @@ import type {
   VersionedValue,
 } from '../../core/runtime/client/index.js';
 import { keysOf as keysOfWrite } from '../../core/logic/kv/operations/index.js';
-import { commandLine } from '../../core/base/text.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { versionedToJson, writeValue } from '../terminal/render-value.js';
 import {
@@ -185,7 +185,7 @@ interface FieldSource {
 export function readFields<R>(verb: Syntax<R>, { read, label, placeOf }: FieldSource): R {
   const values: Record<string, FieldValue | undefined> = {};
   const isSet = (name: string) => values[name] !== undefined && values[name] !== false;
-  const wrong = (name: string, problem: string, next: readonly string[] = []) =>
+  const wrong = (name: string, problem: string, next: readonly Advice[] = []) =>
     new LineError(placeOf(name), `${label(name)} ${problem}`, next);
   for (const fields of [verb.args, verb.flags]) {
     for (const [name, field] of Object.entries(fields)) {
@@ -233,13 +233,13 @@ export function keyCommand(
   verb: string,
   words: readonly string[],
   flags: readonly string[] = [],
-): string {
+): Advice {
   // An argument ends at a zero byte, so only the line syntax can name such a key.
   if (words.some((word) => word.includes('\0'))) {
     const line = [verb, ...flags, '--', ...words.map(quoteWord)];
-    return commandLine(['omnikv', 'shell', '-c', line.join(' ')]);
+    return omnikv`shell -c ${line.join(' ')}`;
   }
   const hasDash = words.some((word) => word.startsWith('-'));
   const rest = hasDash ? [...flags, '--', ...words] : [...words, ...flags];
-  return commandLine(['omnikv', verb, ...rest]);
+  return omnikv`${verb} ${rest}`;
 }

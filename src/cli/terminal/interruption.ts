@@ -7,6 +7,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { omnikv, type Advice } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { answerLoss, outputFailureListeners } from './end-process.js';
 
@@ -64,7 +65,10 @@ export class Interruption {
   }
 
   /** Undefined if nothing interrupted the command. */
-  error(message: string, suggestions = ['omnikv status']): OmnikvError | undefined {
+  error(
+    message: string,
+    suggestions: readonly Advice[] = [omnikv`status`],
+  ): OmnikvError | undefined {
     if (!this.isInterrupted) return undefined;
     const by = answerLoss() === undefined ? this.#by : 'its answers cannot be written';
     return new OmnikvError('OMNIKV_INTERRUPTED', `${message} (${by})`, { suggestions });

@@ -8,12 +8,17 @@
  * strings in JSON. Colour never carries information on its own, and is used only on a terminal.
  */
 
-import { renderAdvice, SHELL, type Advice, type Audience } from '../../core/base/advice/index.js';
+import {
+  renderAdvice,
+  renderAll,
+  SHELL,
+  type Advice,
+  type Audience,
+  type SupervisedAudience,
+} from '../../core/base/advice/index.js';
 import { parseClusterUrl } from '../../core/base/cluster-url.js';
 import { adviceOf, type OmnikvError } from '../../core/base/errors.js';
-import { fitSuggestions, fitText, type Supervision } from '../../core/base/supervision.js';
-import { escapeControls, printable, shellQuote } from '../../core/base/text.js';
-import { QUOTED, withClusterFlag } from './advice.js';
+import { escapeControls, printable } from '../../core/base/text.js';
 import { wrapText } from './wrap-text.js';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -57,8 +62,8 @@ export type Colour = keyof typeof COLOURS;
 
 export class Output {
   readonly isJson: boolean;
-  /** Returns how the cluster's node runs, if a supervisor runs it. Advice is fitted to that. */
-  findSupervision: () => Supervision | undefined = () => undefined;
+  /** Returns the reader of advice, if a supervisor runs the cluster's node. */
+  findSupervised: () => SupervisedAudience | undefined = () => undefined;
   readonly #options: Required<Omit<OutputOptions, 'directory' | 'url'>>;
   /** The flag that named the cluster, with its value. */
   readonly #clusterFlag: Audience['cluster'];
@@ -74,7 +79,8 @@ export class Output {
 
   /** The reader of this command's advice. */
   get audience(): Audience {
-    return { ...(this.findSupervision() ?? SHELL), cluster: this.#clusterFlag };
+    const audience = this.findSupervised() ?? SHELL;
+    return { ...audience, cluster: audience.cluster ?? this.#clusterFlag };
   }
 
   get isTerminal(): boolean {
@@ -106,18 +112,19 @@ export class Output {
   }
 
   /** Prints a sentence, wrapped between words on a terminal. */
-  prose(text: string, indent = ''): void {
-    for (const line of this.#wrapped(text, this.#options.stdout, indent)) this.line(line);
+  prose(text: Advice, indent = ''): void {
+    for (const line of this.#wrapped(this.advise(text), this.#options.stdout, indent))
+      this.line(line);
   }
 
   /** Prints one line of the text result. Does nothing under --json. */
-  line(text: string): void {
-    if (!this.isJson) this.#options.stdout.write(`${text}\n`);
+  line(text: Advice): void {
+    if (!this.isJson) this.#options.stdout.write(`${this.advise(text)}\n`);
   }
 
   /** Like `line`, but wraps the text in a terminal. A pipe gets one line, which scripts can match. */
-  paragraph(text: string): void {
-    for (const line of this.#wrapped(text, this.#options.stdout, '  ')) this.line(line);
+  paragraph(text: Advice): void {
+    this.prose(text, '  ');
   }
 
   /** Writes raw bytes. Does nothing under --json. */
@@ -173,18 +180,16 @@ export class Output {
   }
 
   /** Prints a warning on standard error even under --json, so that the results stay the same. */
-  warn(text: string): void {
+  warn(text: Advice): void {
     this.#warningCount += 1;
     if (this.#warningCount > MAX_WARNINGS + 1) return;
-    const shown = this.#warningCount > MAX_WARNINGS ? 'further warnings are not shown' : text;
+    const shown =
+      this.#warningCount > MAX_WARNINGS ? 'further warnings are not shown' : this.advise(text);
     this.#options.stderr.write(`warning: ${printable(shown)}\n`);
   }
 
   failure(error: OmnikvError, answer: JsonObject = {}): void {
-    const advice = adviceOf(error);
-    const isText = advice.every((item) => typeof item === 'string');
-    const fitted = isText ? fitSuggestions(error, this.findSupervision()) : advice;
-    const suggestions = [...new Set(fitted.map((text) => this.advise(text)))];
+    const suggestions = renderAll(adviceOf(error), this.audience);
     if (this.isJson) {
       const { code, message, exit } = error;
       const described = { code, message, exit, suggestions };
@@ -219,20 +224,9 @@ export class Output {
     return `\u001b[${COLOURS[colour]}m${text}\u001b[0m`;
   }
 
-  /** Replaces the commands in `text` that do not work under the node's supervisor. */
-  fit(text: string): string {
-    // The user's own command, as it is suggested for a retry, must stay as it was typed.
-    if (/ --request-id | -- /.test(text)) return text;
-    const supervision = this.findSupervision();
-    const parts = text.split(new RegExp(`(${QUOTED.source})`));
-    return parts.map((part, at) => (at % 2 === 0 ? fitText(part, supervision) : part)).join('');
-  }
-
-  /** Like `fit`, and also adds the flag that named the cluster. */
+  /** Words advice for the node's supervisor, and adds the flag that named the cluster. */
   advise(advice: Advice): string {
-    if (typeof advice !== 'string') return renderAdvice(advice, this.audience);
-    const [text, flag] = [this.fit(advice), this.#clusterFlag];
-    return flag === undefined ? text : withClusterFlag(text, `${flag[0]} ${shellQuote(flag[1])}`);
+    return typeof advice === 'string' ? advice : renderAdvice(advice, this.audience);
   }
 
   /**

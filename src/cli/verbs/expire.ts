@@ -1,3 +1,4 @@
+import { omnikv } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { looksLikeTtl } from '../base/units.js';
 import { LineError } from '../syntax/line-error.js';
@@ -29,8 +30,8 @@ export const EXPIRE = writeVerb({
     if (ttl === undefined || (values.ttl !== undefined && duration !== undefined)) {
       throw new OmnikvError('OMNIKV_USAGE', 'expire needs one key and one duration', {
         suggestions: [
-          'omnikv expire KEY 30s',
-          'omnikv expire KEY never',
+          omnikv`expire KEY 30s`,
+          omnikv`expire KEY never`,
           'in JSON: "ttlMs":30000 or "ttlMs":null',
         ],
       });
@@ -48,7 +49,7 @@ export const EXPIRE = writeVerb({
     if (exists) return { json: { ttlMs: ttlMs ?? null } };
     const message = `${JSON.stringify(key)} has no value; it may have expired already`;
     throw new OmnikvError('OMNIKV_KEY_NOT_FOUND', message, {
-      suggestions: [keyCommand('put', [key, '5'], ['--ttl', '30s']), 'omnikv scan'],
+      suggestions: [keyCommand('put', [key, '5'], ['--ttl', '30s']), omnikv`scan`],
     });
   },
 });

@@ -1,3 +1,4 @@
+import { omnikv } from '../../core/base/advice/index.js';
 import type { Client, VersionedValue } from '../../core/runtime/client/index.js';
 import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
 import { formatDuration } from '../../core/base/text.js';
@@ -52,7 +53,7 @@ export const GET = defineVerb({
     throw new OmnikvError('OMNIKV_KEY_NOT_FOUND', `${JSON.stringify(key)} has no value`, {
       suggestions: [
         keyCommand('put', [key, '5']),
-        'omnikv scan',
+        omnikv`scan`,
         keyCommand('get', [key], ['--default', '0']),
       ],
     });

@@ -1,3 +1,4 @@
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { MAX_KEYS_PER_READ } from '../../core/base/limits.js';
 import { scanKey, valueToLine, versionedToJson } from '../terminal/render-value.js';
@@ -12,7 +13,7 @@ export const MGET = defineVerb({
     if (keys.length < 1 || keys.length > MAX_KEYS_PER_READ) {
       const message = `mget reads 1 to ${MAX_KEYS_PER_READ} keys, not ${keys.length}`;
       throw new OmnikvError('OMNIKV_USAGE', message, {
-        suggestions: ['omnikv export prints one consistent state of any size'],
+        suggestions: [advice`${omnikv`export`} prints one consistent state of any size`],
       });
     }
     return {

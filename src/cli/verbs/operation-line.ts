@@ -3,7 +3,8 @@
  * object.
  */
 
-import type { OmnikvError } from '../../core/base/errors.js';
+import { advice, omnikv } from '../../core/base/advice/index.js';
+import { adviceOf, type OmnikvError } from '../../core/base/errors.js';
 import { LineError } from '../syntax/line-error.js';
 import { columnOf, splitLine } from '../syntax/line-syntax.js';
 import type { Statement } from '../syntax/line-syntax.js';
@@ -102,8 +103,11 @@ function attempt<Result>(line: string, work: () => Result): Result | BadLine {
   }
 }
 
-function badLine(line: string, { at, message, code, suggestions }: LineError): BadLine {
-  const next = suggestions.length > 0 ? suggestions : ['omnikv batch --help has the syntax'];
+function badLine(line: string, bad: LineError): BadLine {
+  const { at, message, code } = bad;
+  const suggestions = adviceOf(bad);
+  const next =
+    suggestions.length > 0 ? suggestions : [advice`${omnikv`batch --help`} has the syntax`];
   const error = new LineError(at, message, next, code);
   return { kind: 'bad', column: columnOf(line, at), error };
 }

@@ -1,3 +1,4 @@
+import { omnikv } from '../../core/base/advice/index.js';
 import { READ_INDEX } from '../../core/runtime/client/coordination/read-index.js';
 import {
   describeEviction,
@@ -75,7 +76,7 @@ function policyChangeOf(policy?: string, db?: number | 'all'): PolicyChange | un
   if (policy === undefined && db === undefined) return undefined;
   const wrong = (message: string) =>
     new OmnikvError('OMNIKV_USAGE', message, {
-      suggestions: ['omnikv quota --evict allkeys-lru --db 1'],
+      suggestions: [omnikv`quota --evict allkeys-lru --db 1`],
     });
   if (policy === undefined) throw wrong('--db and --all-dbs need --evict');
   if (!isEvictionPolicy(policy)) throw wrong(`--evict is one of ${EVICTION_POLICIES.join(', ')}`);
@@ -130,7 +131,7 @@ async function readUsage(
   const usage = usageOf(first) ?? usageOf(await statusOf(first.leader ?? undefined));
   if (usage !== undefined) return usage;
   throw new OmnikvError('OMNIKV_NO_QUORUM', 'the leader changed while the usage was read', {
-    suggestions: ['omnikv quota'],
+    suggestions: [omnikv`quota`],
   });
 }
 

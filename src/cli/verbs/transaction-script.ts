@@ -3,7 +3,8 @@
  * Each line has any number of these separated by `;`, or one JSON object, as in `shell`.
  */
 
-import { OmnikvError } from '../../core/base/errors.js';
+import { omnikv } from '../../core/base/advice/index.js';
+import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 import {
   MAX_TRANSACTION_CHECKS,
   MAX_TRANSACTION_KEYS,
@@ -92,7 +93,7 @@ const READ: Syntax<Read, { key: typeof KEY }> = {
 const SYNTAXES: readonly Syntax<Part>[] = [CHECK, READ, ...Object.values(WRITE_OF)];
 const SYNTAX_NAMED = new Map(SYNTAXES.map((syntax) => [syntax.name, syntax]));
 
-const EXAMPLE = "omnikv transaction 'check a 5; incr a; put b 6'";
+const EXAMPLE = omnikv`transaction ${'check a 5; incr a; put b 6'}`;
 
 export interface ParsedScript {
   readonly operation: BasicTransaction;
@@ -127,7 +128,8 @@ export function parseScript(script: string): ParsedScript {
       }
     } catch (error) {
       if (!(error instanceof LineError)) throw error;
-      const { code, message, suggestions } = error;
+      const { code, message } = error;
+      const suggestions = adviceOf(error);
       throw new OmnikvError(code, `${place()}: ${message}`, { suggestions });
     }
   }

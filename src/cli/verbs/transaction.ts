@@ -1,7 +1,7 @@
 /** The operation `transaction` as users type it, and how its replies are shown. */
 
 import type { Client, OperationReply, VersionedValue } from '../../core/runtime/client/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 import { MAX_TRANSACTION_REPLY_BYTES } from '../../core/logic/kv/model/format-constants.js';
 import {
   keysOf,
@@ -173,11 +173,8 @@ function failure(
   const statement = shortened(formatPart(part));
   const message = `statement ${at + 1} (${statement}) failed: ${error.message}; nothing was changed${ending}`;
   const key = 'key' in part ? part.key : 'keys' in part ? part.keys[0] : undefined;
-  return new AnsweredError(
-    new OmnikvError(error.code, message, { suggestions: error.suggestions }),
-    {
-      failed: { position: at + 1, statement, key },
-      ...answer,
-    },
-  );
+  return new AnsweredError(new OmnikvError(error.code, message, { suggestions: adviceOf(error) }), {
+    failed: { position: at + 1, statement, key },
+    ...answer,
+  });
 }

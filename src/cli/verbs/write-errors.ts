@@ -1,5 +1,6 @@
 /** The errors for writes that the state machine rejected. None of them changed anything. */
 
+import type { Advice } from '../../core/base/advice/index.js';
 import type {
   Condition,
   OperationReply,
@@ -60,7 +61,7 @@ export function conditionError(
   key: string,
   condition: Condition,
   actual: VersionedValue | undefined,
-  kindAdvice = 'digits are a number, unless --text is given',
+  kindAdvice: Advice = 'digits are a number, unless --text is given',
 ): AnsweredError {
   const mixUp = condition.kind === 'equal' ? kindMixUp(condition.value, actual?.value) : undefined;
   const problem = mixUp ?? describeMismatch(condition, actual);
@@ -95,7 +96,7 @@ function unchanged(
   code: ErrorId,
   key: string,
   problem: string,
-  next: readonly string[] = [],
+  next: readonly Advice[] = [],
 ): OmnikvError {
   return new OmnikvError(code, `${JSON.stringify(key)} ${problem}`, {
     suggestions: [...next, keyCommand('get', [key], ['--meta'])],

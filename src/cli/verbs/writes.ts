@@ -1,5 +1,6 @@
 /** The basic writes: their fields, the operation that they send, and how its reply is shown. */
 
+import { omnikv } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { KEY, valueAnswer } from '../syntax/verb.js';
 import {
@@ -62,7 +63,7 @@ export const DEL = writeVerb({
 
 export function conditionNeedsOneKey(): OmnikvError {
   return new OmnikvError('OMNIKV_USAGE', 'del with a condition takes exactly one KEY', {
-    suggestions: ["omnikv transaction 'del a --if-version 3; del b --if-version 4'"],
+    suggestions: [omnikv`transaction ${'del a --if-version 3; del b --if-version 4'}`],
   });
 }
 

@@ -1,17 +1,20 @@
 /** The steps that `why` prints if missing members seem lost, and a restore is not the answer. */
 
+import { advice, elsewhere, omnikv } from '../../core/base/advice/index.js';
 import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
-import type { RecoveryStep } from './lost-hosts.js';
+import type { RecoveryStep } from './recovery-steps.js';
 
 /**
  * Returns undefined if no such step applies. A node that answers at a missing member's address may
  * belong to a cluster that still serves, so then no command is advised at all.
  */
-export function stepsInsteadOfRestore(
-  { stuck, lostHalf, connections, members = [] }: Explanation,
-  advise: (command: string) => string,
-): readonly RecoveryStep[] | undefined {
+export function stepsInsteadOfRestore({
+  stuck,
+  lostHalf,
+  connections,
+  members = [],
+}: Explanation): readonly RecoveryStep[] | undefined {
   if (stuck.kind !== 'stuck') return undefined;
   const answered = (connections?.dials ?? []).filter(({ to, isAnswered }) => {
     return (
@@ -29,7 +32,7 @@ export function stepsInsteadOfRestore(
         };
       }),
       {
-        text: 'A host that answers is not lost, and the cluster may have gone on there without this node. Run omnikv status on that host before you change anything here.',
+        text: advice`A host that answers is not lost, and the cluster may have gone on there without this node. Run ${elsewhere(omnikv`status`)} on that host before you change anything here.`,
       },
     ];
   }
@@ -49,7 +52,7 @@ export function stepsInsteadOfRestore(
         `Keep ${nodeList(lost)} off for good, and make sure that nobody abandons members on that side, or two clusters would accept writes.`,
         ...first,
       ].join(' '),
-      commands: [advise(`omnikv member abandon ${lost.join(' ')}`)],
+      actions: [omnikv`member abandon ${lost}`],
     },
   ];
 }

@@ -5,17 +5,12 @@
 
 import { join } from 'node:path';
 
+import { advice, elsewhere, omnikv } from '../../core/base/advice/index.js';
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../core/base/endpoint.js';
-import { fitText, kubectlFor, type Supervision } from '../../core/base/supervision.js';
-import { commandLine } from '../../core/base/text.js';
 import type { ArchiveLocation, ReportedArchive } from '../../core/logic/wire/node-status.js';
 import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
-
-export interface RecoveryStep {
-  readonly text: string;
-  readonly commands?: readonly string[];
-}
+import type { RecoveryStep } from './recovery-steps.js';
 
 export interface KnownArchive {
   /** Undefined if no archiver has reported it, which those of older releases do not. */
@@ -32,9 +27,6 @@ export interface Surroundings {
   readonly directory: string | undefined;
   /** Where a node with this address listens. */
   readonly listenOf: (pid: number, address: TcpEndpoint) => TcpEndpoint;
-  readonly supervision: Supervision | undefined;
-  /** Adapts a command to the supervisor, and to the flag that named the cluster. */
-  readonly advise: (command: string) => string;
   /** Set if the cluster has an archive. */
   readonly archive?: KnownArchive | undefined;
 }
@@ -42,7 +34,7 @@ export interface Surroundings {
 interface Host {
   readonly pid: number;
   readonly name: string;
-  readonly pod: string;
+  readonly host: string;
   readonly isHere: boolean;
   readonly addressFlags: readonly string[];
 }
@@ -97,7 +89,7 @@ export function stepsForLostHosts(
   if (lost.length === 0 || stuck.kind === 'willMove') return [];
   if (stuck.kind === 'moves') {
     const gone = lost.filter(({ pid }) => !damaged.includes(pid));
-    return gone.length === 0 ? [] : replaceSteps(gone, here);
+    return gone.length === 0 ? [] : replaceSteps(gone);
   }
   const isDamagedHere = (pid: number): boolean =>
     deadNodes.some((node) => node.pid === pid && node.failure?.code === 'OMNIKV_CORRUPT_DATA');
@@ -121,7 +113,7 @@ function hostsOf(members: NonNullable<ClusterExplanation['members']>, here: Surr
     return {
       pid,
       name: `${address} (node ${pid})`,
-      pod: endpoint.host.split('.')[0]!,
+      host: endpoint.host,
       isHere,
       addressFlags,
     };
@@ -132,39 +124,17 @@ function namesOf(hosts: readonly Host[]): string {
   return hosts.map(({ name }) => name).join(' and ');
 }
 
-function replaceSteps(lost: readonly Host[], here: Surroundings): RecoveryStep[] {
+function replaceSteps(lost: readonly Host[]): RecoveryStep[] {
   return [
     {
       text: `${namesOf(lost)} may only be cut off, and may still be running. A node that returns catches up by itself. Otherwise stop it for good, and replace it, which loses no acknowledged write.`,
     },
-    ...lost.flatMap((host) =>
-      joinSteps(host, here.advise(`omnikv invite node --replace ${host.pid}`), here),
-    ),
+    ...lost.map(({ pid, name, host, addressFlags }): RecoveryStep => ({
+      text: `To replace ${name} with a host of the same address:`,
+      actions: [{ kind: 'joinHost', host, addressFlags, replaces: pid }],
+    })),
     {
-      text: `After a theft this is not enough, because the host has the cluster's key: restore a new backup without the --keep- flags. See ${PAGE}.`,
-    },
-  ];
-}
-
-function joinSteps(host: Host, invite: string, { supervision }: Surroundings): RecoveryStep[] {
-  const { name, pod, addressFlags } = host;
-  if (supervision?.hasMembers !== true) {
-    const redeem = commandLine(['omnikv', 'join', 'INVITATION', '--force', ...addressFlags]);
-    return [
-      { text: `Invite a successor of ${name}:`, commands: [invite] },
-      {
-        text: 'On its host, with the printed invitation, and with its own address if that differs:',
-        commands: [redeem, fitText('omnikv start', supervision)],
-      },
-    ];
-  }
-  const text = `Start ${name} with its usual command line and an empty directory. It joins by itself.`;
-  if (supervision.supervisor !== 'kubernetes') return [{ text }];
-  const kubectl = kubectlFor(supervision);
-  return [
-    {
-      text,
-      commands: [`${kubectl} delete pvc data-${pod} --wait=false`, `${kubectl} delete pod ${pod}`],
+      text: advice`After a theft, the host still has the cluster's key. ${omnikv`authority rotate`} begins to replace that key, and needs no stop. Follow "A stolen host" in ${PAGE}.`,
     },
   ];
 }
@@ -180,7 +150,7 @@ function restoreSteps(
     const place = left.length > 0 ? namesOf(left) : 'a host that still has its data';
     return [
       {
-        text: `On ${place}, omnikv why prints the commands that restore the cluster. If no such host is left, restore a backup as in ${PAGE}.`,
+        text: advice`On ${place}, ${elsewhere(omnikv`why`)} prints the commands that restore the cluster. If no such host is left, restore a backup as in ${PAGE}.`,
       },
     ];
   }
@@ -200,9 +170,8 @@ function restoreSteps(
   ];
   const archive = here.archive && archiveSteps(here.archive, directory);
   const words = [...(archive?.words ?? []), ...sources, ...target, ...kept];
-  const restore = commandLine(['omnikv', 'restore', ...words]);
   const replaced = all.filter(({ pid }) => pid !== survivor.pid);
-  const joining = here.supervision?.supervisor === 'kubernetes' ? [] : replaced;
+  const otherHosts = replaced.map(({ host, addressFlags }) => ({ host, addressFlags }));
   return [
     {
       text: 'A restore loses the acknowledged writes that only the lost hosts had, and can apply writes that were never acknowledged. After a theft, omit --keep-clients, the other --keep- flags and --replace-cluster, or the thief can enter the new cluster.',
@@ -213,11 +182,10 @@ function restoreSteps(
     ...(archive?.steps ?? []),
     {
       text: "Run these one at a time. The restore moves this node's old data and settings aside:",
-      commands: whileStopped(restore, replaced, here),
+      actions: [{ kind: 'restoreHere', words, otherHosts }],
     },
-    ...joining.flatMap((host) => joinSteps(host, here.advise('omnikv invite node'), here)),
     {
-      text: `Gateways beside applications and the archiver follow by themselves. Other clients with certificates need omnikv authority renew and a restart. See ${PAGE}.`,
+      text: advice`Gateways beside applications and the archiver follow by themselves. Other clients with certificates need ${elsewhere(omnikv`authority renew`)} and a restart. See ${PAGE}.`,
     },
   ];
 }
@@ -242,27 +210,4 @@ function archiveSteps({ location, isAccessible, others = [] }: KnownArchive, dir
     ...(location?.isEncrypted === true ? ['--key-file', keyFile] : []),
   ];
   return { steps: [{ text: sentences.filter(Boolean).join(' ') }], words };
-}
-
-/** A container ends with its node, so the command runs in another one that has the same volume. */
-function whileStopped(
-  command: string,
-  replaced: readonly Host[],
-  { supervision, advise }: Surroundings,
-): string[] {
-  const [stop, start] = [advise('omnikv stop'), advise('omnikv start')];
-  if (supervision?.supervisor === 'container') {
-    return [stop, `docker run --rm --volumes-from CONTAINER ${command}`, start];
-  }
-  if (supervision?.supervisor !== 'kubernetes') return [stop, command, start];
-  const [pod, kubectl] = [supervision.name, kubectlFor(supervision)];
-  return [
-    `${kubectl} debug ${pod} --copy-to=rescue --same-node --container=omnikv -- sleep infinity`,
-    stop,
-    `${kubectl} wait --for=delete pod/${pod} && ${kubectl} wait --for=condition=Ready pod/rescue`,
-    `${kubectl} exec rescue -- ${command}`,
-    `${kubectl} delete pod rescue`,
-    `${kubectl} delete pvc ${replaced.map((host) => `data-${host.pod}`).join(' ')}`,
-    stop.replace(/0$/, String(replaced.length + 1)),
-  ];
 }

@@ -1,5 +1,6 @@
 /** What `backup --follow`, `entries`, `restore` and `export` say about an archive. */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import {
   checkArchive,
   countParts,
@@ -96,7 +97,7 @@ export async function renderRanges(output: Output, catalog: Catalog, readsAll: b
       : new OmnikvError('OMNIKV_CORRUPT_DATA', problems.join('; '), {
           suggestions: [
             'Fetch missing or damaged files from another copy. A restore that needs one of them fails.',
-            'omnikv backup --follow adds a snapshot if the latest state needs one, or says why it cannot.',
+            advice`${omnikv`backup ARCHIVE --follow`} adds a snapshot if the latest state needs one, or says why it cannot.`,
           ],
         });
   const listed = ranges.map(({ history, fromIdx, toIdx, fromMs, toMs }) => {
@@ -153,6 +154,7 @@ export async function renderChanges(
     output.note(
       `the archive ends at ${end.time}, before index ${end.index}; it lacks later writes`,
     );
-  if (key === undefined) output.note('omnikv undo waits for the latest flush, and takes it back');
+  if (key === undefined)
+    output.note(advice`${omnikv`undo`} waits for the latest flush, and takes it back`);
   return key === undefined ? { changes, end } : { key, changes, end };
 }

@@ -1,5 +1,6 @@
 /** Describes the certificate authority and its rotation. */
 
+import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { ROTATION_WARNING_MS } from '../../core/base/limits.js';
 import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { AuthorityOverview, ClusterStatus } from '../../core/management/admin/index.js';
@@ -27,17 +28,17 @@ export function authorityLines(
   ];
 }
 
-export function nextRotationStep(overview: AuthorityOverview): string | undefined {
+export function nextRotationStep(overview: AuthorityOverview): Advice | undefined {
   const { phase, isReady, nodesBehind, clientsBehind } = overview;
   if (phase?.next === undefined) return undefined;
   if (!isReady)
-    return 'if the node that created the new key is lost, omnikv authority rotate starts again';
+    return advice`if the node that created the new key is lost, ${omnikv`authority rotate`} starts again`;
   if (nodesBehind.length > 0) return 'next: start, repair or remove the nodes that are awaited';
   if (phase.name === 'switched')
-    return 'next: omnikv authority finish, or omnikv authority switch --back if a client fails';
+    return advice`next: ${omnikv`authority finish`}, or ${omnikv`authority switch --back`} if a client fails`;
   return clientsBehind.length > 0
-    ? `next: omnikv authority renew for ${clientsBehind.join(', ')}; gateways and archivers renew by themselves`
-    : 'next: omnikv authority switch';
+    ? advice`next: ${elsewhere(omnikv`authority renew`)} for ${clientsBehind.join(', ')}; gateways and archivers renew by themselves`
+    : advice`next: ${omnikv`authority switch`}`;
 }
 
 export function authorityToJson(overview: AuthorityOverview): JsonObject {
@@ -59,7 +60,7 @@ export function authorityToJson(overview: AuthorityOverview): JsonObject {
 export function keyHolderNotes(
   current: readonly number[],
   next: readonly number[] | undefined,
-): string[] {
+): Advice[] {
   const subject = (pids: readonly number[]): string => {
     if (pids.length > MAX_NAMED_NODES) return `${pids.length} former nodes`;
     return `former ${nodeList(pids)}`;
@@ -70,14 +71,14 @@ export function keyHolderNotes(
     ];
   }
   if (current.length === 0) return [];
-  const remedy = next === undefined ? 'omnikv authority rotate' : 'finishing the open rotation';
+  const remedy = next === undefined ? omnikv`authority rotate` : 'finishing the open rotation';
   return [
-    `${subject(current)} had the authority's key, with which a host can act as any node; ${remedy} retires it`,
+    advice`${subject(current)} had the authority's key, with which a host can act as any node; ${remedy} retires it`,
   ];
 }
 
 /** The notes of `status`. They say nothing about whether the cluster serves. */
-export function authorityNotes(status: ClusterStatus, nowMs: number): string[] {
+export function authorityNotes(status: ClusterStatus, nowMs: number): Advice[] {
   const { formerKeyHolders = [], rotation } = authorityOf(status) ?? {};
   const ageMs = nowMs - (rotation?.startedAtMs ?? nowMs);
   const days = Math.floor(ageMs / 86_400_000);
@@ -85,7 +86,7 @@ export function authorityNotes(status: ClusterStatus, nowMs: number): string[] {
     ...keyHolderNotes(formerKeyHolders, rotation?.formerKeyHolders),
     ...(ageMs >= ROTATION_WARNING_MS
       ? [
-          `a rotation of the authority began ${days} days ago, and the old key still works; omnikv authority shows the next step`,
+          advice`a rotation of the authority began ${days} days ago, and the old key still works; ${omnikv`authority`} shows the next step`,
         ]
       : []),
     ...status.nodes.flatMap(({ pid, status: node }) => {

@@ -5,6 +5,7 @@
  * healed.
  */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { diskFaultToJson, type DisksReport } from '../../core/management/admin/index.js';
 import type { NodeDiskFault } from '../../core/logic/wire/disk-fault.js';
 import type { Output } from '../terminal/output.js';
@@ -27,7 +28,7 @@ export function renderHealedDisks(output: Output, report: DisksReport): void {
     output.note(
       report.faults.length === 0
         ? 'nothing to heal: no disk had an injected fault'
-        : 'nothing to heal there; omnikv disk lists the disks that have an injected fault',
+        : advice`nothing to heal there; ${omnikv`disk`} lists the disks that have an injected fault`,
     );
   }
   for (const line of healedDiskLines(report.changed)) output.line(line);

@@ -4,6 +4,7 @@
  * `faults` lists all faults after the command, and `changed` lists those that it added or healed.
  */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import {
   diskFaultToJson,
   type HealAllReport,
@@ -74,7 +75,7 @@ function noteNothingHealed(output: Output, { changed, faults }: LinksReport): vo
   output.note(
     faults.length === 0
       ? 'nothing to heal: no link was cut, slow or lossy'
-      : 'nothing to heal there; omnikv link lists the links that are cut, slow or lossy',
+      : advice`nothing to heal there; ${omnikv`link`} lists the links that are cut, slow or lossy`,
   );
 }
 

@@ -3,6 +3,7 @@
  * JSON.
  */
 
+import { advice, omnikv, recoverNodes } from '../../core/base/advice/index.js';
 import type {
   PauseReport,
   RecoverReport,
@@ -65,7 +66,7 @@ export function describeCatchUp(node: {
 export function notePaused(output: Output, pids: readonly number[]): void {
   if (pids.length === 0) return;
   const are = pids.length === 1 ? 'is' : 'are';
-  output.note(`${nodeList(pids)} ${are} paused, not down; next: omnikv resume`);
+  output.note(advice`${nodeList(pids)} ${are} paused, not down; next: ${omnikv`resume`}`);
 }
 
 interface UntouchedNode {
@@ -76,7 +77,7 @@ interface UntouchedNode {
 
 function noteUntouched(output: Output, { pid, osPid, outcome }: UntouchedNode): void {
   if (outcome === 'paused') {
-    output.note(`node ${pid} is paused (process ${osPid}); next: omnikv resume ${pid}`);
+    output.note(advice`node ${pid} is paused (process ${osPid}); next: ${omnikv`resume ${pid}`}`);
   } else output.note(`node ${pid} is already running (process ${osPid})`);
 }
 
@@ -112,6 +113,6 @@ export function renderResume(output: Output, report: ResumeReport): void {
   for (const { pid, outcome } of report.nodes) {
     if (outcome === 'resumed') output.line(`node ${pid} resumed`);
     else if (outcome === 'notPaused') output.note(`node ${pid} was not paused`);
-    else output.note(`node ${pid} is down; next: omnikv recover ${pid}`);
+    else output.note(advice`node ${pid} is down; next: ${recoverNodes(pid)}`);
   }
 }

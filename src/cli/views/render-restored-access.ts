@@ -1,5 +1,6 @@
 /** Tells which clients a restored cluster still admits, and what the others must do. */
 
+import { advice, elsewhere, omnikv } from '../../core/base/advice/index.js';
 import { SUCCESSOR_WAIT_MS } from '../../core/base/limits.js';
 import type { AccessState, Grant, User } from '../../core/logic/kv/model/access.js';
 import type { RestoreReport } from '../../core/tools/backup/index.js';
@@ -40,8 +41,7 @@ export function renderRestoredAccess(
   if (access.keepsClients) noteKeptClients(output, clients, access.droppedNext);
   else if (clients.length > 0) {
     output.note(
-      'old credentials no longer work: invite each client again. For a Redis gateway, ' +
-        'run omnikv join INVITATION --force --redis on its host, which keeps its port and password',
+      advice`old credentials no longer work: invite each client again. For a Redis gateway, run ${elsewhere(omnikv`join INVITATION --force --redis`)} on its host, which keeps its port and password`,
     );
   }
   if (names.length > 0 && old.lastPid > 0 && !keepsAuthority) {
@@ -72,13 +72,13 @@ function noteKeptClients(
   output.note(`clients kept: ${names.join(', ') || 'there were none'}`);
   if (names.length === 0) return;
   output.note(
-    `gateways and archivers follow by themselves once the old cluster has had no quorum for ${SUCCESSOR_WAIT_MS / 1_000} s; other clients need omnikv authority renew and a restart`,
+    advice`gateways and archivers follow by themselves once the old cluster has had no quorum for ${SUCCESSOR_WAIT_MS / 1_000} s; other clients need ${elsewhere(omnikv`authority renew`)} and a restart`,
   );
   output.warn(
-    "a credential that was revoked after the source's last entry works again; revoke it again with omnikv access revoke",
+    advice`a credential that was revoked after the source's last entry works again; revoke it again with ${omnikv`access revoke NAME`}`,
   );
   if (droppedNext === undefined) return;
   output.warn(
-    `the rotation to "${droppedNext}" was not finished, and its clients can follow too; begin again with omnikv authority rotate`,
+    advice`the rotation to "${droppedNext}" was not finished, and its clients can follow too; begin again with ${omnikv`authority rotate`}`,
   );
 }

@@ -4,6 +4,7 @@
  * The exit status reflects health: 0 healthy, 3 degraded, 69 no quorum, 1 states differ.
  */
 
+import type { Advice } from '../../core/base/advice/index.js';
 import {
   candidatesOf,
   overviewOf,
@@ -91,8 +92,8 @@ function pidsThatAre(status: ClusterStatus, state: NodeState): number[] {
 }
 
 /** Returns notes about problems of individual nodes, with remedies. */
-export function statusNotes(status: ClusterStatus): string[] {
-  const notes = [...describeFailures(status.nodes), ...staleNotes(status)];
+export function statusNotes(status: ClusterStatus): Advice[] {
+  const notes: Advice[] = [...describeFailures(status.nodes), ...staleNotes(status)];
   const open = status.nodes.filter((node) => node.isDataOpenToAll).map(({ pid }) => pid);
   if (open.length > 0) {
     notes.push(

@@ -1,5 +1,6 @@
 /** Renders the state of an upgrade. */
 
+import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
 import {
   firstReleaseOf,
   obstacleToFinish,
@@ -31,11 +32,11 @@ export function upgradeLines(upgrade: UpgradeOverview): string[] {
 }
 
 /** Returns what the operator does next, or undefined if nothing is left to do. */
-export function nextUpgradeStep(upgrade: UpgradeOverview): string | undefined {
+export function nextUpgradeStep(upgrade: UpgradeOverview): Advice | undefined {
   if (upgrade.level === undefined || upgrade.level >= upgrade.highestLevel) return undefined;
   return (
     obstacleToFinish(upgrade)?.message ??
-    'when you no longer want to roll back, run: omnikv upgrade finish'
+    advice`when you no longer want to roll back, run: ${omnikv`upgrade finish`}`
   );
 }
 

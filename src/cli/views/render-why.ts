@@ -1,5 +1,6 @@
 /** Renders the result of `why` as text and as JSON. */
 
+import { renderAdvice } from '../../core/base/advice/index.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
 import type {
   Remedy,
@@ -40,7 +41,7 @@ export function renderWhy(why: ClusterExplanation): string[] {
     ...adviceOn(sickNodes).map((line) => `  ${line}`),
   ];
   const dials = connections === undefined ? [] : describeConnections(connections).map(printable);
-  const remedies = withFailureRemedies(deadNodes, []).map((remedy) => `  ${remedy}`);
+  const remedies = withFailureRemedies(deadNodes, []).map((remedy) => `  ${renderAdvice(remedy)}`);
   const deaths = [...describeFailures(deadNodes), ...remedies];
   if (stuck.kind === 'stuck') return [...renderWhyStuck(stuck), ...sick, ...dials, ...deaths];
   const [, ...remarks] = renderWhyStuck(stuck);

@@ -1,5 +1,6 @@
 import { string as argument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { indexFlag, timeoutFlag } from '../../cli/base/flags.js';
 import { prefixFlag, prefixLimitOf } from '../../cli/base/prefix-flag.js';
 import { usageError } from '../../cli/base/to-omnikv-error.js';
@@ -59,7 +60,7 @@ export default class AccessPassword extends StoreCommand {
         addSecondPassword(client, args.name, { chosen, timeoutMs: flags.timeout }),
       );
       this.output.note(
-        `once all clients have the new password: omnikv access revoke ${args.name} --password old`,
+        advice`once all clients have the new password: ${omnikv`access revoke ${args.name} --password old`}`,
       );
       renderPassword(this.output, added.user, added.password);
       return;

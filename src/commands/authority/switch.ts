@@ -1,4 +1,5 @@
 import { boolean } from '@oclif/core/flags';
+import { omnikv } from '../../core/base/advice/index.js';
 import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.js';
 import type { StoreFlags } from '../../cli/operations/store-command.js';
 import { ask, canAsk } from '../../cli/terminal/ask.js';
@@ -66,12 +67,12 @@ export default class AuthoritySwitch extends AuthorityCommand {
       "Redis clients that verify a node's gateway cannot connect after the switch without the new tls/ca.pem";
     if (!canAsk(this.output)) {
       throw new OmnikvError('OMNIKV_USAGE', `there is no terminal to ask on, and ${risk}`, {
-        suggestions: [`omnikv authority switch${isForced ? ' --force' : ''} --yes`],
+        suggestions: [omnikv`authority switch ${isForced ? ['--force'] : []} --yes`],
       });
     }
     if (await ask(`${risk}.\nDo all of them have it? [y/N] `)) return;
     throw new OmnikvError('OMNIKV_INTERRUPTED', 'the answer was not yes, so nothing was switched', {
-      suggestions: ['omnikv authority'],
+      suggestions: [omnikv`authority`],
     });
   }
 }

@@ -1,4 +1,5 @@
 import { string as stringArgument } from '@oclif/core/args';
+import { omnikv } from '../../core/base/advice/index.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { prepareJob } from '../../cli/job/locked-process.js';
 import { lockFlags, openLocks, type Lock, type Locker } from '../../cli/operations/lock-flags.js';
@@ -89,7 +90,7 @@ export default class LockCommand extends StoreCommand {
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       const interrupted = interruption.error('the wait for the lock was interrupted', [
-        'omnikv lock list',
+        omnikv`lock list`,
       ]);
       // Drop the client library's suggestions, which are written for programs.
       throw interrupted ?? new OmnikvError(error.code, error.message, { cause: error.cause });
@@ -102,7 +103,7 @@ export default class LockCommand extends StoreCommand {
     const isAfterDashes = dashes !== -1 && this.argv.length - dashes > command.length;
     if (isAfterDashes && (command[0] ?? '') !== '') return;
     throw new OmnikvError('OMNIKV_USAGE', 'lock takes a name, then --, then the command to run', {
-      suggestions: ['omnikv lock NAME -- COMMAND', 'omnikv lock list'],
+      suggestions: [omnikv`lock NAME -- COMMAND`, omnikv`lock list`],
     });
   }
 }

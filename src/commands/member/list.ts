@@ -1,3 +1,4 @@
+import { omnikv, startNodes } from '../../core/base/advice/index.js';
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { memberTable } from '../../cli/views/render-members.js';
@@ -24,7 +25,7 @@ export default class MemberList extends ClusterCommand {
       const running = nodes.filter(({ state }) => state === 'running').length;
       const message = `no node reports the members: ${running} of ${nodes.length} nodes running`;
       throw new OmnikvError('OMNIKV_UNREACHABLE', message, {
-        suggestions: [running === 0 && cluster.pids.length > 0 ? 'omnikv start' : 'omnikv status'],
+        suggestions: [running === 0 && cluster.pids.length > 0 ? startNodes() : omnikv`status`],
       });
     }
     for (const line of memberTable(status, configuration)) this.output.line(line);

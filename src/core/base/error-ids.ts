@@ -4,6 +4,20 @@
  * The ids are a public interface and are never renamed. `omnikv explain ID` prints an entry.
  */
 
+import {
+  advice,
+  elsewhere,
+  locateDamage,
+  omnikv,
+  recoverNodes,
+  renderAdvice,
+  replaceLostData,
+  showLogs,
+  startNodes,
+  stopNodes,
+  UPGRADE_NODES,
+  type Advice,
+} from './advice/index.js';
 import { EXIT, type ExitStatus } from './exit-status.js';
 
 /** What `omnikv explain ID` shows. */
@@ -13,6 +27,10 @@ export interface ErrorEntry {
   readonly meaning: string;
   /** What a user of the CLI should do next. */
   readonly next: string;
+}
+
+interface RegistryEntry extends Omit<ErrorEntry, 'next'> {
+  readonly next: Advice;
 }
 
 const registry = {
@@ -31,7 +49,7 @@ const registry = {
     exit: EXIT.usage,
     meaning:
       'A value must be a number from 0 to 18446744073709551615, a valid UTF-8 string, or bytes.',
-    next: 'omnikv put KEY VALUE --text stores digits as text; --file PATH and - store bytes.',
+    next: advice`${omnikv`put KEY VALUE --text`} stores digits as text; --file PATH and - store bytes.`,
   },
   OMNIKV_INVALID_KEY: {
     exit: EXIT.usage,
@@ -82,54 +100,54 @@ const registry = {
     exit: EXIT.usage,
     meaning:
       'Neither this directory nor any parent directory contains a cluster (config/cluster.toml).',
-    next: 'omnikv init creates a cluster here; --dir DIR names another directory, and omnikv clusters lists the running clusters.',
+    next: advice`${omnikv`init`} creates a cluster here; --dir DIR names another directory, and ${omnikv`clusters`} lists the running clusters.`,
   },
   OMNIKV_NOT_HERE: {
     exit: EXIT.usage,
     meaning:
       'The command acts on the process or the files of a node, and that node is on another host.',
-    next: "Run the command in the cluster directory on the node's host; omnikv member list shows the addresses.",
+    next: advice`Run the command in the cluster directory on the node's host; ${omnikv`member list`} shows the addresses.`,
   },
   OMNIKV_NOT_ALLOWED: {
     exit: EXIT.notAllowed,
     meaning:
       'The role or the prefix of the credential does not allow the request, or the credential was revoked. Nothing was changed.',
-    next: 'An admin sees the credentials with omnikv access list, and issues another with omnikv invite.',
+    next: advice`An admin sees the credentials with ${omnikv`access list`}, and issues another with ${omnikv`invite ROLE NAME`}.`,
   },
   OMNIKV_INVITATION_REJECTED: {
     exit: EXIT.notAllowed,
     meaning:
       'The invitation was already used, has expired, was revoked, or belongs to another cluster.',
-    next: 'Ask an admin for a new one: omnikv invite prints it.',
+    next: 'Ask an admin for a new one, which omnikv invite prints.',
   },
   OMNIKV_ACCESS_UNCHANGED: {
     exit: EXIT.failed,
     meaning:
       'The name is taken or unknown, or the limit on invitations, credentials or nodes is reached.',
-    next: 'omnikv access list shows the credentials and invitations; omnikv access revoke ends one.',
+    next: advice`${omnikv`access list`} shows the credentials and invitations; ${omnikv`access revoke NAME`} ends one.`,
   },
   OMNIKV_ROTATION_PENDING: {
     exit: EXIT.failed,
     meaning:
       'A step of the rotation of the authority is not possible in this phase, or still waits for nodes or clients.',
-    next: 'omnikv authority shows the phase and what the next step waits for. Every step can be repeated.',
+    next: advice`${omnikv`authority`} shows the phase and what the next step waits for. Every step can be repeated.`,
   },
   OMNIKV_NODE_REMOVED: {
     exit: EXIT.invalidConfig,
     meaning:
       'The node is no longer part of its cluster, so the members reject it. Its id is never used again.',
-    next: 'To use the host again, run omnikv invite node on a member, and the printed omnikv join here.',
+    next: advice`To use the host again, ${{ kind: 'rejoin' }}.`,
   },
   OMNIKV_CLUSTER_REPLACED: {
     exit: EXIT.invalidConfig,
     meaning:
       "A restore has replaced the node's cluster, so the node has retired. Its data is unchanged.",
-    next: 'omnikv export --from data saves its writes. If the restore was the mistake, stop the new cluster, and start the node with --ignore-successor.',
+    next: advice`${omnikv`export --from data`} saves its writes. If the restore was the mistake, stop the new cluster, and start the node with --ignore-successor.`,
   },
   OMNIKV_CLUSTER_EXISTS: {
     exit: EXIT.alreadyExists,
     meaning: 'init found a cluster here and did not touch it.',
-    next: 'omnikv start runs it; omnikv init --force moves its data aside and creates a new cluster.',
+    next: advice`${startNodes()} runs it; ${omnikv`init --force`} moves its data aside and creates a new cluster.`,
   },
   OMNIKV_CLUSTER_BUSY: {
     exit: EXIT.alreadyExists,
@@ -139,50 +157,50 @@ const registry = {
   OMNIKV_CLUSTER_RUNNING: {
     exit: EXIT.alreadyExists,
     meaning: 'The command needs every node of the cluster to be stopped.',
-    next: 'omnikv stop',
+    next: stopNodes(),
   },
   OMNIKV_UNKNOWN_NODE: {
     exit: EXIT.usage,
     meaning: 'The cluster has no such node.',
-    next: 'omnikv status lists the nodes; all, leader, followers and down work too.',
+    next: advice`${omnikv`status`} lists the nodes; all, leader, followers and down work too.`,
   },
   OMNIKV_INVALID_CONFIG: {
     exit: EXIT.invalidConfig,
     meaning: 'The configuration is missing or invalid.',
-    next: 'omnikv config checks all files and reports the line and key of each problem.',
+    next: advice`${omnikv`config`} checks all files and reports the line and key of each problem.`,
   },
   OMNIKV_CONFIG_CHANGED: {
     exit: EXIT.invalidConfig,
     meaning: 'pid, peers or configuration_id has changed since the data was written.',
-    next: 'Restore the old values. To change the members, use omnikv member add, remove or replace.',
+    next: advice`Restore the old values. To change the members, use ${omnikv`member add`}, remove or replace.`,
   },
   OMNIKV_IDENTITY_MISMATCH: {
     exit: EXIT.corrupt,
     meaning: 'The data directory belongs to another node or another cluster, or was copied.',
-    next: 'Put the right directory back under data/. Nothing was changed.',
+    next: advice`Put the right directory back under data/. Nothing was changed. Otherwise the data is lost. ${replaceLostData()}`,
   },
   OMNIKV_INCONSISTENT_COPY: {
     exit: EXIT.corrupt,
     meaning:
       'The cluster directory was copied while its nodes were running, so their data is inconsistent. Starting it could overwrite decided entries.',
-    next: 'Run omnikv stop in the original, copy it again, then start both.',
+    next: advice`Run ${elsewhere(omnikv`stop`)} in the original, copy it again, then start both.`,
   },
   OMNIKV_CORRUPT_DATA: {
     exit: EXIT.corrupt,
     meaning: 'Data on the disk is damaged, so the node cannot run.',
-    next: 'omnikv member replace NODE replaces the node if a majority of the others runs; otherwise use omnikv restore. omnikv verify --files NODE locates the damage.',
+    next: advice`${locateDamage()} locates the damage. ${replaceLostData()}`,
   },
   OMNIKV_DATA_MISSING: {
     exit: EXIT.corrupt,
     meaning:
       'The data directory of a node is gone or has lost its identity. If the node started empty under its old id, it could break its earlier promises.',
-    next: 'If the directory was moved or is not mounted, put it back, but never an older copy. If it is lost, omnikv member replace replaces the node if a majority of the others runs; otherwise use omnikv restore.',
+    next: advice`If the directory was moved or is not mounted, put it back, but never an older copy. Otherwise the data is lost. ${replaceLostData()}`,
   },
   OMNIKV_UNSUPPORTED_FORMAT: {
     exit: EXIT.corrupt,
     meaning:
       'Data or a request uses a format that this version of omnikv, or that of a running node, does not know.',
-    next: 'Install the version that wrote the data, or a newer one; omnikv restart --rolling upgrades running nodes.',
+    next: advice`Install the version that wrote the data, or a newer one. To upgrade running nodes, run ${UPGRADE_NODES}.`,
   },
   OMNIKV_STORAGE_EXISTS: {
     exit: EXIT.alreadyExists,
@@ -192,7 +210,7 @@ const registry = {
   OMNIKV_DATA_IN_USE: {
     exit: EXIT.alreadyExists,
     meaning: 'This data directory is already open, in another process or in this one.',
-    next: 'If a node has it open, omnikv stop stops the node. In a program, await close() before opening the storage again.',
+    next: advice`If a node has it open, run ${stopNodes()}. In a program, await close() before opening the storage again.`,
   },
   OMNIKV_DASHBOARD_RUNS: {
     exit: EXIT.alreadyExists,
@@ -202,12 +220,12 @@ const registry = {
   OMNIKV_GATEWAY_RUNS: {
     exit: EXIT.alreadyExists,
     meaning: 'A Redis gateway already serves this directory or this socket.',
-    next: 'Use that gateway, or stop it with Ctrl-C or omnikv stop redis.',
+    next: advice`Use that gateway, or stop it with Ctrl-C or ${omnikv`stop redis`}.`,
   },
   OMNIKV_PORT_IN_USE: {
     exit: EXIT.alreadyExists,
     meaning: 'Another program listens on this port, or the port is reserved for root.',
-    next: 'Stop the other program, or choose another port. omnikv dashboard uses a free one if you omit --port.',
+    next: advice`Stop the other program, or choose another port. ${omnikv`dashboard`} uses a free one if you omit --port.`,
   },
   OMNIKV_FORBIDDEN: {
     exit: EXIT.usage,
@@ -229,12 +247,12 @@ const registry = {
   OMNIKV_IO: {
     exit: EXIT.ioError,
     meaning: 'A file could not be read or written. A node stops at once on such an error.',
-    next: 'Check the path in the message and its disk (dmesg shows hardware errors). If a node has stopped, omnikv recover restarts it.',
+    next: advice`Check the path in the message and its disk (dmesg shows hardware errors). If a node has stopped, run ${recoverNodes()}.`,
   },
   OMNIKV_PROCESS_LIMIT: {
     exit: EXIT.ioError,
     meaning: 'The limit on open files (ulimit -n) or on file size (ulimit -f) is too low.',
-    next: 'ulimit -n 4096; ulimit -f unlimited; then start the nodes from the same shell.',
+    next: { kind: 'raiseLimits' },
   },
   OMNIKV_OUTPUT: {
     exit: EXIT.ioError,
@@ -246,7 +264,7 @@ const registry = {
     exit: EXIT.unknownOutcome,
     meaning:
       'The command took effect, but its result could not be written to standard output. Running it again would apply it twice.',
-    next: 'omnikv get KEY shows the current value of a key; omnikv status shows the state of the nodes.',
+    next: advice`${omnikv`get KEY`} shows the current value of a key; ${omnikv`status`} shows the state of the nodes.`,
   },
   OMNIKV_PARTLY_DONE: {
     exit: EXIT.unknownOutcome,
@@ -268,7 +286,7 @@ const registry = {
     exit: EXIT.invalidConfig,
     meaning:
       'The data is stored on a network disk, where omnikv cannot detect that another machine has opened it.',
-    next: 'Move the cluster to a local disk. If no other machine opens it, set allow_network_disk = true under [storage] in config/nodeN.toml.',
+    next: { kind: 'useLocalDisk' },
   },
   OMNIKV_UNSUPPORTED_PLATFORM: {
     exit: EXIT.unavailable,
@@ -279,13 +297,13 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'No node reaches a quorum: nodes are down or paused, or links between them are cut. Nothing was proposed.',
-    next: 'omnikv why names the cause and the command that fixes it. During an election, omnikv wait --for leader is enough.',
+    next: advice`${omnikv`why`} names the cause and the command that fixes it. During an election, ${omnikv`wait --for leader`} is enough.`,
   },
   OMNIKV_DEGRADED: {
     exit: EXIT.degraded,
     meaning:
       'The cluster has a leader, but some nodes are down, paused, cut off, stalled or out of disk space.',
-    next: 'omnikv status names the nodes, and the command that helps.',
+    next: advice`${omnikv`status`} names the nodes, and the command that helps.`,
   },
   OMNIKV_NOT_LEADER: {
     exit: EXIT.unavailable,
@@ -295,7 +313,7 @@ const registry = {
   OMNIKV_RECONFIGURING: {
     exit: EXIT.unavailable,
     meaning: 'Another membership change is in progress. Nothing was proposed.',
-    next: 'Wait until omnikv member list shows the result, then repeat your change if it is still needed.',
+    next: advice`Wait until ${omnikv`member list`} shows the result, then repeat your change if it is still needed.`,
   },
   OMNIKV_MEMBER_ID_USED: {
     exit: EXIT.usage,
@@ -306,7 +324,7 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'Abandoning these members would be unsafe or is not needed, or a survivor cannot take part yet.',
-    next: 'omnikv why prints the command that applies.',
+    next: advice`${omnikv`why`} prints the command that applies.`,
   },
   OMNIKV_MEMBERS_BEHIND: {
     exit: EXIT.unavailable,
@@ -317,30 +335,30 @@ const registry = {
   OMNIKV_UNREACHABLE: {
     exit: EXIT.unavailable,
     meaning: 'No node of the cluster answered.',
-    next: 'omnikv start runs the cluster; omnikv status shows it.',
+    next: advice`${startNodes()} starts the nodes of this host; ${omnikv`status`} shows all.`,
   },
   OMNIKV_NOT_HANDED_OVER: {
     exit: EXIT.failed,
     meaning:
       'The leadership was not transferred: no follower was up to date and responded in time.',
-    next: 'omnikv wait --for synced, then try again; omnikv status shows which nodes lag or are cut off.',
+    next: advice`${omnikv`wait --for synced`}, then try again; ${omnikv`status`} shows which nodes lag or are cut off.`,
   },
   OMNIKV_NODE_DOWN: {
     exit: EXIT.unavailable,
     meaning: 'The specified node is not running.',
-    next: 'omnikv recover NODE brings it back.',
+    next: advice`To bring it back, run ${recoverNodes()}.`,
   },
   OMNIKV_NODE_EXITED: {
     exit: EXIT.failed,
     meaning:
       'A node died while it was starting or running, for example at its heap limit or by a signal.',
-    next: 'omnikv status names the cause and the remedy; omnikv logs NODE shows the last lines of the node.',
+    next: advice`${omnikv`status`} names the cause and the remedy; ${showLogs()} shows the last lines of the node.`,
   },
   OMNIKV_START_TIMEOUT: {
     exit: EXIT.unavailable,
     meaning:
       'The nodes run, but had not loaded their data and elected a leader before the deadline.',
-    next: 'omnikv status shows their progress. A large store needs a longer --timeout.',
+    next: advice`${omnikv`status`} shows their progress. A large store needs a longer --timeout.`,
   },
   OMNIKV_OVERLOADED: {
     exit: EXIT.unavailable,
@@ -368,13 +386,13 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'One end of a TLS connection did not accept the other: a certificate is missing, of a removed node or from another cluster, or an invitation is not valid.',
-    next: 'Check the address. To get new credentials, run omnikv invite on a node, and omnikv join here.',
+    next: advice`Check the address. To get new credentials, run ${elsewhere(omnikv`invite ROLE NAME`)} on a node, and ${omnikv`join INVITATION --force`} here.`,
   },
   OMNIKV_NO_CREDENTIALS: {
     exit: EXIT.invalidConfig,
     meaning:
       'A key or certificate file is missing or damaged, or the key, the certificate and the authority do not belong together.',
-    next: 'Restore the file. To get new credentials, run omnikv invite on a node, and omnikv join here.',
+    next: advice`Restore the file. To get new credentials, run ${elsewhere(omnikv`invite ROLE NAME`)} on a node, and ${omnikv`join INVITATION --force`} here.`,
   },
   OMNIKV_PROTOCOL: {
     exit: EXIT.unavailable,
@@ -384,7 +402,7 @@ const registry = {
   OMNIKV_TIMEOUT: {
     exit: EXIT.unavailable,
     meaning: 'No answer came before the deadline, and nothing was proposed.',
-    next: 'Try again with a longer --timeout; omnikv status shows the cluster.',
+    next: advice`Try again with a longer --timeout; ${omnikv`status`} shows the cluster.`,
   },
   OMNIKV_ABORTED: {
     exit: EXIT.interrupted,
@@ -421,33 +439,33 @@ const registry = {
   OMNIKV_KEY_NOT_FOUND: {
     exit: EXIT.notFound,
     meaning: 'The key has no value.',
-    next: 'omnikv scan lists the keys; --default X prints X for a missing key.',
+    next: advice`${omnikv`scan`} lists the keys; --default X prints X for a missing key.`,
   },
   OMNIKV_CONDITION_FAILED: {
     exit: EXIT.conditionFailed,
     meaning: 'The key did not meet the condition of the command. Nothing was changed.',
-    next: 'omnikv get KEY --meta shows value and version.',
+    next: advice`${omnikv`get KEY --meta`} shows value and version.`,
   },
   OMNIKV_NOT_A_NUMBER: {
     exit: EXIT.conditionFailed,
     meaning: 'The key holds text or bytes, not a number. Nothing was changed.',
-    next: 'omnikv get KEY --meta shows what it holds.',
+    next: advice`${omnikv`get KEY --meta`} shows what it holds.`,
   },
   OMNIKV_OVERFLOW: {
     exit: EXIT.conditionFailed,
     meaning: 'The sum is larger than 18446744073709551615. Nothing was changed.',
-    next: 'omnikv put KEY 0 resets the counter.',
+    next: advice`${omnikv`put KEY 0`} resets the counter.`,
   },
   OMNIKV_UNDERFLOW: {
     exit: EXIT.conditionFailed,
     meaning: 'The result would be below zero. A missing key counts as 0. Nothing was changed.',
-    next: 'omnikv get KEY shows how much is left.',
+    next: advice`${omnikv`get KEY`} shows how much is left.`,
   },
   OMNIKV_QUOTA_EXCEEDED: {
     exit: EXIT.ioError,
     meaning:
       'The write would take the data beyond the quota. Nothing was changed. Reads and deletes still work.',
-    next: 'Delete keys, or raise the quota with omnikv quota SIZE. omnikv quota shows the usage.',
+    next: advice`Delete keys, or raise the quota with ${omnikv`quota SIZE`}. ${omnikv`quota`} shows the usage.`,
   },
   OMNIKV_TRANSACTION_TOO_LARGE: {
     exit: EXIT.usage,
@@ -459,29 +477,29 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'The operation is new in this version, and a node may still run an older one, or the upgrade is not finished. Nothing was changed.',
-    next: 'omnikv upgrade shows what is older. Install this version there, and run omnikv restart --rolling, or remove a lost node with omnikv member remove. Then run omnikv upgrade finish.',
+    next: advice`${omnikv`upgrade`} shows what is older. Install this version there, and run ${UPGRADE_NODES}, or remove a lost node with ${omnikv`member remove NODE`}. Then run ${omnikv`upgrade finish`}.`,
   },
   OMNIKV_HISTORY_GONE: {
     exit: EXIT.notFound,
     meaning:
       'No node has the changes since that index any more, or the index belongs to another cluster.',
-    next: 'Start again from the current state, with omnikv watch PREFIX --state.',
+    next: advice`Start again from the current state, with ${omnikv`watch PREFIX --state`}.`,
   },
   OMNIKV_NOT_ARCHIVED: {
     exit: EXIT.notFound,
     meaning: 'The time or index is outside the archive or in a gap, or a clock was wrong then.',
-    next: 'omnikv entries DIRECTORY shows the ranges that can be restored.',
+    next: advice`${omnikv`entries DIRECTORY`} shows the ranges that can be restored.`,
   },
   OMNIKV_KEY_FILE: {
     exit: EXIT.invalidConfig,
     meaning:
       'The key file is missing or unusable, or is not the one that encrypted the backup or archive.',
-    next: 'Give --key-file the file that encrypted the data. For new backups, omnikv keygen FILE creates one.',
+    next: advice`Give --key-file the file that encrypted the data. For new backups, ${omnikv`keygen FILE`} creates one.`,
   },
   OMNIKV_LOCK_TIMEOUT: {
     exit: EXIT.waitTimedOut,
     meaning: 'The lock was not free in time. The caller has left the queue.',
-    next: 'omnikv lock list shows the holder and the waiters.',
+    next: advice`${omnikv`lock list`} shows the holder and the waiters.`,
   },
   OMNIKV_LOCK_LOST: {
     exit: EXIT.unavailable,
@@ -492,7 +510,7 @@ const registry = {
     exit: EXIT.conditionFailed,
     meaning:
       'The lock is in use with another limit, or the cluster has too many holders and waiters.',
-    next: 'Use one limit for each name. omnikv lock list shows the limits, holders and waiters.',
+    next: advice`Use one limit for each name. ${omnikv`lock list`} shows the limits, holders and waiters.`,
   },
   OMNIKV_PENDING_RECONFIGURATION: {
     exit: EXIT.unavailable,
@@ -502,13 +520,13 @@ const registry = {
   OMNIKV_WAIT_TIMEOUT: {
     exit: EXIT.waitTimedOut,
     meaning: 'The awaited condition was not met before the deadline.',
-    next: 'omnikv why explains what the cluster is waiting for; --timeout allows more time.',
+    next: advice`${omnikv`why`} explains what the cluster is waiting for; --timeout allows more time.`,
   },
   OMNIKV_STATES_DIFFER: {
     exit: EXIT.failed,
     meaning:
       'Nodes that have applied the same entries hold different states. This should never happen.',
-    next: 'Keep a copy of the cluster directory, and report it. If a majority agrees, stop each node that differs. omnikv member replace NODE then replaces it.',
+    next: advice`Keep a copy of the cluster directory, and report it. If a majority agrees, stop each node that differs, and replace it.`,
   },
   OMNIKV_NOT_LINEARIZABLE: {
     exit: EXIT.failed,
@@ -524,7 +542,7 @@ const registry = {
   OMNIKV_INVALID_HISTORY: {
     exit: EXIT.corrupt,
     meaning: 'The file is not a history of operations that omnikv check can read.',
-    next: 'omnikv bench --record FILE writes one; docs/internals/formats.md describes it.',
+    next: advice`${omnikv`bench --record FILE`} writes one; docs/internals/formats.md describes it.`,
   },
   OMNIKV_INVARIANT_VIOLATED: {
     exit: EXIT.failed,
@@ -551,9 +569,9 @@ const registry = {
   OMNIKV_INTERRUPTED: {
     exit: EXIT.interrupted,
     meaning: 'The command was interrupted.',
-    next: 'Run the command again. If it was changing a cluster, omnikv status shows the current state.',
+    next: advice`Run the command again. If it was changing a cluster, ${omnikv`status`} shows the current state.`,
   },
-} as const satisfies Record<string, ErrorEntry>;
+} as const satisfies Record<string, RegistryEntry>;
 
 /** The `code` of an `OmnikvError`. */
 export type ErrorId = keyof typeof registry;
@@ -563,7 +581,13 @@ export const ERROR_IDS = Object.freeze(Object.keys(registry)) as readonly ErrorI
 
 /** Returns the exit status, the meaning and the next step for an error id. */
 export function describeError(id: ErrorId): ErrorEntry {
-  return registry[id];
+  const { exit, meaning, next } = registry[id];
+  return { exit, meaning, next: renderAdvice(next) };
+}
+
+/** Returns the next step for an error id, before it is worded for a reader. */
+export function adviceFor(id: ErrorId): Advice {
+  return registry[id].next;
 }
 
 /** Whether a string, for example from a log, is an error id. */

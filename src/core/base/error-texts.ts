@@ -40,11 +40,6 @@ export function obstacleIn(message: string): string {
   return message.replace(/^this operation needs .*?, but /, '');
 }
 
-/** A node's rejection has only a code and a message, which begins with the node that it concerns. */
-export function nodeNamedIn(message: string): string | undefined {
-  return /^node (\d+)\b/.exec(message)?.[1];
-}
-
 /** V8 throws a plain `RangeError` when a script exhausts the stack, or builds too long a value. */
 export function saysEngineLimit(message: string): boolean {
   return /^(Maximum call stack size exceeded|Invalid (string|array) length)/.test(message);

@@ -4,10 +4,17 @@
  */
 
 import { renderAll, type Advice } from './advice/index.js';
-import { describeError, isErrorId, type ErrorId } from './error-ids.js';
+import { adviceFor, describeError, isErrorId, type ErrorId } from './error-ids.js';
 import type { ExitStatus } from './exit-status.js';
 
-export { describeError, ERROR_IDS, isErrorId, type ErrorEntry, type ErrorId } from './error-ids.js';
+export {
+  adviceFor,
+  describeError,
+  ERROR_IDS,
+  isErrorId,
+  type ErrorEntry,
+  type ErrorId,
+} from './error-ids.js';
 export { EXIT, type ExitStatus } from './exit-status.js';
 
 /** Optional details of an `OmnikvError`. */
@@ -18,7 +25,7 @@ export interface OmnikvErrorOptions {
 }
 
 /** Like `OmnikvErrorOptions`, with suggestions that omnikv can still word for another reader. */
-interface AdvisedErrorOptions {
+export interface AdvisedErrorOptions {
   readonly suggestions?: readonly Advice[] | undefined;
   readonly cause?: unknown;
 }
@@ -45,9 +52,8 @@ export class OmnikvError extends Error {
   constructor(code: ErrorId, message: string, options: AdvisedErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
-    const { exit, next } = describeError(code);
-    this.exit = exit;
-    const advice = options.suggestions ?? [next];
+    this.exit = describeError(code).exit;
+    const advice = options.suggestions ?? [adviceFor(code)];
     this.suggestions = renderAll(advice);
     ADVICE.set(this, advice);
   }
@@ -63,7 +69,10 @@ export class UnknownOutcomeError extends OmnikvError {
   readonly requestId: string | undefined;
 
   /** The code is `OMNIKV_UNKNOWN_OUTCOME`, unless `options.code` says that a retry cannot help. */
-  constructor(message: string, options: UnknownOutcomeErrorOptions = {}) {
+  constructor(
+    message: string,
+    options: Omit<UnknownOutcomeErrorOptions, 'suggestions'> & AdvisedErrorOptions = {},
+  ) {
     super(options.code ?? 'OMNIKV_UNKNOWN_OUTCOME', message, options);
     this.requestId = options.requestId;
   }

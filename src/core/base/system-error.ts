@@ -2,17 +2,16 @@
  * Advice for a failed system call, by its errno. Most failures have nothing to do with the disk.
  */
 
+import { advice, recoverNodes, type Advice } from './advice/index.js';
 import { isError, OmnikvError, reasonOf } from './errors.js';
 
 const ACCESS =
   'Check the owner and the permissions of that path (ls -ld), and which user runs omnikv.';
-export const READ_ONLY_ADVICE =
-  'That file system is read-only: mount it writable, or use another directory.';
-const ADVICE: Readonly<Record<string, string>> = {
-  ENOSPC: 'Free space on the disk of that file. If a node has stopped, omnikv recover restarts it.',
-  EDQUOT: 'Free space, or raise the quota. If a node has stopped, omnikv recover restarts it.',
-  EIO: 'The disk or its connection has failed; dmesg has details. If a node has stopped, run omnikv recover once the disk works.',
-  EROFS: READ_ONLY_ADVICE,
+const ADVICE: Readonly<Record<string, Advice>> = {
+  ENOSPC: advice`Free space on the disk of that file. If a node has stopped, run ${recoverNodes()}.`,
+  EDQUOT: advice`Free space, or raise the quota. If a node has stopped, run ${recoverNodes()}.`,
+  EIO: advice`The disk or its connection has failed; dmesg has details. If a node has stopped, run ${recoverNodes()} once the disk works.`,
+  EROFS: { kind: 'makeWritable' },
   EACCES: ACCESS,
   EPERM: ACCESS,
   ENFILE: 'The system has too many open files: close programs, or raise fs.file-max.',
@@ -50,9 +49,9 @@ export function systemError(cause: unknown, what?: string): OmnikvError {
     if (PROCESS_LIMITS.has(errno)) {
       return new OmnikvError('OMNIKV_PROCESS_LIMIT', message, { cause });
     }
-    const advice = Object.hasOwn(ADVICE, errno) ? ADVICE[errno] : undefined;
-    if (advice !== undefined) {
-      return new OmnikvError('OMNIKV_IO', message, { suggestions: [advice], cause });
+    const next = Object.hasOwn(ADVICE, errno) ? ADVICE[errno] : undefined;
+    if (next !== undefined) {
+      return new OmnikvError('OMNIKV_IO', message, { suggestions: [next], cause });
     }
   }
   return new OmnikvError('OMNIKV_IO', message, { cause });

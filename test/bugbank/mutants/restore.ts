@@ -62,7 +62,6 @@ async function staysRetired(load: Load): Promise<void> {
       fileSystem: files.nodeFileSystem,
       layout: { successorsFile: () => join(directory, 'file'), nodeDataDirectory: () => directory },
       pid: 1,
-      supervision: undefined,
       logger: logs.silentLogger,
     });
   try {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { authorityNotes } from '../../../src/cli/views/render-authority.js';
+import { renderAll } from '../../../src/core/base/advice/index.js';
 import type { AuthorityStatus } from '../../../src/core/logic/wire/node-status.js';
 import type { ClusterStatus } from '../../../src/core/management/admin/index.js';
 
@@ -11,7 +12,7 @@ function notesOf(nowMs: number, ...reports: readonly (AuthorityStatus | undefine
   const nodes = reports.map((authority, at) => {
     return { pid: at + 1, status: { isLoading: false, appliedIdx: at, authority } };
   });
-  return authorityNotes({ nodes } as unknown as ClusterStatus, nowMs);
+  return renderAll(authorityNotes({ nodes } as unknown as ClusterStatus, nowMs));
 }
 
 it('warns of a rotation only once it is a week old', () => {

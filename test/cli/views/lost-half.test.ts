@@ -3,6 +3,8 @@
 import { expect, it } from 'vitest';
 
 import { stepsInsteadOfRestore } from '../../../src/cli/views/lost-half.js';
+import { renderSteps } from '../../../src/cli/views/recovery-steps.js';
+import { SHELL } from '../../../src/core/base/advice/index.js';
 import type { LinkStatus, NodeStatus } from '../../../src/core/logic/wire/node-status.js';
 import { connectionProblemsOf } from '../../../src/core/management/admin/diagnosis/connections.js';
 import { lostHalfOf } from '../../../src/core/management/admin/diagnosis/lost-half.js';
@@ -30,8 +32,13 @@ function adviceFor(states: string, link: Partial<LinkStatus> = { absentForMs: 30
     lostHalf: lostHalfOf(status),
     connections: connectionProblemsOf(status.nodes),
   } as unknown as ClusterExplanation;
-  const steps = stepsInsteadOfRestore(why, (command) => command);
-  return steps?.flatMap(({ text, commands = [] }) => [text, ...commands]).join('\n');
+  const steps = stepsInsteadOfRestore(why);
+  return (
+    steps &&
+    renderSteps(steps, SHELL)
+      .flatMap(({ text, commands = [] }) => [text, ...commands])
+      .join('\n')
+  );
 }
 
 const HALF = 'unreachable unreachable running running';

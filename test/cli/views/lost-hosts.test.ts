@@ -5,7 +5,8 @@ import {
   stepsForLostHosts,
   type KnownArchive,
 } from '../../../src/cli/views/lost-hosts.js';
-import { fitText, type Supervision } from '../../../src/core/base/supervision.js';
+import { renderSteps } from '../../../src/cli/views/recovery-steps.js';
+import { SHELL, type Supervision } from '../../../src/core/base/advice/index.js';
 import type { ClusterExplanation } from '../../../src/core/management/admin/index.js';
 
 /** The commands for a stuck cluster whose node 1 is on this host. */
@@ -26,13 +27,12 @@ function commandsFor(
   });
   const stuck = { kind: 'stuck', needed: Math.floor(members.length / 2) + 1 };
   const supervision = supervisor && { supervisor, name: 'db-0', hasMembers: true };
-  return stepsForLostHosts({ stuck, members } as unknown as ClusterExplanation, {
+  const steps = stepsForLostHosts({ stuck, members } as unknown as ClusterExplanation, {
     directory: '/kv',
     listenOf: (_, address) => ({ ...address, host: '0.0.0.0' }),
-    supervision,
     archive,
-    advise: (command) => fitText(command, supervision),
-  }).flatMap(({ commands = [] }) => commands);
+  });
+  return renderSteps(steps, supervision ?? SHELL).flatMap(({ commands = [] }) => commands);
 }
 
 it('suggests no restore if starting the node of this host gives a quorum', () => {

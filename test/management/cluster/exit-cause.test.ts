@@ -2,6 +2,7 @@
 
 import { expect, it } from 'vitest';
 
+import { renderAll } from '../../../src/core/base/advice/index.js';
 import {
   exitCauseOf,
   type ExitTraces,
@@ -64,7 +65,7 @@ it.each<[string, Partial<ExitTraces>, string, string]>([
 ])('names %s', (_name, traces, message, remedy) => {
   const cause = causeOf(traces);
   expect(cause?.message).toContain(message);
-  expect(cause?.suggestions.join('\n')).toContain(remedy);
+  expect(renderAll(cause!.suggestions).join('\n')).toContain(remedy);
 });
 
 it('finds no cause after an orderly stop', () => {

@@ -92,7 +92,7 @@ describe('a retired node', () => {
     const layout = { successorsFile: () => path, nodeDataDirectory: () => directory };
     const files = { fileSystem: nodeFileSystem, layout };
     const start = () =>
-      new Retirement({ ...files, pid: 1, supervision: undefined, logger: silentLogger });
+      new Retirement({ ...files, pid: 1, logger: silentLogger });
     const ignore = (id: string) => ignoreSuccessor(files as unknown as Cluster, [1], id);
     start().store({ clusterId: NEW, address: 'db3:1' });
     return { path, start, ignore };

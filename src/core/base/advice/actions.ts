@@ -46,23 +46,32 @@ export interface IgnoreSuccessorAction {
   readonly clusterId: string;
 }
 
-/** Lets an empty host join, either as a further member or in place of the node `replaces`. */
-export interface JoinHostAction {
-  readonly kind: 'joinHost';
+/** Takes all permissions on a directory away from other users. */
+export interface MakePrivateAction {
+  readonly kind: 'makePrivate';
+  readonly path: string;
+}
+
+export interface HostAddress {
   /** The DNS name of the host, whose first label is the name of its pod under Kubernetes. */
   readonly host: string;
   /** `--listen` and `--advertise`, with their values. */
   readonly addressFlags: readonly string[];
+}
+
+/** Lets an empty host join, either as a further member or in place of the node `replaces`. */
+export interface JoinHostAction extends HostAddress {
+  readonly kind: 'joinHost';
   readonly replaces?: number | undefined;
 }
 
-/** Stops the node of this host, runs `restore` on its directory, and starts it again. */
+/** Stops the node of this host, restores its directory, starts it, and lets the others join anew. */
 export interface RestoreHereAction {
   readonly kind: 'restoreHere';
   /** The arguments after `restore`. */
   readonly words: readonly string[];
-  /** The DNS names of all other members, whose data is given up. */
-  readonly otherHosts: readonly string[];
+  /** All other members, whose data is given up. */
+  readonly otherHosts: readonly HostAddress[];
 }
 
 export type Action =
@@ -71,6 +80,7 @@ export type Action =
   | NodeAction
   | PlainAction
   | IgnoreSuccessorAction
+  | MakePrivateAction
   | JoinHostAction
   | RestoreHereAction;
 
@@ -142,16 +152,18 @@ export function actionsOf(item: Advice): readonly Action[] {
   return partsOf(item).filter((part) => typeof part === 'object');
 }
 
+export function mapActions(item: Advice, change: (action: Action) => Action): Advice {
+  if (typeof item === 'string') return item;
+  if (item.kind !== 'sentence') return change(item);
+  const parts = item.parts.map((part) => (typeof part === 'string' ? part : change(part)));
+  return { ...item, parts };
+}
+
 /** Lets the actions that name no node apply to `pid`. */
 export function forNode(item: Advice, pid: number): Advice {
-  if (typeof item === 'string') return item;
-  const bind = (action: Action): Action =>
-    'pids' in action && action.pids.length === 0 ? { ...action, pids: [pid] } : action;
-  if (item.kind !== 'sentence') return bind(item);
-  return {
-    ...item,
-    parts: item.parts.map((part) => (typeof part === 'string' ? part : bind(part))),
-  };
+  return mapActions(item, (action) =>
+    'pids' in action && action.pids.length === 0 ? { ...action, pids: [pid] } : action,
+  );
 }
 
 export const startNodes = (...pids: readonly number[]): Action => ({ kind: 'start', pids });
@@ -167,7 +179,7 @@ export const replaceLostData = (...pids: readonly number[]): Action => ({
   pids,
 });
 export const showLogs = (...pids: readonly number[]): Action => ({ kind: 'showLogs', pids });
-export const verifyFiles = (...pids: readonly number[]): Action => ({ kind: 'verifyFiles', pids });
+export const locateDamage = (...pids: readonly number[]): Action => ({ kind: 'verifyFiles', pids });
 
 /** Restarts all nodes with the installed version, one after another. */
 export const UPGRADE_NODES: Action = { kind: 'upgrade' };

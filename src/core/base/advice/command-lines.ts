@@ -9,6 +9,8 @@ export interface Line {
   readonly text: string;
   /** Where or how the line runs, if not once and in the reader's shell: "on db2". */
   readonly place?: string | undefined;
+  /** Set if a step of a procedure has no command, and is described instead. */
+  readonly isProse?: boolean;
 }
 
 const { anyHost, nodeHost, oneHost } = COMMAND_PLACES;
@@ -25,6 +27,13 @@ const INTERACTIVE = [
 
 function isOneOf(names: readonly string[], [first, second]: readonly string[]): boolean {
   return names.some((name) => name === first || name === `${first} ${second}`);
+}
+
+/** The flags with which Docker and kubectl pass a terminal or standard input on to the command. */
+function inputFlags(words: readonly string[]): readonly string[] {
+  if (isOneOf(INTERACTIVE, words)) return ['-it'];
+  const readsInput = words.includes('-') || words.includes('--stdin') || words.join() === 'import';
+  return readsInput ? ['-i'] : [];
 }
 
 /** Returns the command with the flag that names the reader's cluster, if it acts on a cluster. */
@@ -57,7 +66,7 @@ export function containerOf({ containerId }: SupervisedAudience): string {
 
 /** A container ends with its node. A second one, of the image `omnikv`, can then use its volume. */
 export function inContainer(words: readonly string[], audience: SupervisedAudience): Line {
-  const terminal = isOneOf(INTERACTIVE, words) ? ['-it'] : [];
+  const terminal = inputFlags(words);
   const docker = audience.hasExited
     ? ['docker', 'run', '--rm', ...terminal, '--volumes-from', containerOf(audience)]
     : ['docker', 'exec', ...terminal, containerOf(audience)];
@@ -82,7 +91,7 @@ export function inPod(words: readonly string[], audience: SupervisedAudience): L
     const cleanUp = kubectl(audience, 'delete', 'pod', 'rescue');
     return { text: `${copyPod(audience, '-it')} ${command}; ${cleanUp}` };
   }
-  const terminal = isOneOf(INTERACTIVE, words) ? ['-it'] : [];
+  const terminal = inputFlags(words);
   return { text: `${kubectl(audience, 'exec', ...terminal, audience.name, '--')} ${command}` };
 }
 

@@ -8,6 +8,7 @@ import type {
   Action,
   CommandAction,
   JoinHostAction,
+  MakePrivateAction,
   NodeAction,
   ProcessAction,
   RestoreHereAction,
@@ -166,6 +167,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
     kubernetes: () =>
       `${READ_ONLY} Only the volumes of the pod are writable: use a path in one of them.`,
   },
+  makePrivate: everyone(({ path }: MakePrivateAction) => commandLine(['chmod', '700', path])),
   freeNodePort: {
     ...everyone((_: Action, audience) =>
       hasMembers(audience)
@@ -190,7 +192,6 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
   },
   restoreHere: {
     ...everyone(restoreHere),
-    container: (action, audience) => restoreHere(action, { ...audience, hasExited: true }),
     kubernetes: restoreInPod,
   },
 };
@@ -352,7 +353,11 @@ function joinAgain(audience: Audience): string {
 function joinHost({ host, addressFlags, replaces }: JoinHostAction, audience: Audience): Rendered {
   const place = `on ${host}`;
   if (hasMembers(audience))
-    return { text: 'start the node with its usual command line and an empty directory', place };
+    return {
+      text: 'start the node with its usual command line and an empty directory',
+      place,
+      isProse: true,
+    };
   const replace = replaces === undefined ? [] : ['--replace', String(replaces)];
   const there = { ...withoutFlag(audience), containerId: undefined };
   return [
@@ -362,11 +367,13 @@ function joinHost({ host, addressFlags, replaces }: JoinHostAction, audience: Au
   ];
 }
 
-function restoreHere({ words }: RestoreHereAction, audience: Audience): Rendered {
+function restoreHere({ words, otherHosts }: RestoreHereAction, audience: Audience): Rendered {
+  const stopped = 'hasMembers' in audience ? { ...audience, hasExited: true } : audience;
   return [
     ...linesOf({ kind: 'stop', pids: [] }, audience),
-    command(['restore', ...words], audience),
+    command(['restore', ...words], stopped),
     ...linesOf({ kind: 'start', pids: [] }, audience),
+    ...otherHosts.flatMap((host) => linesOf({ kind: 'joinHost', ...host }, audience)),
   ];
 }
 
@@ -375,7 +382,7 @@ function restoreHere({ words }: RestoreHereAction, audience: Audience): Rendered
  * that the pods of lost machines have stopped, so their claims are freed only by a forced deletion.
  */
 function restoreInPod({ words, otherHosts }: RestoreHereAction, audience: SupervisedAudience) {
-  const pods = otherHosts.map(podOf);
+  const pods = otherHosts.map(({ host }) => podOf(host));
   const wait = (condition: string, pod: string): string =>
     kubectl(audience, 'wait', `--for=${condition}`, `pod/${pod}`, '--timeout=2m');
   return [

@@ -3,7 +3,8 @@
  * them with calls of `TestCluster`.
  */
 
-import { OmnikvError, type ErrorId } from '../../base/errors.js';
+import { actionsOf, renderAll } from '../../base/advice/index.js';
+import { adviceOf, OmnikvError, type ErrorId } from '../../base/errors.js';
 
 const NODES = "Nodes are named as on the command line: '2', '1,3', 'leader', 'followers', 'all'";
 const QUORUM = 'await cluster.recover(), .resume() or .heal(): a majority must reach one another';
@@ -20,14 +21,19 @@ const ADVICE: Partial<Record<ErrorId, readonly string[]>> = {
 };
 
 /**
- * Replaces the suggestions of an error with those for tests. An error whose code has none, and any
- * other value, is returned unchanged.
+ * Words the suggestions of an error for a test, whose cluster is in `directory`. Any other value is
+ * returned unchanged.
  */
-export function withTestSuggestions(thrown: unknown): unknown {
+export function withTestSuggestions(thrown: unknown, directory: string | undefined): unknown {
   if (!(thrown instanceof OmnikvError)) return thrown;
+  const cluster = directory === undefined ? undefined : (['--dir', directory] as const);
+  const own = adviceOf(thrown);
   const suggestions = ADVICE[thrown.code];
-  if (suggestions === undefined) return thrown;
-  return new OmnikvError(thrown.code, thrown.message, { suggestions, cause: thrown.cause });
+  if (suggestions === undefined && own.every((item) => actionsOf(item).length === 0)) return thrown;
+  return new OmnikvError(thrown.code, thrown.message, {
+    suggestions: suggestions ?? renderAll(own, { supervisor: 'test', cluster }),
+    cause: thrown.cause,
+  });
 }
 
 /** Throws OMNIKV_USAGE for a wrong call, with an example as the suggestion. */

@@ -283,7 +283,7 @@ export class RunningTestCluster implements TestCluster {
     try {
       return await call;
     } catch (error) {
-      if (!this.#isClosed()) throw withTestSuggestions(error);
+      if (!this.#isClosed()) throw withTestSuggestions(error, this.dir);
       return refuse('the cluster was closed before the call had ended', AWAIT_ALL, error);
     } finally {
       this.#pendingCalls.delete(end);

@@ -101,7 +101,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<T
   } catch (error) {
     await discardCluster(directory);
     await reaper?.dismiss();
-    throw withTestSuggestions(error);
+    throw withTestSuggestions(error, undefined);
   }
 }
 

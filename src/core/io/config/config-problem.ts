@@ -3,6 +3,7 @@
  * together.
  */
 
+import type { Advice } from '../../base/advice/index.js';
 import { OmnikvError } from '../../base/errors.js';
 
 export interface ConfigProblem {
@@ -15,7 +16,7 @@ const MAX_SHOWN = 40;
 
 export function configError(
   problems: readonly ConfigProblem[],
-  suggestions: readonly string[],
+  suggestions: readonly Advice[],
 ): OmnikvError {
   const lines = problems.map((problem) => `${problem.place}: ${problem.message}`);
   return new OmnikvError('OMNIKV_INVALID_CONFIG', lines.join('\n'), { suggestions });

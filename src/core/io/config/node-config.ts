@@ -8,6 +8,7 @@
 import { join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 
+import { advice, replaceNodes } from '../../base/advice/index.js';
 import { DEFAULT_SEGMENT_BYTES, TICK_MS } from '../../base/limits.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { ClusterLayout } from './cluster-layout.js';
@@ -63,7 +64,7 @@ export interface LoadNodeConfigOptions {
 export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
   const { fileSystem, layout, pid, placement = {} } = options;
   const name = `config/node${pid}.toml`;
-  const ifMissing = `Restore the file. If it is lost, start only the other nodes and run omnikv member replace ${pid}.`;
+  const ifMissing = advice`Restore the file. If it is lost, start only the other nodes, and replace this one: ${replaceNodes(pid)}.`;
   const path = layout.nodeConfigFile(pid);
   const file = readConfigFile({ fileSystem, path, name, ifMissing });
   const omniPaxos = new OmniPaxosConfig(file.options);

@@ -8,10 +8,17 @@
 
 import * as z from 'zod/mini';
 
+import {
+  renderAll,
+  SUPERVISORS,
+  type Advice,
+  type Audience,
+  type Supervision,
+} from '../../base/advice/index.js';
 import { parseJson } from '../../base/json.js';
-import { EXIT, isErrorId } from '../../base/errors.js';
+import { describeError, EXIT, isErrorId } from '../../base/errors.js';
 import type { ErrorId } from '../../base/errors.js';
-import { SUPERVISORS, type Supervision } from '../../base/supervision.js';
+import { ADVICE } from './advice-schema.js';
 
 const COUNT = z.int().check(z.gte(0));
 const PID = z.int().check(z.gte(1));
@@ -54,6 +61,7 @@ const FAILURE_FILE = z.object({
   message: TEXT,
   exit: z.catch(z.number(), EXIT.failed),
   suggestions: z.catch(z.array(TEXT), []),
+  advice: z.catch(z.optional(z.array(ADVICE)), undefined),
 });
 
 const SUPERVISOR_FILE = z.object({
@@ -61,6 +69,7 @@ const SUPERVISOR_FILE = z.object({
   // The name becomes a word of commands that the user is advised to run.
   name: z.string().check(z.regex(/^[\w@.-]+$/)),
   namespace: z.catch(z.optional(z.string().check(z.regex(/^[a-z0-9-]+$/))), undefined),
+  containerId: z.catch(z.optional(z.string().check(z.regex(/^[0-9a-f]+$/))), undefined),
   hasMembers: z.catch(z.boolean(), false),
   pid: PID,
 });
@@ -76,7 +85,19 @@ export interface FailureFile {
   readonly code: ErrorId;
   readonly message: string;
   readonly exit: number;
+  /** The advice as text, which is all that releases before 0.7.0 write and read. */
   readonly suggestions: readonly string[];
+  readonly advice?: readonly Advice[] | undefined;
+}
+
+/** `audience` decides the text of the suggestions. A later command words the advice for its own. */
+export function failureFileOf(
+  { code, message }: Pick<FailureFile, 'code' | 'message'>,
+  advice: readonly Advice[],
+  audience?: Audience,
+): FailureFile {
+  const { exit } = describeError(code);
+  return { code, message, exit, suggestions: renderAll(advice, audience), advice };
 }
 
 export function encodeRunDirectoryFile(

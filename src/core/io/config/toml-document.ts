@@ -8,6 +8,7 @@
 
 import toml from '@iarna/toml';
 
+import type { Advice } from '../../base/advice/index.js';
 import { OmnikvError } from '../../base/errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { systemError } from '../../base/system-error.js';
@@ -103,7 +104,7 @@ export interface ReadTomlOptions {
   /** How messages name the file; default: `path`. */
   readonly name?: string | undefined;
   /** The advice to show if the file does not exist. */
-  readonly ifMissing?: string;
+  readonly ifMissing?: Advice;
 }
 
 /** Throws `OMNIKV_INVALID_CONFIG`, or `OMNIKV_IO` if the file cannot be read. */

@@ -5,6 +5,7 @@
 
 import { hkdfSync, randomBytes } from 'node:crypto';
 
+import { advice, omnikv } from '../../base/advice/index.js';
 import { OmnikvError } from '../../base/errors.js';
 
 /** The name under which the TLS handshake presents the key. */
@@ -25,6 +26,6 @@ export function keyOfToken(token: string): Uint8Array {
     return new Uint8Array(hkdfSync('sha256', secret, 'omnikv founding', '', SECRET_BYTES));
   }
   throw new OmnikvError('OMNIKV_USAGE', 'a token has 32 to 1024 ASCII characters and no spaces', {
-    suggestions: ['omnikv token prints a new one. Give the same token to every node.'],
+    suggestions: [advice`${omnikv`token`} prints a new one. Give the same token to every node.`],
   });
 }

@@ -1,9 +1,9 @@
 /** Finds out what supervises `omnikv run`, from the traces that each leaves in the process. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
-import type { Supervision } from '../../base/supervision.js';
+import type { SupervisedAudience, Supervision } from '../../base/advice/index.js';
 import { readServiceUnit } from './linux/service-unit.js';
 
 export function detectSupervision(hasMembers: boolean, pid?: number): Supervision {
@@ -21,5 +21,37 @@ export function detectSupervision(hasMembers: boolean, pid?: number): Supervisio
     return { ...node, supervisor: 'kubernetes', name, namespace };
   }
   const isContainer = process.pid === 1 || (process.ppid === 1 && existsSync('/.dockerenv'));
-  return { ...node, supervisor: isContainer ? 'container' : 'other', name };
+  if (!isContainer) return { ...node, supervisor: 'other', name };
+  return { ...node, supervisor: 'container', name, containerId: readContainerId() };
+}
+
+/** Docker and Podman mount a file from a directory that is named after the container. */
+function readContainerId(): string | undefined {
+  try {
+    const mounts = readFileSync('/proc/self/mountinfo', 'utf8');
+    return /containers\/([0-9a-f]{12})[0-9a-f]{52}\/\S* \/etc\/hostname /.exec(mounts)?.[1];
+  } catch {
+    return undefined;
+  }
+}
+
+/** The reader of a node's output. Under systemd, that is an admin in another account. */
+export function nodeAudience(supervision: Supervision, directory: string): SupervisedAudience {
+  const { USER: user } = process.env;
+  if (supervision.supervisor !== 'systemd' || user === undefined) return supervision;
+  return { ...supervision, user, cluster: ['--dir', directory] };
+}
+
+/** The reader of a node's last words. */
+export function exitAudience(supervision: Supervision, directory: string): SupervisedAudience {
+  return { ...nodeAudience(supervision, directory), hasExited: true };
+}
+
+/**
+ * The reader of a command's output, who types the next command as the last one: with sudo, unless
+ * sudo has only opened a shell.
+ */
+export function commandAudience(supervision: Supervision, directory: string): SupervisedAudience {
+  const isUnderSudo = process.env.SUDO_COMMAND?.includes(' ') === true;
+  return isUnderSudo ? nodeAudience(supervision, directory) : supervision;
 }

@@ -8,6 +8,7 @@
  * and reports it.
  */
 
+import { omnikv, showLogs } from '../../base/advice/index.js';
 import { OmnikvError } from '../../base/errors.js';
 import { DEFAULT_START_TIMEOUT_MS } from '../../base/limits.js';
 import { nowMs, sleep } from '../../io/platform/node/real-time.js';
@@ -104,7 +105,7 @@ async function laneCountOf(cluster: LocalCluster, atOnce: ChaosOptions['atOnce']
   const laneCount = nodeCount - needed;
   if (laneCount > 0) return laneCount;
   const message = `a cluster of ${nodeCount} loses its quorum if any node fails`;
-  throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv chaos --quorum-loss'] });
+  throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [omnikv`chaos --quorum-loss`] });
 }
 
 class Chaos {
@@ -282,7 +283,7 @@ class Chaos {
       'OMNIKV_NODE_EXITED',
       `node ${pid} exited unexpectedly ${when}${cause}`,
       {
-        suggestions: [`omnikv logs ${pid}`],
+        suggestions: [showLogs(pid)],
       },
     );
   }

@@ -8,6 +8,7 @@
 
 import { existsSync } from 'node:fs';
 
+import { omnikv } from '../../base/advice/index.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { withCliLock } from './directory/cli-lock.js';
@@ -83,6 +84,6 @@ async function requireStillStopped(cluster: Cluster): Promise<void> {
   if (live.length === 0 && clusterId === cluster.clusterId) return;
   const what = live.length === 0 ? 'another cluster was created here' : 'nodes were started';
   throw new OmnikvError('OMNIKV_CLUSTER_RUNNING', `${what} meanwhile, and nothing was removed`, {
-    suggestions: ['omnikv status', 'omnikv destroy --yes'],
+    suggestions: [omnikv`status`, omnikv`destroy --yes`],
   });
 }

@@ -1,5 +1,6 @@
 /** Lets retired nodes run again, if the restore that replaced their cluster was a mistake (D48). */
 
+import { advice, elsewhere, omnikv } from '../../base/advice/index.js';
 import { OmnikvError } from '../../base/errors.js';
 import { encodeSuccessorsFile, readSuccessorsFile } from '../../io/config/successors-file.js';
 import { writeFileAtomically } from './directory/cluster-files.js';
@@ -16,7 +17,9 @@ export function ignoreSuccessor(
     const message =
       '--ignore-successor needs the id of the restored cluster, which has 32 hexadecimal digits';
     throw new OmnikvError('OMNIKV_USAGE', message, {
-      suggestions: ['omnikv status on the host of a retired node shows that id.'],
+      suggestions: [
+        advice`${elsewhere(omnikv`status`)} on the host of a retired node shows that id.`,
+      ],
     });
   }
   const { fileSystem, layout } = cluster;

@@ -30,7 +30,7 @@ export { joinCluster, rejoinIfPassedOver, type JoinReport } from './join-cluster
 export { localProvisioner, NO_PROVISIONER } from './local-members.js';
 export { runInForeground } from './processes/foreground.js';
 export { manage, openCluster, type LocalCluster } from './processes/local-cluster.js';
-export { supervisionOf } from './processes/node-process.js';
+export { supervisedAudienceOf } from './processes/node-process.js';
 export { pauseNodes, type PauseReport } from './processes/pause-nodes.js';
 export { recoverNodes, type RecoverReport } from './processes/recover-nodes.js';
 export { checkRestart, restartNodes } from './processes/restart-nodes.js';

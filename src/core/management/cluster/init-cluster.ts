@@ -10,6 +10,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 
+import { advice, omnikv, startNodes, type CommandAction } from '../../base/advice/index.js';
 import {
   authorityFiles,
   ensureAuthority,
@@ -27,7 +28,7 @@ import {
   readTemplate,
   type StorageSettings,
 } from '../../io/config/templates.js';
-import { OmnikvError } from '../../base/errors.js';
+import { adviceOf, OmnikvError } from '../../base/errors.js';
 import { MAX_INIT_NODES } from '../../base/limits.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { nodeRandom } from '../../io/platform/node/node-random.js';
@@ -82,7 +83,7 @@ export interface InitClusterOptions {
   /** Writes `config/redis.toml`, unless it exists, so that `start` runs a Redis gateway. */
   readonly hasRedis?: boolean | undefined;
   /** The command that the user typed, for use in suggestions. Default: `omnikv init`. */
-  readonly typed?: string | undefined;
+  readonly typed?: CommandAction | undefined;
 }
 
 export interface InitReport {
@@ -95,12 +96,14 @@ export interface InitReport {
 
 /** Throws `OMNIKV_CLUSTER_EXISTS`, `OMNIKV_CLUSTER_RUNNING`, `OMNIKV_USAGE`, `OMNIKV_IO`. */
 export async function initCluster(options: InitClusterOptions): Promise<InitReport> {
-  const { nodeCount, typed = 'omnikv init' } = options;
+  const { nodeCount, typed = omnikv`init` } = options;
   const environment: ClusterEnvironment = options.environment ?? socketSurroundings();
   requireSystem(environment.platform);
   if (!Number.isInteger(nodeCount) || nodeCount < 1 || nodeCount > MAX_INIT_NODES) {
     const message = `a cluster has 1 to ${MAX_INIT_NODES} nodes, not ${nodeCount}`;
-    throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`${typed} --nodes 3`] });
+    throw new OmnikvError('OMNIKV_USAGE', message, {
+      suggestions: [omnikv`${typed.words} --nodes 3`],
+    });
   }
   // Reject a port that is too high before any file is written.
   if (options.network !== undefined) withPortOffset(options.network, nodeCount - 1);
@@ -144,7 +147,7 @@ export async function addGateway(
   const pids = layout.pids();
   if (options.network !== undefined || (options.nodeCount ?? pids.length) !== pids.length) {
     const message = `${layout.directory} is already a cluster, whose nodes --nodes and --listen cannot change`;
-    const suggestions = ['omnikv init --redis adds only the gateway, and keeps the data'];
+    const suggestions = [advice`${omnikv`init --redis`} adds only the gateway, and keeps the data`];
     throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, { suggestions });
   }
   const cluster = { layout, clusterId, pids, environment: socketSurroundings(), fileSystem };
@@ -165,7 +168,7 @@ export async function initIfEmpty(directory: string): Promise<InitReport | undef
   if (names.some((name) => !name.startsWith('.'))) {
     requireNoCluster(
       { layout: new ClusterLayout({ directory, fileSystem }), fileSystem },
-      'omnikv init',
+      omnikv`init`,
     );
     return undefined;
   }
@@ -227,14 +230,15 @@ function configureGateway(cluster: Cluster): boolean {
 /** Adds the location of the old data to an error, so that the user can still find it. */
 function withOldData(error: unknown, movedTo: string): unknown {
   if (!(error instanceof OmnikvError)) return error;
-  const { code, message, suggestions } = error;
+  const { code, message } = error;
+  const suggestions = adviceOf(error);
   const cause = error;
   return new OmnikvError(code, `${message}; the old data is in ${movedTo}`, { suggestions, cause });
 }
 
 function requireNoCluster(
   { layout, fileSystem }: Pick<Cluster, 'layout' | 'fileSystem'>,
-  typed: string,
+  typed: CommandAction,
 ): void {
   const found = findRemains(layout, fileSystem);
   const isCluster = reading(layout.clusterFile, () => statusOf(fileSystem, layout.clusterFile));
@@ -242,8 +246,8 @@ function requireNoCluster(
     const message = `${layout.directory} is already a cluster (format ${CLUSTER_FORMAT}, nodes ${layout.pids().join(', ')})`;
     throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, {
       suggestions: [
-        'omnikv start',
-        `${typed} --force moves its data aside and creates a new cluster`,
+        startNodes(),
+        advice`${omnikv`${typed.words} --force`} moves its data aside and creates a new cluster`,
       ],
     });
   }
@@ -253,7 +257,11 @@ function requireNoCluster(
   throw new OmnikvError(
     'OMNIKV_CLUSTER_EXISTS',
     `${layout.directory} holds ${found.join(', ')}, left by an earlier cluster or an interrupted init`,
-    { suggestions: [`${typed} --force moves them aside and creates a new cluster`] },
+    {
+      suggestions: [
+        advice`${omnikv`${typed.words} --force`} moves them aside and creates a new cluster`,
+      ],
+    },
   );
 }
 

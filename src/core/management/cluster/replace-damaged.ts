@@ -12,14 +12,19 @@
 
 import { existsSync } from 'node:fs';
 
+import { replaceLostData, type Advice } from '../../base/advice/index.js';
 import { formatEndpoint } from '../../base/endpoint.js';
-import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
+import { adviceOf, errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import { DISK_RESERVE_SEGMENTS } from '../../base/limits.js';
 import type { Welcome } from '../../io/certificates/index.js';
 import { readClusterConfig } from '../../io/config/cluster-config.js';
 import { loadNodeConfig, type NodeConfig } from '../../io/config/node-config.js';
 import { placementOf } from '../../io/config/placement.js';
-import { encodeRunDirectoryFile, parseFailureFile } from '../../io/config/run-file.js';
+import {
+  encodeRunDirectoryFile,
+  failureFileOf,
+  parseFailureFile,
+} from '../../io/config/run-file.js';
 import { readSuccessorsFile } from '../../io/config/successors-file.js';
 import {
   answerCodec,
@@ -141,8 +146,7 @@ async function findDamage(
 function notReplaced(damage: string, reason: string, advice: string): OmnikvError {
   const message = `${damage}; the node does not replace itself: ${reason}`;
   return new OmnikvError('OMNIKV_CORRUPT_DATA', message, {
-    // `fitSuggestions` turns the last sentence into the steps for the supervisor.
-    suggestions: [advice, 'Replace this node with a new one.'],
+    suggestions: [advice, replaceLostData()],
   });
 }
 
@@ -276,15 +280,15 @@ class WaitingDamagedNode implements WaitingNode {
     const advice =
       'The files are unchanged, and may hold writes that the others lack. Keep a copy.';
     const error = notReplaced(damage, reason, advice);
-    this.#recordFailure(error.message, error.suggestions);
+    this.#recordFailure(error.message, adviceOf(error));
     return error;
   }
 
   /** `status` and `why` on this host show the file. */
-  #recordFailure(message: string, suggestions: readonly string[]): void {
+  #recordFailure(message: string, suggestions: readonly Advice[]): void {
     const { cluster, own } = this.#finding;
     const code = 'OMNIKV_CORRUPT_DATA';
-    const bytes = encodeRunDirectoryFile({ code, message, exit: EXIT.corrupt, suggestions });
+    const bytes = encodeRunDirectoryFile(failureFileOf({ code, message }, suggestions));
     try {
       writeFileAtomically(cluster.fileSystem, cluster.layout.failureFile(own.pid), bytes);
     } catch (error) {

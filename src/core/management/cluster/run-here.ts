@@ -8,13 +8,14 @@
 
 import { createRequire } from 'node:module';
 
+import { omnikv, stopNodes } from '../../base/advice/index.js';
 import type { PlacementFlags } from '../../io/config/placement.js';
 import type { RedisConfig } from '../../io/config/redis-config.js';
 import { formatEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 import type { Logger } from '../../io/platform/ports/index.js';
-import type { GatewayCompanion } from '../../base/supervision.js';
+import type { GatewayCompanion } from '../../base/gateway-companion.js';
 import { ensureDirectory } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
@@ -115,7 +116,7 @@ function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number 
   if (chosen !== undefined && pids.includes(chosen)) return chosen;
   const problem = pid === undefined ? 'name the node to run' : `node ${pid} is not one of them`;
   const message = `${layout.directory} holds the nodes ${pids.join(', ')}: ${problem}`;
-  throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`omnikv run ${pids[0]}`] });
+  throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [omnikv`run ${pids[0]!}`] });
 }
 
 /** The file decides where a node listens, so a volume of another node must not go unnoticed. */
@@ -147,7 +148,7 @@ async function prepare(cluster: Cluster, pid: number): Promise<void> {
   const own = nodes.find((node) => node.pid === pid)?.process;
   if (own !== undefined && isLive(own)) {
     const message = `node ${pid} is already running (process ${own.osPid})`;
-    throw new OmnikvError('OMNIKV_DATA_IN_USE', message, { suggestions: [`omnikv stop ${pid}`] });
+    throw new OmnikvError('OMNIKV_DATA_IN_USE', message, { suggestions: [stopNodes(pid)] });
   }
   const isAnyNodeRunning = nodes.some(({ process }) => process.kind !== 'down');
   ensureDirectory(fileSystem, layout.runDirectory);

@@ -1,7 +1,8 @@
 /** Converts the arguments, results and errors of `submit` and `read` at the user's boundary. */
 
+import { renderAll } from '../../base/advice/index.js';
 import { wrongCall } from '../client/kv/program-error.js';
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.js';
+import { adviceOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.js';
 import { decodeData, encodeData, type Purpose } from '../../logic/machine/data-codec.js';
 import { isThenable } from '../../logic/machine/machine-state.js';
 import { NotData } from '../../logic/machine/not-data.js';
@@ -54,15 +55,14 @@ export function forCaller(error: unknown, failure: OmnikvError | undefined): unk
     return new UnknownOutcomeError(message, { ...optionsOf(error), cause: failure ?? error.cause });
   }
   const source = failure ?? error;
-  // After its first sentence, this message advises commands that only the store has.
-  const isForStore = source.code === 'OMNIKV_UPGRADE_PENDING';
-  const message = isForStore ? source.message.split('. ')[0]! : source.message;
-  return new OmnikvError(source.code, message, optionsOf(source));
+  return new OmnikvError(source.code, source.message, optionsOf(source));
 }
 
-function optionsOf({ code, suggestions, cause }: OmnikvError) {
-  const step = NEXT_STEPS[code];
-  return { cause, suggestions: step === undefined ? suggestions : [step] };
+function optionsOf(error: OmnikvError) {
+  const step = NEXT_STEPS[error.code];
+  const suggestions =
+    step === undefined ? renderAll(adviceOf(error), { supervisor: 'program' }) : [step];
+  return { cause: error.cause, suggestions };
 }
 
 function encodeNamed(root: string, value: unknown, purpose: Purpose): string {

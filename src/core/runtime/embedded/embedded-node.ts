@@ -305,6 +305,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
         electionTickTimeout,
       }),
       tickMs: TICK_MS,
+      audience: { supervisor: 'program' },
       hasJoined: !(pid in admission.founders),
       storage,
       dataPath: dataPathOf(settings),

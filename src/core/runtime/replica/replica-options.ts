@@ -1,5 +1,6 @@
 /** The options of a replica, and the callbacks through which it reports to its host. */
 
+import type { Audience } from '../../base/advice/index.js';
 import type { Message } from '../../logic/omnipaxos/model/messages.js';
 import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.js';
 import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
@@ -73,6 +74,8 @@ export interface ReplicaOptions {
    * level (its format version) is raised when an operation first needs it.
    */
   readonly versionOf?: (pid: number) => number;
+  /** The reader of the advice in rejections. Default: a user at a shell. */
+  readonly audience?: Audience;
   /**
    * The Unix time, which the leader records in the log for a restore from backup and for a user's
    * machine. Default: 0.

@@ -110,6 +110,7 @@ export class ReplicaParts {
       stateMachine,
       connected: this.connected,
       versionOf,
+      audience: options.audience,
     });
     this.logClock = this.#buildLogClock();
     this.stamps = new Stamps({ consensus, stateMachine, wallMs });

@@ -14,7 +14,6 @@ import { HAND_OVER_TIMEOUT_MS } from '../../base/limits.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import type { Replica } from '../replica/replica.js';
 import type { Refusal, ReplySink } from '../replica/requests/request.js';
-import { fitText, hasAdviceInMessage, type Supervision } from '../../base/supervision.js';
 import type { AcceptedClient } from '../../io/transport/accepted-client.js';
 import type {
   NewInvitation,
@@ -64,8 +63,6 @@ export interface ClientServiceOptions {
   readonly authority?: Pick<NodeAuthority, 'rotate' | 'renewalStatus'> | undefined;
   readonly meter: RequestMeter;
   readonly audit?: AuditLog | undefined;
-  /** Fits the advice in rejections to the way the node runs. */
-  readonly supervision?: Supervision | undefined;
   /** Returns the metrics in the Prometheus text format, with or without other clients' gateways. */
   readonly metrics: (showsOthers: boolean) => string;
   /** Returns why writes are rejected while the node is founding a cluster (M14). */
@@ -339,12 +336,8 @@ export class ClientService {
       const isTooMuch = connection.areAllClogged && sizeOf(body) > LARGE_ANSWER_BYTES;
       if (isTooMuch || connection.isClogged) body = ANSWERS_WAIT;
     }
-    if (body.kind === 'refused') {
-      const { meter, supervision } = this.#options;
-      meter.countRejection(body.code);
-      if (hasAdviceInMessage(body.code))
-        body = { ...body, message: fitText(body.message, supervision) };
-    } else if (body.kind === 'unknown') this.#options.meter.unknownCount += 1;
+    if (body.kind === 'refused') this.#options.meter.countRejection(body.code);
+    else if (body.kind === 'unknown') this.#options.meter.unknownCount += 1;
     if (connection.version < COORDINATION_VERSION) body = forOlderClient(body);
     // An older client cannot decode the role of a user with --no-flush, and lists it as a writer.
     if (body.kind === 'users' && connection.version < RECOVERY_VERSION)

@@ -5,13 +5,22 @@
  * to the log if possible, and the process then exits with the error's status.
  */
 
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
+import { resolve } from 'node:path';
 
+import {
+  forNode,
+  mapActions,
+  type Action,
+  type Advice,
+  type Supervision,
+} from '../../base/advice/index.js';
 import { AssertionError } from '../../base/assert.js';
-import { EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
+import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
 import { systemError } from '../../base/system-error.js';
-import type { FailureFile } from '../../io/config/run-file.js';
+import { failureFileOf, type FailureFile } from '../../io/config/run-file.js';
 import { withOwnerAdvice } from '../../io/platform/node/ownership.js';
+import { exitAudience } from '../../io/platform/supervisor.js';
 
 /** Matches the error codes of system calls; see errno(3). */
 const ERRNO = /^E[A-Z0-9]+$/;
@@ -24,24 +33,43 @@ export interface FatalSinks {
 
 /** Converts an error to the report for the command that started the node. */
 export function toFailure(error: unknown): FailureFile {
-  const { code, message, exit, suggestions } = withOwnerAdvice(toOmnikvError(error));
-  return {
-    code,
-    message: withFullPaths(message),
-    exit,
-    suggestions: suggestions.map(withFullPaths),
-  };
+  const known = withOwnerAdvice(toOmnikvError(error));
+  return failureFileOf(known, adviceOf(known));
 }
 
-/** Makes the node's relative paths absolute, because the user may be in another directory. */
-function withFullPaths(text: string): string {
-  return text.replaceAll(/(?<![\w/.-])(?:data|logs|run)(?=\/node\d)/g, (folder) => {
-    try {
-      return `${realpathSync.native('.')}/${folder}`;
-    } catch {
-      return folder;
-    }
-  });
+export interface ExitingNode {
+  readonly pid: number;
+  readonly directory: string;
+  /** Undefined unless the process is `omnikv run`. */
+  readonly supervision: Supervision | undefined;
+}
+
+/** Fits a failure to the node. Its paths are relative, and the reader may be in another directory. */
+export function describeExit(
+  { code, message, exit }: FailureFile,
+  advice: readonly Advice[],
+  node: ExitingNode | undefined,
+): FailureFile {
+  if (node === undefined) return failureFileOf({ code, message }, advice);
+  const { pid, supervision } = node;
+  const directory = currentPathOf(node.directory);
+  const withFullPath = (action: Action): Action =>
+    'path' in action ? { ...action, path: resolve(directory, action.path) } : action;
+  const isAboutFiles = exit === EXIT.corrupt || exit === EXIT.ioError;
+  return failureFileOf(
+    { code, message: isAboutFiles ? `${message} (in ${directory})` : message },
+    advice.map((item) => mapActions(forNode(item, pid), withFullPath)),
+    supervision && exitAudience(supervision, directory),
+  );
+}
+
+/** A node works in its cluster directory, which may have been moved since it started. */
+function currentPathOf(directory: string): string {
+  try {
+    return existsSync(directory) ? directory : realpathSync.native('.');
+  } catch {
+    return directory;
+  }
 }
 
 function toOmnikvError(error: unknown): OmnikvError {

@@ -7,6 +7,7 @@
  * parent's channel closing, or an error, which stops the process immediately (D17).
  */
 
+import { advice, SHELL, startNodes } from '../../base/advice/index.js';
 import { parseSeeds, readClusterConfig } from '../../io/config/cluster-config.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { loadNodeConfig } from '../../io/config/node-config.js';
@@ -20,15 +21,10 @@ import { setLateFlags } from '../../io/platform/memory/start-flags.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
-import { detectSupervision } from '../../io/platform/supervisor.js';
-import {
-  fitSuggestions,
-  fitText,
-  type GatewayCompanion,
-  type Supervision,
-} from '../../base/supervision.js';
+import { detectSupervision, nodeAudience } from '../../io/platform/supervisor.js';
+import type { GatewayCompanion } from '../../base/gateway-companion.js';
 import { parseServerArguments } from './arguments.js';
-import { FatalHandler } from './fatal.js';
+import { describeExit, FatalHandler, type ExitingNode } from './fatal.js';
 import { serveHealth } from '../../io/transport/port/health-server.js';
 import type { FoundingSettings } from './access/founding-service.js';
 import { notifyWhenReady } from './monitor/systemd.js';
@@ -38,11 +34,10 @@ import { ServerNode } from './server-node.js';
 import { readVersion } from '../../base/package-path.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 
-const START_AGAIN =
-  'Keep the files, check the disk, and run omnikv start. If the files are damaged, the node then replaces itself.';
+const START_AGAIN = advice`Keep the files, check the disk, and run ${startNodes()}. If the files are damaged, the node then replaces itself.`;
 
-/** Undefined unless this process is `omnikv run`. */
-let supervision: Supervision | undefined;
+/** Undefined until the arguments are parsed. */
+let self: ExitingNode | undefined;
 let logger: FileLogger | undefined;
 let runDirectory: RunDirectory | undefined;
 let gateway: GatewayCompanion | undefined;
@@ -68,15 +63,12 @@ const fatal = new FatalHandler({
     if (reported.code === 'OMNIKV_CORRUPT_DATA' && restart !== undefined && !isStopping)
       damage = reported.message;
     const isReplaceable = reported.code === 'OMNIKV_CORRUPT_DATA' && hasOtherHosts;
-    const advice = isReplaceable ? [START_AGAIN] : fitSuggestions(reported, supervision);
-    const fitted = advice.map((text) => {
-      return fitText(text, supervision).replaceAll(/\bNODE\b/g, String(supervision?.pid ?? 'NODE'));
-    });
-    const failure = { ...reported, suggestions: fitted };
+    const given = isReplaceable ? [START_AGAIN] : (reported.advice ?? []);
+    const failure = describeExit(reported, given, self);
     process.stderr.write(`${failure.code}: ${failure.message}\n`);
     // Without a command that waits for the node, nothing else would show the advice.
-    if (supervision !== undefined && damage === undefined)
-      for (const line of fitted) process.stderr.write(`  ${line}\n`);
+    if (self?.supervision !== undefined && damage === undefined)
+      for (const line of failure.suggestions) process.stderr.write(`  ${line}\n`);
     logger?.error('fatal', { code: failure.code, exit: failure.exit, error });
     logger?.flushNow();
     runDirectory?.writeFailure(failure);
@@ -92,12 +84,20 @@ const fatal = new FatalHandler({
   },
 });
 
+/** A foreground node must not outlive the command that started it (S4). */
+function stopWithParent(): void {
+  process.on('disconnect', () => {
+    if (!isStopping) stop('parent gone');
+  });
+}
+
 async function run(): Promise<void> {
   const args = parseServerArguments(process.argv.slice(2));
   const { directory, pid, isSupervised } = args;
   const founding = args.members && takeFounding(args.members);
   hasOtherHosts = (founding?.members.length ?? 0) > 1;
-  if (isSupervised) supervision = detectSupervision(founding !== undefined, pid);
+  const supervision = isSupervised ? detectSupervision(founding !== undefined, pid) : undefined;
+  self = { pid, directory, supervision };
   // `omnikv run` has already started the threads that write the log, and its supervisor decides
   // what it inherits.
   if (!isSupervised) isolateSpawnedProcess();
@@ -105,12 +105,7 @@ async function run(): Promise<void> {
   const isRelative = fileSystem.status('.')?.identity === fileSystem.status(directory)?.identity;
   const layout = new ClusterLayout({ directory, fileSystem, isRelative });
   requireOwner(layout, [pid]);
-  // A foreground node must not outlive the command that started it (S4).
-  if (args.hasParentChannel) {
-    process.on('disconnect', () => {
-      if (!isStopping) stop('parent gone');
-    });
-  }
+  if (args.hasParentChannel) stopWithParent();
   runDirectory = new RunDirectory(layout, pid);
   runDirectory.removeFailure();
   runDirectory.recordSupervision(supervision);
@@ -139,7 +134,7 @@ async function run(): Promise<void> {
     onFatal: fatal.end,
     founding,
     replacedAtMs: args.replacedAtMs,
-    supervision,
+    audience: supervision ? nodeAudience(supervision, directory) : SHELL,
     seeds: [
       ...(args.members ?? []).map((member) => parseTcpEndpoint(member)),
       ...parseSeeds(seeds, layout.clusterFile),

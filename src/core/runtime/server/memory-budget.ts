@@ -1,6 +1,6 @@
 /** Derives how much memory the state may take from the limits of this process, and from what it holds (R12, R13). */
 
-import { fitText, HEAP_SETTING, type Supervision } from '../../base/supervision.js';
+import { RAISE_HEAP, renderAdvice, type Audience } from '../../base/advice/index.js';
 import { HeldMemory, type MemoryPorts } from '../../io/platform/memory/held-memory.js';
 import {
   CEILING_SHARE,
@@ -34,7 +34,7 @@ export interface NodeMemoryOptions {
   readonly isHere: (pid: number) => boolean;
   readonly hasGateway: () => boolean;
   readonly dataBytes: () => number;
-  readonly supervision?: Supervision | undefined;
+  readonly audience?: Audience | undefined;
 }
 
 export class NodeMemory {
@@ -48,7 +48,7 @@ export class NodeMemory {
   constructor(options: NodeMemoryOptions, limits = readProcessMemory(), ports?: MemoryPorts) {
     this.#options = options;
     this.#limits = limits;
-    this.#heapSetting = fitText(HEAP_SETTING, options.supervision);
+    this.#heapSetting = renderAdvice(RAISE_HEAP, options.audience);
     this.held = new HeldMemory(
       {
         ceilingBytes: () => CEILING_SHARE * this.#shareBytes(),

@@ -7,6 +7,7 @@
  * overlaps with its replacement (D20, N3). The owner also decides where `socketServer` listens.
  */
 
+import type { Audience } from '../../base/advice/index.js';
 import type { OmniPaxosConfig } from '../../io/config/omnipaxos-config.js';
 import type { Endpoint } from '../../base/endpoint.js';
 import type { Credentials } from '../../base/identity.js';
@@ -69,6 +70,8 @@ export interface NodeHostOptions {
   readonly clusterId: string;
   readonly protocol: OmniPaxosConfig;
   readonly tickMs: number;
+  /** The reader of the advice in this node's rejections. */
+  readonly audience: Audience;
   /** Whether the node was added to a running cluster, as opposed to being an initial member. */
   readonly hasJoined: boolean;
   readonly storage: PersistentStorage<Uint8Array>;
@@ -208,6 +211,7 @@ export class NodeHost {
       snapshots: { store: storage.snapshots, clusterId: this.#options.clusterId },
       firstRelayId: Math.floor(nodeRandom.fraction() * 2 ** 48),
       versionOf: (peer) => this.links.versionOf(peer),
+      audience: this.#options.audience,
       wallMs: () => Date.now(),
       downtime: this.#downtimePorts(),
       leaderReturn: DEFAULT_RETURN_TIMING,

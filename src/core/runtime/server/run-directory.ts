@@ -9,6 +9,7 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 
+import type { Supervision } from '../../base/advice/index.js';
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
 import {
   encodeRunDirectoryFile,
@@ -16,7 +17,6 @@ import {
   type RunFile,
 } from '../../io/config/run-file.js';
 import { encodeSocketPointer, type SocketPointer } from '../../io/config/socket-pointer.js';
-import type { Supervision } from '../../base/supervision.js';
 
 export class RunDirectory {
   readonly #layout: ClusterLayout;

@@ -8,6 +8,7 @@
  * releases the lock last (D20), so that a stopping node never overlaps with its replacement (N3).
  */
 
+import type { Audience } from '../../base/advice/index.js';
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { residentBytes } from '../../io/platform/node/resident-bytes.js';
 import type { NodeConfig } from '../../io/config/node-config.js';
@@ -28,7 +29,6 @@ import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
 import { LoopDelay } from '../replica/loop-delay.js';
 import type { Replica } from '../replica/replica.js';
 import { readMembershipFile, type PersistentStorage } from '../../io/storage/index.js';
-import { fitText, type Supervision } from '../../base/supervision.js';
 import { tlsHandshakeLimit } from '../../io/transport/connection-limits.js';
 import type { PskService } from '../../io/transport/port/psk-service.js';
 import type { NodeStatus, RecoveredStatus, StoreStatus } from '../../logic/wire/node-status.js';
@@ -82,7 +82,7 @@ export interface ServerNodeOptions {
   /** The Unix time at which this node replaced a damaged one in its directory. */
   readonly replacedAtMs?: number | undefined;
   /** Set if the node was started with `omnikv run`. */
-  readonly supervision: Supervision | undefined;
+  readonly audience: Audience;
   /** Where to look for peers that do not answer at their known addresses. */
   readonly seeds: readonly TcpEndpoint[];
 }
@@ -139,7 +139,6 @@ export class ServerNode {
       fileSystem: nodeFileSystem,
       layout,
       pid: config.omniPaxos.pid,
-      supervision: options.supervision,
       logger,
     });
     const syncDurations = new Histogram();
@@ -287,13 +286,13 @@ export class ServerNode {
   }
 
   #buildMemory(): NodeMemory {
-    const { layout, supervision } = this.#options;
+    const { layout } = this.#options;
     return new NodeMemory({
+      audience: this.#options.audience,
       members: () => this.#replica.configuration?.members,
       isHere: (member) => nodeFileSystem.status(layout.nodeDataDirectory(member)) !== undefined,
       hasGateway: () => this.gateway.isExpected,
       dataBytes: () => this.#stateMachine.memoryUse.totalBytes,
-      supervision,
     });
   }
 
@@ -312,6 +311,7 @@ export class ServerNode {
       countsDowntime: config.countsDowntime !== false,
       stateMachine: this.#stateMachine,
       memoryBudget: this.#memory.budget,
+      audience: this.#options.audience,
       socketPath: layout.socketPath(pid),
       hasPort: config.network !== undefined,
       endpointOf: (peer) => this.access.endpointOf(peer) ?? this.#watchdog.endpointOf(peer),
@@ -326,7 +326,6 @@ export class ServerNode {
       },
       services: {
         meter: this.#requests,
-        supervision: this.#options.supervision,
         metrics: (showsOthers) => this.monitor.metrics(showsOthers),
         gateways: this.#reportedGateways,
         traffic: this.#traffic,
@@ -638,7 +637,7 @@ export class ServerNode {
   }
 
   #describeWarnings(seesAll: boolean): string[] {
-    const { replacedAtMs, supervision } = this.#options;
+    const { replacedAtMs } = this.#options;
     const whyNotListening = this.#network?.whyWaiting;
     const damagedPeers = this.#damage?.damagedPeers ?? [];
     return [
@@ -646,7 +645,7 @@ export class ServerNode {
       ...(this.#succession?.warnings ?? []),
       ...damageWarnings({ replacedAtMs, damagedPeers, nowMs: Date.now() }),
       ...(seesAll ? this.#lockouts.warnings() : []),
-      ...this.#replica.warnings.map((text) => fitText(text, supervision)),
+      ...this.#replica.warnings,
     ];
   }
 

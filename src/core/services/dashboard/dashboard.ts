@@ -19,7 +19,7 @@ import { isRemote, type ReachedCluster } from '../../management/cluster/index.js
 import { allPids, watchCluster } from '../../management/admin/index.js';
 import type { Past } from '../../management/admin/events/past-events.js';
 import { formatEndpoint } from '../../base/endpoint.js';
-import { OmnikvError } from '../../base/errors.js';
+import { adviceOf, OmnikvError } from '../../base/errors.js';
 import {
   clusterExchange,
   errorOfRejection,
@@ -276,7 +276,7 @@ async function clusterAnswer(reading: Promise<unknown>): Promise<Answer> {
   } catch (error) {
     if (error instanceof RejectionError) throw errorOfRejection('cannot read the keys', error);
     if (!(error instanceof OmnikvError)) throw error;
-    throw new HttpError(503, error.code, error.message, { suggestions: error.suggestions });
+    throw new HttpError(503, error.code, error.message, { suggestions: adviceOf(error) });
   }
 }
 

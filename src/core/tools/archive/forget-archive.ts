@@ -1,5 +1,6 @@
 /** Makes the nodes forget archives that an admin has given up. */
 
+import { advice, omnikv, type Advice } from '../../base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { printable } from '../../base/text.js';
 import type { NodeStatus, ReportedArchive } from '../../logic/wire/node-status.js';
@@ -69,10 +70,10 @@ async function drop(client: Sender, pids: readonly number[], id: string | undefi
   return (await Promise.all(pids.map(tell))).flat();
 }
 
-function adviseForgetting({ id, location }: ReportedArchive): string {
+function adviseForgetting({ id, location }: ReportedArchive): Advice {
   const what =
     location === undefined
       ? 'the archive of an older archiver'
       : printable(`${location.path}, written from ${location.host}`);
-  return `omnikv backup ${id} --no-archive forgets ${what}.`;
+  return advice`${omnikv`backup ${id} --no-archive`} forgets ${what}.`;
 }

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { advice, omnikv } from '../../base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
@@ -87,7 +88,7 @@ export async function findFlushAt(
     const message = `entry ${idx} is in a gap of the archive, so it is not known which databases it changed`;
     throw new OmnikvError('OMNIKV_NOT_ARCHIVED', message, {
       suggestions: [
-        'omnikv import --replace goes back to the state before it, in the databases that you select.',
+        advice`${omnikv`import ARCHIVE --replace`} goes back to the state before it, in the databases that you select.`,
       ],
     });
   }

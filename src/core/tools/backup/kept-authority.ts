@@ -51,7 +51,7 @@ export function checkKeptAuthority(options: KeptAuthorityOptions): KeptAuthority
     const message = `--keep-authority names the authority "${name}", which a rotation has retired; former hosts may have its key`;
     throw new OmnikvError('OMNIKV_NO_CREDENTIALS', message, {
       suggestions: [
-        'Name a copy of tls/ from after omnikv authority finish.',
+        'Name a copy of tls/ that was made after the last rotation had finished.',
         'Omit --keep-authority to get a new authority.',
       ],
     });

@@ -8,6 +8,7 @@
 
 import { dirname, join } from 'node:path';
 
+import { advice, omnikv, stopNodes, type Advice } from '../../base/advice/index.js';
 import { crc32 } from '../../base/codec/checksum.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { adviceForDirectory } from '../files/index.js';
@@ -232,8 +233,8 @@ async function refuseRunning(path: string): Promise<void> {
   if (status.kind !== 'directory') {
     throw new OmnikvError('OMNIKV_DATA_MISSING', `${path} is a file, not a data directory`, {
       suggestions: [
-        'omnikv restore FILE, without --from, reads a backup',
-        'omnikv import FILE reads an export',
+        advice`${omnikv`restore FILE`}, without --from, reads a backup`,
+        advice`${omnikv`import FILE`} reads an export`,
       ],
     });
   }
@@ -241,8 +242,8 @@ async function refuseRunning(path: string): Promise<void> {
   if (!held.isHeld(status.identity)) return;
   throw new OmnikvError('OMNIKV_DATA_IN_USE', `${path}: its node runs`, {
     suggestions: [
-      'omnikv backup FILE saves a cluster that works.',
-      'omnikv stop ends the node, if its cluster is lost.',
+      advice`${omnikv`backup FILE`} saves a cluster that works.`,
+      advice`If its cluster is lost, stop the node with ${stopNodes()}.`,
     ],
   });
 }
@@ -256,7 +257,7 @@ function identityOf(path: string): DirectoryIdentity {
   }
 }
 
-function noNode(message: string, advice?: readonly string[]): OmnikvError {
+function noNode(message: string, advice?: readonly Advice[]): OmnikvError {
   return new OmnikvError('OMNIKV_DATA_MISSING', message, {
     suggestions: advice ?? [
       'Name the data directory of a cluster, or of one node, such as data/node1.',

@@ -3,6 +3,7 @@
  * one chunk of the file, such as the head or a batch of keys.
  */
 
+import { advice, omnikv } from '../../base/advice/index.js';
 import type { ProtocolError } from '../../base/codec/decoded.js';
 import { OmnikvError } from '../../base/errors.js';
 import type { FileHandle, FileSystem } from '../../io/platform/ports/index.js';
@@ -66,7 +67,7 @@ function notWhole(path: string, position: number, isShort: boolean): OmnikvError
       `${path} is neither an omnikv backup nor a snapshot`,
       {
         suggestions: [
-          'Name a backup; omnikv import FILE reads exports and JSON, CSV and .env files.',
+          advice`Name a backup; ${omnikv`import FILE`} reads exports and JSON, CSV and .env files.`,
         ],
       },
     );

@@ -7,6 +7,7 @@
  * every earlier restore of the same backup (D39).
  */
 
+import type { CommandAction } from '../../base/advice/index.js';
 import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
 import { initCluster, type InitReport } from '../../management/cluster/init-cluster.js';
 import { formatEndpoint } from '../../base/endpoint.js';
@@ -59,7 +60,7 @@ export interface RestoreOptions extends ReplacementOptions, KeptAuthorityOptions
   /** Lets `start` run a Redis gateway, as for `initCluster`. */
   readonly hasRedis?: boolean | undefined;
   /** The command as a user would type it, for suggestions in errors. */
-  readonly typed: string;
+  readonly typed: CommandAction;
   readonly signal?: AbortSignal | undefined;
   /** The wall clock. Default: `Date.now()`. */
   readonly nowMs?: number;

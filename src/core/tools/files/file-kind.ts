@@ -3,15 +3,15 @@
  * name the command that reads it.
  */
 
+import { advice, omnikv, type Advice } from '../../base/advice/index.js';
 import { OmnikvError, type ErrorId } from '../../base/errors.js';
-import { shellQuote } from '../../base/text.js';
 import { APPEND_ONLY_ADVICE, nameOfInput, type Input } from './input.js';
 
 interface KindEntry {
   /** Matches the first bytes, read as Latin-1. */
   readonly signature: RegExp;
   readonly what: string;
-  readonly advice: (file: string) => readonly string[];
+  readonly advice: (file: string) => readonly Advice[];
 }
 
 const HEAD_BYTES = 512;
@@ -23,8 +23,8 @@ const KINDS = {
     signature: /^[^]{4}[\x01\x0c\x14]\0\0\0[^]{24,288}OMNIKVSN/,
     what: 'a backup',
     advice: (file) => [
-      `omnikv restore ${file} creates a new cluster from it`,
-      `omnikv import ${file} adds its keys to a running cluster`,
+      advice`${omnikv`restore ${file}`} creates a new cluster from it`,
+      advice`${omnikv`import ${file}`} adds its keys to a running cluster`,
     ],
   },
   encrypted: {
@@ -41,20 +41,20 @@ const KINDS = {
     signature: /^OMNIKV(?:SG|ID)/,
     what: "a log segment or another file from a node's data directory",
     advice: () => [
-      'omnikv restore --from DIR creates a cluster from the whole data directory',
-      'omnikv entries NODE prints the log of a node',
+      advice`${omnikv`restore --from DIR`} creates a cluster from the whole data directory`,
+      advice`${omnikv`entries NODE`} prints the log of a node`,
     ],
   },
   history: {
     signature: /^(?:\xef\xbb\xbf)?\s*\{[^\n]*"format"\s*:\s*"omnikv-history"/,
     what: 'a recorded history',
-    advice: (file) => [`omnikv check ${file}`],
+    advice: (file) => [omnikv`check ${file}`],
   },
   spreadsheet: {
     signature:
       /^PK\x03\x04[^]*(?:\[Content_Types\]|_rels\/|docProps\/|xl\/|opendocument)|^\xd0\xcf\x11\xe0/,
     what: 'a spreadsheet or another office document',
-    advice: () => ['Save it as CSV (UTF-8), then run omnikv import on that file.'],
+    advice: () => [advice`Save it as CSV (UTF-8), then run ${omnikv`import`} on that file.`],
   },
   archive: {
     signature:
@@ -62,18 +62,18 @@ const KINDS = {
     what: 'an archive (tar, zip, 7z, xz, bzip2, zstd or nested gzip)',
     advice: () => [
       'Unpack it first: omnikv decompresses only gzip.',
-      'omnikv restore reads a backup, omnikv restore --from a data directory, omnikv import an export',
+      advice`${omnikv`restore FILE`} reads a backup, ${omnikv`restore --from DIR`} a data directory, ${omnikv`import FILE`} an export`,
     ],
   },
   etcdDatabase: {
     signature: /^\0{8}[^]{8}\xed\xda\x0c\xed/,
     what: 'an etcd snapshot or another bbolt database',
-    advice: () => ["etcdctl get '' --prefix -w json | omnikv import"],
+    advice: () => [advice`etcdctl get '' --prefix -w json | ${omnikv`import`}`],
   },
   redisDump: {
     signature: /^(?:REDIS\d{4}|VALKEY\d{3})(?:[\xf1-\xff]|$)/,
     what: 'an RDB file of Redis or Valkey',
-    advice: (file) => [`omnikv import ${file} stores its keys in a running cluster`],
+    advice: (file) => [advice`${omnikv`import ${file}`} stores its keys in a running cluster`],
   },
   redisLog: {
     signature: /^(?:#TS:\d+\r\n)?\*\d+\r\n\$\d+\r\n|^file \S+ seq \d+ type [bhi]\b/,
@@ -83,7 +83,7 @@ const KINDS = {
   export: {
     signature: /^(?:\xef\xbb\xbf)?\s*(?:\{\s*"op"\s*:|key,value\b)/,
     what: 'an export or a list of operations',
-    advice: (file) => [`omnikv import ${file} stores its keys in a running cluster`],
+    advice: (file) => [advice`${omnikv`import ${file}`} stores its keys in a running cluster`],
   },
 } as const satisfies Record<string, KindEntry>;
 
@@ -109,8 +109,8 @@ export async function rejectOtherKind(
 ): Promise<void> {
   const kind = await kindOfInput(input, expected);
   if (kind === undefined || kind === expected) return;
-  const { what, advice }: KindEntry = KINDS[kind];
-  const file = input.sizeBytes === undefined ? 'FILE' : shellQuote(input.path);
-  const message = `${nameOfInput(input.path)} is ${what}, which this command does not read`;
-  throw new OmnikvError(code, message, { suggestions: advice(file) });
+  const entry: KindEntry = KINDS[kind];
+  const file = input.sizeBytes === undefined ? 'FILE' : input.path;
+  const message = `${nameOfInput(input.path)} is ${entry.what}, which this command does not read`;
+  throw new OmnikvError(code, message, { suggestions: entry.advice(file) });
 }

@@ -16,8 +16,8 @@ import { join } from 'node:path';
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 
+import { advice, omnikv, type Advice } from '../../base/advice/index.js';
 import { isError, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
-import { shellQuote } from '../../base/text.js';
 
 const STANDARD_INPUT: ReadonlySet<string> = new Set(['-', '/dev/stdin', '/dev/fd/0']);
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
@@ -53,7 +53,7 @@ export function openRawInput(path: string): Readable {
 export function readError(
   path: string,
   cause: unknown,
-  next: string,
+  next: Advice,
   id: ErrorId = 'OMNIKV_USAGE',
 ): unknown {
   const code = isError(cause) && 'code' in cause ? String(cause.code) : '';
@@ -71,12 +71,12 @@ export function readError(
 }
 
 /** Undefined unless the directory belongs to a cluster or to a Redis. */
-export function adviceForDirectory(path: string): readonly string[] | undefined {
+export function adviceForDirectory(path: string): readonly Advice[] | undefined {
   const has = (name: string): boolean => existsSync(join(path, name));
-  const restore = (data: string): string =>
-    `omnikv restore --from ${shellQuote(data)} creates a cluster from the data of stopped nodes`;
+  const restore = (data: string): Advice =>
+    advice`${omnikv`restore --from ${data}`} creates a cluster from the data of stopped nodes`;
   if (has('config/cluster.toml')) {
-    const exporting = `omnikv export --dir ${shellQuote(path)} prints the keys of this cluster`;
+    const exporting = advice`${omnikv`export --dir ${path}`} prints the keys of this cluster`;
     return [exporting, restore(join(path, 'data'))];
   }
   const isData = ['', ...Array.from('123456789')].some((n) =>
@@ -86,7 +86,7 @@ export function adviceForDirectory(path: string): readonly string[] | undefined 
 }
 
 /** An append-only log is newer than a dump in the same directory. */
-function adviceForRedisDirectory(path: string): readonly string[] | undefined {
+function adviceForRedisDirectory(path: string): readonly Advice[] | undefined {
   let names: readonly string[];
   try {
     names = readdirSync(path);
@@ -98,7 +98,7 @@ function adviceForRedisDirectory(path: string): readonly string[] | undefined {
   }
   const dump = names.find((name) => name.endsWith('.rdb'));
   if (dump === undefined) return undefined;
-  return [`omnikv import ${shellQuote(join(path, dump))} stores the keys of this Redis`];
+  return [advice`${omnikv`import ${join(path, dump)}`} stores the keys of this Redis`];
 }
 
 type Chunks = AsyncIterable<Uint8Array>;
@@ -143,7 +143,7 @@ export class Input implements AsyncIterable<Buffer> {
    * `hint` and `id` are the suggestion and the code of the error for a path that cannot be read.
    * The caller closes the input.
    */
-  constructor(path: string, hint: string, id?: ErrorId, { stream, decrypt }: InputOptions = {}) {
+  constructor(path: string, hint: Advice, id?: ErrorId, { stream, decrypt }: InputOptions = {}) {
     this.path = path;
     this.#explain = (cause) => readError(path, cause, hint, id);
     try {

@@ -5,6 +5,7 @@
 
 import { isUtf8 } from 'node:buffer';
 
+import { advice, omnikv } from '../../base/advice/index.js';
 import type { Value } from '../../logic/kv/model/value.js';
 import { Base64Hint } from './base64-hint.js';
 import { JsonParser, type JsonHandler, type JsonMember, type JsonNode } from './json-parser.js';
@@ -75,7 +76,7 @@ export function readJsonLine(text: string): readonly KeyRecord[] {
       throw new RedisRecordError(
         1,
         'a Redis record cannot be part of a list of operations',
-        'omnikv import --format jsonl reads an export that has Redis keys',
+        advice`${omnikv`import --format jsonl`} reads an export that has Redis keys`,
       );
     },
     note: (note) => {
@@ -204,8 +205,8 @@ class JsonReader implements JsonHandler {
     const condition = unused.find(({ name }) => op !== undefined || /^if[A-Z]/.test(name));
     if (condition !== undefined || (op !== undefined && op.text.toLowerCase() !== '"put"')) {
       const what = op?.text === '"put"' || op === undefined ? quoted(condition!.name) : op.text;
-      const advice = 'omnikv batch runs any operation, written as one JSON object on each line';
-      throw new FormatError(line, `this format holds only plain puts, not ${what}`, advice);
+      const next = advice`${omnikv`batch`} runs any operation, written as one JSON object on each line`;
+      throw new FormatError(line, `this format holds only plain puts, not ${what}`, next);
     }
     const key = keyOf(required(members, keyColumn, line));
     const value = this.#valueOf(required(members, valueColumn, line));

@@ -2,13 +2,14 @@
  * Reads the text output of `omnikv scan`: a key, a tab, and a number, a JSON string or base64.
  */
 
+import { advice, omnikv } from '../../base/advice/index.js';
 import { parseJson } from '../../base/json.js';
 import type { Value } from '../../logic/kv/model/value.js';
 import { FormatError, valueOfKind, type RecordSink } from './record.js';
 import { forEachLine, type TextChunks } from './text-input.js';
 
 const SCAN_LINE = /^([^\t"][^\t]*)\t(\d+|".*"|base64:[\w+/=]*)$/s;
-const ADVICE = 'omnikv export writes every key and value in a form that import restores exactly';
+const ADVICE = advice`${omnikv`export`} writes every key and value in a form that import restores exactly`;
 
 /**
  * Whether every line has the form of scan output. Returns false if every value is a number, because

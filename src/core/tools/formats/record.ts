@@ -3,6 +3,7 @@
  * (u64, text or bytes).
  */
 
+import type { Advice } from '../../base/advice/index.js';
 import { MAX_LONG_TTL_MS, MAX_REDIS_VALUE_BYTES } from '../../logic/kv/model/format-constants.js';
 import { parseU64, type Value } from '../../logic/kv/model/value.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
@@ -32,9 +33,9 @@ export interface ColumnChoice {
 /** A problem in the input. The importer adds the name of the file. */
 export class FormatError extends Error {
   readonly line: number | undefined;
-  readonly advice: readonly string[];
+  readonly advice: readonly Advice[];
 
-  constructor(line: number | undefined, message: string, ...advice: readonly string[]) {
+  constructor(line: number | undefined, message: string, ...advice: readonly Advice[]) {
     super(message);
     this.line = line;
     this.advice = advice;
@@ -87,7 +88,7 @@ export function textOfValue(value: Value): string {
   return value.kind === 'bytes' ? Buffer.from(value.value).toString('base64') : `${value.value}`;
 }
 
-export function bytesOfBase64(text: string, line: number, ...advice: readonly string[]): Buffer {
+export function bytesOfBase64(text: string, line: number, ...advice: readonly Advice[]): Buffer {
   const bytes = Buffer.from(text, 'base64');
   // Buffer.from skips what it cannot decode.
   if (bytes.toString('base64') === text.padEnd(Math.ceil(text.length / 4) * 4, '=')) return bytes;

@@ -6,7 +6,8 @@
  * happened.
  */
 
-import { EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
+import { advice, omnikv, type Advice } from '../../base/advice/index.js';
+import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { Scheduler } from '../../io/platform/ports/index.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import type { Client, SendOptions } from '../../runtime/client/index.js';
@@ -36,7 +37,7 @@ export interface SaveOptions<Saved> {
   /** Stores the replaced keys durably. They are dropped from the cluster only if this resolves (G50). */
   readonly save: (id: string) => Promise<Saved>;
   /** Returns the command with which a user saves the replaced keys, in the same place if there is one. */
-  readonly saveAdvice: (saved?: Saved) => string;
+  readonly saveAdvice: (saved?: Saved) => Advice;
 }
 
 export interface ReplaceOptions<Saved> extends SaveOptions<Saved> {
@@ -54,7 +55,7 @@ export interface ReplaceOptions<Saved> extends SaveOptions<Saved> {
   readonly interruption: {
     readonly signal: AbortSignal;
     /** Returns undefined unless the signal has aborted. */
-    error(message: string, suggestions: string[]): OmnikvError | undefined;
+    error(message: string, suggestions: Advice[]): OmnikvError | undefined;
   };
   /** Opens the source, narrowed to the selection. A repeat after the exchange does not call this. */
   readonly open: () => Promise<ImportData>;
@@ -72,7 +73,7 @@ export interface ReplaceOptions<Saved> extends SaveOptions<Saved> {
 const REPEAT = 'Run the same command again.';
 const NO_SPACE_ADVICE = [
   'Replace a smaller selection at a time, with --db N or --only PREFIX.',
-  'If a cache fills the memory, let it shrink first with a lower omnikv quota SIZE.',
+  advice`If a cache fills the memory, let it shrink first with a lower ${omnikv`quota SIZE`}.`,
 ];
 
 /** Returns the result of `save`. */
@@ -204,7 +205,7 @@ async function finish<Saved>(
   } catch (cause) {
     if (cause instanceof StillHeldError) throw cause;
     const message = 'the keys are replaced, but this command has not saved the previous ones';
-    const suggestions = ['omnikv replaced', options.saveAdvice()];
+    const suggestions = [omnikv`replaced`, options.saveAdvice()];
     throw (
       options.interruption.error(message, suggestions) ??
       new OmnikvError('OMNIKV_PARTLY_DONE', `${message}: ${reasonOf(cause)}`, {
@@ -232,7 +233,7 @@ function unchanged<Saved>(cause: unknown, { interruption }: ReplaceOptions<Saved
   // No client sees a staged key, so a write of one with an unknown outcome has changed nothing.
   const isUnknown = cause.exit === EXIT.unknownOutcome;
   let suggestions =
-    isUnknown || cause.code === 'OMNIKV_OPERATIONS_FAILED' ? [REPEAT] : cause.suggestions;
+    isUnknown || cause.code === 'OMNIKV_OPERATIONS_FAILED' ? [REPEAT] : adviceOf(cause);
   if (cause.cause instanceof RejectionError && cause.cause.code === 'MISCONF')
     suggestions = NO_SPACE_ADVICE;
   return new OmnikvError(
@@ -248,6 +249,6 @@ function busy<Saved>({ phase }: Replacement, { saveAdvice }: SaveOptions<Saved>)
   return new OmnikvError(
     'OMNIKV_CLUSTER_BUSY',
     'the cluster still holds the keys that another undo or import has replaced',
-    { suggestions: [saveAdvice(), 'omnikv replaced --discard --yes'] },
+    { suggestions: [saveAdvice(), omnikv`replaced --discard --yes`] },
   );
 }

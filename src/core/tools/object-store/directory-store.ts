@@ -9,7 +9,7 @@ import { link, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 
-import { isError } from '../../base/errors.js';
+import { adviceOf, isError } from '../../base/errors.js';
 import { systemError } from '../../base/system-error.js';
 import { codeOf, syncDirectoryIfPossible, writeSyncedFile } from '../files/synced-file.js';
 import { alreadyExists, chunksOf, listAll, StoreError } from './store.js';
@@ -145,7 +145,8 @@ async function renameIfAbsent(partial: string, path: string): Promise<void> {
 export function storeError(what: string, cause: unknown): unknown {
   if (!isError(cause) || !('syscall' in cause)) return cause;
   const failure = FAILURES[codeOf(cause)] ?? 'unavailable';
-  const { message, suggestions } = systemError(cause, what);
+  const error = systemError(cause, what);
+  const [message, suggestions] = [error.message, adviceOf(error)];
   const advice = failure === 'full' ? ['Free some space, or use another disk.'] : suggestions;
   return new StoreError(failure, message, { suggestions: advice, cause });
 }

@@ -5,6 +5,7 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
 
+import type { Advice } from '../../base/advice/index.js';
 import { OmnikvError, type ErrorId } from '../../base/errors.js';
 import { workingDirectory } from '../../io/platform/surroundings.js';
 import { Input, nameOfInput, writeOutput } from '../files/index.js';
@@ -69,7 +70,7 @@ export async function isArchiveLocation(location: string): Promise<boolean> {
 /** Like `new Input`, but also reads from a bucket, and decrypts the file if it is encrypted. */
 export async function openInput(
   location: string,
-  { key, hint, id }: KeyOption & { readonly hint: string; readonly id?: ErrorId },
+  { key, hint, id }: KeyOption & { readonly hint: Advice; readonly id?: ErrorId },
 ): Promise<Input> {
   const decrypt = (chunks: Chunks, onPlain: () => void): Chunks =>
     decrypted(chunks, key, nameOfInput(location), () => {

@@ -1,6 +1,6 @@
 /** The interface to a place that holds objects. This file does no I/O, so the simulator can use it. */
 
-import { OmnikvError, type OmnikvErrorOptions } from '../../base/errors.js';
+import { OmnikvError, type AdvisedErrorOptions } from '../../base/errors.js';
 
 export type Chunks = AsyncIterable<Uint8Array>;
 
@@ -68,7 +68,7 @@ export type StoreFailure =
 export class StoreError extends OmnikvError {
   readonly failure: StoreFailure;
 
-  constructor(failure: StoreFailure, message: string, options?: OmnikvErrorOptions) {
+  constructor(failure: StoreFailure, message: string, options?: AdvisedErrorOptions) {
     super('OMNIKV_IO', message, options);
     this.failure = failure;
   }

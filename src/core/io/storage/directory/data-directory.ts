@@ -184,7 +184,7 @@ export function checkDirectory(fileSystem: FileSystem, path: string): FileStatus
     throw new OmnikvError(
       'OMNIKV_INSECURE_PERMISSIONS',
       `${path} has mode ${status.mode.toString(8)}: others may write to it`,
-      { suggestions: [`chmod 700 ${path}`] },
+      { suggestions: [{ kind: 'makePrivate', path }] },
     );
   }
   return status;

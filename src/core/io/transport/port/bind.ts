@@ -6,6 +6,7 @@
 import { once } from 'node:events';
 import { isIP, type AddressInfo, type Server } from 'node:net';
 
+import type { Advice } from '../../../base/advice/index.js';
 import { formatEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 import { isError, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { realScheduler } from '../../platform/node/real-time.js';
@@ -25,7 +26,7 @@ export class MissingAddressError extends OmnikvError {
 
 interface BindOptions {
   /** The advice for a port that is taken. */
-  readonly remedy: string;
+  readonly remedy: Advice;
   /** Whether the owner has closed the server, which it may do while the name is looked up. */
   readonly isClosed: () => boolean;
 }

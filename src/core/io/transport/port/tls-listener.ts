@@ -20,7 +20,6 @@ import type { TcpEndpoint } from '../../../base/endpoint.js';
 import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import type { CertifiedIdentity, Credentials } from '../../../base/identity.js';
 import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES, PSK_TIMEOUT_MS } from '../../../base/limits.js';
-import { NODE_PORT_ADVICE } from '../../../base/supervision.js';
 import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
 import { encodeHelloReply } from '../../../logic/wire/index.js';
 import { FrameSocket } from '../frame-socket.js';
@@ -146,7 +145,7 @@ export class TlsListener {
    */
   async listen(): Promise<TcpEndpoint> {
     const bound = await bind(this.#server, this.#options.endpoint, {
-      remedy: NODE_PORT_ADVICE,
+      remedy: { kind: 'freeNodePort' },
       isClosed: () => this.#isClosed,
     });
     this.#server.on('error', ({ message }) =>

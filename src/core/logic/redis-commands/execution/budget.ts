@@ -9,7 +9,7 @@
  * command alone, or a loop of commands would never use up its budget (G43).
  */
 
-import { HEAP_SETTING } from '../../../base/supervision.js';
+import { RAISE_HEAP, renderAdvice } from '../../../base/advice/index.js';
 import type { Meter } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 
@@ -227,7 +227,7 @@ export class Budget implements Meter {
         ? `${start} while it changes little or nothing, and was discarded. Look for an endless loop, or read large data in ranges`
         : `${start}, which is all that the leader's heap and memory can spare, and was discarded. ` +
             'Let it handle less data in one call, or restart the nodes with more memory and a larger heap ' +
-            `(${this.#limits.heapSetting ?? HEAP_SETTING})`,
+            `(${this.#limits.heapSetting ?? renderAdvice(RAISE_HEAP)})`,
     );
   }
 }

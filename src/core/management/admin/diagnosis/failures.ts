@@ -1,5 +1,6 @@
 /** Lists the nodes that have died, grouped by cause, with remedies. */
 
+import type { Advice } from '../../../base/advice/index.js';
 import type { ManagedCluster, NodeFailure } from '../nodes/managed-cluster.js';
 import { nodesThatAre } from '../nodes/node-contact.js';
 import { nodeList } from './describe-diagnosis.js';
@@ -34,14 +35,17 @@ export function describeFailures(nodes: readonly DeadNode[]): string[] {
 
 /**
  * Puts the remedies for the causes before `suggestions`, which already say how to restart nodes.
- * Remedies that begin with `omnikv recover` are therefore left out.
+ * A remedy that only restarts a node is therefore left out.
  */
 export function withFailureRemedies(
   nodes: readonly DeadNode[],
-  suggestions: readonly string[],
-): string[] {
+  suggestions: readonly Advice[],
+): Advice[] {
   const remedies = nodes.flatMap(({ failure }) => failure?.suggestions ?? []);
   return [
-    ...new Set([...remedies.filter((text) => !text.startsWith('omnikv recover')), ...suggestions]),
+    ...new Set([
+      ...remedies.filter((text) => typeof text === 'string' || text.kind !== 'recover'),
+      ...suggestions,
+    ]),
   ];
 }

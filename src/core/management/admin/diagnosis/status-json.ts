@@ -1,5 +1,6 @@
 /** The output of `status` as one sentence and as JSON, for every front end that shows it. */
 
+import { renderAll } from '../../../base/advice/index.js';
 import type { DirectedFault } from '../../../logic/wire/link-fault.js';
 import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
 import { archiveOf } from '../status/archive-health.js';
@@ -125,7 +126,9 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     symptoms: symptomsOf(node, cluster.nodes),
     longPollCount: status?.store?.longPollCount ?? null,
     problem: node.problem ?? null,
-    failure: node.failure ?? null,
+    failure: node.failure
+      ? { ...node.failure, suggestions: renderAll(node.failure.suggestions) }
+      : null,
     warnings: status?.warnings ?? [],
     assertionFailureCount: status?.assertionFailureCount ?? null,
   };

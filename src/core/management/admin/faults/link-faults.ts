@@ -5,6 +5,7 @@
  * it when it starts or resumes, and a killed command leaves either the old or the new faults.
  */
 
+import { showLogs } from '../../../base/advice/index.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { epochMs } from '../../../io/platform/node/real-time.js';
@@ -112,7 +113,7 @@ export async function injectConfirmed(
     if (attempt < MAX_INJECTIONS) continue;
     const message = `node ${node.pid} has not applied the fault: ${node.problem}`;
     throw new OmnikvError('OMNIKV_UNREACHABLE', message, {
-      suggestions: [`omnikv logs ${node.pid}`],
+      suggestions: [showLogs(node.pid)],
     });
   }
 }

@@ -6,6 +6,7 @@
  * This module is pure. resolve-links.ts resolves selectors such as `leader` to nodes.
  */
 
+import { omnikv } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { ZONE_PREFIX } from '../nodes/selectors.js';
 
@@ -105,7 +106,7 @@ function noLink(
     ? 'names no link: one side currently matches no node'
     : `links node ${left[0]} to itself`;
   return new OmnikvError('OMNIKV_USAGE', `${shown(text)} ${why}`, {
-    suggestions: ['name two different nodes, as in 1-3', 'omnikv status'],
+    suggestions: ['name two different nodes, as in 1-3', omnikv`status`],
   });
 }
 
@@ -128,7 +129,7 @@ export function parseGroups(text: string): readonly string[] {
   if (groups.length >= 2 && groups.every((group) => group !== '')) return groups;
   const message = `${shown(text)} is not a split: a split has two or more groups, separated by /`;
   throw new OmnikvError('OMNIKV_USAGE', message, {
-    suggestions: ['omnikv cut 1,2/3', 'omnikv cut 2-others'],
+    suggestions: [omnikv`cut 1,2/3`, omnikv`cut 2-others`],
   });
 }
 
@@ -141,7 +142,7 @@ export function linksOfSplit(groups: readonly (readonly number[])[]): readonly D
   for (const pid of groups.flat()) {
     if (seen.has(pid)) {
       const message = `node ${pid} is in two groups; the groups of a split must not overlap`;
-      throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv cut 1,2/3'] });
+      throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [omnikv`cut 1,2/3`] });
     }
     seen.add(pid);
   }
@@ -154,7 +155,7 @@ export function linksOfSplit(groups: readonly (readonly number[])[]): readonly D
   );
   if (links.length > 0) return uniqueLinks(links);
   throw new OmnikvError('OMNIKV_USAGE', 'the split cuts no link: a group is empty at this moment', {
-    suggestions: ['omnikv status'],
+    suggestions: [omnikv`status`],
   });
 }
 

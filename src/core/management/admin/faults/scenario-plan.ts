@@ -6,6 +6,7 @@
  * followers stay connected.
  */
 
+import { omnikv } from '../../../base/advice/index.js';
 import { nearest } from '../../../base/text.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { linksOfSplit, type DirectedLink } from './link-spec.js';
@@ -46,7 +47,7 @@ export function parseScenario(text: string): ScenarioName {
   const shown = JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
   const message = `${shown} is not a scenario; choose from ${SCENARIOS.join(', ')}`;
   const guess = nearest(text, SCENARIOS) ?? 'chained';
-  throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`omnikv scenario ${guess}`] });
+  throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [omnikv`scenario ${guess}`] });
 }
 
 /** Throws `OMNIKV_USAGE` for fewer than three nodes, which cannot be partially partitioned. */
@@ -55,7 +56,7 @@ export function requireEnoughNodes(pids: readonly number[]): void {
   const has = `this cluster has ${pids.length}`;
   const message = `a scenario needs ${MIN_NODES} nodes or more: ${has}`;
   throw new OmnikvError('OMNIKV_USAGE', message, {
-    suggestions: ['omnikv init --nodes 5 --dir lab'],
+    suggestions: [omnikv`init --nodes 5 --dir lab`],
   });
 }
 

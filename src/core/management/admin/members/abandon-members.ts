@@ -8,7 +8,7 @@
  * finishes an interrupted run.
  */
 
-import { errorIdOf, OmnikvError, UnknownOutcomeError } from '../../../base/errors.js';
+import { adviceOf, errorIdOf, OmnikvError, UnknownOutcomeError } from '../../../base/errors.js';
 import type { Configuration } from '../../../base/membership.js';
 import { nowMs } from '../../../io/platform/node/real-time.js';
 import type { Client } from '../../../runtime/client/index.js';
@@ -202,6 +202,7 @@ async function askSurvivors(
 }
 
 function withPrefix(prefix: string, cause: OmnikvError): OmnikvError {
-  const { code, message, suggestions } = cause;
+  const { code, message } = cause;
+  const suggestions = adviceOf(cause);
   return new OmnikvError(code, `${prefix}: ${message}`, { suggestions, cause });
 }

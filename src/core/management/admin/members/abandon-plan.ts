@@ -1,5 +1,6 @@
 /** Decides from the nodes' answers whether members can be abandoned (M22). This module is pure. */
 
+import { advice, omnikv, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { meetsEveryQuorum, type Configuration } from '../../../base/membership.js';
 import { nodeList } from '../diagnosis/describe-diagnosis.js';
@@ -33,7 +34,7 @@ export function planAbandonment(
   const configuration = newestConfiguration(answers);
   if (configuration === undefined) {
     const message = 'no member answers, and every survivor must run';
-    return { ...rejected(message, ['omnikv status']), isPassing: mayBeSlow(answers) };
+    return { ...rejected(message, [omnikv`status`]), isPassing: mayBeSlow(answers) };
   }
   const { members, lastPid, configurationId } = configuration;
   const strangers = named.filter((pid) => pid > lastPid || pid < 1);
@@ -68,8 +69,8 @@ function rejectionByCount(
   answers: readonly NodeAnswer[],
   { configuration, lost, survivors }: Abandonment,
 ): AbandonPlan | undefined {
-  const remove = `omnikv member remove ${lost.join(',')}`;
-  if (survivors.length === 0) return rejected('no member would be left', ['omnikv member list']);
+  const remove = omnikv`member remove ${lost.join(',')}`;
+  if (survivors.length === 0) return rejected('no member would be left', [omnikv`member list`]);
   const leader = servingLeader(answers);
   if (leader !== undefined) {
     return rejected(`node ${leader.pid} leads with a quorum, so members can be removed as usual`, [
@@ -79,13 +80,13 @@ function rejectionByCount(
   const share = `${survivors.length} of ${configuration.members.length} members`;
   if (survivors.length >= quorumSizeOf(configuration)) {
     return rejected(`${share} would be left, and they can elect a leader once they all run`, [
-      'omnikv why',
+      omnikv`why`,
       remove,
     ]);
   }
   if (meetsEveryQuorum(survivors.length, configuration)) return undefined;
   return rejected(`only ${share} would be left, and they may lack acknowledged writes`, [
-    'If the others are lost for good, only omnikv restore --from helps. omnikv why prints that command.',
+    advice`If the others are lost for good, only ${omnikv`restore --from DIR`} helps. ${omnikv`why`} prints that command.`,
   ]);
 }
 
@@ -98,7 +99,7 @@ function rejectionByState(
   if (silent.length > 0) {
     const message = `there is no answer from ${nodeList(silent)}, and every survivor must run, because it may be the only one with the last write`;
     const isPassing = mayBeSlow(answers.filter(({ pid }) => silent.includes(pid)));
-    return { ...rejected(message, ['omnikv status']), isPassing };
+    return { ...rejected(message, [omnikv`status`]), isPassing };
   }
   // A named node that returns cannot disturb survivors that have all narrowed, so they go on.
   if (isUnderWay) return undefined;
@@ -107,7 +108,7 @@ function rejectionByState(
   });
   if (alive !== undefined) {
     return rejected(`node ${alive} is not lost: it is ${answerOf(alive)!.process.kind}`, [
-      'omnikv why',
+      omnikv`why`,
     ]);
   }
   const behind = survivors.filter((pid) => {
@@ -115,7 +116,7 @@ function rejectionByState(
   });
   if (behind.length === 0) return undefined;
   const message = `the last change of the members has not reached ${nodeList(behind)}`;
-  return { ...rejected(message, ['omnikv why']), isPassing: true };
+  return { ...rejected(message, [omnikv`why`]), isPassing: true };
 }
 
 /** A busy node, or one on a distant host, can miss a single poll. */
@@ -123,7 +124,7 @@ function mayBeSlow(silent: readonly NodeAnswer[]): boolean {
   return silent.some(({ process }) => process.kind !== 'down');
 }
 
-function rejected(message: string, suggestions: readonly string[]) {
+function rejected(message: string, suggestions: readonly Advice[]) {
   const error = new OmnikvError('OMNIKV_NOT_ABANDONED', message, { suggestions });
   return { kind: 'rejected', error } as const;
 }

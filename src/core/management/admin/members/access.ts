@@ -5,6 +5,7 @@
 
 import { createHash } from 'node:crypto';
 
+import { omnikv } from '../../../base/advice/index.js';
 import { assert } from '../../../base/assert.js';
 import { hexOf } from '../../../base/bytes.js';
 import type { Client, SendOptions } from '../../../runtime/client/index.js';
@@ -205,7 +206,7 @@ export async function revokeAccess(
     const command =
       offer.role === 'node' ? `member remove ${redemption.pid}` : `access revoke ${offer.name}`;
     throw new OmnikvError('OMNIKV_ACCESS_UNCHANGED', 'the invitation was already used', {
-      suggestions: [`omnikv ${command}`],
+      suggestions: [omnikv`${command.split(' ')}`],
     });
   }
   await changeAccess(client, { kind: 'withdraw', id: nameOrId });

@@ -8,7 +8,13 @@
  * ones are created.
  */
 
-import { errorIdOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
+import {
+  adviceOf,
+  errorIdOf,
+  OmnikvError,
+  UnknownOutcomeError,
+  type ErrorId,
+} from '../../../base/errors.js';
 import { MAX_PID } from '../../../base/limits.js';
 import type { Configuration, FlexibleQuorum } from '../../../base/membership.js';
 import { askUntil, servingLeader } from '../nodes/node-contact.js';
@@ -422,7 +428,7 @@ class Change {
       // Once the node may be a member, do not suggest repeating `add`, which would add another one.
       const canResume = !this.#mayBeProposed || this.#change.leaving.length > 0;
       if (error.code !== 'OMNIKV_NODE_EXITED' || !canResume) throw error;
-      const suggestions = [...error.suggestions, resumeHint(this.#change)];
+      const suggestions = [...adviceOf(error), resumeHint(this.#change)];
       throw new OmnikvError(error.code, error.message, { suggestions });
     }
   }

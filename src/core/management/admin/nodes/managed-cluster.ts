@@ -3,6 +3,7 @@
  * both. `cluster/` implements it.
  */
 
+import type { Advice } from '../../../base/advice/index.js';
 import type { Client, NodeStatus } from '../../../runtime/client/index.js';
 import type { LinksFile } from '../../../io/config/links-file.js';
 import { OmnikvError, type ErrorId } from '../../../base/errors.js';
@@ -43,7 +44,7 @@ export interface Unresponsiveness {
 export interface NodeFailure {
   readonly code: ErrorId;
   readonly message: string;
-  readonly suggestions: readonly string[];
+  readonly suggestions: readonly Advice[];
 }
 
 /**

@@ -4,6 +4,7 @@
  * A running process may still be unresponsive (N4), so only a response proves that a node is up.
  */
 
+import { omnikv, recoverNodes } from '../../../base/advice/index.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { nodeStatus } from '../../../runtime/client/results.js';
 import { errorIdOf, OmnikvError } from '../../../base/errors.js';
@@ -217,7 +218,7 @@ export async function requireRunning(
   for (const pid of pids) {
     const state = await cluster.stateOf(pid);
     if (state === 'running') continue;
-    const next = `omnikv ${state === 'paused' ? 'resume' : 'recover'} ${pid}`;
+    const next = state === 'paused' ? omnikv`resume ${pid}` : recoverNodes(pid);
     throw new OmnikvError('OMNIKV_NODE_DOWN', describe(pid, state), { suggestions: [next] });
   }
 }

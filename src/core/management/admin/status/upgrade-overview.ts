@@ -1,5 +1,6 @@
 /** How far an upgrade has come, and whether it can be finished or rolled back. This module is pure. */
 
+import { advice, omnikv, UPGRADE_NODES, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { HIGHEST_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { archiveOf } from './archive-health.js';
@@ -66,13 +67,13 @@ export function obstacleToFinish({ nodes, archiver }: UpgradeOverview): OmnikvEr
   const [older, silent] = [pidsOf(true), pidsOf(undefined)];
   if (older.length > 0) {
     return pending(`node ${older.join(', ')} runs an older omnikv`, [
-      'Install this version there, and run: omnikv restart --rolling',
+      advice`Install this version there, and run: ${UPGRADE_NODES}`,
     ]);
   }
   if (silent.length > 0) {
     return pending(`node ${silent.join(', ')} does not answer, so its release is unknown`, [
-      'omnikv status',
-      `If it is gone for good, run: omnikv member remove ${silent.join(',')}`,
+      omnikv`status`,
+      advice`If it is gone for good, run: ${omnikv`member remove ${silent.join(',')}`}`,
     ]);
   }
   if (archiver === 'none' || archiver === 'current') return undefined;
@@ -80,11 +81,11 @@ export function obstacleToFinish({ nodes, archiver }: UpgradeOverview): OmnikvEr
     archiver === 'older' ? 'runs an older omnikv' : 'has not reported, so its release is unknown';
   return pending(`the archiver ${problem}`, [
     'Stop it, and start it with this version.',
-    'If the archive was given up, run: omnikv backup --no-archive',
+    advice`If the archive was given up, run: ${omnikv`backup --no-archive`}`,
   ]);
 }
 
-function pending(reason: string, suggestions: readonly string[]): OmnikvError {
+function pending(reason: string, suggestions: readonly Advice[]): OmnikvError {
   const message = `the upgrade cannot be finished yet: ${reason}`;
   return new OmnikvError('OMNIKV_UPGRADE_PENDING', message, { suggestions });
 }

@@ -8,6 +8,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 
+import { advice, omnikv } from '../../../base/advice/index.js';
 import { readCredentials } from '../../../io/certificates/credentials.js';
 import { parseClusterUrl } from '../../../base/cluster-url.js';
 import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.js';
@@ -132,7 +133,7 @@ export function locateCluster(options: FindClusterOptions): ClusterLocation {
   if (pids.length === 0) {
     const message = `${layout.configDirectory} contains no node configuration (node1.toml …)`;
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
-      suggestions: ['Put the files back, or: omnikv init --nodes 3 --force'],
+      suggestions: [advice`Put the files back, or: ${omnikv`init --nodes 3 --force`}`],
     });
   }
   return withCurrentPids({ layout, clusterId, pids, environment, fileSystem });
@@ -198,14 +199,14 @@ function notACluster(directory: string, message: string): OmnikvError {
   return new OmnikvError('OMNIKV_NOT_A_CLUSTER', `${message}; ${remains}`, {
     suggestions: [
       'If config/cluster.toml was lost, put it back.',
-      'omnikv init --force moves the files aside and creates a new cluster.',
+      advice`${omnikv`init --force`} moves the files aside and creates a new cluster.`,
     ],
   });
 }
 
 export function interruptedDestroy({ directory }: ClusterLayout, code: ErrorId): OmnikvError {
   return new OmnikvError(code, `${directory} holds the remains of an interrupted omnikv destroy`, {
-    suggestions: ['omnikv destroy --yes'],
+    suggestions: [omnikv`destroy --yes`],
   });
 }
 

@@ -6,7 +6,8 @@
  * because a node sees only its own file.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
+import { advice, omnikv } from '../../../base/advice/index.js';
+import { adviceOf, OmnikvError } from '../../../base/errors.js';
 import type { NodeConfig } from '../../../io/config/node-config.js';
 import { differenceOf } from '../../../base/membership.js';
 import type { Cluster } from './find-cluster.js';
@@ -69,7 +70,7 @@ export async function requireValid(cluster: Cluster, pids: readonly number[]): P
   const [first] = errors;
   if (first === undefined) return;
   const message = errors.map((error) => error.message).join('\n');
-  throw new OmnikvError(first.code, message, { suggestions: first.suggestions });
+  throw new OmnikvError(first.code, message, { suggestions: adviceOf(first) });
 }
 
 interface Attempt<Result> {
@@ -117,6 +118,8 @@ function strayFile(pids: readonly number[], config: NodeConfig): string | undefi
 
 function refusal(pid: number, problem: string): OmnikvError {
   return new OmnikvError('OMNIKV_INVALID_CONFIG', `config/node${pid}.toml: ${problem}`, {
-    suggestions: ['Make the files of all nodes agree; omnikv config prints their settings.'],
+    suggestions: [
+      advice`Make the files of all nodes agree; ${omnikv`config`} prints their settings.`,
+    ],
   });
 }

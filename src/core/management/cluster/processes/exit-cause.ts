@@ -6,8 +6,17 @@
  * the deaths that the node cannot report.
  */
 
+import {
+  advice,
+  forNode,
+  RAISE_HEAP,
+  recoverNodes,
+  showLogs,
+  startNodes,
+  type Advice,
+} from '../../../base/advice/index.js';
 import type { NodeFailure } from '../../admin/nodes/managed-cluster.js';
-import { describeError, isErrorId } from '../../../base/errors.js';
+import { adviceFor, isErrorId } from '../../../base/errors.js';
 import { printable } from '../../../base/text.js';
 
 export interface ExitTraces {
@@ -38,10 +47,10 @@ export function exitCauseOf(traces: ExitTraces): NodeFailure | undefined {
   const printed = lines.filter((line) => !line.startsWith('{"') && line.trim() !== '');
   const find = (pattern: RegExp) => printed.findLast((line) => pattern.test(line));
   const [, code = '', message = ''] = OWN_ERROR.exec(find(OWN_ERROR) ?? '') ?? [];
-  if (isErrorId(code)) return { code, message, suggestions: [describeError(code).next] };
+  if (isErrorId(code)) return { code, message, suggestions: [forNode(adviceFor(code), pid)] };
   if (find(HEAP_LIMIT) !== undefined) {
     return exited('it reached its JavaScript heap limit', [
-      'Give the nodes a larger heap (in MB), for example: OMNIKV_NODE_OPTIONS=--max-old-space-size=8192 omnikv start',
+      advice`Give the nodes a larger heap with ${RAISE_HEAP}, then run ${startNodes()}.`,
     ]);
   }
   if (find(NO_MEMORY) !== undefined) {
@@ -50,7 +59,7 @@ export function exitCauseOf(traces: ExitTraces): NodeFailure | undefined {
   const badOption = find(BAD_OPTIONS);
   if (badOption !== undefined) {
     return exited(`Node.js rejected OMNIKV_NODE_OPTIONS: ${quote(find(ERROR_LINE) ?? badOption)}`, [
-      'Correct or unset OMNIKV_NODE_OPTIONS, then run omnikv start.',
+      advice`Correct or unset OMNIKV_NODE_OPTIONS, then run ${startNodes()}.`,
     ]);
   }
   // Warnings are printed, too, so only a known exit status makes an arbitrary last line the cause.
@@ -59,15 +68,15 @@ export function exitCauseOf(traces: ExitTraces): NodeFailure | undefined {
   if (lastError === undefined && !hasExitStatus) return silentDeath(traces);
   const crashed = how === undefined ? 'it crashed' : `it crashed (${how})`;
   return exited(lastError === undefined ? crashed : `${crashed}: ${quote(lastError)}`, [
-    `omnikv logs ${pid}`,
+    showLogs(pid),
   ]);
 }
 
 function silentDeath({ pid, how, hasRebooted, hasOomKills }: ExitTraces): NodeFailure {
-  const recover = `omnikv recover ${pid}`;
+  const recover = recoverNodes(pid);
   if (hasRebooted) return exited('the machine was restarted', [recover]);
   if (how !== undefined && how !== 'SIGKILL') {
-    return exited(`it was killed by ${how}`, [recover, `omnikv logs ${pid}`]);
+    return exited(`it was killed by ${how}`, [recover, showLogs(pid)]);
   }
   const killed = `it was killed by ${how ?? 'a signal'}`;
   if (hasOomKills === true) {
@@ -83,14 +92,14 @@ function silentDeath({ pid, how, hasRebooted, hasOomKills }: ExitTraces): NodeFa
   return exited(`${killed}${sender}`, [recover]);
 }
 
-function memoryAdvice(pid: number): readonly string[] {
+function memoryAdvice(pid: number): readonly Advice[] {
   return [
-    `Free memory or raise the memory limit (container, ulimit -v), then run omnikv recover ${pid}.`,
+    advice`Free memory or raise the memory limit (container, ulimit -v), then run ${recoverNodes(pid)}.`,
     'dmesg names the processes that the kernel has killed.',
   ];
 }
 
-function exited(message: string, suggestions: readonly string[]): NodeFailure {
+function exited(message: string, suggestions: readonly Advice[]): NodeFailure {
   return { code: 'OMNIKV_NODE_EXITED', message, suggestions };
 }
 

@@ -8,6 +8,7 @@
 
 import { once } from 'node:events';
 
+import { showLogs } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { launchNodes, type LaunchedNode } from './launch-nodes.js';
@@ -91,7 +92,7 @@ async function allEnded(
       const cause = failure === undefined ? '' : `: ${failure.message}`;
       options.onStep?.(`node ${pid} exited (${how})${cause}`);
       const message = `no node is left: node ${pid} failed${cause}`;
-      const suggestions = failure?.suggestions ?? [`omnikv logs ${pid}`];
+      const suggestions = failure?.suggestions ?? [showLogs(pid)];
       failed =
         how === 'exit status 0'
           ? undefined

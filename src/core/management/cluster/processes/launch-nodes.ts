@@ -6,6 +6,7 @@
  * spawns, whereas a missing data directory affects only its node (P10).
  */
 
+import { replaceLostData, startNodes } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { withCliLock } from '../directory/cli-lock.js';
@@ -115,8 +116,7 @@ export function dataError(cluster: Cluster, pid: number): OmnikvError | undefine
   return new OmnikvError('OMNIKV_DATA_MISSING', `node ${pid} cannot start: ${what}`, {
     suggestions: [
       'Put the directory back, if it was only moved or is not mounted; never an older copy.',
-      `omnikv member replace ${pid} replaces the node, if the others still form a majority`,
-      'If a majority has lost its data, omnikv restore creates a cluster from a backup.',
+      replaceLostData(pid),
     ],
   });
 }
@@ -138,7 +138,7 @@ export async function failureOf(
   const failure = await recordExit(cluster, { pid, osPid: identity.osPid }, how);
   if (failure === undefined) {
     return new OmnikvError('OMNIKV_NODE_EXITED', `node ${pid} was stopped while it was starting`, {
-      suggestions: [`omnikv start ${pid}`],
+      suggestions: [startNodes(pid)],
     });
   }
   const { code, message, suggestions } = failure;

@@ -9,14 +9,16 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 
+import { forNode } from '../../../base/advice/index.js';
 import type { NodeFailure } from '../../admin/nodes/managed-cluster.js';
 import {
   encodeRunDirectoryFile,
+  failureFileOf,
   parseFailureFile,
   parseSpawnRecord,
   type SpawnRecord,
 } from '../../../io/config/run-file.js';
-import { describeError } from '../../../base/errors.js';
+import { adviceFor } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
 import { readIfThere, writeFileAtomically } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
@@ -37,13 +39,9 @@ export async function findFailure(
   const { fileSystem, layout } = cluster;
   const reported = readIfThere(fileSystem, layout.failureFile(pid), parseFailureFile);
   if (reported !== undefined) {
-    const { code, message, suggestions } = reported;
-    const advice = suggestions.length === 0 ? [describeError(code).next] : suggestions;
-    return {
-      code,
-      message,
-      suggestions: advice.map((text) => text.replaceAll(/\bNODE\b/g, String(pid))),
-    };
+    const { code, message, suggestions, advice = suggestions } = reported;
+    const given = advice.length === 0 ? [adviceFor(code)] : advice;
+    return { code, message, suggestions: given.map((item) => forNode(item, pid)) };
   }
   const spawned = readIfThere(fileSystem, layout.spawnFile(pid), parseSpawnRecord);
   const runFile = readRunFile(cluster, pid);
@@ -76,7 +74,7 @@ export async function recordExit(
 ): Promise<NodeFailure | undefined> {
   const failure = await findFailure(cluster, pid, how);
   if (failure !== undefined) {
-    const bytes = encodeRunDirectoryFile({ ...failure, exit: describeError(failure.code).exit });
+    const bytes = encodeRunDirectoryFile(failureFileOf(failure, failure.suggestions));
     try {
       writeFileAtomically(cluster.fileSystem, cluster.layout.failureFile(pid), bytes);
     } catch {

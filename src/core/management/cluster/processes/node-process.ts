@@ -9,6 +9,7 @@
  * file, and the node writes the run file once it has locked its data directory and listens.
  */
 
+import type { SupervisedAudience } from '../../../base/advice/index.js';
 import {
   parseRunFile,
   parseSpawnFile,
@@ -17,9 +18,9 @@ import {
 } from '../../../io/config/run-file.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
+import { commandAudience } from '../../../io/platform/supervisor.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import type { LivingProcess, ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import type { Supervision } from '../../../base/supervision.js';
 import { hasCode, readIfThere, removeIfThere } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { untilChanged } from '../directory/file-cache.js';
@@ -220,11 +221,16 @@ export function readRunFile(cluster: Cluster, pid: number): RunFile | undefined 
 }
 
 /** Undefined unless the directory holds one node, and `omnikv run` was the last to start it. */
-export function supervisionOf({ fileSystem, layout, pids }: Cluster): Supervision | undefined {
+export function supervisedAudienceOf({
+  fileSystem,
+  layout,
+  pids,
+}: Cluster): SupervisedAudience | undefined {
   const [pid, ...others] = pids;
   if (pid === undefined || others.length > 0) return undefined;
   try {
-    return parseSupervisorFile(fileSystem.readFile(layout.supervisorFile(pid)));
+    const supervision = parseSupervisorFile(fileSystem.readFile(layout.supervisorFile(pid)));
+    return supervision && commandAudience(supervision, layout.directory);
   } catch {
     // The file only improves advice, so it must not replace the error that is being reported.
     return undefined;

@@ -5,6 +5,7 @@
  * out of date (S3). Either all of the given nodes are paused, or none.
  */
 
+import { recoverNodes } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
@@ -84,5 +85,7 @@ async function stop(pid: number, { identity, osPid }: LiveProcess): Promise<void
 }
 
 function isDown(pid: number, why: string): OmnikvError {
-  return new OmnikvError('OMNIKV_NODE_DOWN', `node ${pid} cannot be paused: ${why}`);
+  return new OmnikvError('OMNIKV_NODE_DOWN', `node ${pid} cannot be paused: ${why}`, {
+    suggestions: [recoverNodes(pid)],
+  });
 }

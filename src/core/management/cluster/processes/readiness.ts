@@ -6,7 +6,7 @@
  * quorum, the wait needs no leader, and the nodes need not catch up.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
+import { adviceOf, OmnikvError } from '../../../base/errors.js';
 import { DEFAULT_START_TIMEOUT_MS } from '../../../base/limits.js';
 import type { Membership } from '../../../base/membership.js';
 import type { NodeStatus } from '../../../logic/wire/node-status.js';
@@ -278,7 +278,7 @@ class ReadinessWaiter {
 function withOthers(error: OmnikvError, alive: readonly number[]): OmnikvError {
   if (alive.length === 0) return error;
   const message = `${error.message} (node ${alive.join(', ')} still running)`;
-  return new OmnikvError(error.code, message, { suggestions: error.suggestions, cause: error });
+  return new OmnikvError(error.code, message, { suggestions: adviceOf(error), cause: error });
 }
 
 /**

@@ -3,6 +3,7 @@
  * that are already running are left alone.
  */
 
+import { stopNodes } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
@@ -111,7 +112,7 @@ export function requireNoneRunning(launched: readonly LaunchedNode[]): void {
     'OMNIKV_CLUSTER_RUNNING',
     `node ${pids} is already running in the background`,
     {
-      suggestions: ['omnikv stop', 'omnikv start without --foreground leaves it running'],
+      suggestions: [stopNodes(), 'Without --foreground, the command leaves it running.'],
     },
   );
 }

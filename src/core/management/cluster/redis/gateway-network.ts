@@ -2,6 +2,7 @@
 
 import { hostname } from 'node:os';
 
+import { advice, omnikv, type Advice } from '../../../base/advice/index.js';
 import {
   readServerCertificate,
   type CertificateFiles,
@@ -68,7 +69,7 @@ export function gatewayNetwork(
   if (cluster === undefined || cluster.pids.length === 0) {
     throw invalid(
       `${formatEndpoint(listen)} needs a certificate, and only a node's directory can issue one`,
-      'Name one with certificate_file and key_file in config/redis.toml; omnikv redis also has --certificate and --key.',
+      advice`Name one with certificate_file and key_file in config/redis.toml; ${omnikv`redis`} also has --certificate and --key.`,
       'On a network that you trust, tls = false in that file, or --no-tls, allows plain TCP.',
     );
   }
@@ -104,6 +105,6 @@ export function isLoopback({ host }: TcpEndpoint): boolean {
   return host === 'localhost' || host === '::1' || /^127(?:\.\d+){3}$/.test(host);
 }
 
-function invalid(problem: string, ...suggestions: string[]): OmnikvError {
+function invalid(problem: string, ...suggestions: Advice[]): OmnikvError {
   return new OmnikvError('OMNIKV_INVALID_CONFIG', `Redis gateway: ${problem}`, { suggestions });
 }

@@ -7,6 +7,7 @@
 
 import { closeSync, openSync } from 'node:fs';
 
+import { omnikv } from '../../../base/advice/index.js';
 import type { RedisConfig } from '../../../io/config/redis-config.js';
 import type { FailureFile } from '../../../io/config/run-file.js';
 import { OmnikvError } from '../../../base/errors.js';
@@ -128,7 +129,7 @@ export function awaitReady(
   timeoutMs: number,
 ): Promise<GatewayRecord> {
   return new Promise((resolve, reject) => {
-    const suggestions = ['omnikv logs redis'];
+    const suggestions = [omnikv`logs redis`];
     const timer = realScheduler.after(timeoutMs, () => reject(startTimeout(timeoutMs)));
     const fail = (how: string): void => {
       timer.cancel();
@@ -141,7 +142,10 @@ export function awaitReady(
     child.on('message', (reply: GatewayReadyMessage) => {
       timer.cancel();
       if ('record' in reply) resolve(reply.record);
-      else reject(new OmnikvError(reply.failure.code, reply.failure.message, reply.failure));
+      else {
+        const { code, message, suggestions, advice = suggestions } = reply.failure;
+        reject(new OmnikvError(code, message, { suggestions: advice }));
+      }
     });
     if (child.pid === undefined) void ended.then(fail);
     else child.send(message, () => undefined);
@@ -165,7 +169,7 @@ export async function renewSupervisedGateway(
 
 function startTimeout(timeoutMs: number): OmnikvError {
   const message = `the Redis gateway did not start within ${timeoutMs} ms`;
-  return new OmnikvError('OMNIKV_START_TIMEOUT', message, { suggestions: ['omnikv logs redis'] });
+  return new OmnikvError('OMNIKV_START_TIMEOUT', message, { suggestions: [omnikv`logs redis`] });
 }
 
 /** Sends SIGTERM, and SIGKILL if the gateway has not exited after `timeoutMs`. */

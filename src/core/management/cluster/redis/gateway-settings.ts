@@ -4,6 +4,7 @@ import { closeSync, openSync, readSync, statSync, type Stats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 
+import { omnikv } from '../../../base/advice/index.js';
 import { expiryOf, readServerCertificate } from '../../../io/certificates/server-certificate.js';
 import { textOfFile } from '../../../io/config/file-text.js';
 import { readRedisConfig, type RedisConfig } from '../../../io/config/redis-config.js';
@@ -134,7 +135,7 @@ function settingsOf(
     const message =
       'cluster mode needs a port, because cluster clients dial the addresses that it names';
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
-      suggestions: ['omnikv start --redis PORT --cluster-mode'],
+      suggestions: [omnikv`start --redis PORT --cluster-mode`],
     });
   }
   const password = passwordOf(config, sources, reachesOtherHosts(network));

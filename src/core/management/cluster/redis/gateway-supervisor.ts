@@ -12,7 +12,7 @@ import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
 import { realClock, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
-import type { GatewayCompanion } from '../../../base/supervision.js';
+import type { GatewayCompanion } from '../../../base/gateway-companion.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { waitUntilGone } from '../processes/node-process.js';
 import { awaitReady, spawnGateway } from './gateway-process.js';

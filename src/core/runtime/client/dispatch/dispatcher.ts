@@ -9,6 +9,7 @@
  * (watches and lock waiters, which a node holds for seconds) share a second, slower timer.
  */
 
+import { recoverNodes } from '../../../base/advice/index.js';
 import { OmnikvError, UnknownOutcomeError } from '../../../base/errors.js';
 import type { Timer } from '../../../io/platform/ports/index.js';
 import type { ServerReplyBody } from '../../../logic/wire/client-messages.js';
@@ -542,7 +543,7 @@ export class Dispatcher implements LinkOwner {
     }
     return new OmnikvError('OMNIKV_NODE_DOWN', `node ${pid} does not answer`, {
       cause,
-      suggestions: [`omnikv recover ${pid}`],
+      suggestions: [recoverNodes(pid)],
     });
   }
 

@@ -70,7 +70,7 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
 
 function tooOld(pid: number, body: ClientRequestBody): Violation {
   if (versionOfRequest(body) >= COORDINATION_VERSION) {
-    const message = `node ${pid} runs an older omnikv. Install this version and run: omnikv restart --rolling`;
+    const message = `node ${pid} runs an older omnikv, and must be restarted with this version`;
     return { code: 'OMNIKV_UPGRADE_PENDING', message };
   }
   const code = body.kind === 'handOver' ? 'OMNIKV_NOT_HANDED_OVER' : 'OMNIKV_PROTOCOL';

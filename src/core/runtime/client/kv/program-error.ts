@@ -6,7 +6,7 @@
  * distinguish errors by `code`, because a process may load two copies of this module.
  */
 
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
+import { adviceOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
 import { ConditionFailedError } from '../results.js';
 
 /** Replaces the suggestions that the error registry words for the command line. */
@@ -55,7 +55,7 @@ export function throwForProgram(error: unknown): never {
 export function forProgram(error: OmnikvError): OmnikvError {
   const { code, message, cause } = error;
   if (error instanceof ConditionFailedError) return error;
-  const options = { cause, suggestions: error.suggestions, ...nextStep(code) };
+  const options = { cause, suggestions: adviceOf(error), ...nextStep(code) };
   if (error instanceof UnknownOutcomeError) return new UnknownOutcomeError(message, options);
   return new OmnikvError(code, message, options);
 }

@@ -8,6 +8,14 @@
  * finishes the upgrade, so that no application can end the chance of a rollback (O8).
  */
 
+import {
+  advice,
+  omnikv,
+  renderAdvice,
+  UPGRADE_NODES,
+  type Advice,
+  type Audience,
+} from '../../../base/advice/index.js';
 import { assertRule } from '../../../base/assert.js';
 import {
   HIGHEST_AUTOMATIC_LEVEL,
@@ -30,6 +38,7 @@ export interface FeatureLevelsOptions {
   readonly connected: ReadonlySet<number>;
   /** The protocol version of a connected peer. If undefined, the level is raised only on demand. */
   readonly versionOf: ((pid: number) => number) | undefined;
+  readonly audience?: Audience | undefined;
 }
 
 const RAISING: Refusal = {
@@ -110,7 +119,7 @@ export class FeatureLevels {
    */
   finishUpgrade(level: number): Refusal | undefined {
     if (level <= this.#options.stateMachine.level) return undefined;
-    if (level > HIGHEST_LEVEL) return olderNode(this.#options.pid);
+    if (level > HIGHEST_LEVEL) return this.#olderNode(this.#options.pid);
     if (!this.#leadsIn(this.#currentIn) || this.#isRaising(level)) return RAISING;
     const obstacle = this.#memberBelow(level);
     if (obstacle === undefined) this.#raise(level);
@@ -121,8 +130,9 @@ export class FeatureLevels {
   obstacleTo(level: number): Refusal | undefined {
     if (level <= HIGHEST_AUTOMATIC_LEVEL) return this.#memberBelow(level);
     if (this.#isRaising(level)) return undefined;
-    const isStore = this.#options.stateMachine.machineName === undefined;
-    const remedy = isStore ? 'run: omnikv upgrade finish' : 'call node.finishUpgrade()';
+    const remedy = this.#isStore
+      ? this.#word(advice`run: ${omnikv`upgrade finish`}`)
+      : 'call node.finishUpgrade()';
     const message = `this operation needs feature level ${level}, but the upgrade is not finished. When you no longer want to roll back, ${remedy}`;
     return { code: 'OMNIKV_UPGRADE_PENDING', message, leader: 0 };
   }
@@ -131,15 +141,36 @@ export class FeatureLevels {
   #memberBelow(level: number): Refusal | undefined {
     const { consensus, pid } = this.#options;
     const older = this.#olderPeer(level);
-    if (older !== undefined) return olderNode(older);
+    if (older !== undefined) return this.#olderNode(older);
     const members = consensus.getConfiguration()?.members ?? [];
     const unknown = members.find((member) => member !== pid && !this.#versions.has(member));
     if (unknown !== undefined) {
-      return upgradePending(
-        `node ${unknown} is not reachable, so its version is unknown. Start it, or run: omnikv member remove ${unknown}`,
+      return this.#pending(
+        `node ${unknown} is not reachable, so its version is unknown`,
+        advice`Start it, or run: ${omnikv`member remove ${unknown}`}`,
       );
     }
     return undefined;
+  }
+
+  #olderNode(pid: number): Refusal {
+    return this.#pending(
+      `node ${pid} runs an older omnikv`,
+      advice`Install this version and run: ${UPGRADE_NODES}`,
+    );
+  }
+
+  /** A rejection has no suggestions, so the message has the remedy. Only the store has its commands. */
+  #pending(reason: string, remedy: Advice): Refusal {
+    return upgradePending(this.#isStore ? `${reason}. ${this.#word(remedy)}` : reason);
+  }
+
+  get #isStore(): boolean {
+    return this.#options.stateMachine.machineName === undefined;
+  }
+
+  #word(remedy: Advice): string {
+    return renderAdvice(remedy, this.#options.audience);
   }
 
   #isRaising(level: number): boolean {
@@ -170,12 +201,6 @@ export class FeatureLevels {
     this.#raised = { level, ballot: consensus.getCurrentLeader()?.ballot };
     return true;
   }
-}
-
-function olderNode(pid: number): Refusal {
-  return upgradePending(
-    `node ${pid} runs an older omnikv. Install this version and run: omnikv restart --rolling`,
-  );
 }
 
 function upgradePending(reason: string): Refusal {

@@ -10,7 +10,7 @@ export interface MemoryBudget {
   readonly excessBytes?: number;
   /** What a command may allocate before the process reaches its ceiling (R13). */
   readonly spareBytes?: number;
-  /** How the heap of this process is raised, if not with `HEAP_SETTING`. */
+  /** How the heap of this process is raised, if a supervisor or a program runs it. */
   readonly heapSetting?: string;
 }
 

@@ -8,8 +8,8 @@
  * further writes wait for the outcome. Reservations are grouped by turn of the event loop.
  */
 
+import { RAISE_HEAP, renderAdvice } from '../../../base/advice/index.js';
 import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
-import { HEAP_SETTING } from '../../../base/supervision.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
 import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
 import { valueMemoryBytes } from '../../../logic/kv/model/heap-size.js';
@@ -93,7 +93,7 @@ export class MemoryGuard {
   }
 
   get heapSetting(): string {
-    return this.#options.budget().heapSetting ?? HEAP_SETTING;
+    return this.#options.budget().heapSetting ?? renderAdvice(RAISE_HEAP);
   }
 
   /**

@@ -3,6 +3,7 @@
  * token's holder gains no right by this, because it could also join as a node.
  */
 
+import { advice, omnikv } from '../../../base/advice/index.js';
 import { hexOf } from '../../../base/bytes.js';
 import { OmnikvError } from '../../../base/errors.js';
 import {
@@ -67,7 +68,9 @@ export class EnrolmentService implements PskService {
     const users = await requests.readUsers();
     if (users.some((user) => user.name === name)) {
       throw new OmnikvError('OMNIKV_NOT_ALLOWED', `a Redis user has the name ${name}`, {
-        suggestions: [`If no application needs that user, run omnikv access revoke ${name}.`],
+        suggestions: [
+          advice`If no application needs that user, run ${omnikv`access revoke ${name}`}.`,
+        ],
       });
     }
     const holders = [...grants, ...invitations.map(({ offer }) => offer)];

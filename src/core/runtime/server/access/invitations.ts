@@ -213,7 +213,7 @@ export class Invitations implements PskService {
     }
     throw new OmnikvError(
       'OMNIKV_INVALID_CONFIG',
-      'no node accepts connections from other hosts: set listen under [network] in config/nodeN.toml, and run omnikv restart',
+      'no node accepts connections from other hosts: set listen under [network] in config/nodeN.toml, and restart the node',
     );
   }
 

@@ -205,7 +205,7 @@ export class NodeAuthority {
     const { lastPid, authority } = await requests.readAuthority();
     if ((authority?.phase?.idx ?? 0) !== phaseIdx) return;
     if (stateMachine.level < OPERATOR_LEVEL) {
-      const message = `a rotation needs feature level ${OPERATOR_LEVEL}, but the upgrade is not finished. When you no longer want to roll back, run: omnikv upgrade finish`;
+      const message = `a rotation needs feature level ${OPERATOR_LEVEL}, but the upgrade is not finished`;
       throw new OmnikvError('OMNIKV_UPGRADE_PENDING', message);
     }
     if (!existsSync(layout.authorityFile))
@@ -287,6 +287,6 @@ function whyGatewayLags(
     report?.url?.startsWith('rediss:') === true && report.certificateExpiresAtEpochMs === undefined;
   if (!isIssuedHere || report.issuer === presented.name) return undefined;
   return report.issuer === undefined
-    ? 'the Redis gateway runs an older omnikv; run omnikv restart redis'
+    ? 'the Redis gateway runs an older omnikv, and must be restarted'
     : 'the Redis gateway has not replaced its certificate yet';
 }

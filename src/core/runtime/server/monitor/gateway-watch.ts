@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import type { GatewayCompanion } from '../../../base/supervision.js';
+import type { GatewayCompanion } from '../../../base/gateway-companion.js';
 import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.js';
 import { MAX_REPORT_AGE_MS, whyGatewayNotReady } from './gateway-health.js';
 

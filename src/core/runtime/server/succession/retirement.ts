@@ -1,7 +1,9 @@
 /** Remembers that a node has retired, so that it never serves again unless an operator says so (D48). */
 
+import { resolve } from 'node:path';
+
+import { advice, omnikv } from '../../../base/advice/index.js';
 import { OmnikvError, reasonOf } from '../../../base/errors.js';
-import type { Supervision } from '../../../base/supervision.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import {
   encodeSuccessorsFile,
@@ -18,7 +20,6 @@ export interface RetirementOptions {
   readonly layout: Pick<ClusterLayout, 'successorsFile' | 'nodeDataDirectory'>;
   readonly pid: number;
   /** Set if the node was started with `omnikv run`. */
-  readonly supervision: Supervision | undefined;
   readonly logger: Logger;
 }
 
@@ -48,20 +49,14 @@ export class Retirement {
   }
 
   errorFor({ clusterId, address }: RetiredFor): OmnikvError {
-    const { layout, pid, supervision } = this.#options;
-    const flag = `--ignore-successor ${clusterId}`;
-    const restart = supervision
-      ? `add ${flag} to the flags of its run command`
-      : `run omnikv start ${flag}`;
-    const rejoin = supervision?.hasMembers
-      ? 'start it with an empty directory'
-      : 'invite a node in the new cluster, and add --force to the printed join command';
+    const { layout, pid } = this.#options;
+    const data = resolve(layout.nodeDataDirectory(pid));
     const message = `this cluster was replaced by the restored cluster ${clusterId} at ${address}, so node ${pid} has retired; its data is unchanged`;
     return new OmnikvError('OMNIKV_CLUSTER_REPLACED', message, {
       suggestions: [
-        `The node may have writes that the new cluster lacks. Save them: omnikv export --from ${layout.nodeDataDirectory(pid)} --output old.jsonl`,
-        `To use this host again, ${rejoin}.`,
-        `If the restore was the mistake, stop the new cluster. Then, on each old host, ${restart}`,
+        advice`The node may have writes that the new cluster lacks. Save them: ${omnikv`export --from ${data} --output old.jsonl`}`,
+        advice`To use this host in the new cluster, ${{ kind: 'rejoin' }}.`,
+        advice`If the restore was the mistake, stop the new cluster. Then, on each old host, ${{ kind: 'ignoreSuccessor', clusterId }}`,
       ],
     });
   }

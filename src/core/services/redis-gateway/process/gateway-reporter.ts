@@ -130,7 +130,7 @@ export class GatewayReporter implements HealthSource {
         return await isOnlyWaiting(new Quorum(client), error).catch(() => false);
       const reason = reasonOf(error);
       const remedy =
-        'after restore --keep-clients, the gateway follows by itself; otherwise omnikv invite on a node, then omnikv stop and omnikv join --force --redis here';
+        'after restore --keep-clients, the gateway follows by itself; otherwise it needs a new invitation, and omnikv join with --force and --redis';
       if (this.#lockout === undefined) logger.error('locked-out', { reason, remedy });
       this.#lockout = reason;
       return false;

@@ -13,7 +13,8 @@ import {
   type GatewayRecord,
 } from '../../../management/cluster/redis/gateway-record.js';
 import { whileFollowing } from '../../../management/cluster/renewal/while-following.js';
-import { EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { failureFileOf } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';
 import { FileLogger } from '../../../io/platform/node/file-logger.js';
 import { serveDirectory } from './directory-gateway.js';
@@ -73,15 +74,16 @@ function report(message: GatewayReadyMessage): Promise<unknown> {
 }
 
 async function fail(error: unknown): Promise<never> {
-  const { code, message, exit, suggestions } =
+  const known =
     error instanceof OmnikvError ? error : new OmnikvError('OMNIKV_INTERNAL', reasonOf(error));
+  const { code, message, exit } = known;
   // Writing to the log of a cluster that is being removed would create its files again.
   if (code === 'OMNIKV_NOT_A_CLUSTER') process.stderr.write(`${code}: ${message}\n`);
   else {
     logger?.error('fatal', { code, error });
     logger?.flushNow();
   }
-  await report({ failure: { code, message, exit, suggestions } });
+  await report({ failure: failureFileOf(known, adviceOf(known)) });
   process.exit(exit);
 }
 

@@ -5,6 +5,7 @@
  * that either clock suggests is a candidate, and no write may lie between the candidates.
  */
 
+import { advice, omnikv } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { formatDuration } from '../../../base/text.js';
 import { mayChangeData } from '../model/changes-data.js';
@@ -232,7 +233,7 @@ function uncertain(
   }
   const suggestions = [
     ...lines.values(),
-    'omnikv entries finds the index of a write with --flushes or --key.',
+    advice`${omnikv`entries ARCHIVE`} finds the index of a write with --flushes or --key.`,
     ...(reason === undefined
       ? []
       : ["If the archiver's clock was the wrong one, add --clock leader."]),
