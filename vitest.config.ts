@@ -6,8 +6,7 @@
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 
-import { mutantPlugin } from './test/bugbank/mutant-plugin.js';
-import { MUTANTS } from './test/bugbank/mutants.js';
+import { bugBankPlugin } from './test/bugbank/mutant-plugin.js';
 import { bindImports } from './test/support/bind-imports.js';
 import { SlowestFirst } from './test/support/slowest-first.js';
 import { IS_WHOLE_SWEEP } from './test/support/sweep.js';
@@ -47,7 +46,7 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 const globalSetup = ['test/support/build-dist.ts'];
 
 export default defineConfig({
-  plugins: [mutantPlugin(import.meta.dirname, MUTANTS), bindImports],
+  plugins: [bugBankPlugin(import.meta.dirname), bindImports],
   // For the dashboard's page; tsconfig.page.json tells the compiler the same.
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   test: {

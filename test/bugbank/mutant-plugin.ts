@@ -2,12 +2,14 @@
  * Loads modules with a mutant of the bug bank applied: `import('…/follower.ts?mutant=22')`.
  *
  * The query is passed on to every relative import from which a changed file can be reached. All
- * other modules are shared with the tests, so a mutant costs only what it touches. No file is
- * written.
+ * other modules are shared with the tests, so a mutant costs only what it touches. No source
+ * file is changed.
  */
 
-import { readFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { Plugin } from 'vitest/config';
 
 import type { Edit, Mutant } from './mutant.js';
 
@@ -15,12 +17,44 @@ const QUERY = /\?mutant=(\d+)$/;
 /** Type imports vanish when a module is compiled. */
 const IMPORT = /^(?:import|export) (?!type )(?:[^;'"]* from )?'(\.[^']+)'|import\('(\.[^']+)'\)/gm;
 
+/**
+ * The plugin for Vitest, which loads the bank when a test first asks for a mutant. The bank imports
+ * most of src/, and Vitest bundles the imports of its configuration once for each project.
+ */
+export function bugBankPlugin(root: string): Plugin {
+  let loaded: Promise<MutantPlugin> | undefined;
+  const plugin = () => (loaded ??= bundleBank(root).then((bank) => mutantPlugin(root, bank)));
+  return {
+    name: 'omnikv:bug-bank',
+    enforce: 'pre',
+    configureVitest(context) {
+      // A mutant's imports depend on other files, so Vitest must not cache its modules between runs.
+      context.experimental_defineCacheKeyGenerator(({ id }) => (QUERY.test(id) ? false : ''));
+    },
+    async resolveId(source, importer) {
+      if (!QUERY.test(source) && !QUERY.test(importer ?? '')) return undefined;
+      return (await plugin()).resolveId(source, importer);
+    },
+    load: async (id) => (QUERY.test(id) ? (await plugin()).load(id) : undefined),
+  };
+}
+
+async function bundleBank(root: string): Promise<readonly Mutant[]> {
+  const url = pathToFileURL(join(root, 'scripts/lab/load-bug-bank.js')).href;
+  const { loadBugBank } = (await import(/* @vite-ignore */ url)) as {
+    loadBugBank: (directory: string) => Promise<{ MUTANTS: readonly Mutant[] }>;
+  };
+  mkdirSync(join(root, 'reports'), { recursive: true });
+  const directory = mkdtempSync(join(root, 'reports/bug-bank-'));
+  try {
+    return (await loadBugBank(directory)).MUTANTS;
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
 interface MutantPlugin {
   readonly name: string;
-  readonly enforce: 'pre';
-  configureVitest(context: {
-    experimental_defineCacheKeyGenerator(keyOf: (module: { id: string }) => false | string): void;
-  }): void;
   resolveId(source: string, importer?: string): string | undefined;
   load(id: string): string | undefined;
 }
@@ -45,11 +79,6 @@ export function mutantPlugin(root: string, mutants: readonly Mutant[]): MutantPl
   };
   return {
     name: 'omnikv:mutant',
-    enforce: 'pre',
-    // A mutant's imports depend on other files, so Vitest must not cache its modules between runs.
-    configureVitest(context) {
-      context.experimental_defineCacheKeyGenerator(({ id }) => (QUERY.test(id) ? false : ''));
-    },
     resolveId(source, importer) {
       if (importer === undefined || !source.startsWith('.')) return undefined;
       const id = QUERY.exec(source)?.[1] ?? QUERY.exec(importer)?.[1];
