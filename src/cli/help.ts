@@ -17,10 +17,11 @@ class CommandHelp extends OclifCommandHelp {
 
 export default class Help extends OclifHelp {
   protected override CommandHelpClass = CommandHelp;
+  #listsAll = false;
 
   override async showHelp(argv: string[]): Promise<void> {
-    if (argv.length === 0) this.#show(drawFirstSteps(this.#output.drawing));
-    else await super.showHelp(argv);
+    this.#listsAll = argv.includes('--all');
+    await super.showHelp(argv);
   }
 
   override async showRootHelp(): Promise<void> {
@@ -28,9 +29,8 @@ export default class Help extends OclifHelp {
     const summaries = new Map(
       commands.map(({ id, summary = '' }) => [id.replaceAll(':', ' '), summary]),
     );
-    const { drawing, isTerminal } = this.#output;
-    const rows = isTerminal ? drawing.rows : Number.POSITIVE_INFINITY;
-    this.#show(drawCommandList(summaries, { ...drawing, rows }));
+    const { drawing } = this.#output;
+    this.#show(this.#listsAll ? drawCommandList(summaries, drawing) : drawFirstSteps(drawing));
     await Promise.resolve();
   }
 

@@ -23,7 +23,7 @@ it.each([
   ['set', 'omnikv put KEY VALUE'],
   ['ls', 'omnikv scan --keys'],
   ['list', 'omnikv scan --keys'],
-  ['man', 'omnikv help'],
+  ['man', 'omnikv help --all'],
   ['KILL', 'omnikv crash NODE'],
   ['up', 'omnikv start'],
   ['ps', 'omnikv status'],

@@ -85,37 +85,23 @@ async function summaries(): Promise<ReadonlyMap<string, string>> {
   return new Map(await Promise.all(found));
 }
 
-it('in a pipe, omnikv help says what omnikv is, and summarises every command in a line', async () => {
+it('omnikv help --all summarises every command in a line', async () => {
   const all = await summaries();
-  const lines = drawCommandList(all, { paint, columns: 80, rows: Infinity });
-  expect(lines[0]).toMatch(/^omnikv is /);
+  const lines = drawCommandList(all, { paint });
   expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(80);
   const rows = lines.map((line) => line.trim().split(/ {2,}/));
-  expect(rows.filter((row) => row.length === 2).slice(5)).toEqual([...all]);
+  expect(rows.filter((row) => row.length === 2)).toEqual([...all]);
 });
 
 describe.each(SIZES)('on a terminal of $columns × $rows', (size) => {
   const drawing = { ...size, paint };
 
-  it('omnikv alone shows where to begin, and every command', async () => {
+  it('the default help leaves a row for the prompt, and shows the first steps', async () => {
     const lines = drawFirstSteps(drawing);
+    expect(lines.length).toBeLessThan(size.rows);
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(size.columns);
-    await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(fileOf('omnikv', 'alone', size));
-  });
-
-  it('omnikv help begins with five examples, names every command, and ends with faults and tests', async () => {
-    const lines = drawCommandList(await summaries(), drawing);
-    const opening = lines.slice(0, lines.indexOf('Everyday use'));
-    expect(opening.filter((line) => line.startsWith('  omnikv '))).toHaveLength(5);
-    expect(COMMAND_GROUPS.slice(-2).map(({ title }) => title)).toEqual(['Faults', 'Testing']);
-    // `member list|add` names two commands.
-    const text = lines.join('\n').replace(/(\w+) \w+(\|\w+)+$/gm, (names, topic: string) => {
-      return names.replaceAll('|', `, ${topic} `);
-    });
-    for (const name of COMMAND_GROUPS.flatMap((group) => group.commands)) {
-      expect(text).toMatch(new RegExp(` ${name}(,|  |$)`, 'm'));
-    }
-    expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(size.columns);
+    const shown = lines.flatMap((line) => /^ {2}omnikv (\w+)/.exec(line)?.[1] ?? []);
+    expect(shown.slice(0, 6)).toEqual(['init', 'start', 'put', 'crash', 'get', 'recover']);
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(fileOf('omnikv', 'help', size));
   });
 

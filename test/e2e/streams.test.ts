@@ -66,6 +66,13 @@ describe('standard streams', () => {
     }
   });
 
+  it('the default help fits a screen even in a pipe, and --all lists the other commands', async () => {
+    const help = async (...args: string[]) => (await runCli(args, { process: 'shared' })).stdout;
+    expect((await help('help')).split('\n').length).toBeLessThanOrEqual(24);
+    expect(await help('help', '--all')).toContain('  member abandon  ');
+    expect(await help('--help', '--all')).toContain('  member abandon  ');
+  });
+
   it('logs are one JSON object per line under --json', async () => {
     const result = await cluster.run(['logs', '1', '--json', '-n', '3']);
     const lines = result.stdout.trimEnd().split('\n');

@@ -38,7 +38,7 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
   ['omnikv dashboard', 'browser gui ui'],
   ['omnikv why', 'debug diagnose doctor'],
   ['omnikv usage', 'bigkeys du'],
-  ['omnikv help', 'commands docs man'],
+  ['omnikv help --all', 'commands docs man'],
   ['omnikv --version', 'version'],
   ['omnikv crash NODE', 'die fail kill'],
   ['omnikv recover', 'revive'],

@@ -1,9 +1,6 @@
-/**
- * Draws the output of `omnikv` without arguments and of `omnikv help`: five examples, and all
- * commands by group.
- */
+/** Draws the default help, which fits one screen, and the list of `omnikv help --all`. */
 
-import { COMMAND_GROUPS, type CommandGroup } from '../base/command-groups.js';
+import { COMMAND_GROUPS } from '../base/command-groups.js';
 import { renderTable, type Drawing } from '../terminal/output.js';
 import { wrapText } from '../terminal/wrap-text.js';
 
@@ -11,87 +8,59 @@ const ABOUT =
   'omnikv is a replicated key-value store for jobs, locks, sessions and configuration. ' +
   'It also serves Redis clients, and a failover loses no data.';
 
+type Example = readonly [line: string, meaning: string];
+
 /** Listed in the order in which a new user would type them. */
-const EXAMPLES: readonly (readonly [line: string, meaning: string])[] = [
-  ['omnikv start --redis 6379', 'run three nodes here, and serve Redis clients'],
+const FIRST_STEPS: readonly Example[] = [
+  ['omnikv init --nodes 3', 'create a cluster in this directory'],
+  ['omnikv start', 'run its nodes'],
   ['omnikv put name alice', 'store a value'],
-  ['omnikv get name', 'read it'],
-  ['omnikv status', 'see who leads, and what is wrong'],
-  ['omnikv dashboard', 'see the queues, keys and nodes in a browser'],
+  ['omnikv crash leader', 'kill the node that leads'],
+  ['omnikv get name', 'read the value, which is still there'],
+  ['omnikv recover', 'bring the killed node back'],
 ];
 
-const MORE_HELP = 'omnikv COMMAND --help has the details; omnikv help | less summarises them all.';
+const EVERYDAY_USE: readonly Example[] = [
+  ['omnikv status', 'see who leads, and what is wrong'],
+  ['omnikv why', 'see the cause, and what to do'],
+  ['omnikv dashboard', 'see the queues, keys and nodes in a browser'],
+  ['omnikv start --redis 6379', 'serve Redis clients too'],
+  ['omnikv backup my.omnikv', 'save all data in a file'],
+  ['omnikv stop', 'stop the nodes, and keep their data'],
+];
 
-type HelpDrawing = Pick<Drawing, 'paint' | 'columns' | 'rows'>;
+const DETAILS = 'omnikv COMMAND --help has the details; omnikv explain WORD defines a term.';
 
-export function drawFirstSteps({ paint, columns }: Omit<HelpDrawing, 'rows'>): string[] {
-  return [
-    ...drawOpening({ paint, columns }),
-    paint('All commands', 'bold'),
-    ...drawNames(COMMAND_GROUPS, columns),
-    MORE_HELP,
-  ];
-}
+type HelpDrawing = Pick<Drawing, 'paint' | 'columns'>;
 
-/**
- * Lists the commands by group. `summaries` maps each command's typed name to its summary. If the
- * list would scroll off the screen, only the commands for everyday use get their summaries.
- */
-export function drawCommandList(
-  summaries: ReadonlyMap<string, string>,
-  { paint, columns, rows }: HelpDrawing,
-): string[] {
-  const drawSummaries = (groups: readonly CommandGroup[]): string[] => {
-    const width = Math.max(...groups.flatMap((group) => group.commands).map((name) => name.length));
-    return groups.flatMap(({ title, commands }) => [
-      paint(title, 'bold'),
-      ...commands.map((name) => `  ${name.padEnd(width)}  ${summaries.get(name) ?? ''}`),
-      '',
-    ]);
-  };
-  const opening = drawOpening({ paint, columns });
-  const whole = [
-    ...opening,
-    ...drawSummaries(COMMAND_GROUPS),
-    'omnikv COMMAND --help has the details; omnikv explain WORD defines a term.',
-  ];
-  if (whole.length < rows) return whole;
-  return [
-    ...opening,
-    ...drawSummaries(COMMAND_GROUPS.slice(0, 1)),
-    ...drawNames(COMMAND_GROUPS.slice(1), columns),
-    MORE_HELP,
-  ];
-}
-
-function drawOpening({ paint, columns }: Omit<HelpDrawing, 'rows'>): string[] {
+export function drawFirstSteps({ paint, columns }: HelpDrawing): string[] {
+  const rows = renderTable([...FIRST_STEPS, ...EVERYDAY_USE]).map((row) => `  ${row}`);
+  const count = COMMAND_GROUPS.flatMap((group) => group.commands).length;
   return [
     ...wrapText(ABOUT, columns),
-    paint('Examples', 'bold'),
-    ...indented(renderTable(EXAMPLES)),
     '',
+    paint('First steps', 'bold'),
+    ...rows.slice(0, FIRST_STEPS.length),
+    '',
+    paint('Everyday use', 'bold'),
+    ...rows.slice(FIRST_STEPS.length),
+    '',
+    `omnikv help --all lists all ${count} commands.`,
+    DETAILS,
   ];
 }
 
-function drawNames(groups: readonly CommandGroup[], columns: number): string[] {
-  const width = Math.max(...groups.map(({ title }) => title.length));
-  return groups.flatMap(({ title, commands }) => {
-    const label = `  ${title.padEnd(width)}  `;
-    // A line breaks only between commands, and a name such as `access list` has a space of its own.
-    const names = namesOf(commands).replaceAll(/(?<!,) /g, '_');
-    return wrapText(names, columns - label.length).map(
-      (line, at) => (at === 0 ? label : ' '.repeat(label.length)) + line.replaceAll('_', ' '),
-    );
-  });
-}
-
-/** The commands of a single topic are listed as `member list|add`, so that they fit one line. */
-function namesOf(commands: readonly string[]): string {
-  const [topic] = commands[0]!.split(' ');
-  if (!commands.every((name) => name.startsWith(`${topic} `))) return commands.join(', ');
-  return `${topic} ${commands.map((name) => name.split(' ')[1]).join('|')}`;
-}
-
-function indented(lines: readonly string[]): string[] {
-  return lines.map((line) => `  ${line}`);
+/** Lists the commands by group. `summaries` maps each command's typed name to its summary. */
+export function drawCommandList(
+  summaries: ReadonlyMap<string, string>,
+  { paint }: Pick<HelpDrawing, 'paint'>,
+): string[] {
+  const names = COMMAND_GROUPS.flatMap((group) => group.commands);
+  const width = Math.max(...names.map((name) => name.length));
+  const groups = COMMAND_GROUPS.flatMap(({ title, commands }) => [
+    paint(title, 'bold'),
+    ...commands.map((name) => `  ${name.padEnd(width)}  ${summaries.get(name) ?? ''}`),
+    '',
+  ]);
+  return [...groups, DETAILS];
 }
