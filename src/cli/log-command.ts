@@ -6,7 +6,6 @@
  */
 
 import type { LocalCluster } from '../core/management/cluster/index.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 import type { FileSystem } from '../core/io/platform/ports/index.js';
 import { ClusterCommand } from './base/cluster-command.js';
 
@@ -22,8 +21,8 @@ export abstract class LogCommand extends ClusterCommand {
     cluster: LocalCluster,
     selectors: readonly string[],
   ): Promise<readonly LogTarget[]> {
-    const pids = await resolveSelectors(cluster, { selectors, fallback: 'all' });
-    const down = await resolveSelectors(cluster, { selectors: [], fallback: 'down' });
+    const pids = await this.selectNodes(cluster, { selectors, fallback: 'all' });
+    const down = await this.selectNodes(cluster, { selectors: [], fallback: 'down' });
     const targets = pids.map((pid) => ({
       pid,
       isRunning: !down.includes(pid),

@@ -2,8 +2,9 @@
 
 import {
   changeMembers,
+  hostsOf,
+  nodesWithHosts,
   readAuthorityOverview,
-  resolveSelectors,
 } from '../core/management/admin/index.js';
 import {
   isRemote,
@@ -27,7 +28,7 @@ export abstract class MemberCommand extends ClusterCommand {
     cluster: ReachedCluster,
     selectors: readonly string[] = [],
   ): Promise<readonly number[]> {
-    return await resolveSelectors(cluster, { selectors, fallback: 'all', scope: 'cluster' });
+    return await this.selectNodes(cluster, { selectors, fallback: 'all', scope: 'cluster' });
   }
 
   protected async change(
@@ -42,6 +43,12 @@ export abstract class MemberCommand extends ClusterCommand {
       readonly placement?: Placement;
     },
   ): Promise<void> {
+    // The cluster forgets the address of a node that has left.
+    const hosts = hostsOf(cluster);
+    if (what.removed.some((pid) => hosts.has(pid))) {
+      const verb = what.addedCount === 0 ? 'removing' : 'replacing';
+      this.output.note(`${verb} ${nodesWithHosts(what.removed, hosts)}`);
+    }
     const { interruption } = this;
     interruption.begin();
     const report = await this.step('changing the members', async (onStep) => {
@@ -57,7 +64,7 @@ export abstract class MemberCommand extends ClusterCommand {
       });
     }).finally(() => interruption.end());
     const hasLeftHost = report.removed.some(({ movedTo }) => movedTo === null);
-    renderMembers(this.output, report, hasLeftHost ? await keyWarning(cluster) : undefined);
+    renderMembers(this.output, report, hosts, hasLeftHost ? await keyWarning(cluster) : undefined);
   }
 }
 

@@ -9,7 +9,6 @@ import {
   type Cluster,
   type ConfigReport,
 } from '../core/management/cluster/index.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 import type { NodeConfig } from '../core/io/config/node-config.js';
 import { formatEndpoint, tcpEndpoint } from '../core/base/endpoint.js';
 import { adviceOf, OmnikvError } from '../core/base/errors.js';
@@ -52,7 +51,7 @@ export default class Config extends ClusterCommand {
 
   async #validate(flags: DirectoryFlags, selectors: readonly string[]): Promise<ConfigReport[]> {
     const cluster = this.findCluster(flags);
-    const pids = await resolveSelectors(cluster, { selectors, fallback: 'all' });
+    const pids = await this.selectNodes(cluster, { selectors, fallback: 'all' });
     return (await validateCluster(cluster)).filter(({ pid }) => pids.includes(pid));
   }
 

@@ -4,7 +4,6 @@ import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-co
 import { timeoutFlag } from '../cli/base/flags.js';
 import { renderStop } from '../cli/views/render-report.js';
 import { crashNodes } from '../core/management/cluster/index.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Crash extends ClusterCommand {
   static override summary = 'Kill nodes at once (SIGKILL); recover brings them back.';
@@ -17,7 +16,7 @@ export default class Crash extends ClusterCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Crash);
     const cluster = this.findCluster(flags);
-    const pids = await resolveSelectors(cluster, { selectors: args.nodes ?? [], fallback: 'down' });
+    const pids = await this.selectNodes(cluster, { selectors: args.nodes ?? [], fallback: 'down' });
     const report = await this.step(`killing ${nameNodes(pids)}`, async (onStep) => {
       return await crashNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });

@@ -12,6 +12,7 @@ import {
   finishDestroy,
   type DestroyReport,
 } from '../core/management/cluster/index.js';
+import { hostsOf, nodesWithHosts } from '../core/management/admin/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 
@@ -37,16 +38,20 @@ export default class Destroy extends ClusterCommand {
     }
     const cluster = this.findCluster(flags);
     const directory = cluster.layout.directory;
+    const { network, pids } = cluster;
     if (!flags.yes) {
+      const hosts = hostsOf(cluster);
+      const what = hosts.size === 0 ? 'the cluster' : nodesWithHosts(pids, hosts);
       throw new OmnikvError(
         'OMNIKV_USAGE',
-        `destroy would stop the cluster in ${directory} and remove all its data; say --yes`,
+        `destroy would stop ${what} in ${directory} and remove all its data; say --yes`,
         { suggestions: ['omnikv destroy --yes'] },
       );
     }
-    const { network, pids } = cluster;
     const listed = pids.filter((pid) => network.addressOf(pid) !== undefined);
     const stillMembers = network.remotePids.length > 0 ? listed : [];
+    if (stillMembers.length > 0)
+      this.output.note(`destroying ${nodesWithHosts(pids, hostsOf(cluster))}`);
     const report = await this.step('destroying the cluster', async (onStep) => {
       return await destroyCluster(cluster, { onStep });
     });

@@ -10,12 +10,7 @@ import {
   renderDiskFaultList,
   renderHealedDisks,
 } from '../cli/views/render-disks.js';
-import {
-  breakDisks,
-  diskFaultsOf,
-  healDisks,
-  resolveSelectors,
-} from '../core/management/admin/index.js';
+import { breakDisks, diskFaultsOf, healDisks } from '../core/management/admin/index.js';
 import type { DiskFault } from '../core/logic/wire/disk-fault.js';
 
 const ACTIONS = ['delay', 'stall', 'heal'] as const;
@@ -50,7 +45,7 @@ export default class Disk extends ClusterCommand {
       renderDiskFaultList(this.output, diskFaultsOf(cluster));
       return;
     }
-    const pids = await resolveSelectors(cluster, { selectors, fallback: 'all' });
+    const pids = await this.selectNodes(cluster, { selectors, fallback: 'all' });
     if (action === 'heal') {
       const report = await this.step('healing disks', async (onStep) => {
         return await healDisks(cluster, { pids, onStep });

@@ -1,5 +1,6 @@
 import { string as argument } from '@oclif/core/args';
-import { byDefault, durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.js';
+import { string } from '@oclif/core/flags';
+import { byDefault, durationFlag, timeoutFlag } from '../cli/base/flags.js';
 import { prefixFlag, prefixLimitOf } from '../cli/base/prefix-flag.js';
 import type { Output } from '../cli/terminal/output.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
@@ -7,7 +8,7 @@ import { StoreCommand } from '../cli/operations/store-command.js';
 import type { DirectoryFlags } from '../cli/base/cluster-command.js';
 import { addressBookOf, type ReachedCluster } from '../core/management/cluster/index.js';
 import { renderInvitation } from '../cli/views/render-access.js';
-import { createInvitation } from '../core/management/admin/index.js';
+import { createInvitation, hostsOf } from '../core/management/admin/index.js';
 import { CLIENT_ROLES } from '../core/base/identity.js';
 import type { Offer } from '../core/logic/kv/model/access.js';
 import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/base/limits.js';
@@ -35,7 +36,10 @@ export default class Invite extends StoreCommand {
   };
   static override flags = {
     prefix: prefixFlag('allow a reader or writer only keys and locks that start with this'),
-    replace: indexFlag({ description: 'the member that leaves when the new node enters' }),
+    replace: string({
+      description: 'the id or host of the member that leaves when the new node enters',
+      helpValue: 'NODE',
+    }),
     for: durationFlag({
       description: 'how long the invitation can be redeemed',
       ...byDefault(DEFAULT_INVITATION_MS),
@@ -45,11 +49,20 @@ export default class Invite extends StoreCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Invite);
-    const offer = offerOf(args, flags, this.output);
+    const { replace, hosts } = await this.#replaced(flags);
+    const offer = offerOf(args, { ...flags, replace }, this.output);
     const created = await this.withClient(flags, (client) => {
       return createInvitation(client, { offer, validForMs: flags.for });
     });
-    renderInvitation(this.output, offer, created);
+    renderInvitation(this.output, offer, created, hosts);
+  }
+
+  async #replaced(flags: DirectoryFlags & { readonly replace: string | undefined }) {
+    if (flags.replace === undefined)
+      return { replace: undefined, hosts: new Map<number, string>() };
+    const cluster = this.reachCluster(flags);
+    const replace = await this.nodeId(cluster, flags.replace, { isFresh: true });
+    return { replace, hosts: hostsOf(cluster) };
   }
 
   /** Only the leader creates an invitation, and no node relays that request. */

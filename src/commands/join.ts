@@ -74,7 +74,7 @@ export default class Join extends BaseCommand {
       throw usageError('join', '--cluster-mode needs --redis');
     const host = { isNode: network !== undefined, mayStart: flags.start };
     const plan = hasRedis ? await planGateway(directory, wantedPortOf(flags), host) : undefined;
-    const report = await this.step('redeeming the invitation', () => {
+    const report = await this.step('redeeming the invitation', (onStep) => {
       return joinCluster({
         directory,
         invitation,
@@ -82,6 +82,7 @@ export default class Join extends BaseCommand {
         placement,
         replacesExisting: flags.force,
         timeoutMs: flags.timeout,
+        onStep,
       });
     });
     const warning = network && (await loopbackWarning(network));

@@ -12,7 +12,6 @@ import {
 import { loggerFileOf } from '../cli/base/node-config-file.js';
 import { EXIT } from '../core/base/errors.js';
 import { chooseProcesses } from '../cli/redis-gateway.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 
 const DEFAULT_LINE_COUNT = 50;
 const FOLLOW_MS = 200;
@@ -47,7 +46,7 @@ export default class Logs extends ClusterCommand {
     const tails: { readonly pid: LogLine['pid']; readonly tail: LogTail }[] = [];
     if (hasNodes) {
       const cluster = this.findCluster(flags);
-      for (const pid of await resolveSelectors(cluster, { selectors, fallback: 'all' })) {
+      for (const pid of await this.selectNodes(cluster, { selectors, fallback: 'all' })) {
         tails.push({ pid, tail: new LogTail(await loggerFileOf(cluster, pid)) });
       }
     }

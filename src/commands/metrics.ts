@@ -1,7 +1,6 @@
 import { string } from '@oclif/core/args';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { printable } from '../core/base/text.js';
 
@@ -13,7 +12,7 @@ export default class Metrics extends ClusterCommand {
   static override examples = ['<%= config.bin %> metrics', '<%= config.bin %> metrics 2'];
   static override args = {
     node: string({
-      description: 'which node: 2 or leader (the only node on this host, or else the leader)',
+      description: 'which node: 2, HOST or leader (the only node on this host, or else the leader)',
       ignoreStdin: true,
     }),
   };
@@ -26,7 +25,7 @@ export default class Metrics extends ClusterCommand {
     const [node, ...others] =
       args.node === undefined && cluster.pids.length === 1
         ? cluster.pids
-        : await resolveSelectors(cluster, { selectors, fallback: 'all', scope: 'cluster' });
+        : await this.selectNodes(cluster, { selectors, fallback: 'all', scope: 'cluster' });
     if (node === undefined || others.length > 0) {
       const message = `metrics shows one node, and ${JSON.stringify(args.node)} does not name exactly one`;
       throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv metrics 2'] });

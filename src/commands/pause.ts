@@ -14,7 +14,6 @@ import {
   type Cluster,
   type ResumeReport,
 } from '../core/management/cluster/index.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Pause extends ClusterCommand {
   static override summary = 'Freeze nodes (SIGSTOP); resume lets them run again.';
@@ -35,7 +34,7 @@ export default class Pause extends ClusterCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Pause);
     const cluster = this.findCluster(flags);
-    const pids = await resolveSelectors(cluster, { selectors: args.nodes ?? [], fallback: 'all' });
+    const pids = await this.selectNodes(cluster, { selectors: args.nodes ?? [], fallback: 'all' });
     if (flags.for === undefined) {
       const report = await this.step(`pausing ${nameNodes(pids)}`, async (onStep) => {
         return await pauseNodes(cluster, { pids, onStep });

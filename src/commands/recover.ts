@@ -2,7 +2,6 @@ import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { notePaused, renderRecover } from '../cli/views/render-report.js';
 import { recoverNodes } from '../core/management/cluster/index.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Recover extends ClusterCommand {
   static override summary = 'Start nodes that are down, and wait until they catch up.';
@@ -19,13 +18,13 @@ export default class Recover extends ClusterCommand {
     const { args, flags } = await this.parse(Recover);
     const cluster = this.findCluster(flags);
     const selectors = args.nodes ?? [];
-    const pids = await resolveSelectors(cluster, { selectors, fallback: 'down' });
+    const pids = await this.selectNodes(cluster, { selectors, fallback: 'down' });
     await this.noteFailures(cluster, pids);
     const report = await this.step(describeWork('recovering', pids), async (onStep) => {
       return await recoverNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });
     if (selectors.length === 0) {
-      const paused = await resolveSelectors(cluster, { selectors, fallback: 'paused' });
+      const paused = await this.selectNodes(cluster, { selectors, fallback: 'paused' });
       notePaused(this.output, paused);
     }
     renderRecover(this.output, report);

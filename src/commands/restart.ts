@@ -14,7 +14,6 @@ import {
   restartChosenGateway,
   warnOfLevel,
 } from '../cli/redis-gateway.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Restart extends ClusterCommand {
   static override summary = 'Restart nodes, which reloads their configuration.';
@@ -53,7 +52,7 @@ export default class Restart extends ClusterCommand {
       return;
     }
     const cluster = this.findCluster(flags);
-    const pids = await resolveSelectors(cluster, { selectors: choice.selectors, fallback: 'all' });
+    const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'all' });
     if (flags.check) {
       await requireValidGateway(cluster);
       await this.step('asking the nodes', (onStep) =>

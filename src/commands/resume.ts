@@ -5,7 +5,6 @@
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
 import { renderResume } from '../cli/views/render-report.js';
 import { resumeNodes } from '../core/management/cluster/index.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Resume extends ClusterCommand {
   static override summary = 'Let paused nodes run again, all unless some are named.';
@@ -18,7 +17,7 @@ export default class Resume extends ClusterCommand {
     const { args, flags } = await this.parse(Resume);
     const cluster = this.findCluster(flags);
     const selectors = args.nodes ?? [];
-    const pids = await resolveSelectors(cluster, { selectors, fallback: 'paused' });
+    const pids = await this.selectNodes(cluster, { selectors, fallback: 'paused' });
     const report = await this.step(describeWork('resuming', pids), async (onStep) => {
       return await resumeNodes(cluster, { pids, onStep });
     });

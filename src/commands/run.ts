@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 
-import { integer } from '@oclif/core/args';
+import { string as argument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import { ignoreSuccessorFlag } from '../cli/base/flags.js';
@@ -35,7 +35,6 @@ import {
   keyOfToken,
   parseMemberList,
 } from '../core/io/founding/index.js';
-import { MAX_PID } from '../core/base/limits.js';
 import { streamLogger } from '../core/io/platform/node/file-logger.js';
 import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
 import type { Logger } from '../core/io/platform/ports/index.js';
@@ -54,10 +53,8 @@ export default class Run extends ClusterCommand {
     '<%= config.bin %> run 2 --http 127.0.0.1:16680',
   ];
   static override args = {
-    node: integer({
-      description: 'which node (the only one in the directory)',
-      min: 1,
-      max: MAX_PID,
+    node: argument({
+      description: 'which node: 2 or HOST (the only one in the directory)',
       ignoreStdin: true,
     }),
   };
@@ -136,9 +133,10 @@ export default class Run extends ClusterCommand {
     if (flags.members === undefined) {
       if (flags.init) await initIfAbsent(directory, redis?.flags, logger);
       const cluster = this.findCluster(flags);
-      fitAdvice(args.node ?? cluster.pids[0]);
+      const pid = args.node === undefined ? undefined : await this.nodeId(cluster, args.node);
+      fitAdvice(pid ?? cluster.pids[0]);
       makePrivate(cluster.layout.directory);
-      return await runHere(cluster, { ...shared, pid: args.node });
+      return await runHere(cluster, { ...shared, pid });
     }
     if (args.node !== undefined) throw usageError('run', 'NODE and --members exclude each other');
     const members = parseMemberList(flags.members);

@@ -28,7 +28,6 @@ import {
   type StartedGateway,
 } from '../core/management/cluster/index.js';
 import { chooseProcesses, renderGatewayStart, startChosenGateway } from '../cli/redis-gateway.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Start extends ClusterCommand {
   static override summary = 'Start the nodes that are down; wait until a leader serves.';
@@ -89,7 +88,7 @@ export default class Start extends ClusterCommand {
     const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
     const cluster = this.findCluster(flags);
     this.#nameOuterCluster(cluster, flags);
-    const pids = await resolveSelectors(cluster, { selectors: choice.selectors, fallback: 'down' });
+    const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'down' });
     await this.noteFailures(cluster, pids);
     ignoreSuccessor(cluster, pids, flags['ignore-successor']);
     if (flags.foreground) {

@@ -7,7 +7,6 @@ import { stopNodes } from '../core/management/cluster/index.js';
 import { allPids } from '../core/management/admin/index.js';
 import { SHUTDOWN_GRACE_MS } from '../core/base/limits.js';
 import { chooseProcesses, renderGatewayStop, stopChosenGateway } from '../cli/redis-gateway.js';
-import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Stop extends ClusterCommand {
   static override summary = 'Stop nodes, all of them unless some are named.';
@@ -37,7 +36,7 @@ export default class Stop extends ClusterCommand {
       return;
     }
     const cluster = this.findCluster(flags);
-    const pids = await resolveSelectors(cluster, { selectors: choice.selectors, fallback: 'all' });
+    const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'all' });
     // The gateway stops first, because it needs the nodes to answer the commands in progress.
     const gateway = await stopGateway();
     const report = await this.step(`stopping ${nameNodes(pids)}`, async (onStep) => {

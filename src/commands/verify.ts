@@ -46,8 +46,8 @@ export default class Verify extends LogCommand {
 
   async #verifyStates(flags: DirectoryFlags & { readonly timeout: number }): Promise<void> {
     const cluster = this.reachCluster(flags);
-    const report = await this.step('comparing the nodes', async () => {
-      return await verifyCluster(cluster, { timeoutMs: flags.timeout });
+    const report = await this.step('comparing the nodes', async (onStep) => {
+      return await verifyCluster(cluster, { timeoutMs: flags.timeout, onStep });
     });
     renderVerify(this.output, report);
     this.conclude(verifyToJson(report), verifyError(report));

@@ -19,7 +19,7 @@ export default class Wait extends ClusterCommand {
   ];
   static override flags = {
     for: string({
-      description: 'leader, quorum, synced, decided=N, node=2:up or node=2:down',
+      description: 'leader, quorum, synced, decided=N, node=NODE:up or node=NODE:down',
       required: true,
       helpValue: 'WHAT',
     }),
@@ -29,12 +29,13 @@ export default class Wait extends ClusterCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Wait);
     const cluster = this.reachCluster(flags);
+    const [, node, state] = /^node=(.+):(up|down)$/.exec(flags.for) ?? [];
     const condition = parseWaitCondition(
-      flags.for,
+      node === undefined ? flags.for : `node=${await this.nodeId(cluster, node)}:${state}`,
       cluster.network.isEnabled ? undefined : cluster.pids,
     );
-    const { status } = await this.step(`waiting for ${flags.for}`, async () => {
-      await waitFor(cluster, { condition, timeoutMs: flags.timeout });
+    const { status } = await this.step(`waiting for ${flags.for}`, async (onStep) => {
+      await waitFor(cluster, { condition, timeoutMs: flags.timeout, onStep });
       return await collectOverview(cluster, { timeoutMs: flags.timeout });
     });
     this.output.prose(sentenceOn(status));

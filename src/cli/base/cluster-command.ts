@@ -19,8 +19,16 @@ import {
   type LocalCluster,
   type ReachedCluster,
 } from '../../core/management/cluster/index.js';
-import { describeFailures, findDeadNodes, whoRuns } from '../../core/management/admin/index.js';
+import {
+  describeFailures,
+  findDeadNodes,
+  resolveNode,
+  resolveSelectors,
+  whoRuns,
+  type ResolveSelectorsOptions,
+} from '../../core/management/admin/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
+import { printableLine } from '../../core/base/text.js';
 import { givenDirectory } from './arguments.js';
 import { COMMAND_PLACES } from '../../core/base/advice/command-places.js';
 import { withHostAdvice } from './unavailable-error.js';
@@ -46,7 +54,7 @@ interface NodesArgumentOptions {
 export function nodesArgument(options: NodesArgumentOptions) {
   const { offersDown = !options.isRequired } = options;
   const words = ['all', 'leader', 'followers', 'random', 'minority'];
-  const form = `2 or 1,3 or zone:NAME or ${[...words, ...(offersDown ? ['down'] : [])].join(', ')}`;
+  const form = `2 or 1,3 or HOST or zone:NAME or ${[...words, ...(offersDown ? ['down'] : [])].join(', ')}`;
   const redis = options.offersRedis === true ? '; redis is the Redis gateway' : '';
   const description = `${options.meaning}: ${form}${redis}`;
   return string({ description, required: options.isRequired, multiple: true, ignoreStdin: true });
@@ -98,6 +106,26 @@ export abstract class ClusterCommand extends BaseCommand {
 
   override async catch(thrown: Error): Promise<void> {
     await super.catch(this.#cluster === undefined ? thrown : withHostAdvice(this.#cluster, thrown));
+  }
+
+  /** Resolves the argument NODES. A word such as `leader` may have to wait for the cluster. */
+  protected async selectNodes(
+    cluster: ReachedCluster,
+    options: ResolveSelectorsOptions,
+  ): Promise<readonly number[]> {
+    const label = `finding ${printableLine(options.selectors.join(' ')) || 'the nodes'}`;
+    return await this.step(label, (onStep) => resolveSelectors(cluster, { ...options, onStep }));
+  }
+
+  /** Resolves a flag or an argument that names one node, by its id or its host. */
+  protected async nodeId(
+    cluster: ReachedCluster,
+    word: string,
+    options?: { readonly isFresh: boolean },
+  ): Promise<number> {
+    return await this.step(`finding ${printableLine(word)}`, () =>
+      resolveNode(cluster, word, options),
+    );
   }
 
   /** Finds the directory of the Redis gateway, which may be a guest directory. */

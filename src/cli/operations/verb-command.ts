@@ -5,8 +5,9 @@
 
 import { string } from '@oclif/core/args';
 import { boolean, custom } from '@oclif/core/flags';
-import type { Arg, Flag } from '@oclif/core/interfaces';
+import type { Arg, Flag, Input, ParserOutput } from '@oclif/core/interfaces';
 import type { Value } from '../../core/runtime/client/index.js';
+import type { DirectoryFlags } from '../base/cluster-command.js';
 import { timeoutFlag } from '../base/flags.js';
 import { argument, toFlag, WORD_READERS, type Field } from '../syntax/fields.js';
 import { VERBS } from '../verbs/index.js';
@@ -21,9 +22,22 @@ type ParsedFlags = Readonly<Record<string, unknown>>;
 
 export abstract class VerbCommand extends StoreCommand {
   async run(): Promise<void> {
-    const { args, flags } = await this.parse<StoreFlags & ParsedFlags, object, ParsedArgs>();
+    const { args, flags } = await this.parse<StoreFlags & ParsedFlags, ParsedFlags, ParsedArgs>();
     const words = Object.values(args).flatMap((word) => word ?? []);
     await this.runVerb(flags, words);
+  }
+
+  /** Replaces the name of a host in --node by the id, which is what a verb reads. */
+  protected override async parse<
+    F extends ParsedFlags,
+    B extends ParsedFlags,
+    A extends ParsedFlags,
+  >(options?: Input<F, B, A>, argv?: string[]): Promise<ParserOutput<F, B, A>> {
+    const parsed = await super.parse(options, argv);
+    const flags = parsed.flags as DirectoryFlags & { node?: string };
+    if (flags.node !== undefined && !/^\d+$/.test(flags.node))
+      flags.node = String(await this.nodeId(this.reachCluster(flags), flags.node));
+    return parsed;
   }
 
   /** Runs the operation that the words and flags describe, and prints its answer. */
@@ -83,14 +97,15 @@ export function flagsOf<Own extends object>(
 function flagOf({ type, description, placeholder, choices }: Field): unknown {
   if (type === 'switch') return boolean({ description });
   return custom({
-    description,
-    ...(placeholder === undefined ? {} : { helpValue: placeholder }),
+    description: type === 'pid' ? `${description}, by its id or its host` : description,
+    ...(placeholder === undefined ? {} : { helpValue: type === 'pid' ? 'NODE' : placeholder }),
     ...(choices === undefined ? {} : { options: [...choices], default: choices[0]! }),
     // The value is checked here because oclif adds the name of the flag to the error.
     parse: async (text) => {
       const context = { words: [], flags: new Map(), input: undefined };
-      // What a value means depends on --text, which is not known yet.
-      if (type !== 'value') WORD_READERS[type](argument(text), context);
+      // What a value means depends on --text, and a node on the cluster. Neither is known yet.
+      if (type !== 'value' && (type !== 'pid' || /^\d+$/.test(text)))
+        WORD_READERS[type](argument(text), context);
       return await Promise.resolve(text);
     },
   })();

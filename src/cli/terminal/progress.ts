@@ -105,10 +105,12 @@ class StepLine {
   #draw(): void {
     const frame = FRAMES[this.#frame % FRAMES.length] ?? '';
     this.#frame += 1;
-    const text = this.#detail === '' ? this.#label : `${this.#label}: ${this.#detail}`;
     // A terminal may report 0 columns.
     const { columns = 0 } = this.#output.stderr;
     const width = (columns === 0 ? 80 : columns) - 3;
+    const whole = this.#detail === '' ? this.#label : `${this.#label}: ${this.#detail}`;
+    // The detail says what the step waits for, so a narrow terminal loses the label first.
+    const text = whole.length > width && this.#detail !== '' ? this.#detail : whole;
     this.#output.stderr.write(`${CLEAR_LINE}${frame} ${text.slice(0, Math.max(width, 10))}`);
   }
 

@@ -2,19 +2,23 @@
 
 import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { Abandonment, MemberReport } from '../../core/management/admin/index.js';
+import { nodesWithHosts } from '../../core/management/admin/nodes/host-names.js';
 import type { Output } from '../terminal/output.js';
 import { renderMembers } from './render-members.js';
 
-export function describeAbandonment({ lost, zone, survivors }: Abandonment): {
+export function describeAbandonment(
+  { lost, zone, survivors }: Abandonment,
+  hosts: ReadonlyMap<number, string>,
+): {
   readonly facts: string;
   readonly warning: string;
 } {
   const [does, stays] = lost.length === 1 ? ['does', 'stays'] : ['do', 'stay'];
-  const place = zone === undefined ? '' : ` (zone ${zone})`;
+  const place = zone === undefined ? '' : ` in zone ${zone}`;
   const has = survivors.length === 1 ? 'has' : 'together have';
   return {
-    facts: `${capitalized(nodeList(lost))}${place} ${does} not answer. ${capitalized(nodeList(survivors))} ${has} every acknowledged write.`,
-    warning: `Make sure that ${nodeList(lost)} ${stays} off, and that nobody runs this command there.`,
+    facts: `${capitalized(nodesWithHosts(lost, hosts))}${place} ${does} not answer. ${capitalized(nodesWithHosts(survivors, hosts))} ${has} every acknowledged write.`,
+    warning: `Make sure that ${nodesWithHosts(lost, hosts)} ${stays} off, and that nobody runs this command there.`,
   };
 }
 
@@ -23,6 +27,7 @@ interface Outcome {
   /** Whether the nodes had already left when the command began. */
   readonly isRepeated: boolean;
   readonly hasNetwork: boolean;
+  readonly hosts: ReadonlyMap<number, string>;
 }
 
 export function renderAbandoned(output: Output, report: MemberReport, outcome: Outcome): void {
@@ -37,7 +42,7 @@ export function renderAbandoned(output: Output, report: MemberReport, outcome: O
       { isCommand: true },
     );
   }
-  renderMembers(output, report);
+  renderMembers(output, report, outcome.hosts);
 }
 
 function capitalized(text: string): string {

@@ -1,6 +1,10 @@
 /** The output of `invite`, `join`, `access password` and `access list`. */
 
-import { stateOfInvitation, type CreatedInvitation } from '../../core/management/admin/index.js';
+import {
+  nodesWithHosts,
+  stateOfInvitation,
+  type CreatedInvitation,
+} from '../../core/management/admin/index.js';
 import type { JoinReport } from '../../core/management/cluster/index.js';
 import { DEFAULT_PORT } from '../../core/base/endpoint.js';
 import {
@@ -16,7 +20,12 @@ import { shellQuote } from '../../core/base/text.js';
 import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
 import { keyToWord } from './render-changes.js';
 
-export function renderInvitation(output: Output, offer: Offer, created: CreatedInvitation): void {
+export function renderInvitation(
+  output: Output,
+  offer: Offer,
+  created: CreatedInvitation,
+  hosts: ReadonlyMap<number, string>,
+): void {
   const { id, invitation, expiresAtMs } = created;
   // Debian resolves a host's own name to 127.0.1.1, so a node must not listen at that name.
   const listen =
@@ -29,6 +38,8 @@ export function renderInvitation(output: Output, offer: Offer, created: CreatedI
     const host =
       offer.role === 'node' ? 'the new host, with its name for HOST' : "the client's host";
     output.note(`run this on ${host}; it is a secret, and works once until ${timeOf(expiresAtMs)}`);
+    if (offer.role === 'node' && offer.replaces !== undefined)
+      output.note(`${nodesWithHosts([offer.replaces], hosts)} leaves when the new node enters`);
   }
   output.success({
     invitation,

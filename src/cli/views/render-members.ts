@@ -3,6 +3,7 @@
 import type { ClusterStatus, MemberReport } from '../../core/management/admin/index.js';
 import { overviewOf } from '../../core/management/admin/status/cluster-overview.js';
 import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import { nodesWithHosts } from '../../core/management/admin/nodes/host-names.js';
 import type { Configuration } from '../../core/base/membership.js';
 import { counted } from '../terminal/counted.js';
 import { renderTable, type Output } from '../terminal/output.js';
@@ -35,14 +36,19 @@ export function memberTable(status: ClusterStatus, configuration: Configuration)
   ];
 }
 
-export function renderMembers(output: Output, report: MemberReport, keyWarning?: string): void {
+export function renderMembers(
+  output: Output,
+  report: MemberReport,
+  hosts: ReadonlyMap<number, string>,
+  keyWarning?: string,
+): void {
   const { configuration, added, removed } = report;
   const { members, configurationId, sinceIdx, readQuorumSize, writeQuorumSize } = configuration;
   if (added.length > 0) output.line(`${nodeList(added)} ${added.length === 1 ? 'is' : 'are'} in`);
   for (const { pid, movedTo } of removed) {
     const data =
       movedTo === null ? 'stays until you run omnikv destroy on its host' : `is in ${movedTo}`;
-    output.line(`node ${pid} is out; its data ${data}`);
+    output.line(`${nodesWithHosts([pid], hosts)} is out; its data ${data}`);
   }
   output.line(`the members are ${members.join(', ')}`);
   const needed = Math.max(readQuorumSize, writeQuorumSize);

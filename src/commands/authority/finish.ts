@@ -1,3 +1,4 @@
+import { boolean } from '@oclif/core/flags';
 import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.js';
 import { authorityToJson, keyHolderNotes } from '../../cli/views/render-authority.js';
 import { finishRotation } from '../../core/management/admin/index.js';
@@ -9,9 +10,12 @@ export default class AuthorityFinish extends AuthorityCommand {
     'credentials that were not renewed are revoked. It waits for all nodes, and needs an admin.';
   static override examples = [
     '<%= config.bin %> authority finish',
-    '<%= config.bin %> authority finish --timeout 2m --json',
+    '<%= config.bin %> authority finish --yes --timeout 2m --json',
   ];
-  static override flags = { timeout: rotationTimeoutFlag() };
+  static override flags = {
+    yes: boolean({ description: 'accepted as in upgrade finish; this command never asks' }),
+    timeout: rotationTimeoutFlag(),
+  };
 
   async run(): Promise<void> {
     const { flags } = await this.parse(AuthorityFinish);

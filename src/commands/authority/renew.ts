@@ -49,13 +49,17 @@ export default class AuthorityRenew extends StoreCommand {
     await this.withClient(flags, (client) => client.send({ kind: 'renewalStatus' }));
     const options = { timeoutMs: flags.timeout };
     if (flags.print) {
-      const { content } = await this.step('renewing', () => fetchRenewedFile(cluster, options));
+      const { content } = await this.step('renewing', (onStep) =>
+        fetchRenewedFile(cluster, { ...options, onStep }),
+      );
       for (const line of content.trimEnd().split('\n')) this.output.line(line);
       this.output.note('the credential counts as renewed once a client has used this file');
       return;
     }
     const file = cluster.credentialsPath;
-    const report = await this.step('renewing', () => renewCredentials(cluster, options));
+    const report = await this.step('renewing', (onStep) =>
+      renewCredentials(cluster, { ...options, onStep }),
+    );
     const { outcome, isRotating } = report;
     if (outcome === 'renewed') this.output.line(`${file} has a certificate of the new authority`);
     else if (outcome === 'trustUpdated')

@@ -1,7 +1,7 @@
 import { string } from '@oclif/core/args';
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
-import { moveLeader, resolveSelectors } from '../../core/management/admin/index.js';
+import { moveLeader } from '../../core/management/admin/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 
 export default class LeaderMove extends ClusterCommand {
@@ -16,7 +16,7 @@ export default class LeaderMove extends ClusterCommand {
     '<%= config.bin %> leader move 2 --timeout 10s',
   ];
   static override args = {
-    node: string({ description: 'the new leader: 2 or random', ignoreStdin: true }),
+    node: string({ description: 'the new leader: 2, HOST or random', ignoreStdin: true }),
   };
   static override flags = { timeout: timeoutFlag() };
 
@@ -28,7 +28,7 @@ export default class LeaderMove extends ClusterCommand {
       const isRandom = args.node === 'random';
       const selectors = [isRandom ? 'followers' : args.node];
       const options = { selectors, fallback: 'all', scope: 'cluster' } as const;
-      const found = await resolveSelectors(cluster, options);
+      const found = await this.selectNodes(cluster, options);
       const at = Math.floor(Math.random() * found.length);
       const pids = isRandom ? found.slice(at, at + 1) : found;
       if (pids.length !== 1) {
@@ -37,8 +37,8 @@ export default class LeaderMove extends ClusterCommand {
       }
       to = pids[0];
     }
-    const report = await this.step('transferring leadership', async () => {
-      return await moveLeader(cluster, { to, isPinned: true, timeoutMs: flags.timeout });
+    const report = await this.step('transferring leadership', async (onStep) => {
+      return await moveLeader(cluster, { to, isPinned: true, timeoutMs: flags.timeout, onStep });
     });
     const { outcome, from, leader } = report;
     if (outcome === 'ledAlready') this.output.note(`node ${leader} is already the leader`);

@@ -9,6 +9,7 @@ import { ABANDON_TIMEOUT_MS } from '../../core/base/limits.js';
 import {
   abandonMembers,
   checkAbandonment,
+  hostsOf,
   type Abandonment,
 } from '../../core/management/admin/index.js';
 import {
@@ -31,7 +32,7 @@ export default class MemberAbandon extends MemberCommand {
   ];
   static override args = {
     nodes: string({
-      description: 'the lost nodes: 2 or 1,2',
+      description: 'the lost nodes: 2 or 1,2 or HOST',
       required: true,
       multiple: true,
       ignoreStdin: true,
@@ -49,18 +50,21 @@ export default class MemberAbandon extends MemberCommand {
     const { args, flags } = await this.parse(MemberAbandon);
     const cluster = this.reachCluster(flags);
     const request = { named: await this.#named(cluster, args.nodes), timeoutMs: flags.timeout };
-    const found = await this.step('asking the nodes', () => checkAbandonment(cluster, request));
+    const found = await this.step('asking the nodes', (onStep) =>
+      checkAbandonment(cluster, { ...request, onStep }),
+    );
+    const hosts = hostsOf(cluster);
     const { interruption } = this;
     interruption.begin();
     try {
-      if (found !== undefined) await this.#confirm(found, flags.yes);
+      if (found !== undefined) await this.#confirm(found, hosts, flags.yes);
       const report = await this.step('abandoning the members', async (onStep) => {
         const provisioner = isRemote(cluster) ? NO_PROVISIONER : localProvisioner(cluster, onStep);
         const { signal } = interruption;
         return await abandonMembers(cluster, provisioner, { ...request, onStep, signal });
       });
       const hasNetwork = cluster.network.isEnabled;
-      renderAbandoned(this.output, report, { ...request, isRepeated: !found, hasNetwork });
+      renderAbandoned(this.output, report, { ...request, isRepeated: !found, hasNetwork, hosts });
     } finally {
       interruption.end();
     }
@@ -73,8 +77,12 @@ export default class MemberAbandon extends MemberCommand {
     return [...new Set(words.map(Number))].sort((a, b) => a - b);
   }
 
-  async #confirm(abandonment: Abandonment, isConfirmed: boolean): Promise<void> {
-    const { facts, warning } = describeAbandonment(abandonment);
+  async #confirm(
+    abandonment: Abandonment,
+    hosts: ReadonlyMap<number, string>,
+    isConfirmed: boolean,
+  ): Promise<void> {
+    const { facts, warning } = describeAbandonment(abandonment, hosts);
     this.output.note(facts);
     if (isConfirmed) return;
     if (!canAsk(this.output)) {

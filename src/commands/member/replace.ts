@@ -1,7 +1,7 @@
 import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { renderInvitation } from '../../cli/views/render-access.js';
-import { createInvitation } from '../../core/management/admin/index.js';
+import { createInvitation, hostsOf } from '../../core/management/admin/index.js';
 import type { ReachedCluster } from '../../core/management/cluster/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { DEFAULT_INVITATION_MS } from '../../core/base/limits.js';
@@ -12,7 +12,7 @@ export default class MemberReplace extends MemberCommand {
     'The old nodes may be down, or without data. The new nodes get new ids, because a node that ' +
     'has lost its disk has forgotten its promises. Several nodes are replaced one after the ' +
     'other, those that are down first. If the command is interrupted, run it again to continue. ' +
-    'Name the node by its id then, because a word such as leader may now mean another node.';
+    'Name the node by its id then, because a host or a word such as leader may now mean another node.';
   static override examples = [
     '<%= config.bin %> member replace 2',
     '<%= config.bin %> member replace down',
@@ -44,7 +44,7 @@ export default class MemberReplace extends MemberCommand {
     const client = await cluster.connect();
     try {
       const created = await createInvitation(client, { offer, validForMs: DEFAULT_INVITATION_MS });
-      renderInvitation(this.output, offer, created);
+      renderInvitation(this.output, offer, created, hostsOf(cluster));
     } finally {
       client.close();
     }

@@ -44,7 +44,9 @@ export default class UpgradeFinish extends StoreCommand {
 
   async #check(flags: StoreFlags): Promise<FinishPlan> {
     const cluster = this.reachCluster(flags);
-    return await this.step('asking the nodes', () => checkFinish(cluster, flags.timeout));
+    return await this.step('asking the nodes', (onStep) =>
+      checkFinish(cluster, flags.timeout, onStep),
+    );
   }
 
   async #confirm({ from, to }: FinishPlan): Promise<void> {

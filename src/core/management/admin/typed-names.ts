@@ -3,6 +3,7 @@
 import { linkFaultsOf } from './faults/link-faults.js';
 import { OTHERS } from './faults/resolve-links.js';
 import { NODE_WORDS } from './nodes/host-names.js';
+import { hostsOf } from './nodes/named-nodes.js';
 import { linkNames } from './diagnosis/diagnosis.js';
 import type { ManagedCluster } from './nodes/managed-cluster.js';
 
@@ -11,8 +12,8 @@ export { SCENARIOS } from './faults/scenario-plan.js';
 /** The number of links grows quadratically, so only the links among the first nodes are offered. */
 const MAX_LINKED_NODES = 5;
 
-export function nodeNames({ pids }: ManagedCluster): readonly string[] {
-  return [...pids.map(String), ...NODE_WORDS];
+export function nodeNames(cluster: ManagedCluster): readonly string[] {
+  return [...cluster.pids.map(String), ...hostsOf(cluster).values(), ...NODE_WORDS];
 }
 
 /** Completes a link such as `1-3`. If `start` contains a `-`, offers every valid right side. */

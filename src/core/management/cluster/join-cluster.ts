@@ -51,6 +51,7 @@ import { findRemains, replaceExisting, requireNoneRunning } from './init-cluster
 import { findFailure } from './processes/node-failure.js';
 import { forgetNode } from './processes/node-process.js';
 import { callWithPsk } from '../../io/transport/port/psk-call.js';
+import type { OnStep } from '../admin/nodes/managed-cluster.js';
 import { redeemInvitation } from './redeem-invitation.js';
 
 export interface JoinOptions {
@@ -68,6 +69,7 @@ export interface JoinOptions {
   readonly replacesExisting?: boolean | undefined;
   /** How long to retry while the cluster cannot be reached or has no leader. */
   readonly timeoutMs?: number | undefined;
+  readonly onStep?: OnStep | undefined;
   /** The settings of the directory's earlier node, which a new node keeps. */
   readonly like?: NodeConfig | undefined;
   /** Called with the directory locked, before a new node moves anything. It may throw to stop. */
@@ -98,7 +100,7 @@ export async function joinCluster(
   options: JoinOptions,
   callNode = callWithPsk,
 ): Promise<JoinReport> {
-  const { network, timeoutMs = DEFAULT_JOIN_TIMEOUT_MS } = options;
+  const { network, onStep, timeoutMs = DEFAULT_JOIN_TIMEOUT_MS } = options;
   const token = parseInvitation(options.invitation);
   const environment: ClusterEnvironment = socketSurroundings();
   requireSystem(environment.platform);
@@ -114,7 +116,7 @@ export async function joinCluster(
     publicKey: publicKeyOf(privateKey),
     address: network && formatEndpoint(network.advertise),
   };
-  const attempts = { timeoutMs, callNode, onDoubt: () => (mayBeAccepted = true) };
+  const attempts = { timeoutMs, callNode, onStep, onDoubt: () => (mayBeAccepted = true) };
   const welcome = await redeemInvitation(token, request, attempts).catch((error: unknown) => {
     // Once the cluster has accepted the key, no other key can redeem the invitation.
     if (!mayBeAccepted) {

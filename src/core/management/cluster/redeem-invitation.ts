@@ -15,6 +15,8 @@ import { errorIdOf, OmnikvError, type ErrorId } from '../../base/errors.js';
 import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js';
 import type { callWithPsk } from '../../io/transport/port/psk-call.js';
 import { isTransient } from './renewal/transient-errors.js';
+import type { OnStep } from '../admin/nodes/managed-cluster.js';
+import { waitNotice } from '../admin/nodes/wait-notice.js';
 
 const RETRY_MS = 200;
 
@@ -32,16 +34,18 @@ export interface RedeemOptions {
   /** Called for each failed attempt that may have redeemed the invitation nevertheless. */
   readonly onDoubt: () => void;
   readonly callNode: typeof callWithPsk;
+  readonly onStep?: OnStep | undefined;
 }
 
 /** A repeated request with the same key gets the same identity, so retrying is safe. */
 export async function redeemInvitation(
   { seeds, id, key }: InvitationToken,
   redemption: RedeemRequest,
-  { timeoutMs, onDoubt, callNode }: RedeemOptions,
+  { timeoutMs, onDoubt, callNode, onStep }: RedeemOptions,
 ): Promise<Welcome> {
   const call = { name: pskNameOf(id), key, request: redeemRequestCodec.encode(redemption) };
   const untilMs = nowMs() + timeoutMs;
+  const notice = waitNotice(onStep);
   for (;;) {
     const errors: OmnikvError[] = [];
     for (const endpoint of seeds) {
@@ -55,18 +59,19 @@ export async function redeemInvitation(
         errors.push(error);
       }
     }
+    const reasons = errors.map(({ message }) => message).join('; ');
     const transient = errors.filter(({ code }) => isTransient(code));
     if (transient.length === 0) {
       throw new OmnikvError('OMNIKV_INVITATION_REJECTED', errors[0]!.message);
     }
     if (nowMs() >= untilMs) {
-      const reasons = errors.map(({ message }) => message).join('; ');
       throw new OmnikvError('OMNIKV_UNREACHABLE', `no node redeemed the invitation: ${reasons}`, {
         suggestions: [
           'Check that the cluster has a leader and that this host reaches its port. The same command can then be repeated.',
         ],
       });
     }
+    notice(reasons);
     await sleep(RETRY_MS);
   }
 }

@@ -11,7 +11,13 @@ import type { Membership } from '../../../base/membership.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import { describeAnswers } from '../status/cluster-status.js';
 import { diagnose } from './diagnosis.js';
-import { notHere, type ManagedCluster, type NodeAnswer } from '../nodes/managed-cluster.js';
+import {
+  notHere,
+  type ManagedCluster,
+  type NodeAnswer,
+  type OnStep,
+} from '../nodes/managed-cluster.js';
+import { waitNotice } from '../nodes/wait-notice.js';
 
 export type WaitCondition =
   | { readonly kind: 'leader' }
@@ -53,6 +59,7 @@ export interface WaitForOptions {
   readonly timeoutMs: number;
   /** Aborting has the same effect as reaching the timeout. */
   readonly signal?: AbortSignal | undefined;
+  readonly onStep?: OnStep | undefined;
 }
 
 /**
@@ -62,6 +69,7 @@ export interface WaitForOptions {
 export async function waitFor(cluster: ManagedCluster, options: WaitForOptions): Promise<void> {
   const { condition, timeoutMs, signal } = options;
   const startedMs = nowMs();
+  const notice = waitNotice(options.onStep);
   const timedOut = (missing: string): OmnikvError => {
     const waitedMs = Math.min(Math.round(nowMs() - startedMs), timeoutMs);
     return new OmnikvError('OMNIKV_WAIT_TIMEOUT', `after ${waitedMs / 1000} s ${missing}`);
@@ -74,6 +82,7 @@ export async function waitFor(cluster: ManagedCluster, options: WaitForOptions):
     const found = whatIsMissing(condition, answers, membership);
     const missing = found ?? (await describeLostQuorum(cluster, condition, answers));
     if (missing === undefined) return true;
+    notice(missing);
     if (!isOver && signal?.aborted !== true) return undefined;
     throw timedOut(missing);
   }).catch((error: unknown) => {

@@ -15,6 +15,7 @@ import type { Client } from '../../../runtime/client/index.js';
 import { nodeList } from '../diagnosis/describe-diagnosis.js';
 import type { ManagedCluster, NodeAnswer, OnStep } from '../nodes/managed-cluster.js';
 import { askUntil } from '../nodes/node-contact.js';
+import { waitNotice } from '../nodes/wait-notice.js';
 import { newestConfiguration } from '../nodes/current-members.js';
 import { planAbandonment, type Abandonment } from './abandon-plan.js';
 import {
@@ -41,12 +42,15 @@ const SETTLE_MS = 10_000;
  */
 export async function checkAbandonment(
   cluster: ManagedCluster,
-  { named, timeoutMs }: AbandonRequest,
+  { named, timeoutMs, onStep }: AbandonRequest,
 ): Promise<Abandonment | undefined> {
+  const notice = waitNotice(onStep);
   try {
     const plan = await askUntil(cluster, Math.min(timeoutMs, SETTLE_MS), (answers, isOver) => {
       const found = planAbandonment(answers, named);
-      return found.kind === 'rejected' && found.isPassing === true && !isOver ? undefined : found;
+      if (found.kind !== 'rejected' || found.isPassing !== true || isOver) return found;
+      notice(found.error.message);
+      return undefined;
     });
     if (plan.kind === 'rejected') throw plan.error;
     if (plan.kind === 'gone') return undefined;
@@ -101,7 +105,8 @@ class AbandonRun {
   }
 
   async finish(cluster: ManagedCluster): Promise<Configuration> {
-    const { named, timeoutMs, signal } = this.#request;
+    const { named, timeoutMs, signal, onStep } = this.#request;
+    const notice = waitNotice(onStep);
     return await askUntil(cluster, timeoutMs, async (answers, isOver) => {
       const plan = planAbandonment(answers, named);
       if (plan.kind === 'gone' && plan.isServing) return plan.configuration;
@@ -110,6 +115,8 @@ class AbandonRun {
         const message = `${nodeList(named)} left the members, but no leader serves yet`;
         throw new OmnikvError('OMNIKV_WAIT_TIMEOUT', message, { suggestions: ['omnikv why'] });
       }
+      if (plan.kind === 'rejected') notice(plan.error.message);
+      else notice(plan.kind === 'gone' ? 'no leader serves yet' : this.#problem);
       const mayWait = plan.kind === 'rejected' && plan.isPassing === true && !isEnding;
       if (mayWait && this.#narrowedId === undefined) return undefined;
       if (plan.kind === 'rejected') this.#noteObstacle(plan.error, answers);

@@ -18,7 +18,8 @@ import {
 import { MAX_PID } from '../../../base/limits.js';
 import type { Configuration, FlexibleQuorum } from '../../../base/membership.js';
 import { askUntil, servingLeader } from '../nodes/node-contact.js';
-import { findLeader } from '../nodes/find-leader.js';
+import { describeLeaderless, describeSilent, findLeader } from '../nodes/find-leader.js';
+import { waitNotice } from '../nodes/wait-notice.js';
 import { moveLeader } from './move-leader.js';
 import { learnedOf, snapshotStepOf } from '../status/cluster-overview.js';
 import { describeRemark } from '../diagnosis/describe-diagnosis.js';
@@ -197,11 +198,12 @@ interface Members {
 
 async function queryMembers(
   cluster: ManagedCluster,
-  { timeoutMs, signal }: MemberChange,
+  { timeoutMs, signal, onStep }: MemberChange,
 ): Promise<Members> {
   const { leader, answers } = await findLeader(cluster, Math.min(timeoutMs, QUERY_MS), {
     expectedMs: timeoutMs,
     signal,
+    onStep,
   });
   const inForce = newestConfiguration(answers);
   if (inForce === undefined) throw olderVersionError();
@@ -305,7 +307,8 @@ class Change {
   readonly #joining: JoiningNode[] = [];
   readonly #applyWatch = new ApplyWatch();
   #mayBeProposed = false;
-  #problem = SILENT;
+  /** What the change is waiting for. */
+  #problem = 'the leader has not answered yet';
   /** The highest percentage shown for each new node. The real one can drop as the log grows. */
   readonly #learned = new Map<number, number>();
 
@@ -324,6 +327,7 @@ class Change {
     await this.#launch(this.#added.slice(0, 1));
     const client = await this.#cluster.connect();
     const deadlineMs = this.#cluster.network.isEnabled ? REMOTE_ATTEMPT_MS : ATTEMPT_MS;
+    const notice = waitNotice(this.#change.onStep);
     try {
       return await askUntil(this.#cluster, this.#change.timeoutMs, async (answers, isOver) => {
         await this.#throwIfEnded();
@@ -337,14 +341,17 @@ class Change {
         if (isOver || this.#change.signal?.aborted === true) throw this.#unfinished();
         this.#throwIfDiskFull(answers);
         this.#showProgress(answers);
+        notice(this.#problem);
         if (this.#joining.length < this.#added.length) {
           await this.#launchNext();
           return undefined;
         }
-        const areUp = this.#added.every((pid) => answerOf(answers, pid) !== undefined);
-        if (inForce === undefined || isChanged || leader === undefined || !areUp) return undefined;
-        if (this.#isAnyApplying(answers)) return undefined;
-        await this.#propose(inForce, (next) =>
+        if (inForce === undefined || isChanged || leader === undefined) {
+          this.#problem = describeLeaderless(this.#cluster, answers);
+          return undefined;
+        }
+        if (this.#isAnySilent(answers) || this.#isAnyApplying(answers)) return undefined;
+        await this.#propose(inForce, answers, (next) =>
           client.send({ kind: 'reconfigure', ...next }, { deadlineMs }),
         );
         return undefined;
@@ -379,6 +386,12 @@ class Change {
     }
   }
 
+  #isAnySilent(answers: readonly NodeAnswer[]): boolean {
+    const isAnySilent = this.#added.some((pid) => answerOf(answers, pid) === undefined);
+    if (isAnySilent) this.#problem = SILENT;
+    return isAnySilent;
+  }
+
   /** Whether a new node is still applying its log. All new nodes must have responded. */
   #isAnyApplying(answers: readonly NodeAnswer[]): boolean {
     const behind = this.#added.filter((pid) => {
@@ -395,6 +408,7 @@ class Change {
 
   async #propose(
     inForce: Configuration,
+    answers: readonly NodeAnswer[],
     reconfigure: (next: {
       readonly ends: number;
       readonly members: readonly number[];
@@ -413,10 +427,18 @@ class Change {
         flexibleQuorum: flexibleQuorum && { readQuorumSize, writeQuorumSize },
       });
       this.#mayBeProposed = true;
+      this.#problem = 'the members have not stored the change yet';
     } catch (error) {
       const code = errorIdOf(error);
       if (code === undefined || !TRANSIENT.has(code)) throw error;
-      this.#problem = (error as OmnikvError).message;
+      const next = answers.filter(({ pid }) => members.includes(pid));
+      const silent = describeSilent(this.#cluster, next);
+      // The leader also rejects the change while a new node is behind, even if a quorum remains.
+      const upCount = next.filter(({ status }) => status !== undefined).length;
+      this.#problem =
+        code === 'OMNIKV_MEMBERS_BEHIND' && silent !== undefined && 2 * upCount <= members.length
+          ? `the change would leave no quorum: ${silent}`
+          : (error as OmnikvError).message;
       if (code === 'OMNIKV_UNKNOWN_OUTCOME') this.#mayBeProposed = true;
     }
   }

@@ -3,7 +3,7 @@
 import { errorIdOf, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { findLeader, noLeaderError } from '../nodes/find-leader.js';
-import type { ManagedCluster } from '../nodes/managed-cluster.js';
+import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
 import { collectStatus } from '../status/cluster-status.js';
 import { obstacleToFinish, upgradeOf } from '../status/upgrade-overview.js';
 
@@ -17,8 +17,12 @@ export interface FinishPlan {
 const REJECTIONS: readonly (ErrorId | undefined)[] = ['OMNIKV_NOT_ALLOWED', undefined];
 
 /** Changes nothing. Throws `OMNIKV_UPGRADE_PENDING`, or the error of `findLeader`. */
-export async function checkFinish(cluster: ManagedCluster, timeoutMs: number): Promise<FinishPlan> {
-  await findLeader(cluster, timeoutMs);
+export async function checkFinish(
+  cluster: ManagedCluster,
+  timeoutMs: number,
+  onStep?: OnStep,
+): Promise<FinishPlan> {
+  await findLeader(cluster, timeoutMs, { onStep });
   const status = await collectStatus(cluster, { timeoutMs });
   const upgrade = upgradeOf(status);
   const { level, highestLevel } = upgrade;

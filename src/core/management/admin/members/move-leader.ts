@@ -8,7 +8,7 @@ import { errorIdOf } from '../../../base/errors.js';
 import { nowMs } from '../../../io/platform/node/real-time.js';
 import { askUntil, requireRunning } from '../nodes/node-contact.js';
 import { findLeader } from '../nodes/find-leader.js';
-import type { ManagedCluster } from '../nodes/managed-cluster.js';
+import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
 
 export interface MoveLeaderOptions {
   /** Default: the node with the highest priority among those that can lead soonest. */
@@ -16,6 +16,7 @@ export interface MoveLeaderOptions {
   /** Whether the new leader stays although another node has a higher priority (E19). */
   readonly isPinned?: boolean;
   readonly timeoutMs: number;
+  readonly onStep?: OnStep | undefined;
 }
 
 export interface MoveLeaderReport {
@@ -32,7 +33,7 @@ export interface MoveLeaderReport {
  */
 export async function moveLeader(
   cluster: ManagedCluster,
-  { to, isPinned = false, timeoutMs }: MoveLeaderOptions,
+  { to, isPinned = false, timeoutMs, onStep }: MoveLeaderOptions,
 ): Promise<MoveLeaderReport> {
   const deadlineMs = nowMs() + timeoutMs;
   const leftMs = () => Math.max(1, deadlineMs - nowMs());
@@ -50,7 +51,7 @@ export async function moveLeader(
     }
   };
   try {
-    const from = (await findLeader(cluster, timeoutMs)).leader.pid;
+    const from = (await findLeader(cluster, timeoutMs, { onStep })).leader.pid;
     if (from === to)
       return { outcome: 'ledAlready', from, leader: from, isPinned: await pin(from) };
     if (
@@ -62,6 +63,7 @@ export async function moveLeader(
         to,
       ]);
     }
+    onStep?.(`waiting for ${to === undefined ? 'a follower' : `node ${to}`} to take over`);
     const { leader } = await client.send(
       { kind: 'handOver', to: to ?? 0 },
       { deadlineMs: leftMs() },

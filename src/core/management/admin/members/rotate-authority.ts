@@ -83,6 +83,7 @@ export async function rotateAuthority(client: Client, options: StepOptions): Pro
   const before = await readAuthorityOverview(client);
   if (before.isReady) return { before: undefined, after: before };
   const request = { kind: 'rotateAuthority', phaseIdx: before.phase?.idx ?? 0 } as const;
+  options.onStep?.('waiting for the leader to create the new authority');
   await client.send(request, { deadlineMs: Math.max(options.timeoutMs, 10_000) });
   return { before, after: await awaitNodes(client, 'the rotation has begun', options) };
 }
@@ -180,7 +181,10 @@ async function awaitOverview(
   for (let shown = ''; ;) {
     const overview = await readAuthorityOverview(client);
     const { nodes, clients } = awaitedIn(overview);
-    const names = [...(nodes.length > 0 ? [nodeList(nodes)] : []), ...clients].join(', ');
+    const names = [
+      ...(nodes.length > 0 ? [`${nodeList(nodes)} to confirm the phase`] : []),
+      ...(clients.length > 0 ? [`${clients.join(', ')} to renew`] : []),
+    ].join(', and ');
     if (names === '') return overview;
     if (nowMs() >= untilMs) throw await stillWaiting(client, outcome, { nodes, clients });
     if (names !== shown) onStep?.(`waiting for ${names}`);

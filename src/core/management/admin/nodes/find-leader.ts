@@ -4,8 +4,11 @@ import { OmnikvError } from '../../../base/errors.js';
 import type { FlexibleQuorum } from '../../../base/membership.js';
 import { nowMs } from '../../../io/platform/node/real-time.js';
 import { membersInForce, quorumSizeOf } from './current-members.js';
-import type { ManagedCluster, NodeAnswer, NodeState } from './managed-cluster.js';
+import { nodesWithHosts } from './host-names.js';
+import { hostsOf } from './named-nodes.js';
+import type { ManagedCluster, NodeAnswer, NodeState, OnStep } from './managed-cluster.js';
 import { askUntil, servingLeader } from './node-contact.js';
+import { waitNotice } from './wait-notice.js';
 
 export interface FoundLeader {
   readonly leader: NodeAnswer;
@@ -15,6 +18,7 @@ export interface FoundLeader {
 interface LeaderWait {
   readonly expectedMs?: number;
   readonly signal?: AbortSignal | undefined;
+  readonly onStep?: OnStep | undefined;
 }
 
 type Asked = Pick<NodeAnswer, 'pid' | 'status'> & { readonly state: NodeState };
@@ -27,9 +31,10 @@ type Asked = Pick<NodeAnswer, 'pid' | 'status'> & { readonly state: NodeState };
 export async function findLeader(
   cluster: ManagedCluster,
   timeoutMs: number,
-  { expectedMs = timeoutMs, signal }: LeaderWait = {},
+  { expectedMs = timeoutMs, signal, onStep }: LeaderWait = {},
 ): Promise<FoundLeader> {
   const untilMs = nowMs() + timeoutMs;
+  const notice = waitNotice(onStep);
   return await askUntil(cluster, expectedMs, async (answers, isOver) => {
     const leader = servingLeader(answers);
     if (leader !== undefined) return { leader, answers };
@@ -43,11 +48,36 @@ export async function findLeader(
         return !cluster.pids.includes(pid) || cluster.isListening(pid);
       });
       const isSlow = listening.length === running.length && silentLeaders(asked, quorum).length > 0;
-      if (nowMs() < untilMs || isSlow || canElect(listening, quorumSizeOf(quorum)))
+      if (nowMs() < untilMs || isSlow || canElect(listening, quorumSizeOf(quorum))) {
+        notice(describeLeaderless(cluster, answers));
         return undefined;
+      }
     }
     throw noLeaderError(asked, quorum);
   });
+}
+
+/** Says why a command waits for a leader, with the nodes that do not answer. */
+export function describeLeaderless(
+  cluster: ManagedCluster,
+  answers: readonly NodeAnswer[],
+): string {
+  const silent = describeSilent(cluster, answers);
+  return `no leader serves${silent === undefined ? '' : `; ${silent}`}`;
+}
+
+/** Returns "node 3 (db3) is down" for each node without a status, or undefined if all have one. */
+export function describeSilent(
+  cluster: ManagedCluster,
+  answers: readonly NodeAnswer[],
+): string | undefined {
+  const hosts = hostsOf(cluster);
+  const facts = answers
+    .filter(({ status }) => status === undefined)
+    .map(({ pid, process: { kind } }) => {
+      return `${nodesWithHosts([pid], hosts)} ${kind === 'running' ? 'does not answer' : `is ${kind}`}`;
+    });
+  return facts.length === 0 ? undefined : facts.join(', ');
 }
 
 /**

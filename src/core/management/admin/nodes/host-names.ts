@@ -32,13 +32,24 @@ export function nodesNamed(word: string, nodes: readonly AddressedNode[]): reado
     .map(({ pid }) => pid);
 }
 
-/** The shortest name of a node's host that selects this node alone, or else its address. */
-export function hostNameOf(
-  node: AddressedNode,
-  nodes: readonly AddressedNode[],
-): string | undefined {
-  const isUnique = (name: string) => nodesNamed(name, nodes).every((pid) => pid === node.pid);
-  return namesOf(node.address).find(isUnique) ?? node.address;
+/** For each node with an address, the shortest name that selects it alone, or else the address. */
+export function hostNames(nodes: readonly AddressedNode[]): ReadonlyMap<number, string> {
+  const names = new Map<number, string>();
+  for (const { pid, address } of nodes) {
+    const isUnique = (name: string) => nodesNamed(name, nodes).every((other) => other === pid);
+    if (address !== undefined) names.set(pid, namesOf(address).find(isUnique) ?? address);
+  }
+  return names;
+}
+
+/** Formats ids as "node 3 (db3)" or "nodes 1 (db1) and 2 (db2)". A host that is not known is omitted. */
+export function nodesWithHosts(
+  pids: readonly number[],
+  hosts: ReadonlyMap<number, string>,
+): string {
+  const names = pids.map((pid) => (hosts.has(pid) ? `${pid} (${hosts.get(pid)})` : `${pid}`));
+  if (names.length === 1) return `node ${names[0]}`;
+  return `nodes ${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
 /** The names for an address, shortest first. */

@@ -94,6 +94,8 @@ export interface ManagedCluster {
   readonly isRunnable?: (pid: number) => boolean | undefined;
   /** The zone in the file of a node on this host. Undefined if it has none, or is invalid. */
   readonly configuredZoneOf?: (pid: number) => Promise<string | undefined>;
+  /** The advertised address in the file of a node on this host, under the same conditions. */
+  readonly configuredAddressOf?: (pid: number) => Promise<string | undefined>;
   readonly detailsOf: (answer: NodeAnswer) => Promise<NodeDetails>;
   /** The members to assume when no node reports a configuration. */
   readonly storedMembership: () => Promise<Membership>;

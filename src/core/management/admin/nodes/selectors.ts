@@ -1,14 +1,16 @@
 /**
- * Resolves node selectors (`2`, `1,3`, `all`, `leader`, `followers`, `random`, `minority`, `down`,
- * `zone:fra`) to pids. The nodes are contacted only if a selector or the `cluster` scope requires it.
+ * Resolves node selectors (`2`, `1,3`, `db2`, `all`, `leader`, `followers`, `random`, `minority`,
+ * `down`, `zone:fra`) to pids. The nodes are contacted only if a selector or the `cluster` scope
+ * requires it.
  */
 
 import { nearest } from '../../../base/text.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { askUntil, NodeContact, nodesThatAre } from './node-contact.js';
 import { findLeader } from './find-leader.js';
-import { NODE_WORDS } from './host-names.js';
-import { allPids, notHere, type ManagedCluster } from './managed-cluster.js';
+import { idIn, NODE_WORDS, nodesNamed, type AddressedNode } from './host-names.js';
+import { addressedNodes, requireNode, unknownNode } from './named-nodes.js';
+import { allPids, notHere, type ManagedCluster, type OnStep } from './managed-cluster.js';
 import { zoneOf } from './node-zones.js';
 import { findMembers } from './remote-contact.js';
 
@@ -36,6 +38,7 @@ export interface ResolveSelectorsOptions {
    * node on another host is an error. With `cluster`, any node can be selected.
    */
   readonly scope?: 'host' | 'cluster';
+  readonly onStep?: OnStep | undefined;
 }
 
 /**
@@ -49,17 +52,21 @@ export async function resolveSelectors(
   const typed = options.selectors.flatMap((argument) => argument.split(/[\s,]+/));
   const words = typed.filter((word) => word !== '');
   if (words.length === 0 && options.selectors.length > 0) {
-    throw unknown(cluster, `${JSON.stringify(options.selectors.join(' '))} names no node`);
+    const reason = `${JSON.stringify(options.selectors.join(' '))} names no node`;
+    throw unknownNode(reason, await addressedNodes(cluster));
   }
   const isWide = options.scope === 'cluster';
-  const isUnknown = (digits: string) => !cluster.pids.includes(Number(digits));
-  if (isWide || words.flatMap((word) => digitsOf(word) ?? []).some(isUnknown))
+  const stored = await addressedNodes(cluster);
+  const isHere = (word: string) =>
+    nodesNamed(word, stored).some((pid) => cluster.pids.includes(pid));
+  if (isWide || !words.every((word) => isSelector(word) || isHere(word)))
     await findMembers(cluster);
-  const parsed =
-    words.length === 0 ? [options.fallback] : words.map((word) => parse(cluster, word));
+  const nodes = await addressedNodes(cluster);
+  const parsed = words.length === 0 ? [options.fallback] : words.map((word) => parse(word, nodes));
   const resolved = new Set<number>();
   for (const item of parsed) {
-    const pids = typeof item === 'number' ? [item] : await resolveName(cluster, item, isWide);
+    const pids =
+      typeof item === 'number' ? [item] : await resolveName(cluster, item, isWide, options.onStep);
     const usable = isWide ? pids : pids.filter((pid) => cluster.pids.includes(pid));
     if (usable.length === 0 && pids.length > 0) throw notHere(cluster, pids[0]!);
     for (const pid of usable) resolved.add(pid);
@@ -67,35 +74,30 @@ export async function resolveSelectors(
   return [...resolved].sort((a, b) => a - b);
 }
 
-/** Also accepts `node1`, the form used in the names of log and configuration files. */
-function digitsOf(word: string): string | undefined {
-  return /^(?:node)?([0-9]+)$/.exec(word)?.[1];
+function isSelector(word: string): boolean {
+  return word.startsWith(ZONE_PREFIX) || NODE_WORDS.some((known) => known === word);
 }
 
-function parse(cluster: ManagedCluster, word: string): number | Word | ZoneSelector {
+function parse(word: string, nodes: readonly AddressedNode[]): number | Word | ZoneSelector {
   if (word.startsWith(ZONE_PREFIX)) return { zone: word.slice(ZONE_PREFIX.length) };
-  const digits = digitsOf(word);
-  if (digits !== undefined) {
-    const pid = Number(digits);
-    if (allPids(cluster).includes(pid)) return pid;
-    throw unknown(cluster, `there is no node ${digits} in this cluster`);
-  }
   const known = NODE_WORDS.find((candidate) => candidate === word);
   if (known !== undefined) return known;
+  if (idIn(word) !== undefined || nodesNamed(word, nodes).length > 0)
+    return requireNode(word, nodes);
+  // No host is suggested, because the nearest one is usually another member.
   const meant = nearest(word, NODE_WORDS);
   const guess = meant === undefined ? '' : `; did you mean ${meant}?`;
-  throw unknown(
-    cluster,
-    `${JSON.stringify(word)} is neither a node nor one of ${NODE_WORDS.join(', ')}${guess}`,
-  );
+  const what = `a node, the host of one, or one of ${NODE_WORDS.join(', ')}`;
+  throw unknownNode(`${JSON.stringify(word)} is not ${what}${guess}`, nodes);
 }
 
 function resolveName(
   cluster: ManagedCluster,
   name: Word | 'paused' | ZoneSelector,
   isWide: boolean,
+  onStep: OnStep | undefined,
 ): Promise<readonly number[]> {
-  if (typeof name === 'string') return resolveWord(cluster, name, isWide);
+  if (typeof name === 'string') return resolveWord(cluster, name, isWide, onStep);
   return resolveZone(cluster, name.zone, isWide);
 }
 
@@ -115,14 +117,17 @@ async function resolveZone(
   if (pids.length > 0) return pids;
   const known = [...new Set(zones.filter((zone) => zone !== undefined))].sort();
   const rest = known.length === 0 ? 'no node has a zone' : `the zones are ${known.join(', ')}`;
-  throw unknown(cluster, `there is no zone ${JSON.stringify(name)}; ${rest}`);
+  const reason = `there is no zone ${JSON.stringify(name)}; ${rest}`;
+  throw unknownNode(reason, await addressedNodes(cluster));
 }
 
 async function resolveWord(
   cluster: ManagedCluster,
   word: Word | 'paused',
   isWide: boolean,
+  onStep: OnStep | undefined,
 ): Promise<readonly number[]> {
+  const wait = { expectedMs: EXPECTED_LEADER_TIMEOUT_MS, onStep };
   const pids = isWide ? allPids(cluster) : cluster.pids;
   const timeoutMs = cluster.network.isEnabled ? REMOTE_LEADER_TIMEOUT_MS : LEADER_TIMEOUT_MS;
   const findRunning = async () => {
@@ -140,14 +145,9 @@ async function resolveWord(
     case 'paused':
       return await nodesThatAre(cluster, 'paused');
     case 'leader':
-      return [
-        (await findLeader(cluster, timeoutMs, { expectedMs: EXPECTED_LEADER_TIMEOUT_MS })).leader
-          .pid,
-      ];
+      return [(await findLeader(cluster, timeoutMs, wait)).leader.pid];
     case 'followers': {
-      const { leader, answers } = await findLeader(cluster, timeoutMs, {
-        expectedMs: EXPECTED_LEADER_TIMEOUT_MS,
-      });
+      const { leader, answers } = await findLeader(cluster, timeoutMs, wait);
       const running = answers.filter(({ process }) => process.kind === 'running');
       return running.map(({ pid }) => pid).filter((pid) => pid !== leader.pid);
     }
@@ -171,8 +171,4 @@ function pick(pids: readonly number[], count: number, word: Word): readonly numb
     picked.push(...rest.splice(Math.floor(Math.random() * rest.length), 1));
   }
   return picked;
-}
-
-function unknown(cluster: ManagedCluster, reason: string): OmnikvError {
-  return new OmnikvError('OMNIKV_UNKNOWN_NODE', `${reason} (nodes ${allPids(cluster).join(', ')})`);
 }

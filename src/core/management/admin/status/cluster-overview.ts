@@ -14,7 +14,7 @@ import {
 } from '../../../logic/omnipaxos/model/ballot.js';
 import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../../logic/wire/node-status.js';
 import type { Standing } from '../nodes/current-members.js';
-import { hostNameOf } from '../nodes/host-names.js';
+import { hostNames } from '../nodes/host-names.js';
 import { lacksDiskSpace, type ClusterStatus, type NodeView } from './cluster-status.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
@@ -147,7 +147,9 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const views = status.nodes.filter(({ standing }) => standing === 'member');
   const links = linksBetween(views, status.faults);
   const decidedIdx = Math.max(0, ...status.nodes.map((view) => view.status?.decidedIdx ?? 0));
-  const hosts = hostsOf(status);
+  const hosts = hostNames(
+    status.nodes.some(({ isRemote }) => isRemote === true) ? status.nodes : [],
+  );
   const facts = { views, hosts, quorum, links, decidedIdx, isStale: isStale(status) };
   const nodes = views.map((view) => nodeOf(view, facts));
   const outsiders = status.nodes.flatMap((view) => nonMemberOf(view, facts));
@@ -175,17 +177,6 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
     snapshotSteps: status.nodes.flatMap((view) => snapshotStepOf(view.status) ?? []),
   };
   return { leader, quorum, configurationId, decidedIdx, links, nodes, outsiders, ...states };
-}
-
-/** The names of the nodes' hosts, by id. The map is empty if all nodes are on this host. */
-function hostsOf({ nodes }: ClusterStatus): ReadonlyMap<number, string> {
-  const hosts = new Map<number, string>();
-  if (nodes.every(({ isRemote }) => isRemote !== true)) return hosts;
-  for (const node of nodes) {
-    const host = hostNameOf(node, nodes);
-    if (host !== undefined) hosts.set(node.pid, host);
-  }
-  return hosts;
 }
 
 /** Whether the node could be part of a quorum now. Its peers may hear a node that this host cannot. */

@@ -16,7 +16,8 @@ import {
   nextDigestIdx,
   type Comparison,
 } from './compare-states.js';
-import type { ManagedCluster, NodeAnswer } from '../nodes/managed-cluster.js';
+import type { ManagedCluster, NodeAnswer, OnStep } from '../nodes/managed-cluster.js';
+import { waitNotice } from '../nodes/wait-notice.js';
 
 export interface VerifiedNode {
   readonly pid: number;
@@ -43,8 +44,9 @@ export interface VerifyReport {
  */
 export async function verifyCluster(
   cluster: ManagedCluster,
-  options: { readonly timeoutMs: number },
+  options: { readonly timeoutMs: number; readonly onStep?: OnStep },
 ): Promise<VerifyReport> {
+  const notice = waitNotice(options.onStep);
   const book = new DigestBook();
   let fromIdx: number | undefined;
   let lastIdx: number | undefined;
@@ -72,6 +74,11 @@ export async function verifyCluster(
       return { verdict: 'equal', reason: undefined, ...compared(nodes, shared) };
     if (isOver)
       return { verdict: 'undecided', appliedIdx: undefined, nodes, reason: whyUndecided(running) };
+    notice(
+      running.length === statuses.length
+        ? 'the nodes have no digest of the same entry yet'
+        : whyUndecided(running),
+    );
     const able = statuses.filter(({ snapshotDigests }) => snapshotDigests !== undefined);
     if (fromIdx !== undefined && able.length === running.length) {
       await contact.requestDigests(pids, nextDigestIdx(able, { fromIdx, growth }));

@@ -5,6 +5,7 @@
 
 import type { ManagedCluster, NodeAnswer, NodeDetails } from '../../admin/nodes/managed-cluster.js';
 import { encodeLinksFile, readLinksFile, type LinksFile } from '../../../io/config/links-file.js';
+import { formatEndpoint } from '../../../base/endpoint.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
 import { withCliLock } from '../directory/cli-lock.js';
@@ -49,7 +50,11 @@ export function manage(cluster: Cluster): LocalCluster {
       const process = inspected.get(pid);
       return process?.kind === 'running' ? machine.isRunnable(process.osPid) : undefined;
     },
-    configuredZoneOf: (pid) => configuredZoneOf(cluster, pid),
+    configuredZoneOf: async (pid) => (await validConfigOf(cluster, pid))?.zone,
+    configuredAddressOf: async (pid) => {
+      const network = (await validConfigOf(cluster, pid))?.network;
+      return network && formatEndpoint(network.advertise);
+    },
     detailsOf: (answer) => detailsOf(cluster, answer, inspected.get(answer.pid)),
     storedMembership: async () => knownMembership(cluster) ?? (await membersByFiles(cluster)),
     readLinks,
@@ -61,9 +66,9 @@ export function manage(cluster: Cluster): LocalCluster {
   };
 }
 
-async function configuredZoneOf(cluster: Cluster, pid: number): Promise<string | undefined> {
+async function validConfigOf(cluster: Cluster, pid: number) {
   try {
-    return (await nodeConfigOf(cluster, pid)).zone;
+    return await nodeConfigOf(cluster, pid);
   } catch (error) {
     if (!(error instanceof OmnikvError)) throw error;
     return undefined;

@@ -15,6 +15,7 @@ import type { Cluster } from '../directory/find-cluster.js';
 import { diskFaultsOf } from '../../admin/faults/disk-faults.js';
 import { learnedOf } from '../../admin/status/cluster-overview.js';
 import { failureOf, type LaunchedNode } from './launch-nodes.js';
+import { waitNotice } from '../../admin/nodes/wait-notice.js';
 import { askUntil, servingLeader } from '../../admin/nodes/node-contact.js';
 import { membersInForce, quorumSizeOf } from '../../admin/nodes/current-members.js';
 import { manage, type LocalCluster } from './local-cluster.js';
@@ -72,6 +73,7 @@ class ReadinessWaiter {
   #targetIdx: number | undefined;
   #leader: number | undefined;
   #isWaitShown = false;
+  readonly #notice: (reason: string) => void;
 
   constructor(cluster: Cluster, launched: readonly LaunchedNode[], options: ReadinessOptions) {
     this.#cluster = manage(cluster);
@@ -83,6 +85,7 @@ class ReadinessWaiter {
       .map(({ pid }) => pid)
       .filter((pid) => cluster.fileSystem.status(cluster.layout.invitationFile(pid)) !== undefined);
     this.#options = options;
+    this.#notice = waitNotice(options.onStep);
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_START_TIMEOUT_MS;
   }
 
@@ -103,6 +106,8 @@ class ReadinessWaiter {
       this.#noteCopying(answers);
       const isEnough = this.#isReady(answers) || this.#options.signal?.aborted === true;
       if (isEnough) return this.#result(answers);
+      const unready = this.#unready(answers);
+      if (unready.length > 0) this.#notice(unready.join('; '));
       if (!isOver) return undefined;
       if (this.#copyProgress !== before) return 'progressed';
       throw this.#timedOut(answers);
@@ -242,24 +247,31 @@ class ReadinessWaiter {
     return members.filter(({ process }) => ['running', 'starting'].includes(process.kind)).length;
   }
 
+  /** Returns a sentence for each node that does not answer or vote yet. */
+  #unready(answers: readonly NodeAnswer[]): readonly string[] {
+    const silent = this.#awaited.filter((node) => !this.#first.has(node.pid));
+    const unadmitted = this.#unadmitted(answers).filter((pid) => this.#first.has(pid));
+    return [
+      ...silent.map(({ pid }) => {
+        const problem = answers.find((answer) => answer.pid === pid)?.problem;
+        return `node ${pid} does not answer${problem === undefined ? '' : `: ${problem}`}`;
+      }),
+      ...this.#replaying().map((pid) => `node ${pid} is still loading its data`),
+      ...unadmitted.map((pid) => `node ${pid} does not vote yet, and keeps trying to join`),
+    ];
+  }
+
   #timedOut(answers: readonly NodeAnswer[]): OmnikvError {
     const seconds = this.#timeoutMs / 1000;
     const silent = this.#awaited.filter((node) => !this.#first.has(node.pid));
     const waiting = this.#waitingForAddress();
-    const facts = [...waiting];
-    for (const { pid } of silent) {
-      const problem = answers.find((answer) => answer.pid === pid)?.problem;
-      facts.push(`node ${pid} does not answer${problem === undefined ? '' : `: ${problem}`}`);
-    }
-    for (const pid of this.#replaying()) facts.push(`node ${pid} is still loading its data`);
+    const facts = [...waiting, ...this.#unready(answers)];
     const laggard = this.#laggard();
     if (this.#leader === undefined) facts.push('no leader serves');
     else if (laggard !== undefined) {
       facts.push(`node ${laggard.pid} is at ${laggard.decidedIdx} of ${this.#targetIdx ?? 0}`);
     }
     const unadmitted = this.#unadmitted(answers).filter((pid) => this.#first.has(pid));
-    for (const pid of unadmitted)
-      facts.push(`node ${pid} does not vote yet, and keeps trying to join`);
     const stalled = diskFaultsOf(this.#cluster).filter(({ fault }) => fault.kind === 'stall');
     for (const { pid } of stalled) facts.push(`the disk of node ${pid} has an injected stall`);
     const message = `after ${seconds} s ${facts.join('; ')}`;

@@ -10,6 +10,7 @@ import { OmnikvError } from '../../../base/errors.js';
 import { DEFAULT_START_TIMEOUT_MS } from '../../../base/limits.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import type { Cluster } from '../directory/find-cluster.js';
+import { waitNotice } from '../../admin/nodes/wait-notice.js';
 import { collectStatus, type ClusterStatus } from '../../admin/status/cluster-status.js';
 import { quorumLossOf, type QuorumLoss } from '../../admin/status/quorum-loss.js';
 import {
@@ -136,7 +137,7 @@ async function lastingLoss(
   const { timeoutMs = DEFAULT_START_TIMEOUT_MS, onStep, signal } = options;
   const startedAtMs = nowMs();
   let target: { readonly decidedIdx: number; readonly atMs: number } | undefined;
-  let shown: string | undefined;
+  const notice = waitNotice(onStep);
   for (;;) {
     const status = await statusOf(cluster);
     const decidedIdx = Math.max(...status.nodes.map((node) => node.status?.decidedIdx ?? 0));
@@ -147,8 +148,7 @@ async function lastingLoss(
       return loss;
     // With a fixed target, a node that falls further and further behind would pass in the end.
     if (nowMs() - target.atMs >= MAX_LAG_MS) target = { decidedIdx, atMs: nowMs() };
-    if (waitedMs >= MAX_LAG_MS && shown !== loss.message)
-      onStep?.(`waiting, because ${(shown = loss.message)}`);
+    notice(loss.message);
     await sleep(POLL_MS);
   }
 }

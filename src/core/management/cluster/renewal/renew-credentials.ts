@@ -38,6 +38,8 @@ import type { Logger } from '../../../io/platform/ports/index.js';
 import { callNode } from '../../../io/transport/port/node-service.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { fileVersionOf, knownAddresses } from '../directory/cluster-addresses.js';
+import type { OnStep } from '../../admin/nodes/managed-cluster.js';
+import { waitNotice } from '../../admin/nodes/wait-notice.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';
 import { isRemote, type ClusterLocation, type RemoteCluster } from '../directory/find-cluster.js';
 import { isTransient } from './transient-errors.js';
@@ -45,6 +47,7 @@ import { isTransient } from './transient-errors.js';
 export interface RenewOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
+  readonly onStep?: OnStep;
 }
 
 export interface RenewReport {
@@ -85,8 +88,9 @@ export async function renewCredentials(
 async function askForRenewal(
   cluster: RemoteCluster,
   credentials: Credentials,
-  { timeoutMs, signal }: RenewOptions,
+  { timeoutMs, signal, onStep }: RenewOptions,
 ): Promise<RenewalAnswer> {
+  const notice = waitNotice(onStep);
   const request = renewalRequestCodec.encode({});
   const untilMs = nowMs() + timeoutMs;
   // A seed may be a forwarded port, and the client's only way to the cluster.
@@ -111,6 +115,7 @@ async function askForRenewal(
       if (!isTransient(failure.code) && failure.code !== 'OMNIKV_ROTATION_PENDING') throw failure;
     }
     if (nowMs() >= untilMs) throw failure;
+    notice(failure.message);
     await sleep(ROTATION_RETRY_MS, signal);
   }
 }

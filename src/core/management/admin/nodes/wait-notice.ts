@@ -1,0 +1,22 @@
+/** Tells the user what a command is waiting for, without a line for each poll. */
+
+import { nowMs } from '../../../io/platform/node/real-time.js';
+import type { OnStep } from './managed-cluster.js';
+
+/** Most waits end sooner than this, and need no explanation. */
+const QUIET_MS = 2_000;
+
+/**
+ * Returns a function to call after each poll that has failed, with the reason. It reports a reason
+ * once the wait has lasted two seconds, and a different one no sooner than two seconds later.
+ */
+export function waitNotice(onStep: OnStep | undefined, now = nowMs): (reason: string) => void {
+  let quietUntilMs = now() + QUIET_MS;
+  let shown: string | undefined;
+  return (reason) => {
+    if (reason === shown || now() < quietUntilMs) return;
+    shown = reason;
+    quietUntilMs = now() + QUIET_MS;
+    onStep?.(`waiting, because ${reason}`);
+  };
+}
