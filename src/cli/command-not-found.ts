@@ -37,7 +37,7 @@ export function describe(words: readonly string[], commands: readonly string[]):
   if (other !== undefined) {
     const why = other.missing === undefined ? '' : `: ${other.missing}`;
     return new OmnikvError('OMNIKV_USAGE', `there is no command ${quoteForMessage(first)}${why}`, {
-      suggestions: [...new Set([other.next, 'omnikv help'])],
+      suggestions: [other.next, omnikv`help`],
     });
   }
   const candidates = [typed, words.slice(0, 2).join(' '), first];
@@ -45,6 +45,6 @@ export function describe(words: readonly string[], commands: readonly string[]):
     .map((candidate) => nearest(candidate, [...commands, 'help']))
     .find(Boolean);
   return new OmnikvError('OMNIKV_USAGE', `there is no command ${quoteForMessage(typed)}`, {
-    suggestions: [...(guess === undefined ? [] : [omnikv`${guess.split(' ')}`]), 'omnikv help'],
+    suggestions: [...(guess === undefined ? [] : [omnikv`${guess.split(' ')}`]), omnikv`help`],
   });
 }

@@ -1,5 +1,6 @@
 /** The base class of the commands that change the cluster's membership. */
 
+import { advice, omnikv, type Advice } from '../core/base/advice/index.js';
 import {
   changeMembers,
   hostsOf,
@@ -69,12 +70,12 @@ export abstract class MemberCommand extends ClusterCommand {
 }
 
 /** The members have already changed, so a cluster that does not answer gets the general warning. */
-async function keyWarning(cluster: ReachedCluster): Promise<string> {
+async function keyWarning(cluster: ReachedCluster): Promise<Advice> {
   const client = await cluster.connect();
   const overview = await readAuthorityOverview(client).catch(() => undefined);
   client.close();
   const kept = "a removed node's host keeps the authority's key, with which it can act as any node";
   return overview?.phase?.next === undefined
-    ? `${kept}; omnikv authority rotate retires that key`
+    ? advice`${kept}; ${omnikv`authority rotate`} retires that key`
     : `${kept}, and may have the new key too; finish the open rotation, and then rotate again`;
 }

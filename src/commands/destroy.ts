@@ -6,6 +6,7 @@
 import { resolve } from 'node:path';
 
 import { boolean } from '@oclif/core/flags';
+import { omnikv } from '../core/base/advice/index.js';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import {
   destroyCluster,
@@ -45,7 +46,7 @@ export default class Destroy extends ClusterCommand {
       throw new OmnikvError(
         'OMNIKV_USAGE',
         `destroy would stop ${what} in ${directory} and remove all its data; say --yes`,
-        { suggestions: ['omnikv destroy --yes'] },
+        { suggestions: [omnikv`destroy --yes`] },
       );
     }
     const listed = pids.filter((pid) => network.addressOf(pid) !== undefined);

@@ -1,4 +1,5 @@
 import { string } from '@oclif/core/args';
+import { omnikv } from '../core/base/advice/index.js';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { OmnikvError } from '../core/base/errors.js';
@@ -28,7 +29,7 @@ export default class Metrics extends ClusterCommand {
         : await this.selectNodes(cluster, { selectors, fallback: 'all', scope: 'cluster' });
     if (node === undefined || others.length > 0) {
       const message = `metrics shows one node, and ${JSON.stringify(args.node)} does not name exactly one`;
-      throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv metrics 2'] });
+      throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [omnikv`metrics 2`] });
     }
     const client = await cluster.connect();
     try {

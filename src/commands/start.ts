@@ -1,4 +1,5 @@
 import { boolean, string } from '@oclif/core/flags';
+import { advice, omnikv, stopNodes } from '../core/base/advice/index.js';
 import {
   ClusterCommand,
   describeWork,
@@ -113,9 +114,15 @@ export default class Start extends ClusterCommand {
       throw error;
     });
     renderStart(this.output, report, () => renderGatewayStart(this.output, gateway));
-    if (this.output.isJson || report.nodes.every(({ outcome }) => outcome !== 'started')) return;
-    this.output.note(`next: omnikv ${isNew ? 'put name alice' : 'status'}`);
-    this.output.note('the nodes keep running when this terminal closes; omnikv stop stops them');
+    if (report.nodes.some(({ outcome }) => outcome === 'started')) this.#noteNextSteps(isNew);
+  }
+
+  #noteNextSteps(isNew: boolean): void {
+    if (this.output.isJson) return;
+    this.output.note(advice`next: ${isNew ? omnikv`put name alice` : omnikv`status`}`);
+    this.output.note(
+      advice`the nodes keep running when this terminal closes; ${stopNodes()} stops them`,
+    );
   }
 
   /**
@@ -127,7 +134,7 @@ export default class Start extends ClusterCommand {
     const isNamed = flags.dir !== undefined || process.env.OMNIKV_DIR !== undefined;
     if (isNamed || cluster.layout.directory === workingDirectory()) return;
     this.output.note(
-      `this is the cluster of ${cluster.layout.directory}; omnikv init makes one here`,
+      advice`this is the cluster of ${cluster.layout.directory}; ${omnikv`init`} makes one here`,
     );
   }
 
@@ -149,7 +156,7 @@ export default class Start extends ClusterCommand {
       const message =
         'there is no cluster here, and the directory is not empty, so start makes none';
       throw new OmnikvError('OMNIKV_NOT_A_CLUSTER', message, {
-        suggestions: ['omnikv init', 'omnikv clusters'],
+        suggestions: [omnikv`init`, omnikv`clusters`],
       });
     }
     const text = `this directory was empty: made a cluster of ${made.pids.length} nodes in it`;

@@ -6,6 +6,7 @@
  */
 
 import { boolean } from '@oclif/core/flags';
+import { omnikv, replaceNodes } from '../core/base/advice/index.js';
 import { counted } from '../cli/terminal/counted.js';
 import { nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';
@@ -86,7 +87,7 @@ export default class Verify extends LogCommand {
       if (found.verdict !== 'corrupt') return { answer };
       const what = found.problems.at(-1)?.what ?? 'the log is damaged';
       const error = new OmnikvError('OMNIKV_CORRUPT_DATA', `node ${pid}: ${what}`, {
-        suggestions: [`omnikv member replace ${pid}`, 'omnikv explain OMNIKV_CORRUPT_DATA'],
+        suggestions: [replaceNodes(pid), omnikv`explain OMNIKV_CORRUPT_DATA`],
       });
       return { answer, error };
     } catch (error) {

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { describe as describeUnknown } from '../../src/cli/command-not-found.js';
 import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.js';
 import { OTHER_WORDS } from '../../src/cli/base/other-words.js';
+import { renderAdvice } from '../../src/core/base/advice/index.js';
 import { parseOperation } from '../../src/cli/verbs/operation-line.js';
 
 const commands = COMMAND_GROUPS.flatMap((group) => group.commands);
@@ -14,7 +15,9 @@ it('no name from another tool is also an omnikv command', () => {
 });
 
 it.each([...OTHER_WORDS])('%s suggests a valid command line', (_word, { next }) => {
-  const words = next.replace(/^omnikv /, '').split(/[ ,]/);
+  const words = renderAdvice(next)
+    .replace(/^omnikv /, '')
+    .split(/[ ,]/);
   const isCommand = commands.some((command) => command === words.slice(0, 2).join(' '));
   expect(isCommand || [...commands, 'help', '--version'].includes(words[0] ?? '')).toBe(true);
 });

@@ -6,6 +6,7 @@
 
 import { string } from '@oclif/core/args';
 import { string as stringFlag } from '@oclif/core/flags';
+import { advice, omnikv, recoverNodes } from '../../core/base/advice/index.js';
 import {
   chooseCluster,
   gatewayDirectoryOf,
@@ -173,9 +174,10 @@ export abstract class ClusterCommand extends BaseCommand {
   protected async noteLostQuorum(cluster: LocalCluster): Promise<void> {
     const nodes = await whoRuns(cluster);
     if (nodes.running >= nodes.needed) return;
-    const next = nodes.down.length > 0 ? 'recover' : 'resume';
+    const next = nodes.down.length > 0 ? recoverNodes() : omnikv`resume`;
     const isLocal = nodes.down.length + nodes.paused.length > 0;
-    this.output.note(describeTooFew(nodes) + (isLocal ? `: no writes until omnikv ${next}` : ''));
+    const tooFew = describeTooFew(nodes);
+    this.output.note(isLocal ? advice`${tooFew}: no writes until ${next}` : tooFew);
   }
 }
 

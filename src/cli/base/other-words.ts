@@ -4,83 +4,96 @@
  * They provide suggestions when a user types an unknown command. No word here is an omnikv command.
  */
 
+import {
+  advice,
+  omnikv,
+  recoverNodes,
+  showLogs,
+  startNodes,
+  stopNodes,
+  UPGRADE_NODES,
+  type Advice,
+} from '../../core/base/advice/index.js';
+
+const COUNT_KEYS = advice`${omnikv`scan --keys`} | wc -l`;
+
 /** Each row has the command to suggest, and the words that trigger the suggestion. */
-const SAME_THING: readonly (readonly [line: string, words: string])[] = [
-  ['omnikv put KEY VALUE', 'add insert save set store update upsert write'],
-  ['omnikv get KEY', 'cat contains exists fetch has lookup read'],
-  ['omnikv del KEY', 'delete erase remove rm unset'],
-  ['omnikv scan --keys', 'dir find keys list ls query range'],
-  ['omnikv scan', 'all'],
-  ['omnikv export', 'dump'],
-  ['omnikv backup FILE', 'snapshot save-state'],
-  ['omnikv scan --keys | wc -l', 'count dbsize size'],
-  ['omnikv incr KEY AMOUNT', 'inc increment incrby'],
-  ['omnikv decr KEY AMOUNT', 'dec decrement decrby'],
-  ['omnikv get KEY --meta', 'pttl ttl'],
-  ['omnikv expire KEY 30s', 'pexpire touch'],
-  ['omnikv expire KEY never', 'persist'],
-  ['omnikv put KEY VALUE --ttl 30s', 'lease setex'],
-  ["omnikv transaction 'put a 1; put b 2'", 'commit mset multi'],
-  ['omnikv batch FILE', 'bulk pipe'],
-  ['omnikv import FILE', 'load'],
-  ['omnikv undo ARCHIVE', 'revert rewind undelete unflush'],
-  ['omnikv shell', 'cli console repl'],
-  ['omnikv init', 'bootstrap create new setup'],
-  ['omnikv start', 'boot begin launch serve up'],
-  ['omnikv stop', 'down halt shutdown'],
+const SAME_THING: readonly (readonly [next: Advice, words: string])[] = [
+  [omnikv`put KEY VALUE`, 'add insert save set store update upsert write'],
+  [omnikv`get KEY`, 'cat contains exists fetch has lookup read'],
+  [omnikv`del KEY`, 'delete erase remove rm unset'],
+  [omnikv`scan --keys`, 'dir find keys list ls query range'],
+  [omnikv`scan`, 'all'],
+  [omnikv`export`, 'dump'],
+  [omnikv`backup FILE`, 'snapshot save-state'],
+  [COUNT_KEYS, 'count dbsize size'],
+  [omnikv`incr KEY AMOUNT`, 'inc increment incrby'],
+  [omnikv`decr KEY AMOUNT`, 'dec decrement decrby'],
+  [omnikv`get KEY --meta`, 'pttl ttl'],
+  [omnikv`expire KEY 30s`, 'pexpire touch'],
+  [omnikv`expire KEY never`, 'persist'],
+  [omnikv`put KEY VALUE --ttl 30s`, 'lease setex'],
+  [omnikv`transaction ${'put a 1; put b 2'}`, 'commit mset multi'],
+  [omnikv`batch FILE`, 'bulk pipe'],
+  [omnikv`import FILE`, 'load'],
+  [omnikv`undo ARCHIVE`, 'revert rewind undelete unflush'],
+  [omnikv`shell`, 'cli console repl'],
+  [omnikv`init`, 'bootstrap create new setup'],
+  [startNodes(), 'boot begin launch serve up'],
+  [stopNodes(), 'down halt shutdown'],
   // The suggestion omits --yes, because a user who pastes it may have meant to delete one key.
-  ['omnikv destroy --help', 'clean drop flushall nuke purge reset uninstall wipe'],
-  ['omnikv status', 'describe endpoint health info inspect nodes ping ps stat state stats'],
-  ['omnikv top', 'monitor'],
-  ['omnikv watch PREFIX', 'listen notify publish subscribe'],
-  ['omnikv lock NAME -- COMMAND', 'flock mutex semaphore unlock'],
-  ['omnikv lock list', 'locks'],
-  ['omnikv dashboard', 'browser gui ui'],
-  ['omnikv why', 'debug diagnose doctor'],
-  ['omnikv usage', 'bigkeys du'],
-  ['omnikv help --all', 'commands docs man'],
-  ['omnikv --version', 'version'],
-  ['omnikv crash NODE', 'die fail kill'],
-  ['omnikv recover', 'revive'],
-  ['omnikv pause NODE', 'freeze suspend'],
-  ['omnikv resume', 'continue unfreeze unpause'],
-  ['omnikv cut 1-3', 'disconnect partition'],
-  ['omnikv heal', 'reconnect repair'],
-  ['omnikv link 1-3 --delay 50ms', 'delay latency slow toxic'],
-  ['omnikv member list', 'members'],
-  ['omnikv member add', 'expand grow scale'],
-  ['omnikv member replace NODE', 'rebuild replace'],
-  ['omnikv leader move', 'elect failover move-leader promote stepdown transfer'],
-  ['omnikv restart --rolling', 'reload'],
-  ['omnikv logs', 'journal log tail'],
+  [omnikv`destroy --help`, 'clean drop flushall nuke purge reset uninstall wipe'],
+  [omnikv`status`, 'describe endpoint health info inspect nodes ping ps stat state stats'],
+  [omnikv`top`, 'monitor'],
+  [omnikv`watch PREFIX`, 'listen notify publish subscribe'],
+  [omnikv`lock NAME -- COMMAND`, 'flock mutex semaphore unlock'],
+  [omnikv`lock list`, 'locks'],
+  [omnikv`dashboard`, 'browser gui ui'],
+  [omnikv`why`, 'debug diagnose doctor'],
+  [omnikv`usage`, 'bigkeys du'],
+  [omnikv`help --all`, 'commands docs man'],
+  [omnikv`--version`, 'version'],
+  [omnikv`crash NODE`, 'die fail kill'],
+  [recoverNodes(), 'revive'],
+  [omnikv`pause NODE`, 'freeze suspend'],
+  [omnikv`resume`, 'continue unfreeze unpause'],
+  [omnikv`cut 1-3`, 'disconnect partition'],
+  [omnikv`heal`, 'reconnect repair'],
+  [omnikv`link 1-3 --delay 50ms`, 'delay latency slow toxic'],
+  [omnikv`member list`, 'members'],
+  [omnikv`member add`, 'expand grow scale'],
+  [omnikv`member replace NODE`, 'rebuild replace'],
+  [omnikv`leader move`, 'elect failover move-leader promote stepdown transfer'],
+  [UPGRADE_NODES, 'reload'],
+  [showLogs(), 'journal log tail'],
 ];
 
 /** Each row has the reason why a feature is missing, the closest command, and the trigger words. */
-const MISSING: readonly (readonly [what: string, instead: string, words: string])[] = [
-  ['a node has no shell to log in to', 'omnikv logs', 'attach exec ssh'],
-  ['omnikv has no passwords: clients on other hosts are invited', 'omnikv help', 'auth login user'],
+const MISSING: readonly (readonly [what: string, instead: Advice, words: string])[] = [
+  ['a node has no shell to log in to', showLogs(), 'attach exec ssh'],
+  ['omnikv has no passwords: clients on other hosts are invited', omnikv`help`, 'auth login user'],
   [
     'each command exits by itself, and the nodes keep running',
-    'omnikv stop stops them',
+    advice`${stopNodes()} stops them`,
     'exit quit logout',
   ],
 ];
 
 /** Flags and arguments that users expect a command to have, and the command to suggest instead. */
-export const OTHER_FLAGS: ReadonlyMap<string, string> = new Map([
-  ['start --nodes', 'omnikv init --nodes 5, then omnikv start'],
-  ['get --prefix', 'omnikv scan PREFIX'],
-  ['scan --prefix', 'omnikv scan PREFIX'],
-  ['scan --count-only', 'omnikv scan --keys | wc -l'],
-  ['wait leader', 'omnikv wait --for leader'],
-  ['wait quorum', 'omnikv wait --for quorum'],
-  ['wait synced', 'omnikv wait --for synced'],
+export const OTHER_FLAGS: ReadonlyMap<string, Advice> = new Map<string, Advice>([
+  ['start --nodes', advice`${omnikv`init --nodes 5`}, then ${startNodes()}`],
+  ['get --prefix', omnikv`scan PREFIX`],
+  ['scan --prefix', omnikv`scan PREFIX`],
+  ['scan --count-only', COUNT_KEYS],
+  ['wait leader', omnikv`wait --for leader`],
+  ['wait quorum', omnikv`wait --for quorum`],
+  ['wait synced', omnikv`wait --for synced`],
 ]);
 
 export interface OtherWord {
   /** The reason why omnikv has no such command, or undefined if it has an equivalent. */
   readonly missing: string | undefined;
-  readonly next: string;
+  readonly next: Advice;
 }
 
 export const OTHER_WORDS: ReadonlyMap<string, OtherWord> = new Map<string, OtherWord>([

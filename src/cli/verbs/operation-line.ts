@@ -3,7 +3,7 @@
  * object.
  */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
+import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { adviceOf, type OmnikvError } from '../../core/base/errors.js';
 import { LineError } from '../syntax/line-error.js';
 import { columnOf, splitLine } from '../syntax/line-syntax.js';
@@ -81,7 +81,7 @@ function parseStatement(statement: Statement): KeyOperation {
   return readStatement(verb, first, words.slice(1));
 }
 
-function nextFor(word: string): string {
+function nextFor(word: string): Advice {
   const isCommand = COMMAND_GROUPS.some(({ commands }) => commands.includes(word));
   if (isCommand) return `omnikv ${word} is a command of its own`;
   const other = OTHER_WORDS.get(word.toLowerCase());

@@ -1,5 +1,6 @@
 /** What `member abandon` says before and after the change. */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { Abandonment, MemberReport } from '../../core/management/admin/index.js';
 import { nodesWithHosts } from '../../core/management/admin/nodes/host-names.js';
@@ -35,10 +36,10 @@ export function renderAbandoned(output: Output, report: MemberReport, outcome: O
   if (isRepeated) {
     output.note(`${nodeList(named)} had already left, so the members were not changed`);
   } else {
-    const grow = hasNetwork ? 'omnikv invite node' : `omnikv member add --count ${named.length}`;
+    const grow = hasNetwork ? omnikv`invite node` : omnikv`member add --count ${named.length}`;
     const isAlone = report.configuration.members.length === 1;
     output.note(
-      `${isAlone ? 'one node has the only copy, so the cluster tolerates no failure; ' : ''}to grow again: ${grow}`,
+      advice`${isAlone ? 'one node has the only copy, so the cluster tolerates no failure; ' : ''}to grow again: ${grow}`,
       { isCommand: true },
     );
   }

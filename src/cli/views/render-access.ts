@@ -1,5 +1,6 @@
 /** The output of `invite`, `join`, `access password` and `access list`. */
 
+import { advice, startNodes } from '../../core/base/advice/index.js';
 import {
   nodesWithHosts,
   stateOfInvitation,
@@ -65,7 +66,9 @@ export function renderJoin(output: Output, report: JoinReport): JsonObject {
   if (movedTo !== undefined) output.note(`the old files are in ${movedTo}`);
   if (!output.isJson) {
     output.note(
-      url === null ? 'next: omnikv start' : `commands work in that directory; programs use ${url}`,
+      url === null
+        ? advice`next: ${startNodes()}`
+        : `commands work in that directory; programs use ${url}`,
     );
   }
   return {

@@ -1,5 +1,6 @@
 /** Renders the members of a cluster, and the result of a membership change. */
 
+import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
 import type { ClusterStatus, MemberReport } from '../../core/management/admin/index.js';
 import { overviewOf } from '../../core/management/admin/status/cluster-overview.js';
 import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
@@ -40,15 +41,17 @@ export function renderMembers(
   output: Output,
   report: MemberReport,
   hosts: ReadonlyMap<number, string>,
-  keyWarning?: string,
+  keyWarning?: Advice,
 ): void {
   const { configuration, added, removed } = report;
   const { members, configurationId, sinceIdx, readQuorumSize, writeQuorumSize } = configuration;
   if (added.length > 0) output.line(`${nodeList(added)} ${added.length === 1 ? 'is' : 'are'} in`);
   for (const { pid, movedTo } of removed) {
     const data =
-      movedTo === null ? 'stays until you run omnikv destroy on its host' : `is in ${movedTo}`;
-    output.line(`${nodesWithHosts([pid], hosts)} is out; its data ${data}`);
+      movedTo === null
+        ? advice`stays until you run ${elsewhere(omnikv`destroy`)} on its host`
+        : `is in ${movedTo}`;
+    output.line(advice`${nodesWithHosts([pid], hosts)} is out; its data ${data}`);
   }
   output.line(`the members are ${members.join(', ')}`);
   const needed = Math.max(readQuorumSize, writeQuorumSize);

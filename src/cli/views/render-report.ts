@@ -3,7 +3,7 @@
  * JSON.
  */
 
-import { advice, omnikv, recoverNodes } from '../../core/base/advice/index.js';
+import { advice, omnikv, recoverNodes, renderAdvice } from '../../core/base/advice/index.js';
 import type {
   PauseReport,
   RecoverReport,
@@ -90,7 +90,11 @@ function renderCluster(output: Output, report: StartReport | RecoverReport): voi
 }
 
 function reportToJson(report: StartReport | RecoverReport): JsonObject {
-  return { ...report, leader: report.leader ?? null, note: report.note ?? null };
+  return {
+    ...report,
+    leader: report.leader ?? null,
+    note: report.note === undefined ? null : renderAdvice(report.note),
+  };
 }
 
 export function renderStop(output: Output, report: StopReport, more: JsonObject = {}): void {

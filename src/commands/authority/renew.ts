@@ -1,4 +1,5 @@
 import { boolean } from '@oclif/core/flags';
+import { advice, elsewhere, omnikv } from '../../core/base/advice/index.js';
 import { rotationTimeoutFlag } from '../../cli/authority-command.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { formatEndpoint } from '../../core/base/endpoint.js';
@@ -41,7 +42,9 @@ export default class AuthorityRenew extends StoreCommand {
     if (!isRemote(cluster)) {
       const message = "this is a node's directory, and nodes renew their certificates themselves";
       throw new OmnikvError('OMNIKV_USAGE', message, {
-        suggestions: ["Run omnikv authority renew in a client's directory, or with --url."],
+        suggestions: [
+          advice`Run ${elsewhere(omnikv`authority renew`)} in a client's directory, or with --url.`,
+        ],
       });
     }
     if (await this.#follow(cluster, flags.print)) return;

@@ -1,4 +1,5 @@
 import { string } from '@oclif/core/args';
+import { omnikv } from '../../core/base/advice/index.js';
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { moveLeader } from '../../core/management/admin/index.js';
@@ -33,7 +34,7 @@ export default class LeaderMove extends ClusterCommand {
       const pids = isRandom ? found.slice(at, at + 1) : found;
       if (pids.length !== 1) {
         const message = `one node leads, and ${args.node} names ${pids.length}`;
-        throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv leader move 2'] });
+        throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [omnikv`leader move 2`] });
       }
       to = pids[0];
     }

@@ -1,3 +1,4 @@
+import { omnikv } from '../../core/base/advice/index.js';
 import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { renderInvitation } from '../../cli/views/render-access.js';
@@ -33,7 +34,7 @@ export default class MemberReplace extends MemberCommand {
     else {
       const message = `node ${remote} is on another host, and such nodes are replaced one at a time`;
       throw new OmnikvError('OMNIKV_USAGE', message, {
-        suggestions: [`omnikv member replace ${remote}`],
+        suggestions: [omnikv`member replace ${remote}`],
       });
     }
   }

@@ -1,4 +1,5 @@
 import { boolean } from '@oclif/core/flags';
+import { omnikv } from '../../core/base/advice/index.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { StoreCommand, type StoreFlags } from '../../cli/operations/store-command.js';
 import { ask, canAsk } from '../../cli/terminal/ask.js';
@@ -54,12 +55,12 @@ export default class UpgradeFinish extends StoreCommand {
     if (!canAsk(this.output)) {
       const message = `there is no terminal to ask on, and this ${effect}`;
       throw new OmnikvError('OMNIKV_USAGE', message, {
-        suggestions: ['omnikv upgrade finish --yes'],
+        suggestions: [omnikv`upgrade finish --yes`],
       });
     }
     if (await ask(`This ${effect}.\nFinish the upgrade? [y/N] `)) return;
     throw new OmnikvError('OMNIKV_INTERRUPTED', 'the answer was not yes, so the level stays', {
-      suggestions: ['omnikv upgrade'],
+      suggestions: [omnikv`upgrade`],
     });
   }
 }

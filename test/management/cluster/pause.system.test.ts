@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 
+import { renderAdvice } from '../../../src/core/base/advice/index.js';
 import {
   crashNodes,
   destroyCluster,
@@ -99,7 +100,9 @@ describe('a paused node', () => {
     const onStep = (step: string) => steps.push(step);
     const started = await startNodes(cluster, { pids: [2], timeoutMs: 500, onStep });
     expect(outcomes(started)).toEqual(['paused']);
-    expect(started.note).toBe('waiting for a quorum (0 of 3 run); next: omnikv recover 1 3');
+    expect(renderAdvice(started.note!)).toBe(
+      'waiting for a quorum (0 of 3 run); next: omnikv recover 1,3',
+    );
     const recovered = await recoverNodes(cluster, { pids: [2], timeoutMs: 500, onStep });
     expect(outcomes(recovered)).toEqual(['paused']);
     expect(steps).toEqual(Array(2).fill(expect.stringMatching(/^node 2 is paused/)));

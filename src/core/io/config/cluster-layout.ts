@@ -9,6 +9,7 @@
  * A file that a running process keeps rewriting must therefore have another extension.
  */
 
+import { startNodes } from '../../base/advice/index.js';
 import { unixEndpoint, type Endpoints } from '../../base/endpoint.js';
 import { join, resolve } from 'node:path';
 
@@ -238,7 +239,7 @@ export class ClusterLayout {
     throw new OmnikvError(
       'OMNIKV_UNREACHABLE',
       `no socket directory is known for ${this.directory}: its nodes have not been started`,
-      { suggestions: ['omnikv start'] },
+      { suggestions: [startNodes()] },
     );
   }
 

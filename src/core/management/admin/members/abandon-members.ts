@@ -8,6 +8,7 @@
  * finishes an interrupted run.
  */
 
+import { omnikv } from '../../../base/advice/index.js';
 import { adviceOf, errorIdOf, OmnikvError, UnknownOutcomeError } from '../../../base/errors.js';
 import type { Configuration } from '../../../base/membership.js';
 import { nowMs } from '../../../io/platform/node/real-time.js';
@@ -113,7 +114,7 @@ class AbandonRun {
       const isEnding = isOver || signal?.aborted === true;
       if (plan.kind === 'gone' && isEnding) {
         const message = `${nodeList(named)} left the members, but no leader serves yet`;
-        throw new OmnikvError('OMNIKV_WAIT_TIMEOUT', message, { suggestions: ['omnikv why'] });
+        throw new OmnikvError('OMNIKV_WAIT_TIMEOUT', message, { suggestions: [omnikv`why`] });
       }
       if (plan.kind === 'rejected') notice(plan.error.message);
       else notice(plan.kind === 'gone' ? 'no leader serves yet' : this.#problem);
@@ -168,7 +169,7 @@ class AbandonRun {
     const { named, timeoutMs, signal } = this.#request;
     const isInterrupted = signal?.aborted === true;
     const when = isInterrupted ? 'before this was interrupted' : `in ${timeoutMs / 1_000} s`;
-    const repeat = `omnikv member abandon ${named.join(' ')}`;
+    const repeat = omnikv`member abandon ${named}`;
     if (this.#narrowedId === undefined) {
       const code = isInterrupted ? 'OMNIKV_INTERRUPTED' : 'OMNIKV_WAIT_TIMEOUT';
       return new OmnikvError(code, `nothing was changed ${when}`, { suggestions: [repeat] });

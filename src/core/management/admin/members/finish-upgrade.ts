@@ -1,5 +1,6 @@
 /** Ends an upgrade by raising the feature level, which no rollback can undo (O8). */
 
+import { omnikv } from '../../../base/advice/index.js';
 import { errorIdOf, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { findLeader, noLeaderError } from '../nodes/find-leader.js';
@@ -45,7 +46,7 @@ export async function finishUpgrade(client: Client, level: number): Promise<void
     const message = `the feature level may have been raised: ${(error as Error).message}`;
     throw new UnknownOutcomeError(message, {
       requestId: undefined,
-      suggestions: ['omnikv upgrade', 'omnikv upgrade finish'],
+      suggestions: [omnikv`upgrade`, omnikv`upgrade finish`],
     });
   }
 }

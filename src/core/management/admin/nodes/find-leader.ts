@@ -1,5 +1,6 @@
 /** Waits for a leader, and tells a cluster without one from nodes that are slow to answer. */
 
+import { omnikv } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import type { FlexibleQuorum } from '../../../base/membership.js';
 import { nowMs } from '../../../io/platform/node/real-time.js';
@@ -90,13 +91,13 @@ export function noLeaderError(nodes: readonly Asked[], quorum: FlexibleQuorum): 
   if (silent.length > 0) {
     const message = `no leader was found, because node ${silent.join(', ')} did not answer in time; the cluster may be serving`;
     return new OmnikvError('OMNIKV_NO_QUORUM', message, {
-      suggestions: ['Repeat the command with a longer --timeout.', 'omnikv status'],
+      suggestions: ['Repeat the command with a longer --timeout.', omnikv`status`],
     });
   }
   const message = nodes.some(({ state }) => state === 'unreachable')
     ? `no leader was found: ${running} of ${nodes.length} nodes reachable`
     : `no node leads: ${running} of ${nodes.length} nodes running`;
-  return new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions: ['omnikv status'] });
+  return new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions: [omnikv`status`] });
 }
 
 /**

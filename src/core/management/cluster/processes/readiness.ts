@@ -6,6 +6,14 @@
  * quorum, the wait needs no leader, and the nodes need not catch up.
  */
 
+import {
+  advice,
+  omnikv,
+  recoverNodes,
+  restartNodes,
+  showLogs,
+  type Advice,
+} from '../../../base/advice/index.js';
 import { adviceOf, OmnikvError } from '../../../base/errors.js';
 import { DEFAULT_START_TIMEOUT_MS } from '../../../base/limits.js';
 import type { Membership } from '../../../base/membership.js';
@@ -43,8 +51,7 @@ export interface Readiness {
   readonly pausedPids: readonly number[];
 }
 
-const WRONG_ADDRESS =
-  'The node keeps waiting. If the address is wrong, correct listen in its configuration file, and run omnikv restart.';
+const WRONG_ADDRESS = advice`The node keeps waiting. If the address is wrong, correct listen in its configuration file, and run ${restartNodes()}.`;
 
 type LiveNode = Exclude<LaunchedNode, { kind: 'refused' }>;
 
@@ -276,8 +283,8 @@ class ReadinessWaiter {
     for (const { pid } of stalled) facts.push(`the disk of node ${pid} has an injected stall`);
     const message = `after ${seconds} s ${facts.join('; ')}`;
     const slowest = silent[0] ?? this.#awaited[0];
-    const suggestions = ['omnikv status', `omnikv logs ${slowest?.pid ?? ''}`.trim()];
-    if (stalled.length > 0) suggestions.unshift('omnikv disk --heal');
+    const suggestions: Advice[] = [omnikv`status`, slowest ? showLogs(slowest.pid) : showLogs()];
+    if (stalled.length > 0) suggestions.unshift(omnikv`disk --heal`);
     if (waiting.length > 0) suggestions.unshift(WRONG_ADDRESS);
     for (const pid of unadmitted) {
       const address = this.#cluster.network.addressOf(pid) ?? `node ${pid}`;
@@ -297,19 +304,18 @@ function withOthers(error: OmnikvError, alive: readonly number[]): OmnikvError {
  * Returns a note such as "waiting for a quorum (1 of 3 runs); next: omnikv recover 2", or undefined
  * if there is a leader.
  */
-export function quorumNote(readiness: Readiness): string | undefined {
+export function quorumNote(readiness: Readiness): Advice | undefined {
   const { leader, runningCount, memberCount, quorumSize, downPids, pausedPids } = readiness;
   if (leader !== undefined) return undefined;
   const runs = `${runningCount} of ${memberCount} ${runningCount === 1 ? 'runs' : 'run'}`;
   if (downPids.length + pausedPids.length === 0) {
-    return `waiting for a quorum (${runs}); next: omnikv status`;
+    return advice`waiting for a quorum (${runs}); next: ${omnikv`status`}`;
   }
   const missingCount = Math.max(quorumSize - runningCount, 1);
   // Prefer paused nodes, because they resume immediately and need no recovery.
-  const [verb, pids] =
+  const next =
     pausedPids.length >= missingCount || downPids.length === 0
-      ? ['resume', pausedPids]
-      : ['recover', downPids];
-  const next = pids.slice(0, missingCount).join(' ');
-  return `waiting for a quorum (${runs}); next: omnikv ${verb} ${next}`.trimEnd();
+      ? omnikv`resume ${pausedPids.slice(0, missingCount)}`
+      : recoverNodes(...downPids.slice(0, missingCount));
+  return advice`waiting for a quorum (${runs}); next: ${next}`;
 }

@@ -6,6 +6,7 @@
  * up.
  */
 
+import { joinAdvice, type Advice } from '../../../base/advice/index.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { launchNodes, type LaunchedNode } from './launch-nodes.js';
 import { awaitReadiness, quorumNote, type Readiness } from './readiness.js';
@@ -26,7 +27,7 @@ export interface RecoveredNode {
 export interface RecoverReport extends Omit<StartReport, 'nodes'> {
   readonly nodes: readonly RecoveredNode[];
   /** Set if there is no quorum. Describes the state of the nodes and the command to run next. */
-  readonly note: string | undefined;
+  readonly note: Advice | undefined;
 }
 
 export async function recoverNodes(
@@ -60,11 +61,11 @@ function describe(node: LaunchedNode, readiness: Readiness): readonly RecoveredN
   ];
 }
 
-function noteOf(readiness: Readiness): string | undefined {
+function noteOf(readiness: Readiness): Advice | undefined {
   const quorum = quorumNote(readiness);
   if (quorum === undefined) return undefined;
   const up = [...readiness.last].map(([pid, status]) => {
     return `node ${pid} is up at ${status.compactedIdx}..${status.decidedIdx}`;
   });
-  return [...up, quorum].join(', ');
+  return joinAdvice([...up, quorum], ', ');
 }

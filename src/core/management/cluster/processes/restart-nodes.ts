@@ -6,6 +6,7 @@
  * stops. If it is interrupted, it still restarts the node that it has stopped.
  */
 
+import { advice, omnikv, UPGRADE_NODES } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { DEFAULT_START_TIMEOUT_MS } from '../../../base/limits.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
@@ -84,7 +85,7 @@ export async function checkRestart(
   for (const group of mode === 'rolling' ? pids.map((pid) => [pid]) : [pids]) {
     const loss = await lastingLoss(cluster, group, options);
     if (loss === undefined) continue;
-    const next = loss.cause === 'tooFewMembers' ? ACCEPT_OUTAGE : 'omnikv status';
+    const next = loss.cause === 'tooFewMembers' ? ACCEPT_OUTAGE : omnikv`status`;
     throw new OmnikvError('OMNIKV_DEGRADED', loss.message, { suggestions: [next] });
   }
 }
@@ -97,7 +98,7 @@ async function requireUnsupervised(cluster: Cluster, pids: readonly number[]): P
   throw new OmnikvError('OMNIKV_USAGE', `node ${found.pid} was started with omnikv run`, {
     suggestions: [
       'Restart it where it was started, with systemctl restart omnikv, docker restart or kubectl delete pod.',
-      'omnikv restart --check fails if that would take the quorum away',
+      advice`${omnikv`restart --check`} fails if that would take the quorum away`,
     ],
   });
 }
@@ -123,8 +124,8 @@ async function requireSpare(cluster: Cluster, pid: number, options: RestartOptio
   const loss = await lastingLoss(cluster, [pid], options);
   if (loss === undefined || loss.cause === 'tooFewMembers') return;
   if (options.signal?.aborted === true) return;
-  const first = 'omnikv restart --rolling starts with the nodes that are not running';
-  const suggestions = [...(loss.cause === 'missing' ? [first] : []), 'omnikv status'];
+  const first = advice`${UPGRADE_NODES} starts with the nodes that are not running`;
+  const suggestions = [...(loss.cause === 'missing' ? [first] : []), omnikv`status`];
   throw new OmnikvError('OMNIKV_DEGRADED', loss.message, { suggestions });
 }
 

@@ -3,7 +3,7 @@
  * that are already running are left alone.
  */
 
-import { stopNodes } from '../../../base/advice/index.js';
+import { stopNodes, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
@@ -45,7 +45,7 @@ export interface StartReport {
    * Set if the command waited and found no leader. Says how many nodes run and which command to run
    * next.
    */
-  readonly note: string | undefined;
+  readonly note: Advice | undefined;
 }
 
 export async function startNodes(cluster: Cluster, options: StartOptions): Promise<StartReport> {

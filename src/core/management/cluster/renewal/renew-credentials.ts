@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 
+import { advice, omnikv } from '../../../base/advice/index.js';
 import { AssertionError } from '../../../base/assert.js';
 import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
@@ -137,7 +138,9 @@ export function replaceFile(given: string, content: string): void {
     const { code, message } = systemError(error, `${given} cannot be replaced`);
     if (temporary !== undefined && existsSync(temporary)) rmSync(temporary);
     throw new OmnikvError(code, message, {
-      suggestions: ['omnikv authority renew --print writes the new file to standard output.'],
+      suggestions: [
+        advice`${omnikv`authority renew --print`} writes the new file to standard output.`,
+      ],
     });
   }
 }
