@@ -1,6 +1,8 @@
 /** The parts of the release check, and the test files of each. */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
+import { relative } from 'node:path';
+import { execa } from 'execa';
 
 import { inRoot } from '../build/files.js';
 
@@ -39,35 +41,38 @@ const SWEEPS = {
   core: { pattern: /./, programs: [] },
 };
 
-/** The test files in `folder` and below it, with paths from the root. */
-function testFiles(folder) {
-  return readdirSync(inRoot(folder), { withFileTypes: true }).flatMap((entry) => {
-    const path = `${folder}/${entry.name}`;
-    if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : testFiles(path);
-    return /\.test\.[jt]s$/.test(path) ? [path] : [];
-  });
-}
+const NPM_TEST = { sweeps: 'part', projects: ['pure', 'system'] };
+const PROGRAMS_OF_NPM_TEST = ['redis-server', 'strace', 'cc', 'openssl'];
 
-const beyondCi = testFiles('test').filter(
-  (path) => path.startsWith('test/long/') || HAS_SWEEP.test(readFileSync(inRoot(path), 'utf8')),
-);
-
-function partOf(path) {
-  return Object.keys(SWEEPS).find((name) => SWEEPS[name].pattern.test(path.slice('test/'.length)));
-}
-
-/** For each part: the programs that it needs, the size of its sweeps, and Vitest's arguments. */
+/**
+ * For each part: the programs that it needs, and the size of its sweeps. A part with `projects` runs
+ * all files of those Vitest projects.
+ */
 export const PARTS = {
   ...Object.fromEntries(
-    Object.entries(SWEEPS).map(([name, { programs }]) => {
-      const files = beyondCi.filter((path) => partOf(path) === name);
-      return [name, { programs, sweeps: 'whole', words: ['--project=!portable', ...files] }];
-    }),
+    Object.entries(SWEEPS).map(([name, { programs }]) => [name, { programs, sweeps: 'whole' }]),
   ),
-  portable: { programs: ['cc'], sweeps: 'whole', words: ['--project=portable'] },
-  'node-24': {
-    programs: ['node-24', 'redis-server', 'strace', 'cc', 'openssl'],
-    sweeps: 'part',
-    words: ['--project=pure', '--project=system'],
-  },
+  portable: { programs: ['cc'], sweeps: 'whole', projects: ['portable'] },
+  'node-24': { ...NPM_TEST, programs: ['node-24', ...PROGRAMS_OF_NPM_TEST] },
+  'node-26': { ...NPM_TEST, programs: ['node-26', ...PROGRAMS_OF_NPM_TEST] },
 };
+
+export const VITEST = 'node_modules/vitest/vitest.mjs';
+
+function partsOf(file, project) {
+  const whole = Object.keys(PARTS).filter((name) => PARTS[name].projects?.includes(project));
+  const isBeyondCi = project === 'long' || HAS_SWEEP.test(readFileSync(inRoot(file), 'utf8'));
+  if (project === 'portable' || !isBeyondCi) return whole;
+  const below = file.slice('test/'.length);
+  return [Object.keys(SWEEPS).find((name) => SWEEPS[name].pattern.test(below)), ...whole];
+}
+
+/** Every test file with its Vitest project, and the parts that run it there. */
+export async function listTestFiles() {
+  const options = { cwd: inRoot(), env: { OMNIKV_SWEEPS: 'whole' } };
+  const { stdout } = await execa(options)`${process.execPath} ${VITEST} list --filesOnly --json`;
+  return JSON.parse(stdout).map(({ file: path, projectName: project }) => {
+    const file = relative(inRoot(), path);
+    return { file, project, parts: partsOf(file, project) };
+  });
+}

@@ -29,6 +29,7 @@ const PROGRAMS = {
   mvn: { debian: 'maven default-jdk-headless' },
   nft: { debian: 'nftables' },
   'node-24': { conda: 'nodejs=24.16', command: 'node', check: 'node --version | grep ^v24' },
+  'node-26': { conda: 'nodejs=26.8', command: 'node', check: 'node --version | grep ^v26' },
   openssl: { debian: 'openssl' },
   postgres: {
     conda: 'postgresql=18',
