@@ -11,9 +11,11 @@ import { bindImports } from './test/support/bind-imports.js';
 import { SlowestFirst } from './test/support/slowest-first.js';
 import { IS_WHOLE_SWEEP } from './test/support/sweep.js';
 
-const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.ts'];
+const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.{ts,js}'];
 const E2E = ['test/e2e/**/*.test.ts', 'test/**/*.e2e.test.ts'];
 const LONG = ['test/long/**/*.test.ts'];
+/** In-process tests that CI runs, but for which the five minutes of `npm test` have no time. */
+const SLOW = ['test/bugbank/{bank,simulator}.test.ts'];
 /** These files run a second time, with the adapters for systems other than Linux. */
 const PORTABLE = IS_WHOLE_SWEEP
   ? [
@@ -36,6 +38,15 @@ const CLUSTER_WORKERS = 3;
  * threads take CPU time from the other workers.
  */
 const LESS_INLINING = '--max-inlined-bytecode-size-cumulative=200';
+
+const IN_PROCESS = {
+  // By default vitest leaves one core idle, which is half of a two-core machine.
+  maxWorkers: '100%',
+  setupFiles: ['test/support/seed-properties.ts'],
+  // The simulations allocate fast, and a larger young generation saves them collections.
+  execArgv: [LESS_INLINING, '--max-semi-space-size=64', '--min-semi-space-size=64'],
+  sequence: { groupOrder: 0 },
+};
 
 const LATE_OPTIMIZER = join(import.meta.dirname, 'test/support/late-optimizer.cjs');
 
@@ -72,15 +83,11 @@ export default defineConfig({
         test: {
           name: 'pure',
           include: ['test/**/*.test.{ts,js}'],
-          exclude: [...SYSTEM, ...E2E, ...LONG, `${REDIS_CLIENTS}/**`],
-          // By default vitest leaves one core idle, which is half of a two-core machine.
-          maxWorkers: '100%',
-          setupFiles: ['test/support/seed-properties.ts'],
-          // The simulations allocate fast, and a larger young generation saves them collections.
-          execArgv: [LESS_INLINING, '--max-semi-space-size=64', '--min-semi-space-size=64'],
-          sequence: { groupOrder: 0 },
+          exclude: [...SLOW, ...SYSTEM, ...E2E, ...LONG, `${REDIS_CLIENTS}/**`],
+          ...IN_PROCESS,
         },
       },
+      { extends: true, test: { name: 'slow', include: SLOW, ...IN_PROCESS } },
       {
         extends: true,
         test: {

@@ -1,0 +1,22 @@
+/** Every mutant still fits the source. bank.test.ts, which is slower, checks that each one is caught. */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+
+import { ROOT } from '../style/sources.js';
+import { applyEdits } from './mutant-plugin.js';
+import { MUTANTS, NOT_APPLICABLE } from './mutants.js';
+
+describe('the bug bank', () => {
+  it('gives every incident a number of its own', () => {
+    const ids = [...MUTANTS, ...NOT_APPLICABLE].map(({ id }) => id).sort((a, b) => a - b);
+    expect(ids).toEqual([...new Set(ids)]);
+  });
+
+  it.each(MUTANTS)('mutant $id changes exactly one place of each file it names', ({ edits }) => {
+    expect(edits.length).toBeGreaterThan(0);
+    const files = new Map(edits.map(({ file }) => [file, readFileSync(join(ROOT, file), 'utf8')]));
+    for (const edit of edits) files.set(edit.file, applyEdits(files.get(edit.file)!, [edit]));
+  });
+});
