@@ -128,7 +128,7 @@ export default class Explain extends BaseCommand {
     return new OmnikvError('OMNIKV_USAGE', message, {
       suggestions: [
         ...(isCommand ? [helpOf(command)] : []),
-        ...(guess === undefined ? [] : [omnikv`explain ${guess}`]),
+        ...(guess === undefined ? [] : [omnikv`explain ${guess.split(' ')}`]),
         omnikv`explain`,
       ],
     });

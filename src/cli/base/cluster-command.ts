@@ -175,7 +175,8 @@ export abstract class ClusterCommand extends BaseCommand {
     const nodes = await whoRuns(cluster);
     if (nodes.running >= nodes.needed) return;
     const next = nodes.down.length > 0 ? recoverNodes() : omnikv`resume`;
-    const isLocal = nodes.down.length + nodes.paused.length > 0;
+    // Without the nodes on other hosts, those of this one may be too few.
+    const isLocal = nodes.running + nodes.down.length + nodes.paused.length >= nodes.needed;
     const tooFew = describeTooFew(nodes);
     this.output.note(isLocal ? advice`${tooFew}: no writes until ${next}` : tooFew);
   }

@@ -128,7 +128,8 @@ function describeOmittedArchive(paths: readonly string[]): Advice {
 
 function describeEnd({ path, endIdx, timeMs, isCompared }: SourceEnd): string {
   const time = timeMs === undefined ? 'an unknown time' : formatTime(timeMs);
-  const caveat = '; it shares no index with the archive, so their entries could not be compared';
+  const caveat =
+    '; no entry is still in both its log and the archive, so they could not be compared';
   return `${path} ends at index ${endIdx}, at ${time}${isCompared ? '' : caveat}`;
 }
 

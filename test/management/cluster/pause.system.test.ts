@@ -113,7 +113,7 @@ describe('a paused node', () => {
     const cluster = await running(1, 2, 3);
     await pauseNodes(cluster, { pids: [1, 2, 3] });
     const { note } = await startNodes(cluster, { pids: [1], timeoutMs: 500 });
-    expect(note).toBe('waiting for a quorum (0 of 3 run); next: omnikv resume 1 2');
+    expect(renderAdvice(note!)).toBe('waiting for a quorum (0 of 3 run); next: omnikv resume 1 2');
   });
 
   it('counts as neither up nor down for wait', async () => {
