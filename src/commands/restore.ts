@@ -172,7 +172,7 @@ export default class Restore extends BaseCommand {
     const accessFields = renderRestoredAccess(this.output, access, state.oldAccess);
     notePredecessors(this.output, report);
     if (movedTo !== undefined) this.output.note(`the old data is in ${movedTo}`);
-    this.#noteNextSteps(report, isAwaited);
+    this.#noteNextSteps(report, isAwaited, access.keepsClients && access.grants.length > 0);
     return {
       directory,
       clusterId: report.clusterId,
@@ -191,12 +191,18 @@ export default class Restore extends BaseCommand {
     };
   }
 
-  #noteNextSteps({ lacksGateway }: { readonly lacksGateway: boolean }, isAwaited: boolean): void {
+  #noteNextSteps(
+    { lacksGateway }: { readonly lacksGateway: boolean },
+    isAwaited: boolean,
+    hasKeptClients: boolean,
+  ): void {
     const { output } = this;
+    // The Redis clients may well use gateways on other hosts, which follow by themselves.
+    const need = hasKeptClients
+      ? 'this directory has no Redis gateway; if clients used one here,'
+      : 'Redis clients need a gateway:';
     if (lacksGateway && !isAwaited)
-      output.note(
-        advice`Redis clients need a gateway: ${omnikv`init --redis`} adds one, and keeps the data`,
-      );
+      output.note(advice`${need} ${omnikv`init --redis`} adds one, and keeps the data`);
     if (output.isJson) return;
     output.note(
       isAwaited ? 'omnikv run --members now starts this node' : advice`next: ${startNodes()}`,

@@ -18,9 +18,16 @@ import {
   statusNotes,
   usageLines,
 } from '../cli/views/render-status.js';
-import { placementLines, roundTripTable } from '../cli/views/render-placement.js';
+import { noteFinding } from '../cli/views/render-findings.js';
+import { roundTripTable } from '../cli/views/render-placement.js';
 import { workloadLines } from '../cli/views/render-workload.js';
-import { archiveLines, collectOverview, statusToJson } from '../core/management/admin/index.js';
+import {
+  archiveLines,
+  collectOverview,
+  findingsOf,
+  statusToJson,
+  summaryOf,
+} from '../core/management/admin/index.js';
 import { renderGatewayStatus } from '../cli/redis-gateway.js';
 import { dataDirectoryOf } from '../core/management/cluster/index.js';
 
@@ -57,9 +64,10 @@ export default class Status extends ClusterCommand {
     const { status, overview } = await this.step('asking the nodes', async () => {
       return await collectOverview(cluster, { timeoutMs: flags.timeout });
     });
+    const findings = findingsOf(status, overview);
     const faults = renderFaults(faultsBeyondMatrix(status), Date.now());
     const lines = [
-      ...drawCluster(overview, {
+      ...drawCluster(overview, summaryOf(overview, findings), {
         ...this.output.drawing,
         hasLinks: flags.detail || hasOddLink(overview),
       }),
@@ -71,17 +79,20 @@ export default class Status extends ClusterCommand {
       ...usageLines(status, flags.detail),
     ];
     for (const line of lines) this.output.line(line);
-    const paragraphs = [...placementLines(status, overview), ...archiveLines(status)];
+    const paragraphs = [
+      ...(overview.zones ? [overview.zones.summary] : []),
+      ...archiveLines(status),
+    ];
     for (const line of paragraphs) this.output.paragraph(line);
     const details = flags.detail
       ? ['', ...detailTable(status), ...loopDelays(status), ...roundTripTable(status)]
       : [];
     for (const line of details) this.output.line(line);
     const gateway = await renderGatewayStatus(this.output, cluster, overview.gateways);
-    for (const note of statusNotes(status)) this.output.note(note);
+    for (const finding of statusNotes(status, findings)) noteFinding(this.output, finding);
     this.conclude(
-      { ...statusToJson(status), ...gateway },
-      healthError(status, dataDirectoryOf(cluster)),
+      { ...statusToJson(status, this.output.audience), ...gateway },
+      healthError(status, findings, dataDirectoryOf(cluster)),
     );
   }
 }

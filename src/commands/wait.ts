@@ -39,6 +39,6 @@ export default class Wait extends ClusterCommand {
       return await collectOverview(cluster, { timeoutMs: flags.timeout });
     });
     this.output.prose(sentenceOn(status));
-    this.output.success(statusToJson(status));
+    this.output.success(statusToJson(status, this.output.audience));
   }
 }

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 
 import { boolean } from '@oclif/core/flags';
-import { advice, elsewhere, omnikv, showLogs } from '../core/base/advice/index.js';
+import { advice, elsewhere, omnikv } from '../core/base/advice/index.js';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
 import { timeoutFlag } from '../cli/base/flags.js';
@@ -14,19 +14,11 @@ import {
 } from '../cli/views/lost-hosts.js';
 import { renderSteps, type RenderedStep } from '../cli/views/recovery-steps.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
-import { checkHosts, lostMajority } from '../cli/views/render-status.js';
+import { whyLeaderCommandToJson, whyLines, whyToJson } from '../cli/views/render-why.js';
+import { whyError } from '../cli/views/why-error.js';
 import {
-  commandsOf,
-  renderWhy,
-  whyLeaderCommandToJson,
-  whyToJson,
-} from '../cli/views/render-why.js';
-import {
-  adviceOn,
   explainCluster,
   pastEventToJson,
-  refusedWrites,
-  withFailureRemedies,
   type ClusterExplanation,
 } from '../core/management/admin/index.js';
 import {
@@ -35,7 +27,6 @@ import {
   type Cluster,
   type ReachedCluster,
 } from '../core/management/cluster/index.js';
-import { OmnikvError } from '../core/base/errors.js';
 import type { TcpEndpoint } from '../core/base/endpoint.js';
 import { printable } from '../core/base/text.js';
 import { readBackupsFile } from '../core/io/config/backups-file.js';
@@ -45,8 +36,6 @@ import { isArchive } from '../core/tools/archive/index.js';
 import { isBucketUrl } from '../core/tools/object-store/index.js';
 
 const SHOWN_PAST = 6;
-const MOVED =
-  'If the addresses have changed, give the new ones in --members, or as seeds in config/cluster.toml, and restart the nodes.';
 
 export default class Why extends ClusterCommand {
   static override readonly effect = 'reads';
@@ -75,14 +64,18 @@ export default class Why extends ClusterCommand {
     });
     const readPast = await openPastEvents(cluster, flags.all ? Infinity : undefined);
     const past = readPast();
+    const { audience } = this.output;
     const shownCount = flags.all ? Infinity : SHOWN_PAST;
-    for (const line of renderWhy(why)) this.output.prose(line, '    ');
+    for (const line of whyLines(why, audience)) {
+      if (typeof line === 'string') this.output.prose(line, '    ');
+      else this.output.line(line.command);
+    }
     for (const line of renderPast(past, shownCount)) this.output.prose(line, AGO_INDENT);
     const lately = past.events.slice(-shownCount).map(pastEventToJson);
     if (lately.some(({ kind }) => kind === 'flushed')) this.#adviseOnFlush(why);
-    const answer = flags['as-leader'] ? whyLeaderCommandToJson(why) : whyToJson(why);
+    const answer = (flags['as-leader'] ? whyLeaderCommandToJson : whyToJson)(why, audience);
     const recovery = this.#adviseOnLostHosts(why, cluster);
-    this.conclude({ ...answer, lately, recovery }, errorOf(why, dataDirectoryOf(cluster)));
+    this.conclude({ ...answer, lately, recovery }, whyError(why, dataDirectoryOf(cluster)));
   }
 
   #adviseOnFlush({ archive }: ClusterExplanation): void {
@@ -154,51 +147,5 @@ function listenOf({ fileSystem, layout }: Cluster, pid: number): TcpEndpoint | u
   } catch {
     // The node is on another host, or its file is damaged.
     return undefined;
-  }
-}
-
-function errorOf(
-  {
-    stuck,
-    deadNodes = [],
-    sickNodes = [],
-    damaged = [],
-    connections,
-    lostHalf,
-  }: ClusterExplanation,
-  dataDirectory: string | undefined,
-): OmnikvError | undefined {
-  switch (stuck.kind) {
-    case 'moves':
-      return refusedWrites([
-        ...(stuck.disks === undefined ? [] : [stuck.disks]),
-        ...sickNodes.map((node) => ({ kind: 'sick', node }) as const),
-        ...(stuck.areWritesWaiting ? [{ kind: 'writesWait' } as const] : []),
-      ]);
-    case 'willMove':
-      return new OmnikvError('OMNIKV_NO_QUORUM', 'no node leads with a quorum yet', {
-        suggestions: [omnikv`wait --for leader`],
-      });
-    case 'stuck': {
-      const [smallest] = stuck.remedies.sets;
-      const { needed, nodeCount, withoutData, unreachable } = stuck;
-      const isLost = smallest === undefined && nodeCount - withoutData.length < needed;
-      if (isLost && dataDirectory !== undefined) {
-        return lostMajority({ lost: withoutData.length, of: nodeCount }, dataDirectory, lostHalf);
-      }
-      // A damaged node has just called a member, so its network and its address are not the problem.
-      const silent = unreachable.filter((pid) => !damaged.includes(pid));
-      const dials = (connections?.dials ?? []).filter(({ to }) => !damaged.includes(to));
-      const check = silent.length > 0 ? checkHosts(silent) : showLogs();
-      const commands = smallest === undefined ? [check] : commandsOf(smallest.remedies);
-      const mayHaveMoved = silent.length + dials.length > 0;
-      const suggestions = withFailureRemedies(deadNodes, [
-        ...commands,
-        ...adviceOn(sickNodes),
-        ...(mayHaveMoved ? [MOVED] : []),
-      ]);
-      const message = `no ${unreachable.length > 0 ? 'reachable ' : ''}node reaches a quorum of ${needed}`;
-      return new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions });
-    }
   }
 }

@@ -66,7 +66,7 @@ describe('the glossary', () => {
     const lab: Lab = { nodes: 3, leader: 1 };
     const heads = [
       ...detailTable(labStatus(lab)),
-      ...drawCluster(labPicture(lab), { hasLinks: true }),
+      ...drawCluster(labPicture(lab), '', { hasLinks: true }),
     ]
       .filter((line) => /^ *(?:NODE|FROM)/.test(line))
       .flatMap((line) => line.split(/ +/))
@@ -77,7 +77,7 @@ describe('the glossary', () => {
 
   it('defines every node state and role that `status` prints', () => {
     const lab: Lab = { nodes: 5, leader: 1, paused: [4], down: [5] };
-    const rows = drawCluster(labPicture(lab)).slice(1, 6);
+    const rows = drawCluster(labPicture(lab), '').slice(1, 6);
     const cells = rows.map((row) => row.split(/ +/)[2] ?? '');
     expect(cells).toContain('paused');
     expect(cells.filter((cell) => find(cell) === undefined)).toEqual([]);

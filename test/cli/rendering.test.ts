@@ -2,7 +2,10 @@
  * Status, reports, progress and log lines, as people and programs read them.
  */
 
+import { findingLines, textOfLine } from '../../src/cli/views/render-findings.js';
+import { SHELL } from '../../src/core/base/advice/index.js';
 import {
+  findingsOf,
   statusToJson,
   type ClusterStatus,
   type NodeView,
@@ -50,7 +53,7 @@ function node(pid: number, change: Partial<NodeView> = {}): NodeView {
       appliedIdx: 12,
       uptimeMs: 61_000,
       version: '0.1.0',
-      links: { 2: { state: 'connected' }, 3: { state: 'down' } },
+      links: { 1: { state: 'connected' }, 2: { state: 'connected' }, 3: { state: 'down' } },
       configDigest: 'x',
       recovered: null,
       isDiskFull: false,
@@ -68,8 +71,24 @@ const down = node(3, { state: 'down', osPid: undefined, status: undefined });
 function clusterStatus(change: Partial<ClusterStatus> = {}): ClusterStatus {
   const nodes = [node(1), node(2), node(3)];
   const quorum = { readQuorumSize: 2, writeQuorumSize: 2 };
-  const healthy = { clusterId: 'c', health: 'healthy', leader: 1, runningCount: 3 } as const;
+  const healthy = {
+    clusterId: 'c',
+    atEpochMs: 0,
+    health: 'healthy',
+    leader: 1,
+    runningCount: 3,
+  } as const;
   return { ...healthy, configuration: undefined, quorum, faults: [], nodes, ...change };
+}
+
+function errorOf(status: ClusterStatus) {
+  return healthError(status, findingsOf(status), '/lost/data');
+}
+
+function notesOf(status: ClusterStatus): string[] {
+  return statusNotes(status, findingsOf(status))
+    .flatMap((note) => findingLines(note, SHELL))
+    .map(textOfLine);
 }
 
 describe('status', () => {
@@ -95,36 +114,36 @@ describe('status', () => {
       runningCount: 2,
       nodes: [node(1), node(2), lost],
     });
-    expect(healthError(status, '/lost/data')?.suggestions).toEqual(['omnikv member replace 3']);
+    expect(errorOf(status)?.suggestions).toEqual(['omnikv member replace 3']);
     const other = { ...lost, pid: 2 };
     const rescue = ['omnikv stop', 'omnikv restore --from /lost/data --dir rescued'];
     const lostMost = { ...status, health: 'noQuorum', nodes: [node(1), other, lost] } as const;
-    expect(healthError(lostMost, '/lost/data')?.suggestions.slice(1)).toEqual(rescue);
-    expect(statusNotes(status)).toEqual(['node 3: data/node3 is gone']);
+    expect(errorOf(lostMost)?.suggestions.slice(1)).toEqual(rescue);
+    expect(notesOf(status)).toEqual(['node 3: data/node3 is gone']);
   });
 
   it('exits with 0 if healthy, 3 if degraded and 69 without a quorum, and suggests a command', () => {
-    expect(healthError(clusterStatus(), '/lost/data')).toBeUndefined();
+    expect(errorOf(clusterStatus())).toBeUndefined();
     const nodes = [node(1), node(2), down];
-    const degraded = healthError(
-      clusterStatus({ health: 'degraded', runningCount: 2, nodes }),
-      '/lost/data',
-    );
+    const degraded = errorOf(clusterStatus({ health: 'degraded', runningCount: 2, nodes }));
     expect(degraded).toMatchObject({ exit: 3, suggestions: ['omnikv recover 3'] });
     const allDown = [1, 2, 3].map((pid) => ({ ...down, pid }));
     const stopped = clusterStatus({ health: 'noQuorum', runningCount: 0, nodes: allDown });
-    expect(healthError(stopped, '/lost/data')).toMatchObject({
+    expect(errorOf(stopped)).toMatchObject({
       exit: 69,
       suggestions: ['omnikv start'],
     });
   });
 
   it('suggests a remedy that fits the diagnosis when there is no leader', () => {
-    const next = (lab: Lab) => healthError(labStatus(lab), '/lost/data')?.suggestions;
+    const next = (lab: Lab) => errorOf(labStatus(lab))?.suggestions;
     const apart = ['1-2', '1-3', '2-3'];
-    expect(next({ nodes: 3, leader: 1, isServing: false, cut: apart })).toEqual(['omnikv heal']);
-    expect(next({ nodes: 3, paused: [1, 2] })).toEqual(['omnikv resume 1,2']);
-    expect(next({ nodes: 3, down: [1, 2] })).toEqual(['omnikv recover 1,2']);
+    expect(next({ nodes: 3, leader: 1, isServing: false, cut: apart })).toEqual([
+      'omnikv heal',
+      'omnikv why',
+    ]);
+    expect(next({ nodes: 3, paused: [1, 2] })).toEqual(['omnikv resume 1,2', 'omnikv why']);
+    expect(next({ nodes: 3, down: [1, 2] })).toEqual(['omnikv recover 1,2', 'omnikv why']);
     // The others elect a leader without any help.
     expect(next({ nodes: 3, down: [1] })).toEqual(['omnikv wait --for leader']);
     expect(next({ nodes: 3, cut: ['1-2', '1-3'] })).toEqual(['omnikv wait --for leader']);
@@ -132,9 +151,9 @@ describe('status', () => {
 
   it('suggests the restart that applies a changed configuration', () => {
     const nodes = [node(1), node(2, { isConfigChanged: true })];
-    expect(statusNotes(clusterStatus({ nodes })).join()).toContain('omnikv restart 2');
+    expect(notesOf(clusterStatus({ nodes })).join()).toContain('omnikv restart 2');
     const open = [node(1, { isDataOpenToAll: true }), node(2)];
-    expect(statusNotes(clusterStatus({ nodes: open }))).toEqual([
+    expect(notesOf(clusterStatus({ nodes: open }))).toEqual([
       expect.stringMatching(/^node 1: the disk keeps no permissions/),
     ]);
   });

@@ -16,9 +16,8 @@ import { wrapText } from '../../src/cli/terminal/wrap-text.js';
 import { eventsBetween } from '../../src/core/management/admin/events/cluster-events.js';
 import { describeEvent } from '../../src/core/management/admin/events/describe-events.js';
 import type { ClusterOverview } from '../../src/core/management/admin/status/cluster-overview.js';
-import { explainLeader } from '../../src/core/management/admin/diagnosis/why-leader.js';
-import { explainStuck } from '../../src/core/management/admin/diagnosis/why-stuck.js';
-import { labPicture, type Lab } from '../support/lab-status.js';
+import { explainStatus } from '../../src/core/management/admin/findings/explain-cluster.js';
+import { labPicture, labStatus, labSummary, type Lab } from '../support/lab-status.js';
 
 const SIZES = [
   { columns: 80, rows: 24 },
@@ -106,14 +105,13 @@ describe.each(SIZES)('on a terminal of $columns × $rows', (size) => {
   });
 
   it.each(Object.entries(STATES))('status: %s', async (name, lab) => {
-    const lines = drawCluster(labPicture(lab), drawing);
+    const lines = drawCluster(labPicture(lab), labSummary(lab), drawing);
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(size.columns);
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(fileOf('status', name, size));
   });
 
   it.each(Object.entries(STATES))('why: %s', async (name, lab) => {
-    const picture = labPicture(lab);
-    const why = { leader: explainLeader(picture), stuck: explainStuck(picture) };
+    const why = explainStatus(labStatus(lab));
     const lines = renderWhy(why).flatMap((line) => wrapText(line, size.columns, '    '));
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(fileOf('why', name, size));
   });
@@ -125,6 +123,7 @@ describe.each(SIZES)('on a terminal of $columns × $rows', (size) => {
       samples,
       writesPerSecond: 600,
       picture: labPicture(lab),
+      summary: labSummary(lab),
       events: eventsBefore(lab),
     };
     const lines = drawTop(view, drawing);

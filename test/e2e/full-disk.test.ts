@@ -135,7 +135,7 @@ describe.skipIf(!isMounted)('a full disk', () => {
     expect([error?.code, error?.message]).toEqual(['OMNIKV_DISK_FULL', expect.stringMatching(why)]);
     const { stdout } = await cluster.run(['why', 'stuck']);
     expect(stdout).toMatch(why);
-    expect(stdout).toContain('joining, without a vote yet: node 2');
+    expect(stdout).toContain('node 2 is not a member yet');
     for (const file of [fill, value]) rmSync(file);
     await until(async () => (await cluster.run(['member', 'add'])).status === 0, 'node 2 is in');
     expect(await cluster.json('member', 'list')).toMatchObject({ members: [1, 2] });

@@ -3,6 +3,8 @@
  * faults were set. Which nodes hear each other follows from what is down, paused and cut.
  */
 
+import { findingsOf, type Finding } from '../../src/core/management/admin/findings/findings.js';
+import { sentenceOn } from '../../src/core/management/admin/findings/status-json.js';
 import type {
   ClusterStatus,
   NodeView,
@@ -65,6 +67,14 @@ export function labPicture(lab: Lab): ClusterOverview {
   return overviewOf(labStatus(lab));
 }
 
+export function labFindings(lab: Lab): readonly Finding[] {
+  return findingsOf(labStatus(lab));
+}
+
+export function labSummary(lab: Lab): string {
+  return sentenceOn(labStatus(lab));
+}
+
 export function labStatus(lab: Lab): ClusterStatus {
   const pids = Array.from({ length: lab.nodes }, (_, index) => index + 1);
   const size = Math.floor(lab.nodes / 2) + 1;
@@ -74,6 +84,7 @@ export function labStatus(lab: Lab): ClusterStatus {
   const isServed = leader !== undefined && runningCount >= size;
   return {
     clusterId: 'c',
+    atEpochMs: 0,
     health: !isServed ? 'noQuorum' : runningCount === lab.nodes ? 'healthy' : 'degraded',
     leader: isServed ? leader.pid : undefined,
     configuration:
@@ -102,6 +113,7 @@ function viewOf(lab: Lab, pids: readonly number[], pid: number): NodeView {
     pid,
     standing: 'member',
     state,
+    zone: lab.says?.[pid]?.zone,
     osPid: state === 'down' ? undefined : 1_000 + pid,
     startedAt: undefined,
     version: '0.1.0',

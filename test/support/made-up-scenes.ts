@@ -10,7 +10,7 @@ import type {
   WriterOutcome,
   WriterStatus,
 } from '../../src/core/services/dashboard/scene.js';
-import { labPicture, type Lab } from './lab-status.js';
+import { labPicture, labStatus, type Lab } from './lab-status.js';
 
 /** A cluster state and how long it lasted. */
 export interface Chapter {
@@ -29,14 +29,14 @@ const POLL_MS = 200;
 export function tell(chapters: readonly Chapter[]): readonly Scene[] {
   const looks = chapters.flatMap((chapter) => {
     const count = Math.max(Math.round((chapter.seconds * 1_000) / POLL_MS), 1);
-    const picture = labPicture(chapter.lab);
-    return Array.from({ length: count }, () => ({ ...chapter, picture }));
+    const [status, picture] = [labStatus(chapter.lab), labPicture(chapter.lab)];
+    return Array.from({ length: count }, () => ({ ...chapter, status, picture }));
   });
   const startedAtEpochMs = END_MS - (looks.length - 1) * POLL_MS;
   const scenes = new Scenes({ startedAtEpochMs, readPast: () => ({ nowEpochMs: 0, events: [] }) });
-  return looks.map(({ picture, writesPerSecond = 0, writers = {} }, index) => {
+  return looks.map(({ status, picture, writesPerSecond = 0, writers = {} }, index) => {
     const made = Object.entries(writers).map(([node, text]) => writerOf(Number(node), text));
-    const scene = scenes.next({ overview: picture, atMs: index * POLL_MS }, made);
+    const scene = scenes.next({ status, overview: picture, atMs: index * POLL_MS }, made);
     // A wave, because real rates are never flat.
     const wave = 1 + Math.sin(index / 9) * 0.12 + Math.sin(index / 23) * 0.08;
     return { ...scene, writesPerSecond: writesPerSecond * wave };

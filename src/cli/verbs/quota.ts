@@ -1,9 +1,10 @@
 import { omnikv } from '../../core/base/advice/index.js';
+import { quotaProblem } from '../../core/management/admin/findings/readings/resources.js';
+import { noteFinding } from '../views/render-findings.js';
 import { READ_INDEX } from '../../core/runtime/client/coordination/read-index.js';
 import {
   describeEviction,
   describeUsage,
-  quotaWarning,
   type Usage,
 } from '../../core/management/admin/status/store-usage.js';
 import type { Client, NodeStatus } from '../../core/runtime/client/index.js';
@@ -95,7 +96,7 @@ async function changeAnswer(
   deadlineMs: number,
 ): Promise<Answer> {
   const written = { usedBytes, quotaBytes: quotaBytes ?? null };
-  if (eviction === undefined && quotaWarning(written) === undefined) return usageAnswer(written);
+  if (eviction === undefined && quotaProblem(written) === undefined) return usageAnswer(written);
   const usage = await readUsage(client, undefined, deadlineMs).catch((error: unknown) => {
     // The write has succeeded, so a failed read must not fail the command.
     if (error instanceof OmnikvError) return undefined;
@@ -142,8 +143,8 @@ function usageAnswer(usage: Usage, showsEviction = describeEviction(usage).lengt
     print: (output) => {
       output.line(describeUsage(usage));
       for (const line of describeEviction(usage)) output.line(line);
-      const warning = quotaWarning(usage);
-      if (warning !== undefined && !output.isJson) output.note(warning);
+      const warning = quotaProblem(usage);
+      if (warning !== undefined && !output.isJson) noteFinding(output, warning);
     },
   };
 }

@@ -13,9 +13,7 @@ import type {
 } from '../../core/management/admin/status/cluster-overview.js';
 import type { LinkOverview } from '../../core/management/admin/status/link-overview.js';
 import { isStalled } from '../../core/management/admin/status/symptoms.js';
-import { diagnose } from '../../core/management/admin/diagnosis/diagnosis.js';
 import type { LinkFault } from '../../core/logic/wire/link-fault.js';
-import { describeDiagnosis } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import { renderTable, type Colour, type Drawing, type Paint } from '../terminal/output.js';
 import { wrapText } from '../terminal/wrap-text.js';
 
@@ -31,10 +29,13 @@ export interface DrawOptions extends Partial<Drawing> {
   readonly hasLinks?: boolean;
 }
 
-export function drawCluster(overview: ClusterOverview, options: DrawOptions = {}): string[] {
+export function drawCluster(
+  overview: ClusterOverview,
+  summary: string,
+  options: DrawOptions = {},
+): string[] {
   const { paint = plain, columns = 80, hasLinks = hasOddLink(overview) } = options;
-  const text = describeDiagnosis(diagnose(overview));
-  const sentence = wrapText(text, Math.min(columns, MAX_TEXT_WIDTH));
+  const sentence = wrapText(summary, Math.min(columns, MAX_TEXT_WIDTH));
   return [
     ...drawNodes(overview, paint),
     '',

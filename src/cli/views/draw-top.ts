@@ -36,20 +36,21 @@ export interface TopView {
   readonly samples: readonly Sample[];
   readonly writesPerSecond: number;
   readonly picture: ClusterOverview;
+  readonly summary: string;
   /** Oldest first. */
   readonly events: readonly TimedLine[];
 }
 
 export function drawTop(view: TopView, drawing: Drawing): string[] {
-  const { picture } = view;
+  const { picture, summary } = view;
   const { columns, rows } = drawing;
   const head = [headLine(view, columns), ''];
   const workload = [
     ...workloadLines(picture, columns),
     ...serviceLines(picture).map((line) => printable(line).slice(0, columns)),
   ];
-  const bare = [...drawCluster(picture, { ...drawing, hasLinks: false }), ...workload];
-  const whole = [...drawCluster(picture, { ...drawing, hasLinks: true }), ...workload];
+  const bare = [...drawCluster(picture, summary, { ...drawing, hasLinks: false }), ...workload];
+  const whole = [...drawCluster(picture, summary, { ...drawing, hasLinks: true }), ...workload];
   // The last row is reserved for the cursor.
   const rowsLeftBy = (cluster: readonly string[]) => rows - 1 - head.length - cluster.length - 1;
   const wantedRows = busyClientLines(picture, drawing).length;
@@ -68,7 +69,7 @@ function serviceLines({ archive, gateways = [] }: ClusterOverview): string[] {
     .slice(0, SHOWN_GATEWAYS)
     .map(describeGateway);
   if (gateways.length > SHOWN_GATEWAYS)
-    lines.push(`omnikv status lists all ${gateways.length} gateways`);
+    lines.push(`and ${gateways.length - SHOWN_GATEWAYS} more of ${gateways.length} gateways`);
   if (typeof archive?.ageMs === 'number')
     lines.push(`archive: had every write ${formatDuration(archive.ageMs)} ago`);
   return lines;

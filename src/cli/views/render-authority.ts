@@ -1,18 +1,16 @@
 /** Describes the certificate authority and its rotation. */
 
 import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
-import { ROTATION_WARNING_MS } from '../../core/base/limits.js';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
-import type { AuthorityOverview, ClusterStatus } from '../../core/management/admin/index.js';
-import { authorityOf } from '../../core/management/admin/status/authority-status.js';
-import type { JsonObject } from '../terminal/output.js';
+import type { AuthorityOverview } from '../../core/management/admin/index.js';
+import { keyHolderProblem } from '../../core/management/admin/findings/readings/authority.js';
+import type { JsonObject, Output } from '../terminal/output.js';
+import { noteFinding } from './render-findings.js';
 
 const PHASES = {
   both: 'the nodes trust both authorities, and present the old one',
   switched: 'the nodes present the new authority, and reject clients of the old one',
   finished: 'no rotation is open',
 };
-const MAX_NAMED_NODES = 8;
 
 export function authorityLines(
   { phase, clientsBehind }: AuthorityOverview,
@@ -56,44 +54,10 @@ export function authorityToJson(overview: AuthorityOverview): JsonObject {
   };
 }
 
-/** The warning about former nodes that can still act as a node, if there are any. */
-export function keyHolderNotes(
-  current: readonly number[],
-  next: readonly number[] | undefined,
-): Advice[] {
-  const subject = (pids: readonly number[]): string => {
-    if (pids.length > MAX_NAMED_NODES) return `${pids.length} former nodes`;
-    return `former ${nodeList(pids)}`;
-  };
-  if (next !== undefined && next.length > 0) {
-    return [
-      `${subject(next)} may have the new authority's key too; finish this rotation, and then rotate again`,
-    ];
-  }
-  if (current.length === 0) return [];
-  const remedy = next === undefined ? omnikv`authority rotate` : 'finishing the open rotation';
-  return [
-    advice`${subject(current)} had the authority's key, with which a host can act as any node; ${remedy} retires it`,
-  ];
-}
-
-/** The notes of `status`. They say nothing about whether the cluster serves. */
-export function authorityNotes(status: ClusterStatus, nowMs: number): Advice[] {
-  const { formerKeyHolders = [], rotation } = authorityOf(status) ?? {};
-  const ageMs = nowMs - (rotation?.startedAtMs ?? nowMs);
-  const days = Math.floor(ageMs / 86_400_000);
-  return [
-    ...keyHolderNotes(formerKeyHolders, rotation?.formerKeyHolders),
-    ...(ageMs >= ROTATION_WARNING_MS
-      ? [
-          advice`a rotation of the authority began ${days} days ago, and the old key still works; ${omnikv`authority`} shows the next step`,
-        ]
-      : []),
-    ...status.nodes.flatMap(({ pid, status: node }) => {
-      const problem = node?.authority?.problem;
-      return problem === undefined
-        ? []
-        : `node ${pid} holds up the rotation of the authority: ${problem}`;
-    }),
-  ];
+/** Notes the former hosts that can still act as a node, if there are any. */
+export function noteKeyHolders(output: Output, overview: AuthorityOverview): void {
+  const { phase, formerKeyHolders, formerNextKeyHolders, isInherited } = overview;
+  const rotation = phase?.next && { formerKeyHolders: formerNextKeyHolders };
+  const problem = keyHolderProblem({ formerKeyHolders, isInherited, rotation });
+  if (problem !== undefined) noteFinding(output, problem);
 }

@@ -1,6 +1,5 @@
 /** Renders the result of `why` as text and as JSON. */
 
-import { renderAdvice } from '../../core/base/advice/index.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
 import type {
   Remedy,
@@ -17,46 +16,67 @@ import type {
 import type { StuckExplanation } from '../../core/management/admin/diagnosis/why-stuck.js';
 import {
   describeCandidates,
-  describeRemark,
   inBallot,
   nodeList,
 } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
-import { describeConnections } from '../../core/management/admin/diagnosis/connections.js';
+import { describeDial } from '../../core/management/admin/diagnosis/connections.js';
+import { findingToJson, type Finding } from '../../core/management/admin/findings/findings.js';
+import { failureToJson } from '../../core/management/admin/findings/status-json.js';
 import {
-  adviceOn,
-  describeSymptom,
-} from '../../core/management/admin/diagnosis/describe-symptoms.js';
+  omnikv,
+  recoverNodes,
+  renderAll,
+  SHELL,
+  type Action,
+  type Audience,
+} from '../../core/base/advice/index.js';
 import { printable } from '../../core/base/text.js';
 import type { JsonObject } from '../terminal/output.js';
-import {
-  describeFailures,
-  withFailureRemedies,
-} from '../../core/management/admin/diagnosis/failures.js';
+import { findingLines, textOfLine, type ShownLine } from './render-findings.js';
 
-/** Explains why the cluster is stuck, or else why the leader leads and what problems remain. */
-export function renderWhy(why: ClusterExplanation): string[] {
-  const { leader, stuck, deadNodes = [], sickNodes = [], connections } = why;
-  const sick = [
-    ...sickNodes.map(describeSymptom),
-    ...adviceOn(sickNodes).map((line) => `  ${line}`),
+/** Explains why the cluster is stuck, or else why the leader leads, and then lists the findings. */
+export function whyLines(why: ClusterExplanation, audience: Audience): ShownLine[] {
+  const { leader, stuck, findings = [], connections } = why;
+  const isStuck = stuck.kind === 'stuck';
+  // The explanation of a stuck cluster names what is missing, with the smallest remedies.
+  const others = findings.filter(({ impact }) => {
+    return impact !== 'outage' && !(isStuck && impact === 'absence');
+  });
+  const stranded = strandedIn(findings);
+  return [
+    ...(isStuck ? renderStuck(stuck, audience) : renderWhyLeader(leader)),
+    ...(stranded.length > 0
+      ? [`clients of ${nodeList(stranded)} wait: no route to the leader`]
+      : []),
+    ...(connections?.dials ?? []).map(describeDial).map(printable),
+    ...others.flatMap((finding) => findingLines(finding, audience)),
   ];
-  const dials = connections === undefined ? [] : describeConnections(connections).map(printable);
-  const remedies = withFailureRemedies(deadNodes, []).map((remedy) => `  ${renderAdvice(remedy)}`);
-  const deaths = [...describeFailures(deadNodes), ...remedies];
-  if (stuck.kind === 'stuck') return [...renderWhyStuck(stuck), ...sick, ...dials, ...deaths];
-  const [, ...remarks] = renderWhyStuck(stuck);
-  return [...renderWhyLeader(leader), ...remarks, ...sick, ...dials, ...deaths];
 }
 
-export function whyToJson(why: ClusterExplanation): JsonObject {
-  const { leader, stuck, deadNodes } = why;
+export function renderWhy(why: ClusterExplanation, audience: Audience = SHELL): string[] {
+  return whyLines(why, audience).map(textOfLine);
+}
+
+/** The running nodes that can neither hear the leader nor relay requests to it through a peer. */
+function strandedIn(findings: readonly Finding[]): readonly number[] {
+  return findings.flatMap(({ id, nodes }) =>
+    id === 'nodeCutOff' || id === 'leaderUnheard' ? nodes : [],
+  );
+}
+
+export function whyToJson(why: ClusterExplanation, audience: Audience = SHELL): JsonObject {
+  const { leader, deadNodes, findings = [] } = why;
   return {
     ...whyLeaderToJson(leader),
-    ...whyStuckToJson(stuck),
-    deadNodes,
+    ...whyStuckToJson(why, audience),
+    deadNodes: deadNodes?.map(({ pid, failure }) => ({
+      pid,
+      failure: failure && failureToJson(failure, audience),
+    })),
     sickNodes: why.sickNodes ?? [],
     failedDials: why.connections?.dials,
-    because: renderWhy(why),
+    findings: findings.map((finding) => findingToJson(finding, audience)),
+    because: renderWhy(why, audience),
   };
 }
 
@@ -64,15 +84,15 @@ export function whyToJson(why: ClusterExplanation): JsonObject {
  * Without a leader, the deprecated `why leader` lists every node with its state, not only the
  * running ones.
  */
-export function whyLeaderCommandToJson(why: ClusterExplanation): JsonObject {
+export function whyLeaderCommandToJson(why: ClusterExplanation, audience?: Audience): JsonObject {
   const { leader, stuck } = why;
-  if (leader.kind !== 'noLeader' || stuck.kind !== 'stuck') return whyToJson(why);
+  if (leader.kind !== 'noLeader' || stuck.kind !== 'stuck') return whyToJson(why, audience);
   const nodes = leader.nodes.map((node) => ({
     ...node,
     missing: [],
     ...stuck.nodes.find(({ pid }) => pid === node.pid),
   }));
-  return { ...whyToJson(why), nodes };
+  return { ...whyToJson(why, audience), nodes };
 }
 
 export function renderWhyLeader(why: LeaderExplanation | NoLeaderExplanation): string[] {
@@ -170,36 +190,10 @@ function describeRestraints(restraints: LeaderExplanation['restraints']): string
   ];
 }
 
-export function renderWhyStuck(why: StuckExplanation): string[] {
-  switch (why.kind) {
-    case 'moves':
-      return [
-        `not stuck: node ${why.leader} leads and reaches a quorum`,
-        ...(why.disks === undefined ? [] : [`but ${describeRemark(why.disks)}`]),
-        ...(why.areWritesWaiting ? [`but ${describeRemark({ kind: 'writesWait' })}`] : []),
-        ...why.snapshotSteps.map(describeRemark),
-        ...describeJoining(why.joining),
-        ...(why.stranded.length === 0
-          ? []
-          : [
-              `clients of ${nodeList(why.stranded)} wait: no route to the leader; see omnikv status`,
-            ]),
-      ];
-    case 'willMove':
-      return [
-        `not stuck: ${describeCandidates(why.candidates)}`,
-        ...why.snapshotSteps.map(describeRemark),
-      ];
-    case 'stuck':
-      return renderStuck(why);
-  }
-}
-
-function describeJoining(pids: readonly number[]): string[] {
-  return pids.length === 0 ? [] : [`joining, without a vote yet: ${nodeList(pids)}`];
-}
-
-function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string[] {
+function renderStuck(
+  why: StuckExplanation & { readonly kind: 'stuck' },
+  audience: Audience,
+): ShownLine[] {
   const { needed, nodeCount, down, withoutData, paused, unreachable, cutLinks, nodes, remedies } =
     why;
   const { stalled = [] } = why;
@@ -209,7 +203,6 @@ function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string
     ...(paused.length > 0 ? [`paused: ${nodeList(paused)}`] : []),
     ...(stalled.length > 0 ? [`stalled: ${nodeList(stalled)}`] : []),
     ...(unreachable.length > 0 ? [`unreachable from this host: ${nodeList(unreachable)}`] : []),
-    ...describeJoining(why.joining),
     ...(cutLinks.length > 0 ? [`cut: ${cutLinks.join(', ')}`] : []),
   ];
   const hasKnownCause = withoutData.length + unreachable.length + stalled.length > 0;
@@ -219,14 +212,14 @@ function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string
     ...nodes.map(({ pid, reached, missing: peers }) => {
       return `  node ${pid} reaches ${reached}, itself included${becauseOf(peers)}`;
     }),
-    ...(!hasKnownCause || remedies.sets.length > 0 ? renderRemedies(remedies) : []),
+    ...(!hasKnownCause || remedies.sets.length > 0 ? renderRemedies(remedies, audience) : []),
   ];
 }
 
-function renderRemedies({ sets, isCut }: SmallestRemedies): string[] {
+function renderRemedies({ sets, isCut }: SmallestRemedies, audience: Audience): ShownLine[] {
   if (sets.length === 0) {
     return [
-      'no command would help: the nodes have not answered one another yet; try again in a moment, then check omnikv logs',
+      "no command would help: the nodes have not answered one another yet; try again in a moment, then check the nodes' logs",
     ];
   }
   const which =
@@ -235,7 +228,9 @@ function renderRemedies({ sets, isCut }: SmallestRemedies): string[] {
     `${which}:`,
     ...sets.map((set) => {
       const then = `then node ${set.pid} reaches ${set.reached}`;
-      return `  ${commandsOf(set.remedies).join(' && ')}   (${then})`;
+      return {
+        command: `  ${renderAll(commandsOf(set.remedies), audience).join(' && ')}   (${then})`,
+      };
     }),
     ...(isCut ? ['  … and more of this size'] : []),
   ];
@@ -245,15 +240,17 @@ function renderRemedies({ sets, isCut }: SmallestRemedies): string[] {
  * Converts remedies into commands: one for all nodes to recover, one for all to resume, and one per
  * link to heal.
  */
-export function commandsOf(remedies: readonly Remedy[]): string[] {
-  const nodes = (kind: 'recover' | 'resume') => {
-    const pids = remedies.flatMap((remedy) => (remedy.kind === kind ? [remedy.pid] : []));
-    return pids.length === 0 ? [] : [`omnikv ${kind} ${pids.sort((a, b) => a - b).join(',')}`];
-  };
-  const heals = remedies.flatMap((remedy) =>
-    remedy.kind === 'heal' ? [`omnikv heal ${remedy.a}-${remedy.b}`] : [],
-  );
-  return [...nodes('recover'), ...nodes('resume'), ...heals];
+export function commandsOf(remedies: readonly Remedy[]): Action[] {
+  const pidsTo = (kind: 'recover' | 'resume') =>
+    remedies.flatMap((remedy) => (remedy.kind === kind ? [remedy.pid] : [])).sort((a, b) => a - b);
+  const [down, paused] = [pidsTo('recover'), pidsTo('resume')];
+  return [
+    ...(down.length > 0 ? [recoverNodes(...down)] : []),
+    ...(paused.length > 0 ? [omnikv`resume ${paused.join(',')}`] : []),
+    ...remedies.flatMap((remedy) =>
+      remedy.kind === 'heal' ? [omnikv`heal ${remedy.a}-${remedy.b}`] : [],
+    ),
+  ];
 }
 
 function whyLeaderToJson(why: LeaderExplanation | NoLeaderExplanation): JsonObject {
@@ -263,21 +260,25 @@ function whyLeaderToJson(why: LeaderExplanation | NoLeaderExplanation): JsonObje
   return { leader: pid, ballot: ballot?.text ?? null, ...rest };
 }
 
-export function whyStuckToJson(why: StuckExplanation): JsonObject {
+function whyStuckToJson(
+  { stuck: why, findings = [] }: ClusterExplanation,
+  audience: Audience,
+): JsonObject {
+  const has = (wanted: Finding['id']) => findings.some(({ id }) => id === wanted);
   switch (why.kind) {
     case 'moves':
       return {
         isStuck: false,
-        areWritesRefused: why.disks?.kind === 'writesRefused',
-        ...(why.areWritesWaiting && { areWritesWaiting: true }),
+        areWritesRefused: has('writesRefused'),
+        ...(has('writesWait') && { areWritesWaiting: true }),
         leader: why.leader,
-        stranded: why.stranded,
+        stranded: strandedIn(findings),
       };
     case 'willMove':
       return { isStuck: false, leader: null, candidates: why.candidates };
     case 'stuck': {
       const { needed, down, withoutData, paused, unreachable, cutLinks, nodes, remedies } = why;
-      const sets = remedies.sets.map(remedyToJson);
+      const sets = remedies.sets.map((set) => remedyToJson(set, audience));
       return {
         isStuck: true,
         needed,
@@ -293,6 +294,11 @@ export function whyStuckToJson(why: StuckExplanation): JsonObject {
   }
 }
 
-function remedyToJson({ remedies, pid, reached }: RemedySet): JsonObject {
-  return { commands: commandsOf(remedies), cures: remedies, node: pid, reached };
+function remedyToJson({ remedies, pid, reached }: RemedySet, audience: Audience): JsonObject {
+  return {
+    commands: renderAll(commandsOf(remedies), audience),
+    cures: remedies,
+    node: pid,
+    reached,
+  };
 }

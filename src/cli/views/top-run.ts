@@ -9,9 +9,8 @@ import { decidedPerSecond } from '../../core/management/admin/events/cluster-eve
 import type { OmnikvError } from '../../core/base/errors.js';
 import type { ClusterSample } from '../../core/management/admin/index.js';
 import { describePastEvent } from '../../core/management/admin/events/describe-events.js';
-import { refusedWrites } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { Past } from '../../core/management/admin/events/past-events.js';
-import { diagnose } from '../../core/management/admin/diagnosis/diagnosis.js';
+import { blockedWritesError } from '../../core/management/admin/findings/findings.js';
 import {
   Scenes,
   type DescribedEvent,
@@ -70,8 +69,7 @@ export class TopRun {
 
   /** The error that sets the exit status, based on the last poll. */
   get problem(): OmnikvError | undefined {
-    const diagnosis = this.#scene && diagnose(this.#scene.picture);
-    return diagnosis?.kind === 'leads' ? refusedWrites(diagnosis.remarks) : undefined;
+    return blockedWritesError(this.#scene?.findings ?? []);
   }
 
   /** Returns the --json summary of the whole run. */
@@ -108,9 +106,16 @@ export class TopRun {
     this.#output.streamItem(this.#statusWatch?.extend(line) ?? line);
   }
 
-  #draw({ picture, writesPerSecond }: DetailedScene, elapsedMs: number): void {
+  #draw({ picture, sentence, writesPerSecond }: DetailedScene, elapsedMs: number): void {
     const samples = this.#samples;
-    const view = { elapsedMs, samples, writesPerSecond, picture, events: this.#events };
+    const view = {
+      elapsedMs,
+      samples,
+      writesPerSecond,
+      picture,
+      summary: sentence,
+      events: this.#events,
+    };
     this.#screen.show(drawTop(view, this.#output.drawing));
   }
 }

@@ -1,6 +1,6 @@
 import { boolean } from '@oclif/core/flags';
 import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.js';
-import { authorityToJson, keyHolderNotes } from '../../cli/views/render-authority.js';
+import { authorityToJson, noteKeyHolders } from '../../cli/views/render-authority.js';
 import { finishRotation } from '../../core/management/admin/index.js';
 
 export default class AuthorityFinish extends AuthorityCommand {
@@ -28,7 +28,7 @@ export default class AuthorityFinish extends AuthorityCommand {
         'a former member that is still away can no longer be told to exit, so wipe its disk',
       );
     }
-    for (const note of keyHolderNotes(after.formerKeyHolders, undefined)) this.output.warn(note);
+    noteKeyHolders(this.output, after);
     this.output.note('save tls/ again: restore --keep-authority rejects the earlier copy');
     this.output.note(
       'clients still trust the old key until they run omnikv authority renew again, or get the new tls/ca.pem',

@@ -3,7 +3,7 @@ import { StoreCommand } from '../../cli/operations/store-command.js';
 import {
   authorityLines,
   authorityToJson,
-  keyHolderNotes,
+  noteKeyHolders,
   nextRotationStep,
 } from '../../cli/views/render-authority.js';
 import { readAuthorityOverview, whyNodesAreBehind } from '../../core/management/admin/index.js';
@@ -24,9 +24,7 @@ export default class Authority extends StoreCommand {
       return { overview: read, reasons: await whyNodesAreBehind(client, read.nodesBehind) };
     });
     for (const line of authorityLines(overview, reasons)) this.output.line(line);
-    const { phase, formerKeyHolders, formerNextKeyHolders } = overview;
-    for (const note of keyHolderNotes(formerKeyHolders, phase?.next && formerNextKeyHolders))
-      this.output.note(note);
+    noteKeyHolders(this.output, overview);
     const next = nextRotationStep(overview);
     if (next !== undefined) this.output.note(next);
     this.output.success(authorityToJson(overview));

@@ -3,21 +3,12 @@
 import type { Scene } from '../state/scene.js';
 
 /**
- * `degraded` means that the cluster serves writes despite a fault. `away` means that the dashboard
+ * `degraded` means that the cluster serves writes despite a finding above a note. `away` means that the dashboard
  * server is unreachable or rejects this page.
  */
 export type PageHealth = Scene['health'] | 'degraded' | 'connecting' | 'away';
 
-export function healthOf({ health, picture: overview }: Scene): PageHealth {
-  const { nodes, links, difference, gateways = [] } = overview;
-  const isFaultless =
-    nodes.every((node) => node.state === 'running' && node.isAnswering && !node.isDiskFull) &&
-    nodes.every((node) => node.symptoms === undefined && !node.hasWarning) &&
-    gateways.every(({ state }) => state === 'ready') &&
-    overview.archiveWarning === undefined &&
-    (overview.zones?.warning ?? null) === null &&
-    links.every(({ state }) => state === 'works') &&
-    overview.diskFaults === undefined &&
-    difference === undefined;
-  return health === 'serving' && !isFaultless ? 'degraded' : health;
+export function healthOf({ health, findings }: Scene): PageHealth {
+  const isAllWell = findings.every(({ severity }) => severity === 'note');
+  return health === 'serving' && !isAllWell ? 'degraded' : health;
 }

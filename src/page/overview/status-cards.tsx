@@ -52,7 +52,15 @@ export function ZonesCard({ picture: { zones } }: Scene): JSX.Element | null {
   );
 }
 
-export function BackupCard({ atMs, picture: { archive, archiveWarning } }: Scene): JSX.Element {
+const ARCHIVE_PROBLEMS: readonly Scene['findings'][number]['id'][] = [
+  'archiveMissing',
+  'archiveBehind',
+  'archiveFailing',
+  'archiveUnknown',
+];
+
+export function BackupCard({ atMs, findings, picture: { archive } }: Scene): JSX.Element {
+  const problem = findings.find(({ id }) => ARCHIVE_PROBLEMS.includes(id));
   const { windowStartMs = null, ageMs = null, gapCount, isStale } = archive ?? {};
   return (
     <section class="card backup">
@@ -75,9 +83,9 @@ export function BackupCard({ atMs, picture: { archive, archiveWarning } }: Scene
           </div>
         </dl>
       )}
-      {archiveWarning !== undefined && (
+      {problem !== undefined && (
         <strong>
-          <UserText text={asSentence(archiveWarning)} />
+          <UserText text={asSentence(problem.sentence)} />
         </strong>
       )}
     </section>

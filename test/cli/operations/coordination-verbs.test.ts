@@ -1,9 +1,10 @@
 /** The verbs for expiry, transactions and the quota, typed into a shell over a state machine. */
 
+import { quotaProblem } from '../../../src/core/management/admin/findings/readings/resources.js';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ShellRun } from '../../../src/cli/operations/shell-run.js';
 import { entryToJson, entryToLine } from '../../../src/cli/views/log-entry.js';
-import { storeOf, quotaWarning } from '../../../src/core/management/admin/status/store-usage.js';
+import { storeOf } from '../../../src/core/management/admin/status/store-usage.js';
 import type { Client, Operation, Request } from '../../../src/core/runtime/client/index.js';
 import { OmnikvError } from '../../../src/core/base/errors.js';
 import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
@@ -196,7 +197,9 @@ describe('the quota', () => {
   });
 
   it('causes a warning from 80 % on', () => {
-    const warnings = [79, 80, 100].map((usedBytes) => quotaWarning({ usedBytes, quotaBytes: 100 }));
+    const warnings = [79, 80, 100].map(
+      (usedBytes) => quotaProblem({ usedBytes, quotaBytes: 100 })?.sentence,
+    );
     expect(warnings).toEqual([
       undefined,
       expect.stringContaining('80 %'),

@@ -9,12 +9,13 @@ import {
   hasOddLink,
   shortFault,
 } from '../../../src/cli/views/draw-cluster.js';
+import { sentenceOn } from '../../../src/core/management/admin/index.js';
 import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.js';
 import { NO_FAULT } from '../../../src/core/logic/wire/link-fault.js';
-import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
+import { labPicture, labSummary, labStatus, type Lab } from '../../support/lab-status.js';
 
 function draw(lab: Lab): string {
-  return `\n${drawCluster(labPicture(lab)).join('\n')}\n`;
+  return `\n${drawCluster(labPicture(lab), labSummary(lab)).join('\n')}\n`;
 }
 
 /** Every node reaches only node 4. */
@@ -41,7 +42,8 @@ all well: node 1 leads in ballot 4
     const nodes = status.nodes.map((node, i) => ({ ...node, standing: standings[i]! }));
     const quorum = { readQuorumSize: 2, writeQuorumSize: 2 };
     const half = { ...nodes[3]!, status: { ...nodes[3]!.status!, decidedIdx: 602, fetched: null } };
-    const drawn = drawCluster(overviewOf({ ...status, quorum, nodes: nodes.with(3, half) }));
+    const changed = { ...status, quorum, nodes: nodes.with(3, half) };
+    const drawn = drawCluster(overviewOf(changed), sentenceOn(changed));
     expect(`\n${drawn.join('\n')}\n`).toBe(`
   NODE  STATE        REACHES         BALLOT  DECIDED  ACCEPTED  LAG
 ★ 1     leader       3 of 3, quorum  4@1     1204     1204      0
@@ -59,14 +61,14 @@ all well: node 1 leads in ballot 4; can survive one more node failure
     const nodes = status.nodes.map((node) => {
       return { ...node, isRemote: node.pid > 1, address: `db${4 - node.pid}.example.com:16664` };
     });
-    expect(drawCluster(overviewOf({ ...status, nodes })).slice(0, 4)).toEqual([
+    expect(drawCluster(overviewOf({ ...status, nodes }), '').slice(0, 4)).toEqual([
       '  NODE  HOST  STATE      REACHES         BALLOT  DECIDED  ACCEPTED  LAG',
       '★ 1     db3   leader     3 of 3, quorum  4@1     1204     1204      0',
       '● 2     db2   follows 1  3 of 3, quorum  4@1     1204     1204      0',
       '● 3     db1   follows 1  3 of 3, quorum  4@1     1204     1204      0',
     ]);
     const local = nodes.map((node) => ({ ...node, isRemote: false }));
-    expect(drawCluster(overviewOf({ ...status, nodes: local }))[0]).not.toContain('HOST');
+    expect(drawCluster(overviewOf({ ...status, nodes: local }), '')[0]).not.toContain('HOST');
   });
 
   it('of three nodes in the chained cut shows which node relays', () => {
@@ -82,7 +84,7 @@ FROM\\TO  1        2        3
 3        ok       cut      ·
 
 node 2 leads in ballot 4; node 3 does not hear the leader and serves its clients
-through node 1; may not survive another node failure
+through node 1; link 2-3 is cut; may not survive another node failure
 `);
   });
 
@@ -138,8 +140,8 @@ FROM\\TO  1        2        3        4        5        6        7
 7        ok       ok       ok       cut      -        -        ·
 
 node 1 leads in ballot 4; node 4 is cut off from all others; node 5 is down;
-node 6 is paused; node 7 does not answer; link 1-2 is slow or lossy (omnikv heal
-repairs it); may not survive another node failure
+node 6 is paused; node 7 does not answer; links 1-4, 2-4, 3-4, 4-7 are cut; link
+1-2 is slow or lossy; may not survive another node failure
 `);
   });
 
@@ -148,20 +150,23 @@ repairs it); may not survive another node failure
     const relays = { 3: 2 };
     const lab = { nodes: 7, leader: 1, n: 123, decided, relays, cut: ['1-3'] };
     const faults = { '1-2': { delayMs: 1_000, jitterMs: 500, dropProbability: 0.5 } };
-    for (const line of drawCluster(labPicture({ ...lab, faults }))) {
+    for (const line of drawCluster(
+      labPicture({ ...lab, faults }),
+      labSummary({ ...lab, faults }),
+    )) {
       expect(line.length).toBeLessThanOrEqual(80);
     }
   });
 
   it('colours unhealthy marks and cells, and has the same text without colours', () => {
     const picture = labPicture(QUORUM_LOSS);
-    const painted = drawCluster(picture, {
+    const painted = drawCluster(picture, 'all well', {
       paint: (text, colour) => `<${colour}>${text}</>`,
     }).join('\n');
     expect(painted).toContain('<red>cut</>');
     expect(painted).toContain('<red>★</>');
     expect(painted).toContain('<green>●</>');
-    expect(painted.replaceAll(/<[^>]*>/g, '')).toBe(drawCluster(picture).join('\n'));
+    expect(painted.replaceAll(/<[^>]*>/g, '')).toBe(drawCluster(picture, 'all well').join('\n'));
   });
 });
 

@@ -8,7 +8,7 @@ import {
   decidedPerSecond,
   eventsBetween,
 } from '../../../src/core/management/admin/events/cluster-events.js';
-import { labPicture, type Lab } from '../../support/lab-status.js';
+import { labPicture, labSummary, type Lab } from '../../support/lab-status.js';
 
 function events(before: Lab, after: Lab): string[] {
   return eventsBetween(labPicture(before), labPicture(after)).map(describeEvent);
@@ -173,6 +173,7 @@ describe('top', () => {
     ],
     writesPerSecond: 408,
     picture: labPicture({ ...whole, down: [3] }),
+    summary: labSummary({ ...whole, down: [3] }),
     events: Array.from({ length: 50 }, (_, index) => ({
       atMs: index * 1_000,
       text: 'node 3 is down',

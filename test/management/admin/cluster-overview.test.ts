@@ -106,14 +106,13 @@ describe('a node that has just started', () => {
   it('is not reported as cut off before a heartbeat reply can arrive, and hears its leader', () => {
     const picture = pictureOfThird(200);
     expect(picture.nodes[2]).toMatchObject({ reaches: [], isCutOff: false, hearsLeader: true });
-    expect(diagnose(picture)).toMatchObject({ kind: 'leads', pid: 1, remarks: [] });
+    expect(diagnose(picture)).toMatchObject({ kind: 'leads', pid: 1 });
   });
 
   it('is reported as cut off once a reply is overdue, or at once if its links are cut', () => {
     expect(pictureOfThird(1_000).nodes[2]).toMatchObject({ isCutOff: true, hearsLeader: false });
     const cut = pictureOfThird(200, { cut: ['1-3', '2-3'] });
     expect(cut.nodes[2]).toMatchObject({ isCutOff: true, hearsLeader: false });
-    expect(diagnose(cut)).toMatchObject({ remarks: [{ kind: 'cutOff', pids: [3] }] });
   });
 });
 

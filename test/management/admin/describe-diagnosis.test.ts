@@ -1,9 +1,8 @@
 /** The one-sentence diagnosis of a cluster, with a test for each case of the table. */
 
 import { describe, expect, it } from 'vitest';
-import { describeDiagnosis } from '../../../src/core/management/admin/diagnosis/describe-diagnosis.js';
 import { diagnose } from '../../../src/core/management/admin/diagnosis/diagnosis.js';
-import { labPicture, type Lab } from '../../support/lab-status.js';
+import { labPicture, labSummary, type Lab } from '../../support/lab-status.js';
 
 const fiveStar = ['1-2', '1-3', '1-5', '2-3', '2-5', '3-5'];
 
@@ -46,7 +45,7 @@ const CASES: readonly (readonly [name: string, lab: Lab, sentence: string])[] = 
     'node 2 leads in ballot 4; the disk of node 1 is nearly full ' +
       '(1.0 MB free, 16.0 MB reserved): it accepts no new entries until there is space',
   ],
-  ['nothing runs', { nodes: 3, down: [1, 2, 3] }, 'no node is running; omnikv start starts them'],
+  ['nothing runs', { nodes: 3, down: [1, 2, 3] }, 'no node is running'],
   [
     'too few run',
     { nodes: 5, down: [1, 2, 3] },
@@ -95,8 +94,7 @@ const CASES: readonly (readonly [name: string, lab: Lab, sentence: string])[] = 
   [
     'a split into minorities',
     { nodes: 3, leader: 1, isServing: false, cut: ['1-2', '1-3', '2-3'] },
-    'node 1 led in ballot 4 and has lost its quorum, and no other node reaches one; ' +
-      'omnikv why says what would help',
+    'node 1 led in ballot 4 and has lost its quorum, and no other node reaches one',
   ],
   [
     'no leader yet',
@@ -111,39 +109,37 @@ const CASES: readonly (readonly [name: string, lab: Lab, sentence: string])[] = 
   [
     'no leader, and the nodes that run cannot hear one another',
     { nodes: 3, cut: ['2-3'], down: [1] },
-    'no leader: enough nodes run, but none reaches a quorum of 2; ' +
-      'omnikv why says what would help',
+    'no leader: enough nodes run, but none reaches a quorum of 2',
   ],
   [
     'no leader in a cluster that is split',
     { nodes: 3, cut: ['1-2', '2-3', '1-3'] },
-    'no leader: all nodes run, but none reaches a quorum of 2; ' +
-      'omnikv why says what would help',
+    'no leader: all nodes run, but none reaches a quorum of 2',
   ],
   [
     'the chained cut with a relay',
     { nodes: 3, leader: 2, cut: ['2-3'], relays: { 3: 1 } },
-    'node 2 leads in ballot 4; node 3 does not hear the leader and serves its clients through node 1',
+    'node 2 leads in ballot 4; node 3 does not hear the leader and serves its clients through node 1; link 2-3 is cut',
   ],
   [
     'the chained cut without a relay',
     { nodes: 3, leader: 2, cut: ['2-3'] },
-    'node 2 leads in ballot 4; node 3 does not hear the leader',
+    'node 2 leads in ballot 4; node 3 does not hear the leader; link 2-3 is cut',
   ],
   [
     'a one-way cut from the leader',
     { nodes: 3, leader: 2, cut: ['2>3'], relays: { 3: 1 } },
-    'node 2 leads in ballot 4; node 3 does not hear the leader and serves its clients through node 1',
+    'node 2 leads in ballot 4; node 3 does not hear the leader and serves its clients through node 1; link 2>3 is cut',
   ],
   [
     'a follower is cut off',
     { nodes: 3, leader: 2, cut: ['1-3', '2-3'] },
-    'node 2 leads in ballot 4; node 3 is cut off from all others',
+    'node 2 leads in ballot 4; node 3 is cut off from all others; links 1-3, 2-3 are cut',
   ],
   [
     'the old leader has not noticed',
     { nodes: 3, leader: 2, n: 5, oldLeaders: { 1: 4 }, cut: ['1-2', '1-3'] },
-    'node 2 leads in ballot 5; node 1 still believes that it leads in ballot 4 and can decide nothing',
+    'node 2 leads in ballot 5; node 1 still believes that it leads in ballot 4 and can decide nothing; links 1-2, 1-3 are cut',
   ],
   [
     'nodes are down and paused',
@@ -179,7 +175,7 @@ const CASES: readonly (readonly [name: string, lab: Lab, sentence: string])[] = 
   [
     'a slow link',
     { nodes: 3, leader: 2, faults: { '1>2': { delayMs: 500 } } },
-    'node 2 leads in ballot 4; link 1>2 is slow or lossy (omnikv heal repairs it)',
+    'node 2 leads in ballot 4; link 1>2 is slow or lossy',
   ],
 ];
 
@@ -187,9 +183,7 @@ const CASES: readonly (readonly [name: string, lab: Lab, sentence: string])[] = 
  * Removes the clause about how many more failures the cluster survives, which has its own tests.
  */
 function withoutSpare(lab: Lab): string {
-  const situation = diagnose(labPicture(lab));
-  if (situation.kind !== 'leads') return describeDiagnosis(situation);
-  return describeDiagnosis({ ...situation, spare: undefined });
+  return labSummary(lab).replace(/; (can|may not) survive [^;]*$/, '');
 }
 
 describe('the diagnosis sentence', () => {
@@ -206,17 +200,17 @@ describe('the diagnosis sentence', () => {
     ['may not survive another node failure', { nodes: 5, leader: 4, cut: fiveStar }],
     ['may not survive another node failure', { nodes: 3, leader: 2, full: [1] }],
   ])('ends in "%s": %j', (end, lab) => {
-    const sentence = describeDiagnosis(diagnose(labPicture(lab)));
+    const sentence = labSummary(lab);
     expect(sentence.split('; ').at(-1)).toBe(end);
   });
 
   it('warns that a cluster of two cannot survive any node failure', () => {
-    const sentence = describeDiagnosis(diagnose(labPicture({ nodes: 2, leader: 2 })));
+    const sentence = labSummary({ nodes: 2, leader: 2 });
     expect(sentence).toBe('node 2 leads in ballot 4; cannot survive any node failure');
   });
 
   it('omits the failure tolerance for a cluster of one', () => {
-    expect(diagnose(labPicture({ nodes: 1, leader: 1 }))).toMatchObject({ spare: undefined });
+    expect(labSummary({ nodes: 1, leader: 1 })).not.toContain('survive');
   });
 
   it('has a case for every kind of diagnosis', () => {
@@ -231,16 +225,16 @@ it.each([
   [{ fetched: 0 }, 'node 2 is fetching a snapshot and has 0% of the log'],
   [{ fetched: null, isLoading: true }, 'node 2 is loading a snapshot'],
 ])('a member that reports %o is not considered healthy', (says, words) => {
-  const picture = labPicture({ nodes: 3, leader: 1, says: { 2: says } });
-  expect(describeDiagnosis(diagnose(picture))).toMatch(new RegExp(`^node 1 leads.*; ${words}`));
+  const summary = labSummary({ nodes: 3, leader: 1, says: { 2: says } });
+  expect(summary).toMatch(new RegExp(`^node 1 leads.*; ${words}`));
 });
 
 it('a member without free space for its snapshot does not count towards the accept quorum (X13)', () => {
-  const picture = labPicture({
+  const summary = labSummary({
     nodes: 3,
     leader: 1,
     down: [3],
     says: { 2: { noRoomForBytes: 2e9 } },
   });
-  expect(describeDiagnosis(diagnose(picture))).toContain('writes are refused');
+  expect(summary).toContain('writes are refused');
 });

@@ -3,7 +3,6 @@
 import { expect, it } from 'vitest';
 
 import type { GatewayReport } from '../../../src/core/logic/wire/node-status.js';
-import { diagnose } from '../../../src/core/management/admin/diagnosis/diagnosis.js';
 import {
   describeGateway,
   gatewaysOf,
@@ -11,7 +10,7 @@ import {
 import type { Client } from '../../../src/core/runtime/client/index.js';
 import { nodeStatus } from '../../../src/core/runtime/client/results.js';
 import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.js';
-import { labPicture } from '../../support/lab-status.js';
+import { labFindings } from '../../support/lab-status.js';
 
 const DAY_MS = 86_400_000;
 const HOSTILE = ['h\u001b]0;title\u0007', 'h\nFORGED', 'h\rFORGED', 'h\u009b2J', 'h\u202e', 'h\t'];
@@ -40,10 +39,9 @@ it.each([
   [-1, 'the Redis certificate of node 1 has expired, so clients reject it'],
   [3 * DAY_MS, 'the Redis certificate of node 1 expires in 3 d'],
   [30 * DAY_MS, undefined],
-])('a cluster whose Redis certificate has %i ms left gets the remark %s', (leftMs, warning) => {
+])('a cluster whose Redis certificate has %i ms left gets the finding %s', (leftMs, warning) => {
   const times = { atEpochMs: 5_000, certificateExpiresAtEpochMs: 5_000 + leftMs };
   const report = { state: 'ready', clientCount: 0, ...times } as GatewayReport;
-  const overview = labPicture({ nodes: 1, leader: 1, says: { 1: { redis: { id: '', report } } } });
-  const remarks = warning === undefined ? [] : [{ kind: 'gateway', warning }];
-  expect(diagnose(overview)).toMatchObject({ remarks });
+  const findings = labFindings({ nodes: 1, leader: 1, says: { 1: { redis: { id: '', report } } } });
+  expect(findings.map(({ sentence }) => sentence)).toEqual(warning === undefined ? [] : [warning]);
 });

@@ -3,24 +3,21 @@
 import { describe, expect, it } from 'vitest';
 
 import { renderWhy } from '../../../src/cli/views/render-why.js';
-import { refusedWrites } from '../../../src/core/management/admin/diagnosis/describe-diagnosis.js';
-import { diagnose } from '../../../src/core/management/admin/diagnosis/diagnosis.js';
 import {
   sentenceOn,
   statusToJson,
-} from '../../../src/core/management/admin/diagnosis/status-json.js';
-import { explainLeader } from '../../../src/core/management/admin/diagnosis/why-leader.js';
-import { explainStuck } from '../../../src/core/management/admin/diagnosis/why-stuck.js';
+} from '../../../src/core/management/admin/findings/status-json.js';
+import { explainStatus } from '../../../src/core/management/admin/findings/explain-cluster.js';
+import { blockedWritesError } from '../../../src/core/management/admin/findings/findings.js';
 import { eventsBetween } from '../../../src/core/management/admin/events/cluster-events.js';
 import {
   describeEvent,
   describePastEvent,
 } from '../../../src/core/management/admin/events/describe-events.js';
 import { pastEventsOf } from '../../../src/core/management/admin/events/past-events.js';
-import { sickNodesOf } from '../../../src/core/management/admin/status/cluster-overview.js';
 import type { ClusterStatus } from '../../../src/core/management/admin/status/cluster-status.js';
 import type { LinkStatus, Symptom } from '../../../src/core/logic/wire/node-status.js';
-import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
+import { labFindings, labPicture, labStatus, type Lab } from '../../support/lab-status.js';
 
 const says = (kind: Symptom['kind'], durationMs: number) => ({ symptoms: [{ kind, durationMs }] });
 const STALLED = says('stalledDisk', 8_100);
@@ -28,9 +25,7 @@ const SLOW = says('slowDisk', 300);
 const THREE = { nodes: 3, leader: 1 };
 
 function whyOf(lab: Lab): string[] {
-  const overview = labPicture(lab);
-  const [leader, stuck] = [explainLeader(overview), explainStuck(overview)];
-  return renderWhy({ leader, stuck, sickNodes: sickNodesOf(overview) });
+  return renderWhy(explainStatus(labStatus(lab)));
 }
 
 /** Adds what the other nodes report about their link to node 2. */
@@ -75,8 +70,7 @@ describe('a node that reports a symptom', () => {
 
   it('blocks writes if too few disks work, which slow disks never do', () => {
     const errorOf = (lab: Lab) => {
-      const diagnosis = diagnose(labPicture(lab));
-      return diagnosis.kind === 'leads' ? refusedWrites(diagnosis.remarks)?.message : 'no leader';
+      return blockedWritesError(labFindings(lab))?.message;
     };
     const waits = 'writes wait, because too few disks work';
     expect(errorOf({ ...THREE, says: { 2: STALLED, 3: STALLED } })).toBe(waits);

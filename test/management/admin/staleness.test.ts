@@ -3,7 +3,11 @@
 import { expect, it } from 'vitest';
 
 import { statusNotes } from '../../../src/cli/views/render-status.js';
-import { archiveLines, statusToJson } from '../../../src/core/management/admin/index.js';
+import {
+  archiveLines,
+  findingsOf,
+  statusToJson,
+} from '../../../src/core/management/admin/index.js';
 import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.js';
 import { labStatus } from '../../support/lab-status.js';
 
@@ -27,7 +31,7 @@ it('shows no lag and no current archive if only a node without a quorum responds
   });
   expect(overviewOf(status).nodes[2]).toMatchObject({ lag: undefined, staleForMs: 5_000 });
   expect(archiveLines(status)).toEqual([expect.stringMatching(/unknown.*came 5.0 s ago$/)]);
-  expect(statusNotes(status)).toEqual([
+  expect(statusNotes(status, findingsOf(status)).flatMap(({ details }) => details)).toEqual([
     'node 3 has heard no leader with a quorum for 5.0 s, so it may lack later writes',
   ]);
 });
@@ -39,5 +43,5 @@ it.each([
   const status = labStatus(lab);
   expect(statusToJson(status).isStale).toBe(false);
   expect(overviewOf(status).nodes[2]!.lag).toBe(0);
-  expect(statusNotes(status)).toEqual([]);
+  expect(statusNotes(status, findingsOf(status)).flatMap(({ details }) => details)).toEqual([]);
 });

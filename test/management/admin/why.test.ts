@@ -7,21 +7,21 @@ import {
   commandsOf,
   renderWhy,
   renderWhyLeader,
-  renderWhyStuck,
   whyToJson,
-  whyStuckToJson,
 } from '../../../src/cli/views/render-why.js';
 import { smallestRemedies } from '../../../src/core/management/admin/diagnosis/remedies.js';
 import { explainLeader } from '../../../src/core/management/admin/diagnosis/why-leader.js';
-import { explainStuck } from '../../../src/core/management/admin/diagnosis/why-stuck.js';
-import { labPicture, type Lab } from '../../support/lab-status.js';
+import { explainStatus } from '../../../src/core/management/admin/findings/explain-cluster.js';
+import { renderAll } from '../../../src/core/base/advice/index.js';
+import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
 
 const whyLeader = (lab: Lab) => renderWhyLeader(explainLeader(labPicture(lab)));
-const whyStuck = (lab: Lab) => renderWhyStuck(explainStuck(labPicture(lab)));
+const explain = (lab: Lab) => explainStatus(labStatus(lab));
+const whyStuck = (lab: Lab) => renderWhy(explain(lab));
 /** Each remedy as one line of commands. */
 const remedies = (lab: Lab) => {
   return smallestRemedies(labPicture(lab), 6).sets.map(({ remedies }) =>
-    commandsOf(remedies).join(' && '),
+    renderAll(commandsOf(remedies)).join(' && '),
   );
 };
 
@@ -88,10 +88,6 @@ describe('why a leader leads', () => {
   });
 
   it('is JSON with the same sentences', () => {
-    const explain = (lab: Lab) => {
-      const picture = labPicture(lab);
-      return { leader: explainLeader(picture), stuck: explainStuck(picture) };
-    };
     const why = explain({ nodes: 3, leader: 2 });
     expect(whyToJson(why)).toMatchObject({
       leader: 2,
@@ -105,21 +101,20 @@ describe('why a leader leads', () => {
 });
 
 describe('why a cluster is stuck', () => {
-  it('says so if the cluster is not stuck', () => {
-    expect(whyStuck({ nodes: 3, leader: 2 })).toEqual([
-      'not stuck: node 2 leads and reaches a quorum',
-    ]);
-    expect(whyStuck({ nodes: 3, leader: 2, cut: ['1-3', '2-3'] })).toEqual([
-      'not stuck: node 2 leads and reaches a quorum',
-      'clients of node 3 wait: no route to the leader; see omnikv status',
+  it('lists the findings with their actions if the cluster is not stuck', () => {
+    expect(whyStuck({ nodes: 3, leader: 2, cut: ['1-3', '2-3'] }).slice(-4)).toEqual([
+      'clients of node 3 wait: no route to the leader',
+      'node 3 is cut off from all others',
+      'links 1-3, 2-3 are cut',
+      '  try: omnikv heal',
     ]);
     expect(whyStuck({ nodes: 3, leader: 2, full: [2] })).toContainEqual(
-      expect.stringContaining('but writes are refused: the disk of node 2 is nearly full'),
+      expect.stringContaining('writes are refused: the disk of node 2 is nearly full'),
     );
     const cut = ['1-2', '1-3', '1-5', '2-3', '2-5', '3-5'];
-    expect(whyStuck({ nodes: 5, leader: 1, isServing: false, cut })).toEqual([
-      'not stuck: node 4 is the only quorum-connected node and will take over',
-    ]);
+    expect(whyStuck({ nodes: 5, leader: 1, isServing: false, cut })).toContain(
+      'node 4 is the only quorum-connected node and will take over',
+    );
   });
 
   it('names the missing nodes and the smallest remedies', () => {
@@ -149,8 +144,8 @@ describe('why a cluster is stuck', () => {
   });
 
   it('is JSON with commands', () => {
-    const why = explainStuck(labPicture({ nodes: 3, down: [2], paused: [3] }));
-    expect(whyStuckToJson(why)).toMatchObject({
+    const why = explain({ nodes: 3, down: [2], paused: [3] });
+    expect(whyToJson(why)).toMatchObject({
       isStuck: true,
       needed: 2,
       down: [2],
@@ -160,8 +155,8 @@ describe('why a cluster is stuck', () => {
         { commands: ['omnikv resume 3'], node: 1 },
       ],
     });
-    const moving = explainStuck(labPicture({ nodes: 3, leader: 1 }));
-    expect(whyStuckToJson(moving)).toMatchObject({ isStuck: false, leader: 1 });
+    const moving = explain({ nodes: 3, leader: 1 });
+    expect(whyToJson(moving)).toMatchObject({ isStuck: false, leader: 1 });
   });
 });
 
@@ -216,7 +211,7 @@ describe('the smallest remedies', () => {
     const picture = labPicture({ nodes: 3, down: [3], faults });
     const nodes = picture.nodes.map((node) => ({ ...node, reaches: [], isQuorumConnected: false }));
     const { sets } = smallestRemedies({ ...picture, nodes }, 6);
-    expect(sets.map(({ remedies }) => commandsOf(remedies).join())).toEqual([
+    expect(sets.map(({ remedies }) => renderAll(commandsOf(remedies)).join())).toEqual([
       'omnikv heal 1-2',
       'omnikv recover 3',
     ]);

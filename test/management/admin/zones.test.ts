@@ -3,9 +3,10 @@
 import { describe, expect, it } from 'vitest';
 
 import { drawCluster } from '../../../src/cli/views/draw-cluster.js';
-import { placementLines, roundTripTable } from '../../../src/cli/views/render-placement.js';
+import { roundTripTable } from '../../../src/cli/views/render-placement.js';
 import { zonesOf } from '../../../src/core/base/zones.js';
-import { statusToJson } from '../../../src/core/management/admin/diagnosis/status-json.js';
+import { findingsOf } from '../../../src/core/management/admin/findings/findings.js';
+import { statusToJson } from '../../../src/core/management/admin/findings/status-json.js';
 import { parseLinkSpec } from '../../../src/core/management/admin/faults/link-spec.js';
 import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.js';
 import type { ClusterStatus } from '../../../src/core/management/admin/status/cluster-status.js';
@@ -118,16 +119,20 @@ describe('the cost of losing the worst zone', () => {
 
 describe('status', () => {
   it('has a column of zones only if a node has one', () => {
-    expect(drawCluster(overviewOf(statusIn('ab-'))).slice(0, 4)).toEqual(
+    expect(drawCluster(overviewOf(statusIn('ab-')), '').slice(0, 4)).toEqual(
       [/ZONE$/, / a$/, / b$/, / -$/].map((end): unknown => expect.stringMatching(end)),
     );
-    expect(drawCluster(overviewOf(statusIn('---')))[0]).not.toContain('ZONE');
+    expect(drawCluster(overviewOf(statusIn('---')), '')[0]).not.toContain('ZONE');
   });
 
   it('says when a node with a higher priority will lead', () => {
     const preferredLeader = { pid: 2, state: 'waiting', waitMs: 20_000, leftMs: 6_400 } as const;
     const status = statusIn('---', { says: { 1: { preferredLeader } } });
-    expect(placementLines(status, overviewOf(status))).toEqual([
+    expect(
+      findingsOf(status)
+        .filter(({ severity }) => severity === 'note')
+        .map(({ sentence }) => sentence),
+    ).toEqual([
       expect.stringMatching(/^node 2 has a higher priority, and takes over in 7(\.0)? ?s$/),
     ]);
   });

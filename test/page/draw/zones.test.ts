@@ -1,7 +1,6 @@
 import { h } from 'preact';
 import { expect, it } from 'vitest';
 
-import { zoneOverviewOf } from '../../../src/core/management/admin/status/zone-overview.js';
 import { healthOf } from '../../../src/page/draw/health.js';
 import { NodesCard } from '../../../src/page/draw/nodes-card.js';
 import { ZonesCard } from '../../../src/page/overview/status-cards.js';
@@ -9,10 +8,8 @@ import { sceneOf } from '../../support/made-up-scenes.js';
 import { textOf } from '../../support/markup.js';
 
 function sceneIn(...names: string[]) {
-  const scene = sceneOf({ nodes: 3, leader: 1 });
-  const members = names.map((zone, at) => ({ pid: at + 1, zone, isWorking: true }));
-  const zones = zoneOverviewOf(members, scene.picture.quorum)!;
-  return { ...scene, picture: { ...scene.picture, zones } };
+  const says = Object.fromEntries(names.map((zone, at) => [at + 1, { zone }]));
+  return sceneOf({ nodes: 3, leader: 1, says });
 }
 
 it('both views say what the loss of a zone would cost, and a risk to writes changes the badge', () => {

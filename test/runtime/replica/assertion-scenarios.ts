@@ -1,5 +1,6 @@
 /** What a failed assertion in a Redis command stops. The bug bank shares these scenarios. */
 
+import { warningOf } from '../../../src/core/logic/wire/node-conditions.js';
 import assert from 'node:assert/strict';
 
 import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
@@ -35,7 +36,10 @@ function expectDiscarded(faulty: Line): void {
   assert.deepEqual(world.read(['DBSIZE']).results, [{ kind: 'reply', reply: ':1\r\n' }]);
   assert.deepEqual(world.leader.fatal, []);
   assert.equal(world.leader.replica.assertions.count, 1);
-  assert.match(world.leader.replica.warnings.join(), /^an internal check has failed \(G41\)/);
+  assert.match(
+    world.leader.replica.conditions.map(warningOf).join(),
+    /^an internal check has failed \(G41\)/,
+  );
 }
 
 function script(call: string): Line {

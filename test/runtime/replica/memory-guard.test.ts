@@ -2,6 +2,7 @@
  * The leader rejects writes before the state outgrows the memory of a node (R12).
  */
 
+import { warningOf } from '../../../src/core/logic/wire/node-conditions.js';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
@@ -86,11 +87,15 @@ it('reserves memory for the value of a copy, which is not in its entry', () => {
 it('warns first, serves what needs no memory when full, and resumes after a delete', () => {
   const { world, leader, run } = limited('heapBytes');
   run([put('counter', 1n), ...Array.from({ length: 7 }, (_, i) => putText(`k${i}`, LARGE))]);
-  expect(leader.replica.warnings).toEqual([]);
+  expect(leader.replica.conditions).toEqual([]);
   run([putText('k7', LARGE)]);
-  expect(leader.replica.warnings).toEqual([expect.stringMatching(/soon.*--max-old-space-size/)]);
+  expect(leader.replica.conditions.map(warningOf)).toEqual([
+    expect.stringMatching(/soon.*--max-old-space-size/),
+  ]);
   run([putText('k8', LARGE), putText('k9', LARGE)]);
-  expect(leader.replica.warnings).toEqual([expect.stringMatching(/^writes are rejected/)]);
+  expect(leader.replica.conditions.map(warningOf)).toEqual([
+    expect.stringMatching(/^writes are rejected/),
+  ]);
   expect(run([put('new', 1n), increment('new'), putText('k0', `${LARGE}x`)])).not.toContain(
     'executed',
   );

@@ -168,7 +168,7 @@ describe.each([0, 1])('a cache in database %i', (db) => {
     }
     const { totalBytes } = world.leader.stateMachine.memoryUse;
     expect(totalBytes / (400 * KiB)).toBeCloseTo(1, 1);
-    expect(world.leader.replica.warnings).toEqual([]);
+    expect(world.leader.replica.conditions).toEqual([]);
   });
 });
 

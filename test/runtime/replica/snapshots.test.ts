@@ -1,5 +1,6 @@
 /** A trimmed log: replicas take snapshots, start from them, and serve them to lagging nodes. */
 
+import { warningOf } from '../../../src/core/logic/wire/node-conditions.js';
 import { describe, expect, it, vi } from 'vitest';
 
 import { OmnikvError } from '../../../src/core/base/errors.js';
@@ -493,7 +494,9 @@ describe.each([
   ['is deleted', ({ snapshots }: ReplicaNode): void => snapshots.files.clear()],
 ])('D42: if the snapshot of a running node %s', (_, spoil) => {
   function expectRepaired(world: ReplicaWorld, node: ReplicaNode): void {
-    expect(node.replica.warnings).toEqual([expect.stringContaining('has been replaced')]);
+    expect(node.replica.conditions.map(warningOf)).toEqual([
+      expect.stringContaining('has been replaced'),
+    ]);
     world.crash(node.pid);
     world.restart(node.pid);
     world.until(() => world.node(node.pid).stateMachine.appliedIdx >= node.replica.appliedIdx);

@@ -1,5 +1,7 @@
 /** What a node makes of the reports of several archives. The bug bank shares these stories. */
 
+import { renderAll } from '../../../src/core/base/advice/index.js';
+import { labFindings } from '../../support/lab-status.js';
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +14,7 @@ import type { ClusterStatus } from '../../../src/core/management/admin/status/cl
 import {
   archiveLines,
   archiveOf,
-  archiveWarning,
+  archiveProblemOf,
 } from '../../../src/core/management/admin/status/archive-health.js';
 import { BackupWatch } from '../../../src/core/runtime/server/monitor/backup-watch.js';
 import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.js';
@@ -94,13 +96,13 @@ export const ARCHIVE_STORIES = {
       await node.report('b', { keepFromIdx: 9 });
       node.restart();
       await node.report('b', { keepFromIdx: 11 });
-      assert.equal(archiveWarning(node.watch.archive!), 'the archive /a is 2 min behind');
+      assert.equal(archiveProblemOf(node.watch.archive!)?.text, 'the archive /a is 2 min behind');
       assert.match(node.metrics, /^omnikv_backup_age_seconds\{kind="archive"\} 120$/m);
       assert.match(node.metrics, /^omnikv_archive_age_seconds\{archive="b"\} 0$/m);
       assert.deepEqual(node.keptFrom, [5, 11]);
       await node.watch.receive({ kind: 'dropArchive', id: 'a' });
       assert.deepEqual(node.keptFrom, [11]);
-      assert.equal(archiveWarning(node.restart().archive!), undefined);
+      assert.equal(archiveProblemOf(node.restart().archive!)?.text, undefined);
     },
   ),
 
@@ -111,15 +113,23 @@ export const ARCHIVE_STORIES = {
     assert.match(node.metrics, /^omnikv_archive_gaps 4$/m);
     assert.match(node.metrics, /^omnikv_archive_error\{message="full"\} 1$/m);
     const lines = archiveLines(statusOf(node));
-    assert.match(lines[1]!, /^archive \/a: .* omnikv backup a --no-archive$/);
-    assert.equal(lines[3], 'archive /b: full');
+    assert.equal(lines[2], 'archive /b: full');
+    const [finding] = labFindings({
+      nodes: 1,
+      leader: 1,
+      says: { 1: { archive: node.watch.archive } },
+    });
+    assert.match(
+      renderAll(finding!.actions).join(),
+      /^the archiver of "a" .* omnikv backup a --no-archive$/,
+    );
   }),
 
   'an archive that never became complete counts as behind': story(async (node) => {
     await node.report('a', { ageMs: undefined, keepFromIdx: undefined });
     node.nowMs += 120_000;
     await node.report('b');
-    assert.equal(archiveWarning(node.watch.archive!), 'the archive /a is 2 min behind');
+    assert.equal(archiveProblemOf(node.watch.archive!)?.text, 'the archive /a is 2 min behind');
     assert.deepEqual(node.keptFrom, [0, 7]);
   }),
 
@@ -128,14 +138,14 @@ export const ARCHIVE_STORIES = {
     added.nowMs = node.nowMs += 120_000;
     for (const each of [node, added]) await each.report('b');
     node.nowMs += 1_000;
-    assert.match(archiveWarning(archiveOf(statusOf(added, node))!)!, /\/a is 2 min/);
+    assert.match(archiveProblemOf(archiveOf(statusOf(added, node))!)!.text, /\/a is 2 min/);
   }),
 
   'a node that no archiver reaches causes no warning': story(async (node, cutOff) => {
     await cutOff.report(undefined);
     cutOff.nowMs = node.nowMs += 120_000;
     await node.report('b');
-    assert.equal(archiveWarning(archiveOf(statusOf(cutOff, node))!), undefined);
+    assert.equal(archiveProblemOf(archiveOf(statusOf(cutOff, node))!)?.text, undefined);
   }),
 
   'the worst archive stays at the bound': story(async (node) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
-import { archiveWarning } from '../../../src/core/management/admin/status/archive-health.js';
+import { archiveProblemOf } from '../../../src/core/management/admin/status/archive-health.js';
 import { BackupWatch } from '../../../src/core/runtime/server/monitor/backup-watch.js';
 import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.js';
 import { ARCHIVE_STORIES } from './archive-stories.js';
@@ -73,11 +73,11 @@ it('keeps the times of a healthy archive through a restart without rewriting bac
 it('warns at once of an archive that can restore nothing, whose age goes on growing', async () => {
   const { node, watch } = setUp();
   await watch.recordArchive(HEALTHY);
-  expect(archiveWarning(watch.archive!)).toBeUndefined();
+  expect(archiveProblemOf(watch.archive!)?.text).toBeUndefined();
   node.nowMs += 5_000;
   await watch.recordArchive({ gapCount: 0 });
   expect(watch.archive).toMatchObject({ ageMs: 6_000, windowStartMs: null });
-  expect(archiveWarning(watch.archive!)).toBe('the archive has a problem');
+  expect(archiveProblemOf(watch.archive!)?.text).toBe('the archive has a problem');
 });
 
 it.each([600_000, -600_000])(
@@ -86,7 +86,7 @@ it.each([600_000, -600_000])(
     const { node, watch } = setUp();
     await watch.recordArchive({ ...HEALTHY, ageMs: 0 });
     node.nowMs += stepMs;
-    expect(archiveWarning(watch.archive!)).toBe('the archive is 10 min behind');
+    expect(archiveProblemOf(watch.archive!)?.text).toBe('the archive is 10 min behind');
   },
 );
 

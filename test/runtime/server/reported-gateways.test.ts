@@ -1,12 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import type { GatewayNotice, GatewayReport } from '../../../src/core/logic/wire/node-status.js';
-import {
-  gatewaysOf,
-  gatewayWarning,
-} from '../../../src/core/management/admin/status/gateway-overview.js';
+import { gatewaysOf } from '../../../src/core/management/admin/status/gateway-overview.js';
 import { Lockouts } from '../../../src/core/runtime/server/monitor/lockouts.js';
 import { ReportedGateways } from '../../../src/core/runtime/server/monitor/reported-gateways.js';
+import { labSummary } from '../../support/lab-status.js';
 
 let nowMs = 0;
 const clock = { nowMs: () => nowMs };
@@ -18,13 +16,17 @@ function shown(...nodes: ReportedGateways[]) {
   return gatewaysOf(nodes.map((node, pid) => ({ pid, status: { reportedGateways: node.list() } })));
 }
 
+function summaryOf(node: ReportedGateways): string {
+  return labSummary({ nodes: 1, leader: 1, says: { 1: { reportedGateways: node.list() } } });
+}
+
 describe('a gateway beside an application', () => {
   it('is down after ten silent seconds, and forgotten after an hour', () => {
     const node = new ReportedGateways(clock);
     node.record('shop', running);
-    expect(gatewayWarning(shown(node))).toBeUndefined();
+    expect(summaryOf(node)).toMatch(/^all well/);
     nowMs += 10_000;
-    expect(gatewayWarning(shown(node))).toBe('the Redis gateway of shop on app is down');
+    expect(summaryOf(node)).toContain('the Redis gateway of shop on app is down');
     nowMs += 3_600_000;
     expect(shown(node)).toEqual([]);
   });
@@ -53,9 +55,9 @@ it('a rejected caller causes a warning only while it keeps trying', () => {
   const lockouts = new Lockouts(clock);
   lockouts.record('shop', 'revoked');
   nowMs += 5_000;
-  expect(lockouts.warnings()).toEqual([]);
+  expect(lockouts.list()).toEqual([]);
   lockouts.record('shop', 'revoked');
-  expect(lockouts.warnings()).toHaveLength(1);
+  expect(lockouts.list()).toHaveLength(1);
   nowMs += 15_000;
-  expect(lockouts.warnings()).toEqual([]);
+  expect(lockouts.list()).toEqual([]);
 });

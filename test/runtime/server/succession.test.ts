@@ -51,7 +51,7 @@ it.each([
   const node = world.oldNode(1);
   expect(await node.start()).toBe(true);
   await world.advance(3);
-  expect([world.retiring, node.warnings]).toEqual([[], []]);
+  expect([world.retiring, node.rivals]).toEqual([[], []]);
 });
 
 it('keeps serving and names both clusters if it has had a quorum since before the restore', async () => {
@@ -60,10 +60,10 @@ it('keeps serving and names both clusters if it has had a quorum since before th
   await node.start();
   await world.advance(100);
   expect(world.retiring).toEqual([]);
-  expect(node.warnings).toEqual([expect.stringMatching(`${OLD}.*${NEW} at db3:1`)]);
+  expect(node.rivals).toMatchObject([{ clusterId: NEW, address: 'db3:1' }]);
   world.cuts.add('1>db3');
   await world.advance(15);
-  expect(node.warnings).toEqual([]);
+  expect(node.rivals).toEqual([]);
 });
 
 it.each([
@@ -91,8 +91,7 @@ describe('a retired node', () => {
     const path = join(directory, 'successors.json');
     const layout = { successorsFile: () => path, nodeDataDirectory: () => directory };
     const files = { fileSystem: nodeFileSystem, layout };
-    const start = () =>
-      new Retirement({ ...files, pid: 1, logger: silentLogger });
+    const start = () => new Retirement({ ...files, pid: 1, logger: silentLogger });
     const ignore = (id: string) => ignoreSuccessor(files as unknown as Cluster, [1], id);
     start().store({ clusterId: NEW, address: 'db3:1' });
     return { path, start, ignore };

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { Scenes, type DetailedScene } from '../../../src/core/services/dashboard/scenes.js';
 import type { PastEvent } from '../../../src/core/management/admin/events/past-events.js';
-import { labPicture, type Lab } from '../../support/lab-status.js';
+import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
 
 const WHOLE: Lab = { nodes: 3, leader: 1 };
 
@@ -13,7 +13,9 @@ function scenesOf(labs: readonly Lab[], past: readonly PastEvent[] = []): readon
     startedAtEpochMs: 90_000,
     readPast: () => ({ nowEpochMs: 91_000, events: past }),
   });
-  return labs.map((lab, at) => scenes.next({ overview: labPicture(lab), atMs: at * 500 }));
+  return labs.map((lab, at) =>
+    scenes.next({ status: labStatus(lab), overview: labPicture(lab), atMs: at * 500 }),
+  );
 }
 
 const healthOf = (lab: Lab) => scenesOf([lab])[0]?.health;

@@ -15,6 +15,7 @@ function sceneAt(seq: number, events: Scene['events'] = []): Scene {
     picture: PICTURE,
     health: 'serving',
     sentence: '',
+    findings: [],
     events,
     writesPerSecond: 0,
     writers: [],

@@ -4,10 +4,10 @@ import { assertRule } from '../../../src/core/base/assert.js';
 import {
   gatewaysOf,
   gatewayToJson,
-  gatewayWarning,
 } from '../../../src/core/management/admin/status/gateway-overview.js';
 import { Client, type Request } from '../../../src/core/runtime/client/client.js';
 import { ReportedGateways } from '../../../src/core/runtime/server/monitor/reported-gateways.js';
+import { labSummary } from '../../support/lab-status.js';
 import {
   GatewayReporter,
   type ReporterOptions,
@@ -63,7 +63,7 @@ it("a gateway's failed assertion shows in its log, its metrics and the nodes' st
   const shown = gatewaysOf([{ pid: 1, status: { reportedGateways: node.list() } }]);
   expect(shown).toMatchObject([{ summary: 'ready, 0 clients, 1 failed internal check' }]);
   expect(gatewayToJson(shown[0]!)).toMatchObject({ assertionFailureCount: 1 });
-  expect(gatewayWarning(shown)).toBe(
-    'an internal check has failed in the Redis gateway of shop on app',
-  );
+  expect(
+    labSummary({ nodes: 1, leader: 1, says: { 1: { reportedGateways: node.list() } } }),
+  ).toContain('an internal check has failed in the Redis gateway of shop on app');
 });

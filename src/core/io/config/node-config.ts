@@ -39,6 +39,8 @@ export interface NodeConfig {
   readonly network: NetworkConfig | undefined;
   /** The label of the node's data centre. Undefined if it has none. */
   readonly zone?: string | undefined;
+  /** The zone that `--leader-zone` prefers for the leader. */
+  readonly leaderZone?: string | undefined;
   /** Where the node serves metrics and health checks, if anywhere. */
   readonly http: HttpAddress | undefined;
   /** The work that one Redis command, script or EXEC may do. Undefined for the default. */
@@ -89,6 +91,7 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
     omniPaxos: new OmniPaxosConfig({ ...file.options, leaderPriority }),
     ...settings,
     zone,
+    leaderZone: placement.leaderZone,
     // This setting is not part of the digest, because it does not affect a running node.
     isNetworkDiskAllowed: file.server.allowNetworkDisk ?? false,
     loggerFile: findLoggerFile(loggerFilePath, options),

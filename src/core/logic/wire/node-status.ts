@@ -8,6 +8,7 @@ import type { ReplacementStatus } from '../kv/redis/replacement.js';
 import type { Configuration } from '../../base/membership.js';
 import type { DiskFault } from './disk-fault.js';
 import type { LinkFault } from './link-fault.js';
+import type { NodeCondition } from './node-conditions.js';
 
 export interface NodeStatus {
   readonly pid: number;
@@ -47,6 +48,8 @@ export interface NodeStatus {
   readonly zone?: string | undefined;
   /** Absent before protocol 13. */
   readonly leaderPriority?: number | undefined;
+  /** The zone that the node's `--leader-zone` names. Absent up to version 0.6.0. */
+  readonly leaderZone?: string | undefined;
   /** Present if this node leads although an answering peer has a higher priority. */
   readonly preferredLeader?: PreferredLeader | undefined;
   /** This node's own leader election state. */
@@ -97,7 +100,9 @@ export interface NodeStatus {
   readonly authority?: AuthorityStatus | undefined;
   /** The ids of the clusters that a restore has replaced by this one. Absent if there are none. */
   readonly predecessors?: readonly string[] | undefined;
-  /** Conditions that an operator should know about, as sentences. Absent in earlier versions. */
+  /** What an operator should know about. Absent up to version 0.6.0. */
+  readonly conditions?: readonly NodeCondition[];
+  /** One sentence for each of `conditions`, in the same order. Absent in the earliest versions. */
   readonly warnings?: readonly string[];
   /**
    * The last measurement of the data disk. It counts as full when free space is below the reserve.
@@ -284,6 +289,8 @@ export interface GatewayReport {
 export interface AuthorityStatus {
   /** The former nodes that had the key of the current authority. */
   readonly formerKeyHolders: readonly number[];
+  /** Set if a restore has kept the authority, whose key the hosts of the old cluster had. */
+  readonly isInherited?: true | undefined;
   /** The open rotation, with the former nodes that may have its new key. */
   readonly rotation?:
     | { readonly startedAtMs: number; readonly formerKeyHolders: readonly number[] }

@@ -14,14 +14,13 @@ export {
   stateOfInvitation,
   type CreatedInvitation,
 } from './members/access.js';
-export { refusedWrites } from './diagnosis/describe-diagnosis.js';
 export {
   collectOverview,
   explainCluster,
   type ClusterExplanation,
-} from './diagnosis/explain-cluster.js';
+} from './findings/explain-cluster.js';
 export { describeFailures, findDeadNodes, withFailureRemedies } from './diagnosis/failures.js';
-export { diskFaultToJson, faultToJson, sentenceOn, statusToJson } from './diagnosis/status-json.js';
+export { diskFaultToJson, faultToJson, sentenceOn, statusToJson } from './findings/status-json.js';
 export { parseWaitCondition, waitFor } from './diagnosis/wait-for.js';
 export { pastEventToJson } from './events/describe-events.js';
 export { MAX_FAULT_DELAY_MS } from '../../io/config/links-file.js';
@@ -77,5 +76,5 @@ export { collectStatus, type ClusterStatus, type NodeView } from './status/clust
 export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/verify-cluster.js';
 export { watchCluster, type ClusterSample } from './status/watch-cluster.js';
 export * as typedNames from './typed-names.js';
-export { adviceOn } from './diagnosis/describe-symptoms.js';
+export { findingsOf, summaryOf } from './findings/findings.js';
 export { archiveLines } from './status/archive-health.js';

@@ -6,7 +6,7 @@
 
 import { OmnikvError } from '../../base/errors.js';
 import { collectStatus } from '../admin/status/cluster-status.js';
-import type { StatusOptions } from '../admin/diagnosis/explain-cluster.js';
+import type { StatusOptions } from '../admin/findings/explain-cluster.js';
 import { findNodesByDirectory } from './processes/process-search.js';
 import { openCluster } from './processes/local-cluster.js';
 

@@ -8,6 +8,7 @@
  * calls `onFatal` once, and from then on accepts no input and sends nothing (D17).
  */
 
+import type { NodeCondition } from '../../logic/wire/node-conditions.js';
 import { AssertionCounter } from '../../base/assert.js';
 import { OmnikvError } from '../../base/errors.js';
 import { encodeCommand } from '../../logic/kv/operations/command-codec.js';
@@ -119,14 +120,15 @@ export class Replica {
     return this.#consensus.getCurrentLeader()?.pid ?? 0;
   }
 
-  /** Conditions that an operator should know about, each with its remedy. */
-  get warnings(): readonly string[] {
-    const warnings = [
-      this.#parts.memoryGuard?.warning,
-      this.#snapshots?.warning,
-      assertionWarning(this.assertions),
+  /** What an operator should know about. */
+  get conditions(): readonly NodeCondition[] {
+    const { count, last } = this.assertions;
+    const conditions = [
+      this.#parts.memoryGuard?.condition,
+      this.#snapshots?.condition,
+      last && ({ kind: 'assertionFailed', count, rule: last.rule } as const),
     ];
-    return warnings.filter((warning) => warning !== undefined);
+    return conditions.filter((condition) => condition !== undefined);
   }
 
   get isRejectingForMemory(): boolean {
@@ -533,15 +535,6 @@ export class Replica {
     this.#state = 'stopped';
     this.#options.handlers.onFatal(rootCause(error, this.#options.storage.failure));
   }
-}
-
-/** The message is left to the log, because every credential may read the warnings. */
-function assertionWarning({ count, last }: AssertionCounter): string | undefined {
-  if (last === undefined) return undefined;
-  const what =
-    count === 1 ? 'an internal check has failed' : `${count} internal checks have failed`;
-  const rule = last.rule === undefined ? '' : ` (${last.rule})`;
-  return `${what}${rule}, which is a bug in omnikv. Report the assertion-failed lines of its log`;
 }
 
 /** Prefers the disk error, if there is one, to the failure that it caused. */

@@ -30,6 +30,7 @@ import {
 } from '../../io/transport/port/node-service.js';
 import type { PskService } from '../../io/transport/port/psk-service.js';
 import { contextOf } from '../../io/transport/tls/tls-connect.js';
+import type { CertificateProblem } from '../../io/transport/tls/tls-context.js';
 import { TlsListener, type TlsListenerCounters } from '../../io/transport/port/tls-listener.js';
 
 export interface NodeNetworkOptions {
@@ -44,7 +45,7 @@ export interface NodeNetworkOptions {
   readonly routeTo: ForwarderOptions['routeTo'];
   readonly nodeService: NodeService;
   readonly callServices: readonly CallService[];
-  readonly onLockedOut: (caller: string, reason: string) => void;
+  readonly onLockedOut: (caller: string, problem: CertificateProblem) => void;
   readonly logger: Logger;
 }
 

@@ -19,6 +19,7 @@ import { HIGHEST_LEVEL } from '../../logic/kv/model/format-constants.js';
 import { KvStateMachine } from '../../logic/kv/index.js';
 import { predecessorsOf } from '../../logic/kv/predecessors.js';
 import { evictedKeyCountOf, policiesOf } from '../../logic/kv/redis/eviction.js';
+import { warningOf, type NodeCondition } from '../../logic/wire/node-conditions.js';
 import { replacementStatusOf } from '../../logic/kv/redis/replacement.js';
 import { machine } from '../../io/platform/machine.js';
 import { nodeAsyncFiles } from '../../io/platform/node/node-async-files.js';
@@ -45,7 +46,7 @@ import { LowPriorityStart } from './low-priority-start.js';
 import { NodeMemory } from './memory-budget.js';
 import { describeIdentity } from '../../base/identity.js';
 import { BackupWatch } from './monitor/backup-watch.js';
-import { damageWarnings } from './monitor/damage-warnings.js';
+import { causeOfLockout, conditionsOf } from './monitor/own-conditions.js';
 import { DiskWatch } from './monitor/disk-watch.js';
 import { Histogram } from './monitor/exposition.js';
 import { GatewayWatch } from './monitor/gateway-watch.js';
@@ -321,7 +322,11 @@ export class ServerNode {
         if (decision === 'revoked')
           this.#lockouts.record(describeIdentity(caller), 'its access was revoked');
         if (decision === 'oldAuthority' && caller.role !== 'node')
-          this.#lockouts.record(describeIdentity(caller), 'its certificate was not renewed');
+          this.#lockouts.record(
+            describeIdentity(caller),
+            'its certificate was not renewed',
+            'notRenewed',
+          );
         return decision;
       },
       services: {
@@ -528,7 +533,8 @@ export class ServerNode {
       routeTo: (pid, caller) => this.access.routeTo(pid, caller),
       nodeService: this.#succession!,
       callServices: this.#authority.services,
-      onLockedOut: (caller, reason) => this.#lockouts.record(caller, reason),
+      onLockedOut: (caller, { detail, claimed }) =>
+        this.#lockouts.record(caller, detail, causeOfLockout(claimed, this.#stateMachine)),
       logger,
     });
   }
@@ -636,23 +642,24 @@ export class ServerNode {
     return { ...archive, location: undefined, archives };
   }
 
-  #describeWarnings(seesAll: boolean): string[] {
-    const { replacedAtMs } = this.#options;
-    const whyNotListening = this.#network?.whyWaiting;
-    const damagedPeers = this.#damage?.damagedPeers ?? [];
-    return [
-      ...(whyNotListening === undefined ? [] : [whyNotListening]),
-      ...(this.#succession?.warnings ?? []),
-      ...damageWarnings({ replacedAtMs, damagedPeers, nowMs: Date.now() }),
-      ...(seesAll ? this.#lockouts.warnings() : []),
-      ...this.#replica.warnings,
-    ];
+  #describeConditions(seesAll: boolean): NodeCondition[] {
+    const { clusterId, replacedAtMs } = this.#options;
+    const own = conditionsOf({
+      clusterId,
+      whyNotListening: this.#network?.whyWaiting,
+      rivals: this.#succession?.rivals ?? [],
+      replacedAtMs,
+      damagedPeers: this.#damage?.damagedPeers ?? [],
+      lockouts: seesAll ? this.#lockouts.list() : [],
+      nowMs: Date.now(),
+    });
+    return [...own, ...this.#replica.conditions];
   }
 
   #describeStatus(seesAll: boolean, credential: string): string {
     const { config, version } = this.#options;
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
-    const whyNotListening = this.#network?.whyWaiting;
+    const conditions = this.#describeConditions(seesAll);
     const replaced = isLoading ? [] : predecessorsOf(this.#stateMachine.store.redis);
     const status: NodeStatus = {
       memoryBytes: residentBytes(),
@@ -672,6 +679,7 @@ export class ServerNode {
       configDigest: config.digest,
       zone: config.zone,
       leaderPriority: config.omniPaxos.leaderPriority,
+      leaderZone: config.leaderZone,
       preferredLeader: this.#replica.preferredLeader,
       relaysThrough: this.#replica.relaysThrough ?? null,
       configuration: this.#replica.configuration ?? null,
@@ -685,7 +693,7 @@ export class ServerNode {
       archive: isLoading ? undefined : this.#describeArchive(seesAll),
       withoutQuorum: this.#quorum.withoutQuorum,
       isDiskFull: this.#replica.isDiskFull,
-      whyNotListening,
+      whyNotListening: this.#network?.whyWaiting,
       damagedPeers: this.#damage?.damagedPeers,
       redis: this.gateway.status(),
       reportedGateways: seesAll ? this.#reportedGateways.list() : undefined,
@@ -693,7 +701,8 @@ export class ServerNode {
       assertionFailureCount: this.#replica.assertions.count,
       authority: this.#authority.status(),
       predecessors: replaced.length === 0 ? undefined : replaced.map(({ clusterId }) => clusterId),
-      warnings: this.#describeWarnings(seesAll),
+      conditions,
+      warnings: conditions.map(warningOf),
       loopDelay: this.#loopDelay.summary(),
       symptoms: this.#watch.symptoms,
       disk: this.#storage.diskSpace,

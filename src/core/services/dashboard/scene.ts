@@ -6,6 +6,7 @@
  */
 
 import type { ClusterEvent } from '../../management/admin/events/cluster-events.js';
+import type { Finding } from '../../management/admin/findings/findings.js';
 import type { ClusterOverview } from '../../management/admin/status/cluster-overview.js';
 
 /** The result of one poll of the cluster. `omnikv top` and the page are both drawn from scenes. */
@@ -19,6 +20,7 @@ export interface Scene {
   readonly health: 'serving' | 'changing' | 'unavailable' | 'stopped';
   /** A one-sentence summary of the cluster's state. */
   readonly sentence: string;
+  readonly findings: readonly Finding[];
   /** The events since the previous scene. */
   readonly events: readonly SceneEvent[];
   readonly writesPerSecond: number;

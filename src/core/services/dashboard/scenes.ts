@@ -10,12 +10,15 @@ import { decidedPerSecond, eventsBetween } from '../../management/admin/events/c
 import type { ClusterEvent } from '../../management/admin/events/cluster-events.js';
 import type { ClusterOverview } from '../../management/admin/status/cluster-overview.js';
 import { describeEvent } from '../../management/admin/events/describe-events.js';
-import {
-  describeDiagnosis,
-  refusedWrites,
-} from '../../management/admin/diagnosis/describe-diagnosis.js';
 import type { Past } from '../../management/admin/events/past-events.js';
-import { diagnose, type Diagnosis } from '../../management/admin/diagnosis/diagnosis.js';
+import { diagnose } from '../../management/admin/diagnosis/diagnosis.js';
+import {
+  findingsOf,
+  summaryOf,
+  withImpact,
+  type Finding,
+} from '../../management/admin/findings/findings.js';
+import type { ClusterStatus } from '../../management/admin/status/cluster-status.js';
 import type { Scene, WriterStatus } from './scene.js';
 
 export interface ScenesOptions {
@@ -26,6 +29,7 @@ export interface ScenesOptions {
 }
 
 export interface Sample {
+  readonly status: ClusterStatus;
   readonly overview: ClusterOverview;
   /** Milliseconds since the command started. */
   readonly atMs: number;
@@ -54,13 +58,13 @@ export class Scenes {
     this.#options = options;
   }
 
-  next({ overview, atMs }: Sample, writers: readonly WriterStatus[] = []): DetailedScene {
+  next({ status, overview, atMs }: Sample, writers: readonly WriterStatus[] = []): DetailedScene {
     const before = this.#before;
     this.#before = overview;
     this.#seq += 1;
-    const diagnosis = diagnose(overview);
+    const findings = findingsOf(status, overview);
     const events = before === undefined ? [] : eventsBetween(before, overview);
-    if (diagnosis.kind === 'leads') {
+    if (diagnose(overview).kind === 'leads') {
       const isNew = events.some(({ kind }) => kind === 'leaderCame');
       const wasLed = before === undefined || diagnose(before).kind === 'leads';
       events.push(...this.#gapBefore(atMs, { isNew, wasLed }));
@@ -70,8 +74,9 @@ export class Scenes {
       seq: this.#seq,
       atMs: Math.round(this.#options.startedAtEpochMs + atMs),
       picture: overview,
-      health: healthOf(diagnosis),
-      sentence: describeDiagnosis(diagnosis),
+      health: healthOf(findings),
+      sentence: summaryOf(overview, findings),
+      findings,
       events: events.map((event) => ({ ...event, text: describeEvent(event) })),
       writesPerSecond: this.#rateWith({ atMs, decidedIdx: overview.decidedIdx }),
       writers,
@@ -106,23 +111,9 @@ export class Scenes {
   }
 }
 
-/**
- * A node that reaches a quorum will take over, so a cluster with such a node is only `changing`.
- */
-function healthOf(diagnosis: Diagnosis): Scene['health'] {
-  switch (diagnosis.kind) {
-    case 'leads': {
-      return refusedWrites(diagnosis.remarks) === undefined ? 'serving' : 'unavailable';
-    }
-    case 'takingOver':
-      return 'changing';
-    case 'leaderWithoutQuorum':
-    case 'noLeader':
-      return diagnosis.candidates.length > 0 ? 'changing' : 'unavailable';
-    case 'tooFewRun':
-    case 'tooFewReached':
-      return 'unavailable';
-    case 'stopped':
-      return 'stopped';
-  }
+function healthOf(findings: readonly Finding[]): Scene['health'] {
+  const [blocking] = withImpact(findings, 'outage', 'noWrites');
+  if (blocking === undefined) return 'serving';
+  if (blocking.id === 'stopped') return 'stopped';
+  return blocking.id === 'electing' ? 'changing' : 'unavailable';
 }

@@ -56,7 +56,7 @@ export interface TlsListenerOptions {
     readonly service?: NodeService | undefined;
     readonly callServices?: readonly CallService[] | undefined;
     /** Called for a caller whose certificate is one of omnikv, but is not valid in this cluster. */
-    readonly onLockedOut?: (caller: string, reason: string) => void;
+    readonly onLockedOut?: (caller: string, problem: CertificateProblem) => void;
   };
   /** The first service that knows a name serves it. The list is read for each connection. */
   readonly pskServices: readonly PskService[];
@@ -215,7 +215,7 @@ export class TlsListener {
       else this.#forwarder.forward(socket, target, caller);
     } else if (offer === undefined) {
       if (result.problem === 'otherCluster' || result.problem === 'untrusted')
-        node.onLockedOut?.(`a caller at ${socket.remoteAddress}`, result.detail);
+        node.onLockedOut?.(`a caller at ${socket.remoteAddress}`, result);
       this.#reject(socket, result);
     } else {
       this.#reject(socket, {

@@ -39,6 +39,8 @@ export interface CertificateProblem {
   readonly problem: 'missing' | 'untrusted' | 'unnamed' | 'otherCluster';
   /** A clause whose subject is the other end, such as "it has no certificate". */
   readonly detail: string;
+  /** The holder that a certificate of another cluster names. Nothing has verified it. */
+  readonly claimed?: Identity;
 }
 
 /**
@@ -62,7 +64,7 @@ export function authenticate(
   if (identity.clusterId !== clusterId) {
     const [theirs, ours] = [identity.clusterId.slice(0, 8), clusterId.slice(0, 8)];
     const detail = `${whose} belongs to another cluster, ${theirs} instead of ${ours}`;
-    return { problem: 'otherCluster', detail };
+    return { problem: 'otherCluster', detail, claimed: identity };
   }
   if (socket.authorized) return identity;
   const code = String(socket.authorizationError);

@@ -37,19 +37,16 @@ export function describeRecovery({ pid, kind }: Pick<SickNode, 'pid' | 'kind'>):
   }
 }
 
-export function adviceOn(sickNodes: readonly SickNode[]): string[] {
-  const advice = sickNodes.map(({ pid, kind }) => {
-    switch (kind) {
-      case 'slowDisk':
-        return `check what else uses the disk of node ${pid}, or move its data to a faster one`;
-      case 'stalledDisk':
-      case 'blocked':
-      case 'unacknowledged':
-        return `check the disk of node ${pid}, and replace the node if it does not recover`;
-      case 'starved':
-      case 'busy':
-        return `check the CPU limit of node ${pid}, and what else runs on its host`;
-    }
-  });
-  return [...new Set(advice)];
+export function adviceOn({ pid, kind }: SickNode): string {
+  switch (kind) {
+    case 'slowDisk':
+      return `check what else uses the disk of node ${pid}, or move its data to a faster one`;
+    case 'stalledDisk':
+    case 'blocked':
+    case 'unacknowledged':
+      return `check the disk of node ${pid}, and replace the node if it does not recover`;
+    case 'starved':
+    case 'busy':
+      return `check the CPU limit of node ${pid}, and what else runs on its host`;
+  }
 }

@@ -3,6 +3,7 @@
  * what is still missing.
  */
 
+import { omnikv } from '../../../base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import { nowMs } from '../../../io/platform/node/real-time.js';
 import { askUntil, servingLeader } from '../nodes/node-contact.js';
@@ -44,7 +45,7 @@ export function parseWaitCondition(
   const node = /^node=([0-9]{1,10}):(up|down)$/.exec(text);
   if (node === null) {
     const message = `${JSON.stringify(text)} is not a condition to wait for; allowed: ${ALLOWED}`;
-    throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv wait --for leader'] });
+    throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [omnikv`wait --for leader`] });
   }
   const pid = Number(node[1]);
   if (pids?.includes(pid) === false) {

@@ -6,41 +6,15 @@
  * user does not need to act.
  */
 
-import {
-  candidatesOf,
-  quorumSize,
-  type ClusterOverview,
-  type SnapshotStep,
-} from '../status/cluster-overview.js';
+import { candidatesOf, quorumSize, type ClusterOverview } from '../status/cluster-overview.js';
 import { isStalled } from '../status/symptoms.js';
 import { smallestRemedies, type SmallestRemedies } from './remedies.js';
-import { cutLinks, diagnose, type Remark } from './diagnosis.js';
+import { cutLinks, diagnose } from './diagnosis.js';
 import { peersOf, type PeerAnswer } from './why-leader.js';
 
-type DiskRemark = Extract<Remark, { readonly disks: unknown }>;
-
 export type StuckExplanation =
-  | {
-      readonly kind: 'moves';
-      readonly leader: number;
-      /**
-       * Running nodes that can neither hear the leader nor relay requests to it through a peer, so
-       * their clients wait.
-       */
-      readonly stranded: readonly number[];
-      /** The disks that are nearly full, and whether writes are rejected as a result (D19). */
-      readonly disks: DiskRemark | undefined;
-      /** Set if so many disks have stalled that nothing is decided, although a node leads. */
-      readonly areWritesWaiting?: true;
-      readonly snapshotSteps: readonly SnapshotStep[];
-      /** Nodes that are joining and cannot vote yet. */
-      readonly joining: readonly number[];
-    }
-  | {
-      readonly kind: 'willMove';
-      readonly candidates: readonly number[];
-      readonly snapshotSteps: readonly SnapshotStep[];
-    }
+  | { readonly kind: 'moves'; readonly leader: number }
+  | { readonly kind: 'willMove'; readonly candidates: readonly number[] }
   | {
       readonly kind: 'stuck';
       readonly needed: number;
@@ -52,7 +26,6 @@ export type StuckExplanation =
       readonly unreachable: readonly number[];
       /** Nodes that run, but store nothing. Absent if there are none. */
       readonly stalled?: readonly number[];
-      readonly joining: readonly number[];
       readonly cutLinks: readonly string[];
       /** For each running node, how many nodes it reaches and why it misses the others. */
       readonly nodes: readonly {
@@ -67,21 +40,11 @@ const MAX_SETS = 6;
 
 export function explainStuck(overview: ClusterOverview): StuckExplanation {
   const diagnosis = diagnose(overview);
-  const { snapshotSteps, outsiders } = overview;
-  const joining = outsiders.filter(({ standing }) => standing === 'joining').map(({ pid }) => pid);
-  if (diagnosis.kind === 'leads') {
-    const stranded = diagnosis.remarks.flatMap((remark) => {
-      return remark.kind === 'unheard' || remark.kind === 'cutOff' ? remark.pids : [];
-    });
-    const disks = diagnosis.remarks.find((remark) => 'disks' in remark);
-    const isWaiting = diagnosis.remarks.some(({ kind }) => kind === 'writesWait');
-    const moves = { leader: diagnosis.pid, stranded, disks, snapshotSteps, joining };
-    return { kind: 'moves', ...moves, ...(isWaiting && { areWritesWaiting: true }) };
-  }
+  if (diagnosis.kind === 'leads') return { kind: 'moves', leader: diagnosis.pid };
   const candidates = candidatesOf(overview).map(({ pid }) => pid);
   const running = overview.nodes.filter(({ state }) => state === 'running');
   if (candidates.length > 0 && running.length >= quorumSize(overview)) {
-    return { kind: 'willMove', candidates, snapshotSteps };
+    return { kind: 'willMove', candidates };
   }
   const pidsThatAre = (state: string) =>
     overview.nodes.filter((node) => node.state === state).map(({ pid }) => pid);
@@ -95,7 +58,6 @@ export function explainStuck(overview: ClusterOverview): StuckExplanation {
     paused: pidsThatAre('paused'),
     unreachable: pidsThatAre('unreachable'),
     ...(stalled.length > 0 && { stalled }),
-    joining,
     cutLinks: cutLinks(overview),
     nodes: running.map((node) => ({
       pid: node.pid,

@@ -22,7 +22,7 @@ import { describeLeaderless, describeSilent, findLeader } from '../nodes/find-le
 import { waitNotice } from '../nodes/wait-notice.js';
 import { moveLeader } from './move-leader.js';
 import { learnedOf, snapshotStepOf } from '../status/cluster-overview.js';
-import { describeRemark } from '../diagnosis/describe-diagnosis.js';
+import { describeSnapshotStep } from '../diagnosis/describe-diagnosis.js';
 import { ApplyWatch } from './apply-watch.js';
 import { newestConfiguration } from '../nodes/current-members.js';
 import type { Client } from '../../../runtime/client/index.js';
@@ -459,7 +459,7 @@ class Change {
     for (const { pid } of this.#mayBeProposed ? [] : this.#joining) {
       const step = snapshotStepOf(answerOf(answers, pid)?.status);
       if (step?.kind !== 'noRoom') continue;
-      throw new OmnikvError('OMNIKV_DISK_FULL', describeRemark(step), {
+      throw new OmnikvError('OMNIKV_DISK_FULL', describeSnapshotStep(step), {
         suggestions: [
           'free space on that disk: a node needs up to three times the snapshot size, plus 100 MB',
           resumeHint(this.#change),

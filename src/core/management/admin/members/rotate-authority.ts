@@ -28,6 +28,8 @@ export interface AuthorityOverview {
   readonly unusedInvitationCount: number;
   /** The former nodes that had the key of the current authority. */
   readonly formerKeyHolders: readonly number[];
+  /** Whether a restore has kept the current authority, whose key the old hosts had. */
+  readonly isInherited: boolean;
   /** The former nodes that may have the key of the next authority too. */
   readonly formerNextKeyHolders: readonly number[];
 }
@@ -50,7 +52,7 @@ const STATUS_TIMEOUT_MS = 2_000;
 export async function readAuthorityOverview(client: Client): Promise<AuthorityOverview> {
   const { state: access, authority } = await client.send({ kind: 'authorityState' });
   const state = { ...access, authority };
-  const { phase, rotation, keyHolders } = authority ?? NEVER_ROTATED;
+  const { phase, rotation, keyHolders, inheritedId } = authority ?? NEVER_ROTATED;
   const unused = state.invitations.filter(({ redemption, expiresAtMs }) => {
     return redemption === undefined && expiresAtMs > Date.now();
   });
@@ -62,6 +64,7 @@ export async function readAuthorityOverview(client: Client): Promise<AuthorityOv
     clientsBehind: grantsBehind(state).map(({ name }) => name),
     unusedInvitationCount: unused.length,
     formerKeyHolders: formerHolders(state, keyHolders),
+    isInherited: inheritedId !== undefined,
     formerNextKeyHolders: rotation ? formerHolders(state, rotation.nextKeyHolders) : [],
   };
 }

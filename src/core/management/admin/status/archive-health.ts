@@ -36,18 +36,26 @@ function silenceOf({ reportAgeMs, archives = [] }: ArchiveStatus): number {
   return Math.min(reportAgeMs ?? Number.MAX_VALUE, ...archives.map((each) => each.reportAgeMs));
 }
 
+export interface ArchiveProblem {
+  readonly kind: 'missing' | 'unknown' | 'behind' | 'failing';
+  readonly text: string;
+}
+
 /** Returns what is wrong with the archive in a few words, or undefined if nothing is. */
-export function archiveWarning(archive: ArchiveStatus): string | undefined {
-  const { isInherited, ageMs, reportAgeMs, error } = archive;
-  if (isInherited) return 'the cluster has had no archive since it was restored';
-  if (archive.isStale) return describeStale(archive);
-  if (reportAgeMs === null) return 'the archiver has not reported yet';
-  const { archives = [] } = archive;
+export function archiveProblemOf(archive: ArchiveStatus): ArchiveProblem | undefined {
+  const { isInherited, ageMs, reportAgeMs, error, archives = [] } = archive;
+  if (isInherited)
+    return { kind: 'missing', text: 'the cluster has had no archive since it was restored' };
+  if (archive.isStale) return { kind: 'unknown', text: describeStale(archive) };
+  if (reportAgeMs === null) return { kind: 'missing', text: 'the archiver has not reported yet' };
   const isOneOfSeveral = archives.length > 1;
   const subject = isOneOfSeveral ? `the archive ${nameOf(archives[0]!, archives)}` : 'the archive';
   if (ageMs !== null && ageMs >= ARCHIVE_WARNING_MS)
-    return `${subject} is ${formatDuration(ageMs)} behind`;
-  return error === null ? undefined : `${subject} has a problem`;
+    return { kind: 'behind', text: `${subject} is ${formatDuration(ageMs)} behind` };
+  if (error !== null) return { kind: 'failing', text: `${subject} has a problem` };
+  // An archiver that stopped before its archive was restorable has reported no age.
+  const hasStopped = (isOneOfSeveral ? archives : [archive]).some(isSilent);
+  return hasStopped ? { kind: 'missing', text: 'an archiver has stopped reporting' } : undefined;
 }
 
 function nameOf({ id, location }: ReportedArchive, all: readonly ReportedArchive[]): string {
@@ -67,33 +75,15 @@ export function archiveLines(status: Pick<ClusterStatus, 'nodes'>): string[] {
   const archive = archiveOf(status);
   if (archive === undefined) return [];
   if (archive.isStale && !archive.isInherited) return [`archive: ${describeStale(archive)}`];
-  const { archives = [], keptBytes, assertionFailureCount: failureCount = 0 } = archive;
-  const shared = [
-    failureCount > 0 &&
-      `stopped ${failureCount === 1 ? 'once' : `${failureCount} times`} by a failed internal check`,
+  const { archives = [], keptBytes } = archive;
+  const kept =
     keptBytes > 0 &&
-      `${formatBytes(keptBytes)} of log kept for ${archives.length > 1 ? 'them' : 'it'}`,
-  ];
-  if (archives.length <= 1) {
-    const advice =
-      'no archiver reports. Start one with omnikv backup ARCHIVE --follow, or give the archive up with omnikv backup --no-archive';
-    return linesOf(
-      'archive',
-      [...factsOf(archive), ...shared],
-      archive.error,
-      isSilent(archive) && advice,
-    );
-  }
+    `${formatBytes(keptBytes)} of log kept for ${archives.length > 1 ? 'them' : 'it'}`;
+  if (archives.length <= 1) return linesOf('archive', [...factsOf(archive), kept], archive.error);
   const each = archives.flatMap((one) => {
-    const advice = `its archiver does not report. Start it again, or give this archive up with omnikv backup ${one.id} --no-archive`;
-    return linesOf(
-      `archive ${nameOf(one, archives)}`,
-      factsOf(one),
-      one.error,
-      isSilent(one) && advice,
-    );
+    return linesOf(`archive ${nameOf(one, archives)}`, factsOf(one), one.error);
   });
-  return [...each, ...linesOf('archives', shared)];
+  return [...each, ...linesOf('archives', [kept])];
 }
 
 type Text = string | false | null;
@@ -112,6 +102,6 @@ function factsOf({ ageMs, windowStartMs, gapCount }: ArchiveStatus | ReportedArc
   ];
 }
 
-function isSilent({ reportAgeMs }: ArchiveStatus | ReportedArchive): boolean {
+export function isSilent({ reportAgeMs }: ArchiveStatus | ReportedArchive): boolean {
   return (reportAgeMs ?? Infinity) >= ARCHIVE_WARNING_MS;
 }

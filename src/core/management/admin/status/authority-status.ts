@@ -7,7 +7,7 @@ export function authorityOf({
 }: ClusterStatus): Omit<AuthorityStatus, 'problem'> | undefined {
   const statuses = nodes.flatMap(({ status }) => (status?.isLoading === false ? status : []));
   const authority = statuses.toSorted((a, b) => b.appliedIdx - a.appliedIdx)[0]?.authority;
-  return (
-    authority && { formerKeyHolders: authority.formerKeyHolders, rotation: authority.rotation }
-  );
+  if (authority === undefined) return undefined;
+  const { formerKeyHolders, isInherited, rotation } = authority;
+  return { formerKeyHolders, isInherited, rotation };
 }

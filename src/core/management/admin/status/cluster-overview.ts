@@ -22,7 +22,7 @@ import type { ClientTraffic } from '../../../logic/wire/client-traffic.js';
 import { busyClientsOf } from './busy-clients.js';
 import { gatewaysOf, type GatewayOverview } from './gateway-overview.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
-import { archiveOf, archiveWarning } from './archive-health.js';
+import { archiveOf } from './archive-health.js';
 import { isStale } from './staleness.js';
 import { storeOf } from './store-usage.js';
 import { isStalled, symptomsOf, type NodeSymptom, type SickNode } from './symptoms.js';
@@ -87,8 +87,6 @@ export interface NodeOverview {
   /** The resident memory of the node's process. */
   readonly memoryBytes?: number | undefined;
   readonly memory?: NodeStatus['memory'];
-  /** The node reports at least one warning, such as a failed snapshot. */
-  readonly hasWarning: boolean;
   /** What is wrong with the node's disk or CPU. Absent if nothing is. */
   readonly symptoms?: readonly NodeSymptom[];
 }
@@ -132,8 +130,6 @@ export interface ClusterOverview {
   /** The injected disk faults. Absent if there is none. */
   readonly diskFaults?: readonly NodeDiskFault[];
   readonly archive?: NodeStatus['archive'];
-  /** Absent unless something is wrong with the archive. */
-  readonly archiveWarning?: string | undefined;
   /** Absent if no node reports a Redis gateway. */
   readonly gateways?: readonly GatewayOverview[];
   /** Absent if no gateway reports an active client. */
@@ -168,7 +164,7 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   );
   const states = {
     ...(zones && { zones }),
-    ...(archive && { archive, archiveWarning: archiveWarning(archive) }),
+    ...(archive && { archive }),
     ...(gateways.length > 0 && { gateways }),
     ...(busyClients.length > 0 && { busyClients }),
     ...(diskFaults.length > 0 && { diskFaults }),
@@ -333,7 +329,6 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
     disk: status?.disk,
     memoryBytes: status?.memoryBytes,
     memory: status?.memory,
-    hasWarning: (status?.warnings?.length ?? 0) > 0,
     ...(symptoms.length > 0 && { symptoms }),
   };
 }

@@ -6,7 +6,7 @@ import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
 import { epochMs } from '../../../io/platform/node/real-time.js';
 import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
 import type { DirectedFault } from '../../../logic/wire/link-fault.js';
-import type { LinkStatus, NodeStatus } from '../../../logic/wire/node-status.js';
+import type { NodeStatus } from '../../../logic/wire/node-status.js';
 import { diskFaultsOf } from '../faults/disk-faults.js';
 import { linkFaultsOf } from '../faults/link-faults.js';
 import { NodeContact, servingLeader } from '../nodes/node-contact.js';
@@ -52,6 +52,8 @@ export type ClusterHealth = 'healthy' | 'degraded' | 'noQuorum';
 
 export interface ClusterStatus {
   readonly clusterId: string;
+  /** The Unix time at which the status was collected. */
+  readonly atEpochMs: number;
   readonly health: ClusterHealth;
   /** The node that serves as leader. */
   readonly leader: number | undefined;
@@ -112,11 +114,13 @@ export async function describeAnswers(
   const claimant = servingLeader(answers)?.pid ?? leaderByHearsay(cluster, answers);
   const leader = hasEnoughNodes ? claimant : undefined;
   const { differing } = new DigestBook().note(memberAnswers.flatMap(({ status }) => status ?? []));
-  const isCut = cluster.network.isEnabled && hasSilentLink(memberAnswers);
+  const isCut =
+    cluster.network.isEnabled && members.some((a) => members.some((b) => isSilent(a, b)));
   const hasStall = members.some((member) => isStalled(symptomsOf(member, members)));
-  const isWell = areAllHealthy(memberAnswers) && !isCut && !hasStall && differing === undefined;
+  const isWell = areAllHealthy(members) && !isCut && !hasStall && differing === undefined;
   return {
     clusterId: cluster.clusterId,
+    atEpochMs: epochMs(),
     health: leader === undefined ? 'noQuorum' : isWell ? 'healthy' : 'degraded',
     leader,
     configuration,
@@ -155,11 +159,10 @@ export function lacksDiskSpace(status: NodeStatus | undefined): boolean {
   return status?.isDiskFull === true || status?.noRoomForBytes !== undefined;
 }
 
-function areAllHealthy(answers: readonly NodeAnswer[]): boolean {
-  return answers.every(({ pid, status }) => {
-    if (status === undefined || lacksDiskSpace(status)) return false;
-    const others = answers.filter((other) => other.pid !== pid);
-    return others.every((other) => isFine(status.links[String(other.pid)]));
+function areAllHealthy(members: readonly NodeView[]): boolean {
+  return members.every((node) => {
+    if (node.status === undefined || lacksDiskSpace(node.status)) return false;
+    return members.every((other) => other === node || isConnected(node, other));
   });
 }
 
@@ -167,13 +170,14 @@ function areAllHealthy(answers: readonly NodeAnswer[]): boolean {
  * A network that drops all packets leaves its connections open. Both ends must miss the heartbeats,
  * because a single late round on a busy node is no fault.
  */
-function hasSilentLink(answers: readonly NodeAnswer[]): boolean {
-  const misses = (from: NodeAnswer, to: NodeAnswer) =>
+export function isSilent(a: NodeView, b: NodeView): boolean {
+  const misses = (from: NodeView, to: NodeView) =>
     from.status?.links[String(to.pid)]?.isHeard === false;
-  return answers.some((a) => answers.some((b) => misses(a, b) && misses(b, a)));
+  return misses(a, b) && misses(b, a);
 }
 
 /** An injected cut keeps the connection open, so the link's state alone does not reveal it. */
-function isFine(link: LinkStatus | undefined): boolean {
+export function isConnected(from: NodeView, to: NodeView): boolean {
+  const link = from.status?.links[String(to.pid)];
   return link?.state === 'connected' && link.fault?.isCut !== true;
 }

@@ -22,6 +22,8 @@ export interface GatewayOverview {
   readonly url: string | undefined;
   readonly osPid: number | undefined;
   readonly clientCount: number | undefined;
+  readonly maxClientCount?: number | undefined;
+  readonly rejectedConnectionCount?: number | undefined;
   readonly commandCount: number | undefined;
   readonly commandsPerSecond?: number | undefined;
   readonly errorCount?: number | undefined;
@@ -30,6 +32,7 @@ export interface GatewayOverview {
   readonly restartCount: number | undefined;
   /** Set if the certificate that the operator has supplied has expired, or will soon. */
   readonly certificateProblem?: string | undefined;
+  readonly isCertificateExpired?: boolean | undefined;
   /** The state and the counts in words, such as "ready, 2 clients". */
   readonly summary: string;
 }
@@ -96,41 +99,26 @@ function figuresOf(status: GatewayStatus): Omit<GatewayOverview, 'pids' | 'name'
     url: report?.url,
     osPid: report?.osPid,
     clientCount: report?.clientCount,
+    maxClientCount: report?.maxClientCount,
+    rejectedConnectionCount: report?.rejectedConnectionCount,
     commandCount: report?.commandCount,
     commandsPerSecond: report?.commandsPerSecond,
     errorCount: report?.errorCount,
     assertionFailureCount: report?.assertionFailureCount,
     restartCount,
     certificateProblem: certificateProblemOf(report),
+    isCertificateExpired: certificateLeftMs(report) <= 0,
     summary: summaryOf(status),
   };
 }
 
-/** Returns what is wrong with the gateways in a few words, or undefined if nothing is. */
-export function gatewayWarning(gateways: readonly GatewayOverview[] = []): string | undefined {
-  const [first, ...others] = gateways.filter(({ state }) => state !== 'ready');
-  const notReady =
-    others.length > 0
-      ? `${others.length + 1} Redis gateways are not ready`
-      : first &&
-        `the Redis gateway of ${first.name} is ${first.state === 'down' ? 'down' : 'not ready'}`;
-  const certificates = gateways.flatMap(({ name, certificateProblem }) =>
-    certificateProblem === undefined
-      ? []
-      : `the Redis certificate of ${name} ${certificateProblem}`,
-  );
-  const bugs = gateways.flatMap(({ name, assertionFailureCount = 0 }) =>
-    assertionFailureCount === 0
-      ? []
-      : `an internal check has failed in the Redis gateway of ${name}`,
-  );
-  return [notReady ?? [], certificates, bugs].flat().join('; ') || undefined;
+/** The gateway's own clock decides, so that this module needs none. */
+function certificateLeftMs(report: GatewayReport | undefined): number {
+  return (report?.certificateExpiresAtEpochMs ?? Infinity) - (report?.atEpochMs ?? 0);
 }
 
-/** The gateway's own clock decides, so that this module needs none. */
 function certificateProblemOf(report: GatewayReport | undefined): string | undefined {
-  if (report?.certificateExpiresAtEpochMs === undefined) return undefined;
-  const leftMs = report.certificateExpiresAtEpochMs - report.atEpochMs;
+  const leftMs = certificateLeftMs(report);
   if (leftMs <= 0) return 'has expired, so clients reject it';
   return leftMs < CERTIFICATE_WARNING_MS ? `expires in ${formatDuration(leftMs)}` : undefined;
 }

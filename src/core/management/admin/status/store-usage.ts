@@ -5,8 +5,6 @@ import { formatBytes } from '../../../base/text.js';
 import type { StoreStatus } from '../../../logic/wire/node-status.js';
 import type { ClusterStatus } from './cluster-status.js';
 
-const WARNING_SHARE = 0.8;
-
 export type Usage = Pick<
   StoreStatus,
   'usedBytes' | 'quotaBytes' | 'eviction' | 'evictedKeyCount' | 'evictableBytes'
@@ -37,27 +35,4 @@ export function describeEviction({ eviction = {}, evictedKeyCount = 0 }: Usage):
   });
   if (lines.length === 0) return lines;
   return [...lines, `${evictedKeyCount} ${evictedKeyCount === 1 ? 'key' : 'keys'} evicted so far`];
-}
-
-/** A cache is meant to be full, so the keys that can be evicted count as free space. */
-export function quotaWarning(usage: Usage): string | undefined {
-  const { quotaBytes, evictableBytes = 0 } = usage;
-  const usedBytes = usage.usedBytes - evictableBytes;
-  if (quotaBytes === null || usedBytes < WARNING_SHARE * quotaBytes) return undefined;
-  const problem =
-    usedBytes >= quotaBytes
-      ? 'the quota is used up, so writes that add data are rejected'
-      : `at least ${100 * WARNING_SHARE} % of the quota is used, and writes beyond it are rejected`;
-  return `${problem}; delete keys, or raise the quota with omnikv quota SIZE`;
-}
-
-export function describeReplacement({ replacement }: StoreStatus): string[] {
-  if (replacement === undefined) return [];
-  const { phase, keys, sizeBytes } = replacement;
-  const amount = `${keys} ${keys === 1 ? 'key' : 'keys'} (${formatBytes(sizeBytes)})`;
-  return [
-    phase === 'staging'
-      ? `an undo or import --replace has staged ${amount}, and has changed nothing yet`
-      : `the cluster holds ${amount} that an undo or import has replaced; omnikv replaced --save FILE saves and drops them`,
-  ];
 }

@@ -7,6 +7,7 @@
  * data, and its report lists the nodes that were not compared.
  */
 
+import { omnikv, recoverNodes } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { askUntil } from '../nodes/node-contact.js';
 import {
@@ -114,7 +115,7 @@ function whyUndecided(running: readonly NodeAnswer[]): string {
   const statuses = running.flatMap(({ status }) => status ?? []);
   const formats = new Set(statuses.map(({ snapshotDigests }) => snapshotDigests?.format));
   if (formats.size > 1 || formats.has(undefined)) {
-    return 'nodes of an older version can compare only a small, idle store; omnikv restart --rolling upgrades them';
+    return 'nodes of an older version can compare only a small, idle store, until they are upgraded';
   }
   const busy = statuses.find(({ appliedIdx, snapshotDigests }) => {
     return appliedIdx >= (snapshotDigests?.comingIdx ?? Infinity);
@@ -133,9 +134,9 @@ function tooFew(nodes: readonly VerifiedNode[]): OmnikvError {
   const runs = `${running} of ${nodes.length} nodes ${verbs[running === 1 ? 0 : 1]}`;
   return new OmnikvError('OMNIKV_UNREACHABLE', `nothing to compare: ${runs}`, {
     suggestions: [
-      ...(count('paused') > 0 ? ['omnikv resume'] : []),
-      ...(count('down') > 0 ? ['omnikv recover'] : []),
-      'omnikv status',
+      ...(count('paused') > 0 ? [omnikv`resume`] : []),
+      ...(count('down') > 0 ? [recoverNodes()] : []),
+      omnikv`status`,
     ],
   });
 }

@@ -38,13 +38,24 @@ export function zoneOverviewOf(
     const summary = `no zone is known for ${listOf('node', unplaced)}, so the cost of losing a zone is unknown`;
     return { zones: [], worstLossCost: null, summary, warning: null };
   }
+  const assumptions = lookalikeZones(members).map((names) => {
+    return `if ${names.join(' and ')} are different places`;
+  });
   const risky = zones.filter(({ lossCost }) => lossCost === 'writes');
   return {
     zones,
     worstLossCost: worstOf(zones),
-    summary: summarize(zones, members, quorum),
+    summary: [summarize(zones, members, quorum), ...assumptions].join(', '),
     warning: risky.length === 0 ? null : `${lossOf(risky)} can lose acknowledged writes`,
   };
+}
+
+/** Returns each group of names that differ only in case. Such names count as separate zones. */
+export function lookalikeZones(members: readonly { readonly zone?: string | undefined }[]) {
+  const names = [...new Set(members.flatMap(({ zone }) => zone ?? []))].sort();
+  return [...new Set(names.map((name) => name.toLowerCase()))]
+    .map((folded) => names.filter((name) => name.toLowerCase() === folded))
+    .filter((group) => group.length > 1);
 }
 
 function worstOf(zones: readonly Zone[]): ZoneLossCost {

@@ -9,6 +9,13 @@
  */
 
 import { RAISE_HEAP, renderAdvice } from '../../../base/advice/index.js';
+import {
+  describeMemoryLimit,
+  howToRaise,
+  joinWording,
+  type MemoryLimit,
+  type NodeCondition,
+} from '../../../logic/wire/node-conditions.js';
 import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
 import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
@@ -60,13 +67,6 @@ export interface MemoryGuardOptions {
   readonly clock: Clock;
   /** The memory of the old values that a snapshot in progress keeps. */
   readonly snapshotBytes: () => number;
-}
-
-interface Limit {
-  readonly name: 'heap' | 'memory';
-  readonly usedBytes: number;
-  readonly budgetBytes: number;
-  readonly remedy: string;
 }
 
 export class MemoryGuard {
@@ -121,7 +121,7 @@ export class MemoryGuard {
   /** The error for a write that does not fit. */
   get message(): string {
     if (this.isStrained) return AWAITS_SNAPSHOT.message;
-    return `the leader is out of memory: ${describe(this.#nearestLimit())}`;
+    return joinWording(describeMemoryLimit('the leader is out of memory', this.#nearestLimit()));
   }
 
   /** Whether no write fits, or one did not and no memory has been freed since. */
@@ -137,10 +137,9 @@ export class MemoryGuard {
   }
 
   /** What `status` shows when the state is near or at its budget. */
-  get warning(): string | undefined {
+  get condition(): NodeCondition | undefined {
     if (this.#keptShare() < WARNING_SHARE) return undefined;
-    const state = this.isRejecting ? 'writes are rejected' : 'writes will soon be rejected';
-    return `${state}: ${describe(this.#nearestLimit())}`;
+    return { kind: this.isRejecting ? 'memoryFull' : 'memoryLow', ...this.#nearestLimit() };
   }
 
   /** Records that a write was rejected for lack of memory. */
@@ -185,7 +184,7 @@ export class MemoryGuard {
     if (replyBytes > 0 && this.#freeReplyBytes <= 0) {
       return this.#reject(
         'the leader is out of memory for the replies of failed conditional writes to large values. ' +
-          `Write without a condition, or ${this.#nearestLimit().remedy}`,
+          `Write without a condition, or ${howToRaise(this.#nearestLimit())}`,
       );
     }
     const reservableBytes = Math.min(
@@ -293,12 +292,12 @@ export class MemoryGuard {
     return Math.max(shareOf(heap, heapBytes), shareOf(memory, memoryBytes));
   }
 
-  #nearestLimit(): Limit {
+  #nearestLimit(): MemoryLimit {
     const [heap, memory] = this.#limits();
     return shareOf(heap) > shareOf(memory) ? heap : memory;
   }
 
-  #limits(): [Limit, Limit] {
+  #limits(): [MemoryLimit, MemoryLimit] {
     const use = this.#options.stateMachine.memoryUse;
     const { heapBytes, memoryBytes } = this.headroom;
     return [
@@ -306,23 +305,18 @@ export class MemoryGuard {
         name: 'heap',
         usedBytes: use.heapBytes,
         budgetBytes: use.heapBytes + heapBytes,
-        remedy: `restart the nodes with a larger heap (${this.heapSetting})`,
+        heapSetting: this.heapSetting,
       },
       {
         name: 'memory',
         usedBytes: use.totalBytes,
         budgetBytes: use.totalBytes + memoryBytes,
-        remedy: 'give the machine or container more memory and restart the nodes',
+        heapSetting: this.heapSetting,
       },
     ];
   }
 }
 
-function shareOf({ usedBytes, budgetBytes }: Limit, evictableBytes = 0): number {
+function shareOf({ usedBytes, budgetBytes }: MemoryLimit, evictableBytes = 0): number {
   return (usedBytes - evictableBytes) / budgetBytes;
-}
-
-function describe({ name, usedBytes, budgetBytes, remedy }: Limit): string {
-  const [used, budget] = [usedBytes, budgetBytes].map((bytes) => Math.round(bytes / 1e6));
-  return `the data takes ${used} MB of the ${budget} MB of ${name} that a node has for it. Delete keys, or ${remedy}`;
 }

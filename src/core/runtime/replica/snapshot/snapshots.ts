@@ -5,6 +5,7 @@
  * newest snapshot. While `isLoading` is true, the state must not be read.
  */
 
+import type { NodeCondition } from '../../../logic/wire/node-conditions.js';
 import { assertRule } from '../../../base/assert.js';
 import { errorIdOf } from '../../../base/errors.js';
 import { LOG_PROGRESS_TIMEOUT_MS } from '../../../base/limits.js';
@@ -173,14 +174,12 @@ export class Snapshots {
   }
 
   /** What `status` shows after the snapshot file was found damaged (D42). */
-  get warning(): string | undefined {
+  get condition(): NodeCondition | undefined {
     const damage = this.#lastDamage;
     if (damage === undefined) return undefined;
-    if (this.#snapshotter.isDamaged) {
-      return `its snapshot is damaged (${damage.reason}). Do not stop the node before it has written a new one`;
-    }
+    if (this.#snapshotter.isDamaged) return { kind: 'snapshotDamaged', reason: damage.reason };
     if (this.#options.ports.clock.nowMs() - damage.atMs > DAMAGE_WARNING_MS) return undefined;
-    return `its snapshot was damaged (${damage.reason}) and has been replaced. Check the disk`;
+    return { kind: 'snapshotRewritten', reason: damage.reason };
   }
 
   /**

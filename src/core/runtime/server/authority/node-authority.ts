@@ -162,12 +162,13 @@ export class NodeAuthority {
 
   status(): AuthorityStatus | undefined {
     const { access } = this.#options.stateMachine;
-    const { keyHolders, rotation } = access.authority ?? NEVER_ROTATED;
+    const { keyHolders, rotation, inheritedId } = access.authority ?? NEVER_ROTATED;
     const { problem } = this.keeper;
     const formerKeyHolders = formerHolders(access, keyHolders);
-    if ((rotation ?? problem ?? formerKeyHolders[0]) === undefined) return undefined;
+    if ((rotation ?? problem ?? inheritedId ?? formerKeyHolders[0]) === undefined) return undefined;
     return {
       formerKeyHolders,
+      isInherited: inheritedId === undefined ? undefined : true,
       rotation: rotation && {
         startedAtMs: rotation.startedAtMs,
         formerKeyHolders: formerHolders(access, rotation.nextKeyHolders),

@@ -122,7 +122,7 @@ export class NodeMonitor implements HealthSource {
     out.gauge(
       'omnikv_locked_out_clients',
       'Callers whose certificates this node keeps rejecting.',
-      lockouts.warnings().length,
+      lockouts.list().length,
     );
   }
 

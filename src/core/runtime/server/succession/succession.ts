@@ -81,12 +81,6 @@ export class Succession implements NodeService {
     return [...this.#rivals.values()].filter(({ metAtMs }) => nowMs - metAtMs < RIVAL_KEPT_MS);
   }
 
-  get warnings(): string[] {
-    return this.rivals.map(({ clusterId, address }) => {
-      return `two clusters can accept writes: this one, ${this.#options.clusterId}, and ${clusterId} at ${address}, which was restored to replace it. Stop one of them`;
-    });
-  }
-
   respond(caller: NodeIdentity, request: Uint8Array): Uint8Array {
     const { clusterId, address, members, predecessors, wallMs } = this.#options;
     if (caller.clusterId === clusterId) {

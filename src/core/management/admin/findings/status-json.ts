@@ -1,8 +1,9 @@
 /** The output of `status` as one sentence and as JSON, for every front end that shows it. */
 
-import { renderAll } from '../../../base/advice/index.js';
+import { renderAll, type Audience } from '../../../base/advice/index.js';
 import type { DirectedFault } from '../../../logic/wire/link-fault.js';
 import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
+import type { NodeFailure } from '../nodes/managed-cluster.js';
 import { archiveOf } from '../status/archive-health.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
@@ -11,19 +12,22 @@ import { isStale } from '../status/staleness.js';
 import { authorityOf } from '../status/authority-status.js';
 import { storeOf } from '../status/store-usage.js';
 import { symptomsOf } from '../status/symptoms.js';
-import { describeDiagnosis } from './describe-diagnosis.js';
-import { diagnose } from './diagnosis.js';
+import { findingsOf, findingToJson, summaryOf } from './findings.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
 /** The one-sentence diagnosis that `status` and `top` show. */
 export function sentenceOn(status: ClusterStatus): string {
-  return describeDiagnosis(diagnose(overviewOf(status)));
+  const overview = overviewOf(status);
+  return summaryOf(overview, findingsOf(status, overview));
 }
 
-export function statusToJson(status: ClusterStatus): Json {
+export function statusToJson(status: ClusterStatus, audience?: Audience): Json {
+  const overview = overviewOf(status);
+  const findings = findingsOf(status, overview);
   return {
-    summary: sentenceOn(status),
+    summary: summaryOf(overview, findings),
+    findings: findings.map((finding) => findingToJson(finding, audience)),
     clusterId: status.clusterId,
     health: status.health,
     isStale: isStale(status),
@@ -35,10 +39,10 @@ export function statusToJson(status: ClusterStatus): Json {
     diskFaults: (status.diskFaults ?? []).map(diskFaultToJson),
     store: storeToJson(status),
     archive: archiveOf(status) ?? null,
-    zones: overviewOf(status).zones ?? null,
+    zones: overview.zones ?? null,
     authority: authorityOf(status),
     gateways: gatewaysOf(status.nodes).map(gatewayToJson),
-    nodes: status.nodes.map((node) => nodeToJson(node, status)),
+    nodes: status.nodes.map((node) => nodeToJson(node, status, audience)),
   };
 }
 
@@ -84,7 +88,7 @@ function lagOf({ status }: NodeView, cluster: ClusterStatus): number | null {
  * Every field is always present. A value that the node did not report is null, false for a flag, or
  * empty for `links`, `symptoms` and `warnings`.
  */
-function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
+function nodeToJson(node: NodeView, cluster: ClusterStatus, audience: Audience | undefined): Json {
   const { status } = node;
   return {
     pid: node.pid,
@@ -126,12 +130,14 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     symptoms: symptomsOf(node, cluster.nodes),
     longPollCount: status?.store?.longPollCount ?? null,
     problem: node.problem ?? null,
-    failure: node.failure
-      ? { ...node.failure, suggestions: renderAll(node.failure.suggestions) }
-      : null,
+    failure: node.failure === undefined ? null : failureToJson(node.failure, audience),
     warnings: status?.warnings ?? [],
     assertionFailureCount: status?.assertionFailureCount ?? null,
   };
+}
+
+export function failureToJson(failure: NodeFailure, audience: Audience | undefined): Json {
+  return { ...failure, suggestions: renderAll(failure.suggestions, audience) };
 }
 
 function snapshotsOf({ status }: NodeView) {

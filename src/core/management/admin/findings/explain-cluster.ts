@@ -13,12 +13,17 @@ import {
 } from '../status/cluster-overview.js';
 import { collectStatus, type ClusterStatus } from '../status/cluster-status.js';
 import type { SickNode } from '../status/symptoms.js';
-import { explainLeader, type LeaderExplanation, type NoLeaderExplanation } from './why-leader.js';
-import { explainStuck, type StuckExplanation } from './why-stuck.js';
+import {
+  explainLeader,
+  type LeaderExplanation,
+  type NoLeaderExplanation,
+} from '../diagnosis/why-leader.js';
+import { explainStuck, type StuckExplanation } from '../diagnosis/why-stuck.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
-import { connectionProblemsOf, type ConnectionProblems } from './connections.js';
-import type { DeadNode } from './failures.js';
-import { lostHalfOf, type LostHalf } from './lost-half.js';
+import { failedDialsOf, type FailedDial } from '../diagnosis/connections.js';
+import type { DeadNode } from '../diagnosis/failures.js';
+import { lostHalfOf, type LostHalf } from '../diagnosis/lost-half.js';
+import { findingsOf, type Finding } from './findings.js';
 
 export interface StatusOptions {
   readonly timeoutMs?: number | undefined;
@@ -57,9 +62,10 @@ function isSettling(status: ClusterStatus, overview: ClusterOverview): boolean {
 export interface ClusterExplanation {
   readonly leader: LeaderExplanation | NoLeaderExplanation;
   readonly stuck: StuckExplanation;
+  readonly findings?: readonly Finding[];
   readonly deadNodes?: readonly DeadNode[];
   readonly sickNodes?: readonly SickNode[];
-  readonly connections?: ConnectionProblems;
+  readonly connections?: { readonly dials: readonly FailedDial[] };
   /** Set if the members that are left can go on through `member abandon`. */
   readonly lostHalf?: LostHalf | undefined;
   /** The members that have damaged data, and have asked a running node to replace them. */
@@ -74,8 +80,14 @@ export async function explainCluster(
   options: StatusOptions,
 ): Promise<ClusterExplanation> {
   const { status, overview } = await collectOverview(cluster, options);
+  return explainStatus(status, overview);
+}
+
+export function explainStatus(
+  status: ClusterStatus,
+  overview = overviewOf(status),
+): ClusterExplanation {
   const deadNodes = status.nodes.flatMap(({ pid, failure }) => (failure ? [{ pid, failure }] : []));
-  const connections = connectionProblemsOf(status.nodes);
   const isArchiveKnown = status.nodes.some((node) => node.status?.archive !== undefined);
   const damaged = [...new Set(status.nodes.flatMap((node) => node.status?.damagedPeers ?? []))];
   // A damaged node on this host counts as down, but starting it again is no remedy.
@@ -85,9 +97,10 @@ export async function explainCluster(
   return {
     leader: explainLeader(overview),
     stuck: explainStuck({ ...overview, nodes }),
+    findings: findingsOf(status, overview),
     deadNodes,
     sickNodes: sickNodesOf(overview),
-    connections,
+    connections: { dials: failedDialsOf(status.nodes) },
     lostHalf: lostHalfOf(status),
     damaged,
     members: overview.nodes,

@@ -1,0 +1,35 @@
+/** Shows a finding at length: its details or else its sentence, and then its actions. */
+
+import { renderAll, type Audience } from '../../core/base/advice/index.js';
+import { printable } from '../../core/base/text.js';
+import type { Occurrence } from '../../core/management/admin/findings/readings/reading.js';
+import type { Output } from '../terminal/output.js';
+
+/** A line with a command is never wrapped, because it could then not be pasted. */
+export type ShownLine = string | { readonly command: string };
+
+export function textOfLine(line: ShownLine): string {
+  return typeof line === 'string' ? line : line.command;
+}
+
+function textOf({ sentence, details = [] }: Occurrence): readonly string[] {
+  return details.length > 0 ? details : [sentence];
+}
+
+function actionLines({ actions = [] }: Occurrence, audience: Audience): string[] {
+  return renderAll(actions, audience).map((action) => `  try: ${action}`);
+}
+
+export function findingLines(finding: Occurrence, audience: Audience): ShownLine[] {
+  const commands = actionLines(finding, audience).map((line) => ({ command: printable(line) }));
+  return [...textOf(finding).map(printable), ...commands];
+}
+
+/** Under --json, each note must make sense on its own, so it ends with the actions. */
+export function noteFinding(output: Output, finding: Occurrence): void {
+  const actions = renderAll(finding.actions ?? [], output.audience);
+  for (const text of textOf(finding))
+    output.note(output.isJson ? [text, ...actions].join('; ') : text);
+  if (output.isJson) return;
+  for (const line of actionLines(finding, output.audience)) output.note(line, { isCommand: true });
+}

@@ -1,0 +1,122 @@
+/**
+ * What only a node itself knows to be wrong, as facts. Commands turn them into findings. The node
+ * also words each one as a warning, for commands that do not know its kind.
+ */
+
+import { advice, elsewhere, omnikv, renderAdvice, type Advice } from '../../base/advice/index.js';
+import { formatDuration } from '../../base/text.js';
+
+export interface MemoryLimit {
+  readonly name: 'heap' | 'memory';
+  readonly usedBytes: number;
+  readonly budgetBytes: number;
+  /** The setting that gives this node a larger heap, which depends on its supervisor. */
+  readonly heapSetting: string;
+}
+
+export interface Lockout {
+  readonly caller: string;
+  readonly reason: string;
+  /** `restored` means that a restore has kept the caller's credential from the cluster that it replaced. */
+  readonly cause: 'restored' | 'notRenewed' | 'invalid';
+}
+
+export type NodeCondition =
+  | { readonly kind: 'notListening'; readonly reason: string }
+  /** A cluster that was restored to replace this one runs, and this one keeps serving. */
+  | {
+      readonly kind: 'rival';
+      readonly ownId: string;
+      readonly clusterId: string;
+      readonly address: string;
+    }
+  | { readonly kind: 'replacedItself'; readonly ageMs: number }
+  | { readonly kind: 'damagedPeer'; readonly pid: number }
+  | ({ readonly kind: 'lockedOut' } & Lockout)
+  | ({ readonly kind: 'memoryLow' | 'memoryFull' } & MemoryLimit)
+  | { readonly kind: 'snapshotDamaged' | 'snapshotRewritten'; readonly reason: string }
+  /** The message is left to the log, because every credential may read the conditions. */
+  | { readonly kind: 'assertionFailed'; readonly count: number; readonly rule: string | undefined };
+
+export type ConditionOf<Kind extends NodeCondition['kind']> = NodeCondition & { kind: Kind };
+
+export interface Wording {
+  /** The subject "it" is the reporting node. */
+  readonly text: string;
+  readonly remedy?: Advice;
+}
+
+const RENEW = elsewhere(omnikv`authority renew`);
+const LOCKOUT_REMEDIES: Readonly<Record<Lockout['cause'], Advice>> = {
+  restored: advice`A gateway or an archiver follows the restore by itself. On the host of any other client, run ${RENEW}`,
+  notRenewed: advice`Return to the old authority with ${omnikv`authority switch --back`}, and then run ${RENEW} on the client's host`,
+  invalid: advice`Stop it, or let it join again with ${omnikv`invite ROLE NAME`}`,
+};
+
+const WORDINGS: { readonly [Kind in NodeCondition['kind']]: (it: ConditionOf<Kind>) => Wording } = {
+  notListening: ({ reason }) => ({ text: reason }),
+  rival: ({ ownId, clusterId, address }) => ({
+    text: `two clusters can accept writes: this one, ${ownId}, and ${clusterId} at ${address}, which was restored to replace it`,
+    remedy: 'Stop one of them',
+  }),
+  replacedItself: ({ ageMs }) => ({
+    text: `it replaced a node with damaged data ${formatDuration(ageMs)} ago`,
+    remedy: 'Check its disk',
+  }),
+  damagedPeer: ({ pid }) => ({ text: `node ${pid} has damaged data, and waits to replace itself` }),
+  lockedOut: ({ caller, reason, cause }) => ({
+    text: `${caller} is locked out: ${reason}`,
+    remedy: LOCKOUT_REMEDIES[cause],
+  }),
+  memoryLow: (limit) => describeMemoryLimit('writes will soon be rejected', limit),
+  memoryFull: (limit) => describeMemoryLimit('writes are rejected', limit),
+  snapshotDamaged: ({ reason }) => ({
+    text: `its snapshot is damaged (${reason})`,
+    remedy: 'Do not stop the node before it has written a new one',
+  }),
+  snapshotRewritten: ({ reason }) => ({
+    text: `its snapshot was damaged (${reason}) and has been replaced`,
+    remedy: 'Check the disk',
+  }),
+  assertionFailed: ({ count, rule }) => {
+    const what =
+      count === 1 ? 'an internal check has failed' : `${count} internal checks have failed`;
+    return {
+      text: `${what}${rule === undefined ? '' : ` (${rule})`}, which is a bug in omnikv`,
+      remedy: 'Report the assertion-failed lines of its log',
+    };
+  },
+};
+
+/** A node of a later release may report further kinds. */
+export function isKnownCondition(condition: NodeCondition | undefined): boolean {
+  return condition !== undefined && Object.hasOwn(WORDINGS, condition.kind);
+}
+
+export function describeCondition(condition: NodeCondition): Wording {
+  // The compiler cannot relate the index to the type of the argument.
+  return (WORDINGS[condition.kind] as (it: NodeCondition) => Wording)(condition);
+}
+
+export function describeMemoryLimit(state: string, limit: MemoryLimit): Wording {
+  const [used, budget] = [limit.usedBytes, limit.budgetBytes].map((size) => Math.round(size / 1e6));
+  return {
+    text: `${state}: the data takes ${used} MB of the ${budget} MB of ${limit.name} that a node has for it`,
+    remedy: `Delete keys, or ${howToRaise(limit)}`,
+  };
+}
+
+export function howToRaise({ name, heapSetting }: MemoryLimit): string {
+  return name === 'heap'
+    ? `restart the nodes with a larger heap (${heapSetting})`
+    : 'give the machine or container more memory and restart the nodes';
+}
+
+export function joinWording({ text, remedy }: Wording): string {
+  return remedy === undefined ? text : `${text}. ${renderAdvice(remedy)}`;
+}
+
+/** The element of `NodeStatus.warnings` for this condition. */
+export function warningOf(condition: NodeCondition): string {
+  return joinWording(describeCondition(condition));
+}

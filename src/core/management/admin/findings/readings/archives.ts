@@ -1,0 +1,39 @@
+/** Readings of the archives. */
+
+import { advice, omnikv, type Advice } from '../../../../base/advice/index.js';
+import type { ArchiveStatus } from '../../../../logic/wire/node-status.js';
+import { archiveProblemOf, isSilent, type ArchiveProblem } from '../../status/archive-health.js';
+import type { Reading } from './reading.js';
+
+export function problem(kind: ArchiveProblem['kind']): Reading {
+  return ({ overview: { archive } }) => {
+    const found = archive && archiveProblemOf(archive);
+    if (!archive || found?.kind !== kind) return [];
+    return [{ sentence: found.text, actions: kind === 'unknown' ? [] : adviceOnSilence(archive) }];
+  };
+}
+
+function adviceOnSilence(archive: ArchiveStatus): Advice[] {
+  const { archives = [] } = archive;
+  if (archives.length > 1) {
+    return archives.filter(isSilent).map(({ id }) => {
+      return advice`the archiver of "${id}" does not report. Start it again, or give this archive up with ${omnikv`backup ${id} --no-archive`}`;
+    });
+  }
+  if (!isSilent(archive)) return [];
+  return [
+    advice`no archiver reports. Start one with ${omnikv`backup ARCHIVE --follow`}, or give the archive up with ${omnikv`backup --no-archive`}`,
+  ];
+}
+
+export const assertionFailed: Reading = ({ overview: { archive } }) => {
+  const count = archive?.assertionFailureCount ?? 0;
+  if (count === 0) return [];
+  const times = count === 1 ? 'once' : `${count} times`;
+  return [
+    {
+      sentence: `an archiver was stopped ${times} by a failed internal check`,
+      actions: [omnikv`entries ARCHIVE --check`],
+    },
+  ];
+};

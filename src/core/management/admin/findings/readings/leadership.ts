@@ -1,0 +1,29 @@
+/** Readings for a cluster in which no node leads with a quorum. At most one of them applies. */
+
+import { omnikv, startNodes } from '../../../../base/advice/index.js';
+import { describeDiagnosis } from '../../diagnosis/describe-diagnosis.js';
+import type { Diagnosis } from '../../diagnosis/diagnosis.js';
+import type { Reading } from './reading.js';
+
+/** A node that reaches a quorum takes over by itself. */
+function successorsIn(diagnosis: Diagnosis): readonly number[] {
+  if (diagnosis.kind === 'takingOver') return [diagnosis.pid];
+  return 'candidates' in diagnosis ? diagnosis.candidates : [];
+}
+
+export const stopped: Reading = ({ diagnosis }) => {
+  if (diagnosis.kind !== 'stopped') return [];
+  return [{ sentence: describeDiagnosis(diagnosis), actions: [startNodes()] }];
+};
+
+export const electing: Reading = ({ diagnosis }) => {
+  const nodes = successorsIn(diagnosis);
+  if (nodes.length === 0) return [];
+  return [{ nodes, sentence: describeDiagnosis(diagnosis), actions: [omnikv`wait --for leader`] }];
+};
+
+export const noQuorum: Reading = ({ diagnosis, leader }) => {
+  if (leader !== undefined || diagnosis.kind === 'stopped' || successorsIn(diagnosis).length > 0)
+    return [];
+  return [{ sentence: describeDiagnosis(diagnosis), actions: [omnikv`why`] }];
+};

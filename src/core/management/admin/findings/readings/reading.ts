@@ -1,0 +1,46 @@
+/** What every reading gets and returns. A reading is a pure function that looks for one condition. */
+
+import type { Advice } from '../../../../base/advice/index.js';
+import { nodeList } from '../../diagnosis/describe-diagnosis.js';
+import type { Diagnosis } from '../../diagnosis/diagnosis.js';
+import type { ClusterOverview, NodeOverview } from '../../status/cluster-overview.js';
+import type { ClusterStatus } from '../../status/cluster-status.js';
+
+export interface Facts {
+  readonly status: ClusterStatus;
+  readonly overview: ClusterOverview;
+  readonly diagnosis: Diagnosis;
+  /** Undefined unless a node leads with a quorum. */
+  readonly leader: NodeOverview | undefined;
+}
+
+/** One occurrence of a condition. */
+export interface Occurrence {
+  /** Absent if the condition concerns the whole cluster. */
+  readonly nodes?: readonly number[];
+  /** A short clause for the summary. It names no command. */
+  readonly sentence: string;
+  /** Lines that say the same at length, such as one for each node. */
+  readonly details?: readonly string[];
+  readonly actions?: readonly Advice[];
+}
+
+export type Reading = (facts: Facts) => readonly Occurrence[];
+
+export function pidsOf(nodes: readonly { readonly pid: number }[]): readonly number[] {
+  return nodes.map(({ pid }) => pid);
+}
+
+/** Returns one occurrence for all of these nodes, or none if there are no nodes. */
+export function together(
+  nodes: readonly { readonly pid: number }[],
+  describe: (pids: readonly number[]) => Omit<Occurrence, 'nodes'>,
+): readonly Occurrence[] {
+  const pids = [...new Set(pidsOf(nodes))];
+  return pids.length === 0 ? [] : [{ nodes: pids, ...describe(pids) }];
+}
+
+/** Formats "node 2 is" or "nodes 1 and 3 are". */
+export function withVerb(pids: readonly number[], singular = 'is', plural = 'are'): string {
+  return `${nodeList(pids)} ${pids.length === 1 ? singular : plural}`;
+}

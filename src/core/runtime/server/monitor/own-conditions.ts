@@ -1,0 +1,45 @@
+/** The conditions that a node's process knows of, beside those of its replica. This module is pure. */
+
+import type { Identity } from '../../../base/identity.js';
+import { REPEATED_DAMAGE_MS } from '../../../io/founding/index.js';
+import type { KvStateMachine } from '../../../logic/kv/index.js';
+import { predecessorsOf } from '../../../logic/kv/predecessors.js';
+import type { Lockout, NodeCondition } from '../../../logic/wire/node-conditions.js';
+
+export function conditionsOf(known: {
+  readonly clusterId: string;
+  readonly whyNotListening: string | undefined;
+  readonly rivals: readonly { readonly clusterId: string; readonly address: string }[];
+  /** When this node replaced a damaged one in its directory. */
+  readonly replacedAtMs: number | undefined;
+  readonly damagedPeers: readonly number[];
+  readonly lockouts: readonly Lockout[];
+  readonly nowMs: number;
+}): NodeCondition[] {
+  const { clusterId: ownId, whyNotListening: reason, replacedAtMs = -Infinity } = known;
+  const ageMs = Math.abs(known.nowMs - replacedAtMs);
+  const conditions: NodeCondition[] = [];
+  if (reason !== undefined) conditions.push({ kind: 'notListening', reason });
+  for (const { clusterId, address } of known.rivals)
+    conditions.push({ kind: 'rival', ownId, clusterId, address });
+  if (ageMs < REPEATED_DAMAGE_MS) conditions.push({ kind: 'replacedItself', ageMs });
+  for (const pid of known.damagedPeers) conditions.push({ kind: 'damagedPeer', pid });
+  for (const lockout of known.lockouts) conditions.push({ kind: 'lockedOut', ...lockout });
+  return conditions;
+}
+
+/**
+ * Finds out whether a caller with another cluster's certificate can follow a restore into this one.
+ * Its claim is not verified, so it may select only the advice.
+ */
+export function causeOfLockout(
+  claimed: Identity | undefined,
+  state: Pick<KvStateMachine, 'access' | 'store' | 'isLoading'>,
+): Lockout['cause'] {
+  if (claimed === undefined || claimed.role === 'node' || state.isLoading) return 'invalid';
+  const isKept =
+    state.access.grants.some(
+      ({ serial, name }) => serial === claimed.serial && name === claimed.name,
+    ) && predecessorsOf(state.store.redis).some(({ clusterId }) => clusterId === claimed.clusterId);
+  return isKept ? 'restored' : 'invalid';
+}
