@@ -15,7 +15,7 @@ export default class Del extends VerbCommand {
   static override summary = 'Remove keys; print how many of them had a value.';
   static override description =
     `Up to ${MAX_KEYS_PER_DELETE} keys are removed together or not at all; more keys need ` +
-    'several requests, and an error says how many were removed. With a condition, del takes one key, and ' +
+    'several requests, each with a default timeout of 1m, and an error says how many were removed. With a condition, del takes one key, and ' +
     'the exit status is 5 if the condition does not hold.';
   static override examples = [
     '<%= config.bin %> del key',
@@ -45,6 +45,7 @@ export default class Del extends VerbCommand {
       await this.runVerb(flags, typed);
       return;
     }
+    this.isLong = true;
     if (flags.stdin) this.askTerminalFor('the keys, one per line');
     const keys = typed.map((key) => argument(key).text);
     const count = await this.withClient(flags, async (client) => {

@@ -12,7 +12,8 @@ export default class Get extends VerbCommand {
   static override description =
     'A read is linearizable: it sees every put that ended before it began. --consistency local ' +
     'reads the state of one node, however old it is. --meta also lists the nodes that have the value. ' +
-    'With --db, a collection has one element per line, and a large one is read page by page.';
+    'With --db, a collection has one element per line, and a large one is read page by page, ' +
+    'with a default timeout of 1m for each.';
   static override examples = [
     '<%= config.bin %> get key',
     '<%= config.bin %> get key --meta',
@@ -28,6 +29,8 @@ export default class Get extends VerbCommand {
     const { args, flags } = await this.parse(Get);
     const { db } = flags;
     if (db !== undefined) {
+      // A collection is read page by page.
+      this.isLong = true;
       const { printKey, withExchange } = await import('../cli/operations/database-reads.js');
       // The verb would reject a long or empty name, which a Redis key may have.
       const fallback = flags.default as string | undefined;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { string } from '@oclif/core/args';
-import { countFlag, databaseFlag, timeoutFlag } from '../cli/base/flags.js';
+import { countFlag, databaseFlag, longTimeoutFlag } from '../cli/base/flags.js';
 import { withExchange } from '../cli/operations/database-reads.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import { runStep } from '../cli/terminal/progress.js';
@@ -37,8 +37,10 @@ export default class Queues extends StoreCommand {
       typical: 20,
       max: 500,
     }),
-    timeout: timeoutFlag(),
+    timeout: longTimeoutFlag(),
   };
+
+  protected override isLong = true;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Queues);

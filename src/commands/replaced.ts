@@ -2,7 +2,7 @@
 
 import { boolean } from '@oclif/core/flags';
 import { applyBucketFlags } from '../cli/base/bucket-flags.js';
-import { timeoutFlag } from '../cli/base/flags.js';
+import { longTimeoutFlag } from '../cli/base/flags.js';
 import { saveFlags } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
@@ -27,8 +27,10 @@ export default class Replaced extends StoreCommand {
     ...keyFileFlag(),
     discard: boolean({ description: 'drop the keys without saving them' }),
     yes: boolean({ description: 'confirm --discard' }),
-    timeout: timeoutFlag(),
+    timeout: longTimeoutFlag(),
   };
+
+  protected override isLong = true;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Replaced);

@@ -1,4 +1,4 @@
-import { databaseFlag, nullFlag } from '../cli/base/flags.js';
+import { databaseFlag, longTimeoutFlag, nullFlag } from '../cli/base/flags.js';
 import { quoteForMessage } from '../cli/terminal/output.js';
 import { itemToJson, scanKey, scanLine } from '../cli/terminal/render-value.js';
 import { scanPages } from '../core/runtime/client/index.js';
@@ -24,24 +24,29 @@ export default class Scan extends VerbCommand {
     '<%= config.bin %> scan --from a --to c --reverse --json',
   ];
   static override args = argsOf(SCAN);
-  static override flags = flagsOf(
-    SCAN,
-    {
-      // `del --stdin --null` would delete the listed names in database 0, whatever their database is.
-      db: databaseFlag('list the keys of every type in this database, unsorted', [
-        'from',
-        'to',
-        'reverse',
-        'node',
-        'null',
-      ]),
-      null: nullFlag({
-        description: 'end each key with a zero byte instead of a newline',
-        needs: 'keys',
-      }),
-    },
-    'keys',
-  );
+  static override flags = {
+    ...flagsOf(
+      SCAN,
+      {
+        // `del --stdin --null` would delete the listed names in database 0, whatever their database is.
+        db: databaseFlag('list the keys of every type in this database, unsorted', [
+          'from',
+          'to',
+          'reverse',
+          'node',
+          'null',
+        ]),
+        null: nullFlag({
+          description: 'end each key with a zero byte instead of a newline',
+          needs: 'keys',
+        }),
+      },
+      'keys',
+    ),
+    timeout: longTimeoutFlag(),
+  };
+
+  protected override isLong = true;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(Scan);

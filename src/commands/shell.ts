@@ -25,7 +25,8 @@ export default class Shell extends StoreCommand {
     'put, get, mget, del, incr, decr, cas, expire, scan, transaction and quota work like the ' +
     'commands, and help lists them. Quotes and # work as in a POSIX shell, and ; separates ' +
     'operations. Ctrl-C abandons a line, and Ctrl-D leaves the shell. The history is saved in ' +
-    '$XDG_STATE_HOME/omnikv/history, except for lines that begin with a space.';
+    '$XDG_STATE_HOME/omnikv/history, except for lines that begin with a space. For a script on ' +
+    'standard input, the default timeout is 1m.';
   static override examples = [
     "<%= config.bin %> shell -c 'put a 1; get a'",
     "printf 'incr visits\\nget visits\\n' | <%= config.bin %> shell",
@@ -40,6 +41,7 @@ export default class Shell extends StoreCommand {
     const { flags } = await this.parse(Shell);
     this.reachCluster(flags);
     const isInteractive = flags.command === undefined && process.stdin.isTTY;
+    this.isLong = flags.command === undefined && !isInteractive;
     const shell = this.#newShell(flags, isInteractive);
     try {
       if (isInteractive) {

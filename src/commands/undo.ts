@@ -1,7 +1,7 @@
 /** omnikv undo: `import --replace` from the cluster's own archive, which finds the moment by itself. */
 
 import { string } from '@oclif/core/args';
-import { byDefault, durationFlag, timeoutFlag } from '../cli/base/flags.js';
+import { byDefault, durationFlag, longTimeoutFlag } from '../cli/base/flags.js';
 import { dryRunFlag, replacementFlags, stateFlags } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { momentFlags, momentOf } from '../cli/base/moment-flags.js';
@@ -52,8 +52,10 @@ export default class Undo extends StoreCommand {
       description: 'how long to wait for the archive to catch up',
       ...byDefault(DEFAULT_WAIT_MS),
     }),
-    timeout: timeoutFlag(),
+    timeout: longTimeoutFlag(),
   };
+
+  protected override isLong = true;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Undo);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { string } from '@oclif/core/args';
-import { countFlag, databaseFlag, timeoutFlag } from '../cli/base/flags.js';
+import { countFlag, databaseFlag, longTimeoutFlag } from '../cli/base/flags.js';
 import {
   describeType,
   keyToJson,
@@ -56,8 +56,10 @@ export default class Usage extends StoreCommand {
       typical: 10,
       max: 100,
     }),
-    timeout: timeoutFlag(),
+    timeout: longTimeoutFlag(),
   };
+
+  protected override isLong = true;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Usage);

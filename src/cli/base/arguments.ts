@@ -52,6 +52,11 @@ export function givenUrl(argv: readonly string[]): string | undefined {
   return valueOf('--url', argv);
 }
 
+/** Whether the user has typed --timeout, which oclif's default value would hide. */
+export function hasTimeout(argv: readonly string[]): boolean {
+  return valueOf('--timeout', argv) !== undefined;
+}
+
 function valueOf(flag: string, argv: readonly string[]): string | undefined {
   const words = beforeDashes(argv);
   const at = words.findLastIndex((word) => word === flag || word.startsWith(`${flag}=`));

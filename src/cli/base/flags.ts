@@ -7,6 +7,7 @@ import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   DEFAULT_SNAPSHOT_TIMEOUT_MS,
   DEFAULT_START_TIMEOUT_MS,
+  LONG_COMMAND_TIMEOUT_MS,
 } from '../../core/base/limits.js';
 import { parseDuration } from './units.js';
 import { parseWholeNumber } from './value-argument.js';
@@ -63,6 +64,18 @@ export function databaseFlag(description: string, exclusive: string[] = []) {
 export function timeoutFlag() {
   const description = 'how long to wait for the answer';
   return durationFlag({ description, ...byDefault(DEFAULT_COMMAND_TIMEOUT_MS) });
+}
+
+/**
+ * The timeout of a command with `isLong`. Its default value is the time of one attempt, and the help
+ * shows for how long `StoreCommand.openClient` repeats those.
+ */
+export function longTimeoutFlag() {
+  return durationFlag({
+    description: 'how long to wait for each answer',
+    ...byDefault(LONG_COMMAND_TIMEOUT_MS),
+    default: DEFAULT_COMMAND_TIMEOUT_MS,
+  });
 }
 
 export function startTimeoutFlag() {

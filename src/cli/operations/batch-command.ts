@@ -10,7 +10,7 @@
 import { OmnikvError } from '../../core/base/errors.js';
 import { rejectOtherKind, type Input } from '../../core/tools/files/index.js';
 import { MAX_CLIENT_SESSIONS } from '../../core/base/limits.js';
-import { countFlag, timeoutFlag } from '../base/flags.js';
+import { countFlag, longTimeoutFlag } from '../base/flags.js';
 import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
 import { BatchRun, type BatchLine } from './batch-run.js';
 import { MAX_LINE_BYTES, readLines } from './line-reader.js';
@@ -40,11 +40,13 @@ export function batchFlags(command: string) {
       typical: 64,
       description: 'operations in flight',
     }),
-    timeout: timeoutFlag(),
+    timeout: longTimeoutFlag(),
   };
 }
 
 export abstract class BatchCommand extends StoreCommand {
+  protected override isLong = true;
+
   /** The caller closes `input`. */
   protected async runBatch(
     flags: BatchFlags,

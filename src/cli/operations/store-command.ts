@@ -8,9 +8,11 @@
  */
 
 import type { Client } from '../../core/runtime/client/index.js';
+import { persistentClient } from '../../core/runtime/client/persistent-client.js';
 import { connectToCluster, type ClusterLocation } from '../../core/management/cluster/index.js';
 import { adviceOf, EXIT, OmnikvError, UnknownOutcomeError } from '../../core/base/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
+import { hasTimeout } from '../base/arguments.js';
 import { ClusterCommand } from '../base/cluster-command.js';
 import type { DirectoryFlags } from '../base/cluster-command.js';
 import { commandLine } from '../../core/base/text.js';
@@ -25,8 +27,11 @@ export interface StoreFlags extends DirectoryFlags {
 const MAX_SHOWN_COMMAND = 1_000;
 
 export abstract class StoreCommand extends ClusterCommand {
+  /** Whether the command may send many requests. It then outlasts a slow reply or an election. */
+  protected isLong = false;
   #cluster: ClusterLocation | undefined;
   #client: Client | undefined;
+  #lateSignal: AbortSignal | undefined;
   #isInterrupted = false;
 
   /** Runs `work` with a client, and always closes the client afterwards. */
@@ -46,8 +51,12 @@ export abstract class StoreCommand extends ClusterCommand {
   protected async openClient(flags: StoreFlags): Promise<Client> {
     const cluster = this.reachCluster(flags);
     this.#cluster = cluster;
-    this.#client = await connectToCluster(cluster, { deadlineMs: flags.timeout });
-    return this.#client;
+    const deadlineMs = flags.timeout;
+    this.#client = await connectToCluster(cluster, { deadlineMs });
+    if (!this.isLong || hasTimeout(this.argv)) return this.#client;
+    // After an interruption, the requests that were sent get one more attempt's time.
+    const signal = (this.#lateSignal ??= this.interruption.signalAfter(deadlineMs));
+    return persistentClient(this.#client, { deadlineMs, signal });
   }
 
   /**

@@ -28,6 +28,13 @@ export class Interruption {
     return this.#abort.signal;
   }
 
+  /** Returns a signal that aborts this long after the interruption. */
+  signalAfter(delayMs: number): AbortSignal {
+    const later = new AbortController();
+    this.signal.addEventListener('abort', () => setTimeout(() => later.abort(), delayMs).unref());
+    return later.signal;
+  }
+
   begin(): void {
     if (this.#isActive) return;
     this.#isActive = true;

@@ -103,8 +103,8 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/tools/import/replacement-client.ts',
-        find: '?? this.#deadlineMs, STAGING_LEASE_MS)',
-        replace: '?? this.#deadlineMs, 0)',
+        find: 'return persistentClient(this.#client, options);',
+        replace: 'return this.#client;',
       },
     ],
     unseenBySimulator: NO_COMMAND,

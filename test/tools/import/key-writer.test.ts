@@ -65,7 +65,7 @@ describe('a large key', () => {
   it('leaves nothing for long if the import dies', async () => {
     const local = new LocalImport();
     await local.write(largeList('k').slice(0, -1));
-    for (const ms of [1, 60_000]) local.redis.advance(ms);
+    for (const ms of [1, 90_000]) local.redis.advance(ms);
     expect(local.number('DBSIZE')).toBe(0);
   });
 

@@ -9,7 +9,7 @@
 import { assertRule } from '../../base/assert.js';
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { MAX_REDIS_COMMAND_BYTES } from '../../base/limits.js';
+import { LONG_COMMAND_TIMEOUT_MS, MAX_REDIS_COMMAND_BYTES } from '../../base/limits.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import {
   bytesIn,
@@ -30,7 +30,7 @@ export interface DraftOptions extends WriteMode {
   readonly run: (commands: readonly Arguments[]) => Promise<Answer>;
 }
 
-/** A draft outlives the timeout of a write by this much. */
+/** A draft outlives the retries of a write by this much. */
 const SPARE_MS = 30_000;
 const LOST = -1;
 const PUBLISH = `
@@ -106,11 +106,12 @@ export class KeyDraft {
   /** Returns the command that renews the TTL. Before a large transaction, it also runs it. */
   async #prepare(commands: readonly Arguments[]): Promise<Arguments> {
     const { name, timeoutMsOf, run } = this.#options;
-    const timeoutMs = timeoutMsOf(bytesIn(commands));
+    const timeoutMsFor = (bytes: number) => Math.max(timeoutMsOf(bytes), LONG_COMMAND_TIMEOUT_MS);
+    const timeoutMs = timeoutMsFor(bytesIn(commands));
     const renewal = ['PEXPIRE', name, String(Math.ceil(timeoutMs) + SPARE_MS)];
     if (!this.#exists) return renewal;
     renewal.push('XX');
-    if (timeoutMs > timeoutMsOf(0)) await run([renewal]);
+    if (timeoutMs > timeoutMsFor(0)) await run([renewal]);
     return renewal;
   }
 

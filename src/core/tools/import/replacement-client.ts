@@ -6,7 +6,6 @@ import * as z from 'zod/mini';
 import { assertRule } from '../../base/assert.js';
 import {
   DEFAULT_SNAPSHOT_TIMEOUT_MS,
-  STAGING_LEASE_MS,
   STAGING_RENEWAL_MS,
   STAGING_TAKEOVER_MS,
 } from '../../base/limits.js';
@@ -17,8 +16,7 @@ import { keptNoteOf, KINDS_NOTE, type Phase } from '../../logic/kv/redis/replace
 import type { HiddenCommand, Words } from '../../logic/redis-commands/batch/hidden-command.js';
 import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import { Client } from '../../runtime/client/client.js';
-import type { SendOptions } from '../../runtime/client/index.js';
+import { persistentClient, type Client, type SendOptions } from '../../runtime/client/index.js';
 import {
   accepted,
   clusterExchange,
@@ -80,18 +78,12 @@ export class ReplacementClient {
   }
 
   /**
-   * Returns a client whose requests are retried for at least as long as the lease of the staged keys
-   * lasts. A slow reply or an election then costs only time, and not the keys that are staged (G79).
+   * Returns a client that outlasts a slow reply or an election whatever the command's timeout is, because
+   * a failure would discard the staged keys (G79).
    */
   persistentClient(signal: AbortSignal): Client {
-    const { sender } = this.#client;
-    return new Client({
-      send: (request, options, settle) => {
-        const deadlineMs = Math.max(options.deadlineMs ?? this.#deadlineMs, STAGING_LEASE_MS);
-        sender.send(request, { ...options, deadlineMs, isPersistent: true, signal }, settle);
-      },
-      close: () => undefined,
-    });
+    const options = { deadlineMs: this.#deadlineMs, signal, hasAnswered: true };
+    return persistentClient(this.#client, options);
   }
 
   /** Returns the replacement that is in progress, if any. */
@@ -161,7 +153,8 @@ export class ReplacementClient {
     const keys = isNativeOnly ? 'native' : 'all';
     const deadlineMs = Math.max(this.#deadlineMs, DEFAULT_SNAPSHOT_TIMEOUT_MS);
     this.#stopRenewing();
-    const options = { deadlineMs, isPersistent: true };
+    // An interrupted command must learn the outcome too, so this replaces the client's signal.
+    const options = { deadlineMs, isPersistent: true, signal: new AbortController().signal };
     await this.#write(HIDDEN.exchange, [id, prefix, keys, ...databases], options);
   }
 
