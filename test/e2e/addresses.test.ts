@@ -107,6 +107,23 @@ describe.skipIf(lacksHosts())('nodes with --members', () => {
     await untilPage(both[0], 'http://[fd77::2]:16680/readyz', 'ok');
     expect(await both[1].ok('get', 'day')).toBe('monday');
   });
+
+  it('serve again after one returns at a new address, while its name has the old one', async () => {
+    hosts = await Hosts.create(['db1', 'db2']);
+    const both = [hosts.get('db1'), hosts.get('db2')] as const;
+    for (const [at, host] of both.entries()) await setAddress(host, `10.204.0.${at + 1}`);
+    await setNames(both[0], { db1: '10.204.0.1', db2: '10.204.0.2' });
+    const start = (host: Host, name: string) =>
+      run(host, '--members', 'db1,db2', '--advertise', name, '--http', '[::]:16680');
+    const [first, second] = [start(both[0], 'db1'), start(both[1], 'db2')];
+    await untilPage(both[0], 'http://10.204.0.2:16680/readyz', 'ok');
+
+    await second.stop();
+    await setAddress(both[1], '10.204.0.22');
+    start(both[1], 'db2');
+    await first.logged(/peer-not-at-its-name.*10\.204\.0\.22/);
+    await untilPage(both[0], 'http://10.204.0.22:16680/readyz', 'ok');
+  });
 });
 
 describe.skipIf(lacksHosts())('a cluster that was set up with invitations', () => {

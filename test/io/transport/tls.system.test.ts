@@ -446,6 +446,41 @@ describe('peers over TLS', () => {
     return { nodes, silence: () => cuts.splice(0).forEach((cut) => cut()) };
   }
 
+  /** The resolver reads this name as 127.0.0.2, where nothing listens, and asks no name server. */
+  const STALE_NAME = '127.2';
+
+  /** Node 2 connects from 127.0.0.1 to node 1, which knows it as `host` with the port of `portOf`. */
+  async function movedPeer(host: string, portOf?: TlsNode) {
+    const endpoints = new Map<number, TlsNode['endpoint']>();
+    const options = { scheduler, endpointOf: (pid: number) => endpoints.get(pid) };
+    const first = await world.node(1, keys.node1, { ...options, peers: [2] });
+    const second = await world.node(2, keys.node2, { ...options, peers: [1] });
+    endpoints.set(2, tcpEndpoint(host, (portOf ?? second).endpoint.port));
+    endpoints.set(1, first.endpoint);
+    await until(() => second.links.isUp(1), 'the moved node has connected');
+    return { first, second };
+  }
+
+  it('reach a peer at the source of its connection while its name is stale (N12)', async () => {
+    const { first, second } = await movedPeer(STALE_NAME);
+    await until(() => first.links.isUp(2), 'the link is up');
+    first.links.send(2, peerFrame(1, 2));
+    await until(() => second.frames.length === 1, 'the frame arrives');
+    expect(first.links.failedDial(2)).toBeUndefined();
+    await logged(first, 'peer-not-at-its-name');
+
+    first.links.reset(2);
+    await until(() => first.events.length >= 3 && first.links.isUp(2), 'it is up after a reset');
+  });
+
+  it('neither use nor blame another node at that source, as behind NAT', async () => {
+    const other = await world.node(3, keys.stranger, { scheduler });
+    const { first } = await movedPeer(STALE_NAME, other);
+    await logged(other, '127.0.0.1');
+    expect(first.links.isUp(2)).toBe(false);
+    expect(first.links.failedDial(2)).toMatchObject({ resolved: '127.0.0.2', isUntrusted: false });
+  });
+
   it('exchange large frames in order, and measure their round trip', async () => {
     const [first, second] = (await linkedPair(60_000)).nodes;
     for (const sizeBytes of [3_000_000, 10, 70_000])

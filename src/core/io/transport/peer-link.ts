@@ -12,6 +12,7 @@
  *     peer connects, outbound is not open   dial now, since the peer is known to be running
  *     peer connects a second time (N8)      close the older connection; onDown; then as above
  *     outbound TCP connection is silent     dial a replacement, and use the old one meanwhile (N17)
+ *     a name does not lead to the peer      also dial the address that it has connected from (N12)
  *     the replacement opens                 close the old connection; onDown; onUp
  *
  * While an injected fault cuts the link, nothing is dialled and a closed connection is not reported
@@ -20,6 +21,8 @@
  * Messages may be lost at any of these events. The protocol's `reconnected()` recovers from that
  * (N9).
  */
+
+import { isIP } from 'node:net';
 
 import { backoff } from '../../base/backoff.js';
 import {
@@ -42,9 +45,9 @@ import { FRAME_KIND, isRelayFrameKind, peekPeerSender } from '../../logic/wire/i
 import type { DialStatus } from '../../logic/wire/node-status.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
-import type { DialFailure } from './dial.js';
+import { DialBack } from './dial-back.js';
 import { formatEndpoint, type Endpoint } from '../../base/endpoint.js';
-import { dial } from './dial.js';
+import { dial, type DialFailure, type DialOptions } from './dial.js';
 import type { FrameSocket } from './frame-socket.js';
 import { LinkProbe, ProbeResponder } from './link-probe.js';
 import type { LogThrottle } from './log-throttle.js';
@@ -111,12 +114,15 @@ export class PeerLink {
   #inbound: FrameSocket | undefined;
   /** Cancels the dial that is to replace a silent outbound connection. */
   #cancelReplacement: (() => void) | undefined;
+  readonly #dialBack: DialBack;
   readonly #probeIntervalMs: number;
   #isReportedUp = false;
   /** A connection loss during a cut, which is reported when the cut ends. */
   #unreportedLoss: CloseReason | undefined;
   #isClosed = false;
   #failureCount = 0;
+  /** The IP address to which the peer's name has last led. */
+  #dialledIp: string | undefined;
   /** The last dial over TCP. Undefined once the peer has answered. */
   #failedDial: FailedDial | undefined;
   /** The last sign of an omnikv node at the other end, or else the creation of this link. */
@@ -127,6 +133,12 @@ export class PeerLink {
     this.#pid = options.hello.to;
     this.#probeIntervalMs = options.probeIntervalMs ?? DEFAULT_ELECTION_TICK_TIMEOUT * TICK_MS;
     this.#presentAtMs = options.clock.nowMs();
+    const { scheduler, random } = options;
+    this.#dialBack = new DialBack({
+      scheduler,
+      random,
+      dial: (ip, onFailed) => this.#dialSource(ip, onFailed),
+    });
   }
 
   get isUp(): boolean {
@@ -214,8 +226,8 @@ export class PeerLink {
     this.#inbound?.close(reason);
   }
 
-  /** Adopts an inbound connection whose handshake is complete. */
-  accept(socket: FrameSocket): void {
+  /** Adopts an inbound connection whose handshake is complete. `ip` is its source over TCP. */
+  accept(socket: FrameSocket, ip?: string): void {
     if (this.#isClosed || this.#options.isBlocked()) {
       socket.close({ kind: 'closedHere' });
       return;
@@ -223,6 +235,7 @@ export class PeerLink {
     this.#notePresence();
     const older = this.#inbound;
     this.#inbound = socket;
+    this.#dialBack.setSource(ip);
     if (older !== undefined) {
       this.#inboundClosed({ kind: 'replaced' });
       older.close({ kind: 'replaced' });
@@ -247,9 +260,13 @@ export class PeerLink {
       onClose: (reason) => {
         if (this.#inbound !== socket) return;
         this.#inbound = undefined;
+        this.#dialBack.setSource(undefined);
         this.#inboundClosed(reason);
       },
     });
+    // A dial to the peer's old address may be under way, and take seconds to fail.
+    if (this.#outbound.kind === 'dialling' || this.#cancelReplacement !== undefined)
+      this.#dialBack.start();
     if (this.#outbound.kind === 'open') this.#reportUp();
     else this.connect();
   }
@@ -262,13 +279,11 @@ export class PeerLink {
   /** Closes the link for good, without calling `onDown`. */
   close(): void {
     this.#isClosed = true;
-    if (this.#outbound.kind === 'waiting') this.#outbound.timer.cancel();
-    if (this.#outbound.kind === 'dialling') this.#outbound.cancel();
+    this.#stopDialling();
     if (this.#outbound.kind === 'open') {
       this.#outbound.probe?.stop();
       this.#outbound.socket.close({ kind: 'closedHere' });
     }
-    this.#stopReplacing();
     this.#inbound?.close({ kind: 'closedHere' });
     this.#outbound = { kind: 'idle' };
     this.#inbound = undefined;
@@ -305,9 +320,7 @@ export class PeerLink {
   #dial(): (() => void) | undefined {
     const endpoint = this.#options.endpoint();
     if (endpoint === undefined) return undefined;
-    const { membership, scheduler, lowestVersion } = this.#options;
-    const hello = { ...this.#options.hello, lowestVersion: lowestVersion() };
-    const credentials = this.#options.credentials?.();
+    this.#dialBack.start();
     const address = formatEndpoint(endpoint);
     let resolved: string | undefined;
     let isAnswered: true | undefined;
@@ -323,6 +336,7 @@ export class PeerLink {
     if (isFirst) note('no answer yet');
     const onAddress = (ip: string): void => {
       if (endpoint.kind === 'tcp' && ip !== endpoint.host) resolved = ip;
+      this.#dialledIp = ip;
       if (isFirst) note('no answer yet');
     };
     const onCertificate = (): void => {
@@ -330,7 +344,7 @@ export class PeerLink {
       this.#notePresence();
     };
     return dial(
-      { endpoint, credentials, hello, membership, scheduler, onAddress, onCertificate },
+      { ...this.#dialOptions(endpoint), onAddress, onCertificate },
       {
         onOpen: (socket, { version }) => this.#opened(socket, version, endpoint),
         onFailed: (failure) => {
@@ -342,8 +356,33 @@ export class PeerLink {
     );
   }
 
+  /** An IP address that the peer advertises is never stale, so only a name is bypassed. */
+  #dialSource(ip: string, onFailed: () => void): (() => void) | undefined {
+    const named = this.#options.endpoint();
+    if (named?.kind !== 'tcp' || isIP(named.host) !== 0 || isIP(ip) === 0) return undefined;
+    if (ip === this.#dialledIp || this.#options.isBlocked()) return undefined;
+    const endpoint = { ...named, host: ip };
+    return dial(this.#dialOptions(endpoint), {
+      onOpen: (socket, { version }) => {
+        this.#dialBack.succeeded();
+        this.#stopDialling();
+        const fields = { peer: this.#pid, address: formatEndpoint(named), foundAt: ip };
+        this.#options.log.warn(`name ${this.#pid}`, 'peer-not-at-its-name', fields);
+        this.#opened(socket, version, endpoint);
+      },
+      onFailed,
+    });
+  }
+
+  #dialOptions(endpoint: Endpoint): DialOptions {
+    const { membership, scheduler, lowestVersion } = this.#options;
+    const hello = { ...this.#options.hello, lowestVersion: lowestVersion() };
+    return { endpoint, credentials: this.#options.credentials?.(), hello, membership, scheduler };
+  }
+
   #opened(socket: FrameSocket, version: number, endpoint: Endpoint): void {
     this.#cancelReplacement = undefined;
+    this.#dialBack.stop();
     this.#failedDial = undefined;
     const older = this.#outbound;
     if (older.kind === 'open') {
@@ -404,6 +443,15 @@ export class PeerLink {
   #stopReplacing(): void {
     this.#cancelReplacement?.();
     this.#cancelReplacement = undefined;
+    this.#dialBack.stop();
+  }
+
+  /** Cancels every dial and back-off. An open connection stays. */
+  #stopDialling(): void {
+    this.#stopReplacing();
+    if (this.#outbound.kind === 'waiting') this.#outbound.timer.cancel();
+    if (this.#outbound.kind === 'dialling') this.#outbound.cancel();
+    if (this.#outbound.kind !== 'open') this.#outbound = { kind: 'idle' };
   }
 
   #outboundClosed(socket: FrameSocket, reason: CloseReason): void {

@@ -213,10 +213,10 @@ export class PeerLinks {
     this.#links.get(from)?.rejectFrame(reason);
   }
 
-  /** Called by `SocketServer` when a peer has completed its handshake. */
-  acceptInbound(from: Pid, socket: FrameSocket): void {
+  /** Called by `SocketServer` when a peer has completed its handshake. `ip` is its address over TCP. */
+  acceptInbound(from: Pid, socket: FrameSocket, ip?: string): void {
     if (this.#isClosed) socket.close({ kind: 'closedHere' });
-    else this.#linkWith(from).accept(socket);
+    else this.#linkWith(from).accept(socket, ip);
   }
 
   /** Closes all links. No handler is called afterwards. */

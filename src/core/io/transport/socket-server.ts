@@ -312,7 +312,7 @@ export class SocketServer {
   }
 
   #acceptHello(socket: FrameSocket, hello: Hello, handshake: ClientHandshake): void {
-    const { version, caller } = handshake;
+    const { version, caller, address } = handshake;
     this.#callers.set(socket, caller);
     const { links, pid, clusterId } = this.#options;
     const membership = hello.role === 'peer' ? this.#options.membership : undefined;
@@ -321,7 +321,8 @@ export class SocketServer {
     socket.send(encodeHelloReply({ kind: 'accepted', ...said }));
     // Flush now, so that no message triggered by this connection overtakes the reply.
     socket.flush();
-    if (hello.role === 'peer') links.acceptInbound(hello.from, socket);
+    if (hello.role === 'peer')
+      links.acceptInbound(hello.from, socket, caller.isLocal ? undefined : address);
     else this.#acceptClient(socket, handshake);
   }
 
