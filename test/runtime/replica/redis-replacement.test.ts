@@ -107,6 +107,8 @@ describe('G50: the staging area', () => {
 
 describe('G51: a full store', () => {
   it.each([
+    ['stages keys although a cache fills the memory', scenarios.stagesInAFullMemory],
+    ['leaves clients a margin when staging uses up a cache', scenarios.leavesAMarginOfTheCache],
     ['evicts from a cache for the result, also under a new leader', scenarios.evictsForItsResult],
     ['counts only the keys that a policy can evict', scenarios.countsOnlyWhatCanBeEvicted],
     ['counts neither a replaced nor a staged key as evictable', scenarios.countsNoReplacedKeyTwice],

@@ -112,6 +112,57 @@ function besideCache(policy: 'allkeys-lru' | 'volatile-lru', pageCount: number):
   return world;
 }
 
+const MEMORY_BYTES = 2 ** 20;
+
+/** A cache in database 1 has filled the memory, beside a queue in database 0. */
+function fullMemory(): ReplacingWorld {
+  const world = new ReplacingWorld();
+  world.run(0, 'RPUSH jobs new');
+  world.setPolicy('allkeys-lru', 1);
+  const totalBytes = world.leader.stateMachine.memoryUse.totalBytes + MEMORY_BYTES;
+  world.limitMemory({ heapBytes: Infinity, totalBytes });
+  for (const at of range(150)) world.run(1, `SET page${at} ${PAGE.repeat(10)}`);
+  assert(world.evictedCount > 0);
+  world.begin();
+  return world;
+}
+
+export function stagesInAFullMemory(): void {
+  const world = fullMemory();
+  const { stateMachine } = world.leader;
+  const [usedBytes, pageCount] = [stateMachine.memoryUse.totalBytes, world.sizeOf(1)];
+  const stage = [HIDDEN.stage.name, 'one'];
+  for (const at of range(10)) {
+    // The cache must not take the memory that the same round has freed for the staged keys.
+    const units = range(4, 4 * at).flatMap((page) => [
+      unitOf([stage, ['SET', `job${page}`, PAGE.repeat(10)]], { isTransaction: true }),
+      unitOf([['SET', `later${page}`, PAGE.repeat(10)]], { db: 1 }),
+    ]);
+    while (units.length > 0) {
+      const replies = repliesOf(world.write(...units));
+      for (const reply of replies) assert.match(reply, /OK$/);
+      units.splice(0, replies.length);
+      const excessBytes = stateMachine.memoryUse.totalBytes - usedBytes;
+      assert(excessBytes < 20 * PAGE.length, `the memory has grown by ${excessBytes} bytes`);
+    }
+  }
+  assert(world.sizeOf(1) > pageCount - 50, 'more is evicted than is staged');
+  assert.deepEqual(world.run(0, 'LLEN jobs', exchangeOf('', 'all 0')), [':1', '+OK']);
+  assert.equal(world.sizeOf(0), 40);
+}
+
+export function leavesAMarginOfTheCache(): void {
+  const world = fullMemory();
+  const stage = (at: number, pageCount: number) =>
+    world.stage(0, `SET job${at} ${PAGE.repeat(pageCount)}`);
+  for (const at of range(8)) assert.match(stage(at, 110), /OK$/);
+  const { evictedCount } = world;
+  // This key would fit if the whole cache went.
+  assert.match(stage(8, 130), /^MISCONF/);
+  assert.equal(world.evictedCount, evictedCount);
+  assert.deepEqual(world.run(0, `RPUSH jobs ${PAGE.repeat(10)}`), [':2']);
+}
+
 export function evictsForItsResult(): void {
   const world = besideCache('allkeys-lru', 15);
   const quotaBytes = world.usedBytes;

@@ -6,7 +6,7 @@
  * happened.
  */
 
-import { advice, omnikv, type Advice } from '../../base/advice/index.js';
+import { omnikv, type Advice } from '../../base/advice/index.js';
 import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { Scheduler } from '../../io/platform/ports/index.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
@@ -71,10 +71,7 @@ export interface ReplaceOptions<Saved> extends SaveOptions<Saved> {
 }
 
 const REPEAT = 'Run the same command again.';
-const NO_SPACE_ADVICE = [
-  'Replace a smaller selection at a time, with --db N or --only PREFIX.',
-  advice`If a cache fills the memory, let it shrink first with a lower ${omnikv`quota SIZE`}.`,
-];
+const NO_SPACE_ADVICE = ['Replace a smaller selection at a time, with --db N or --only PREFIX.'];
 
 /** Returns the result of `save`. */
 export async function replaceKeys<Saved>(options: ReplaceOptions<Saved>): Promise<Saved> {

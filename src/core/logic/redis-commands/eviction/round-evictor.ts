@@ -24,6 +24,8 @@ export type Headroom = SpaceUse;
 /** Growth counts under every limit as it does under the quota. A victim frees what it really takes. */
 const LIMITS = ['sizeBytes', 'memoryBytes', 'heapBytes'] as const;
 type Limit = (typeof LIMITS)[number];
+/** The staging area of a replacement is outside the quota. */
+const STAGING_LIMITS = ['memoryBytes', 'heapBytes'] as const;
 
 /**
  * A write to a store that is already beyond a limit frees twice its growth and this much. The excess
@@ -40,6 +42,7 @@ export class RoundEvictor implements Evictor {
   readonly #policies: Policies;
   readonly #recency: Recency | undefined;
   readonly #headroom: Headroom;
+  /** What the round's victims take, less the memory of the keys that it has staged. */
   readonly evicted = { sizeBytes: 0, memoryBytes: 0, heapBytes: 0 };
   /** All victims that the overlay shows, including those of the round in flight (G57). */
   readonly #unapplied: Record<Limit, number>;
@@ -104,6 +107,31 @@ export class RoundEvictor implements Evictor {
     return true;
   }
 
+  evictForStaged(context: UnitContext, stagedBytes: number, marginBytes: number): boolean {
+    const { overlay } = context;
+    const sources = sourcesOf(overlay, this.#policies);
+    const writtenBytes = Math.max(0, overlay.growthBytes + this.#unapplied.sizeBytes);
+    const neededBytes = writtenBytes + overlay.stagedBytes + marginBytes;
+    if (neededBytes > this.#attainableFrom(sources, STAGING_LIMITS)) return false;
+    this.#countStaged(stagedBytes);
+    let fits = false;
+    try {
+      return (fits =
+        STAGING_LIMITS.every((limit) => overlay.growthBytes <= this.#freeUnder(limit)) ||
+        this.evictFor(context, stagedBytes, new Set()));
+    } finally {
+      if (!fits) this.#countStaged(-stagedBytes);
+    }
+  }
+
+  /** The overlay's growth lacks staged keys, so later writes would otherwise use their memory again. */
+  #countStaged(sizeBytes: number): void {
+    for (const limit of STAGING_LIMITS) {
+      this.evicted[limit] -= sizeBytes;
+      this.#unapplied[limit] -= sizeBytes;
+    }
+  }
+
   /** Sets space aside for a native write, and evicts for it if necessary. */
   reserve(context: UnitContext, growthBytes: number, keptKeys: ReadonlySet<ByteString>): boolean {
     this.#reservedBytes += growthBytes;
@@ -140,8 +168,8 @@ export class RoundEvictor implements Evictor {
     this.#evict(context, victims);
   }
 
-  #attainableFrom(sources: readonly Source[]): number {
-    return Math.min(...LIMITS.map((limit) => this.#headroom[limit] + sumOf(sources, limit)));
+  #attainableFrom(sources: readonly Source[], limits: readonly Limit[] = LIMITS): number {
+    return Math.min(...limits.map((limit) => this.#headroom[limit] + sumOf(sources, limit)));
   }
 
   /** The overlay's growth has each victim's size under the quota subtracted, which this corrects. */

@@ -15,6 +15,7 @@ export interface DraftMark {
   readonly loggedCount: number;
   readonly sizeBytes: number;
   readonly growthBytes: number;
+  readonly stagedBytes: number;
 }
 
 /** The effects of a round that precedes the draft in the log, and is not applied yet. */
@@ -71,6 +72,7 @@ export class Draft {
       loggedCount: this.#logged.length,
       sizeBytes,
       growthBytes: overlay.growthBytes,
+      stagedBytes: overlay.stagedBytes,
     };
   }
 

@@ -30,6 +30,17 @@ export interface Evictor {
   attainableBytes(overlay: RedisOverlay): number;
   /** Makes space for the last `growthBytes` of the round, or returns false and evicts nothing. */
   evictFor(context: UnitContext, growthBytes: number, keptKeys: ReadonlySet<ByteString>): boolean;
+  /**
+   * Makes space in memory for the last `stagedBytes` of the staging area. Returns false and evicts
+   * nothing unless `marginBytes` then remain for clients, either free or evictable.
+   */
+  evictForStaged(context: UnitContext, stagedBytes: number, marginBytes: number): boolean;
+}
+
+/** The limit for the staging area of a replacement, which the quota does not count. */
+interface StagingSpace extends Pick<FreeSpace, 'sizeBytes' | 'error'> {
+  /** The part of `sizeBytes` that is left to clients. */
+  readonly marginBytes: number;
 }
 
 /** How far the state may grow. `error` is the reply of a unit that does not fit. */
@@ -49,8 +60,7 @@ export interface FreeSpace {
   /** A snapshot will release memory, so a unit that does not fit waits instead of failing (G73). */
   readonly awaitsSnapshot?: boolean;
   readonly onRejected?: (() => void) | undefined;
-  /** The limit for the staging area of a replacement, which the quota does not count. */
-  readonly staging?: Pick<FreeSpace, 'sizeBytes' | 'error'> | undefined;
+  readonly staging?: StagingSpace | undefined;
 }
 
 /** A reply that is sent in parts belongs to a read, which has no effects. */
@@ -69,7 +79,7 @@ export function checkSpace(
   const { draft, state, freeSpace } = scope;
   if (freeSpace === undefined || draft.effects.length === mark.effectCount) return;
   if (belongsToReplacement(context.db.index)) {
-    checkStaging(draft, mark, freeSpace);
+    checkStaging(draft, mark, freeSpace, context);
     return;
   }
   const { isOnlyForDeletes, reserve, evictor, exhausted = [], isStrained = false } = freeSpace;
@@ -120,12 +130,21 @@ export function checkSpace(
   throw new DiscardError(freeSpace.error);
 }
 
-/** Staged keys neither evict nor use the reserve (G51). The renewal of their lease always fits. */
-function checkStaging({ effects, overlay }: Draft, mark: DraftMark, { staging }: FreeSpace): void {
-  const sizeBytes = Math.max(0, overlay.growthBytes) + overlay.stagedBytes;
-  if (staging === undefined || sizeBytes <= staging.sizeBytes) return;
-  if (effects.slice(mark.effectCount).some(({ kind }) => kind !== 'expire'))
-    throw new DiscardError(staging.error);
+/** Staged keys may evict, but never use the reserve (G51). The renewal of their lease always fits. */
+function checkStaging(
+  { effects, overlay }: Draft,
+  mark: DraftMark,
+  { staging, evictor, awaitsSnapshot }: FreeSpace,
+  context: UnitContext,
+): void {
+  if (staging === undefined) return;
+  if (effects.slice(mark.effectCount).every(({ kind }) => kind === 'expire')) return;
+  const { sizeBytes, marginBytes } = staging;
+  const fits =
+    evictor?.evictForStaged(context, overlay.stagedBytes - mark.stagedBytes, marginBytes) ??
+    Math.max(0, overlay.growthBytes) + overlay.stagedBytes + marginBytes <= sizeBytes;
+  if (fits) return;
+  throw awaitsSnapshot === true ? new Postponed('needsMemory') : new DiscardError(staging.error);
 }
 
 /** The checks examine each field of a hash, also if one edit puts several. */

@@ -237,7 +237,8 @@ export class Eviction {
     }
     // The bound must still hold when the space that the earlier round frees has become visible (G57).
     const growthBytes = draft.overlay.growthBytes - Math.min(0, draft.earlierGrowthBytes);
-    this.#unappliedBytes = Math.max(0, growthBytes) + evictor.reservedBytes;
+    const takenBytes = evictor.reservedBytes + draft.overlay.stagedBytes;
+    this.#unappliedBytes = Math.max(0, growthBytes) + takenBytes;
     return draft.effects.length > mark.effectCount ? draft.encodedSince(mark) : undefined;
   }
 

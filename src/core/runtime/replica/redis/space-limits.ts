@@ -118,7 +118,9 @@ export class SpaceLimits {
     this.#wasFull = sizeBytes <= 0;
     const reserve = this.#reserve(memory);
     const exhausted = memory?.exhausted;
-    const staging = isOnlyForDeletes ? { sizeBytes, error } : this.#stagingSpace(memory);
+    const staging = isOnlyForDeletes
+      ? { sizeBytes, marginBytes: 0, error }
+      : this.#stagingSpace(memory);
     const space = { sizeBytes, isOnlyForDeletes, error, reserve, staging, exhausted, isStrained };
     // Evicting a key frees no disk space until the next snapshot.
     if (isOnlyForDeletes) return space;
@@ -126,12 +128,12 @@ export class SpaceLimits {
     return { ...space, onRejected, awaitsSnapshot, evictor: isStrained ? undefined : evictor };
   }
 
-  /** Staging stops short of the guard, so that it makes no client's write fail or evict (G51). */
+  /** Staging stops short of the guard, so that it makes no client's write fail (G51). */
   #stagingSpace(memory: MemoryHeadroom | undefined): FreeSpace['staging'] {
     if (memory === undefined) return undefined;
     const shareBytes = STAGING_MARGIN_SHARE * memory.budgetBytes;
     const marginBytes = Math.min(shareBytes, MAX_RESERVE_BYTES);
-    return { sizeBytes: memory.freeBytes - marginBytes, error: NO_MEMORY_FOR_STAGING };
+    return { sizeBytes: memory.freeBytes, marginBytes, error: NO_MEMORY_FOR_STAGING };
   }
 
   #reserve(memory: MemoryHeadroom | undefined): WorkerReserve {
