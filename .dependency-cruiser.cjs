@@ -58,7 +58,7 @@ const MODULES = {
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'redis-commands/batch', 'redis-commands/commands/feature-level', 'platform', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['execa', 'proper-lockfile', 'zod'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
   files:     { imports: ['platform'], node: ANY },
-  'object-store': { imports: ['files', 'platform'], node: ANY, packages: ['@aws-sdk/client-s3', '@aws-sdk/credential-provider-node', 'age-encryption', 'agent-base', 'http-proxy-agent', 'https-proxy-agent'] },
+  'object-store': { imports: ['files', 'platform'], node: ANY, packages: ['@aws-sdk/client-s3', '@aws-sdk/credential-provider-node', '@smithy/core', 'age-encryption', 'agent-base', 'debug', 'http-proxy-agent', 'https-proxy-agent'] },
   'redis-transfer': { imports: ['client/(client|large-batches)', 'redis-commands/batch', 'redis-commands/execution/redis-overlay', 'redis-commands/model/cluster-slots', 'files', 'kv/model', 'kv/redis', 'rdb'], types: ['client', 'redis-commands'], node: ['net', 'timers', 'tls'] },
   survey:    { imports: ['redis-commands/batch', 'redis-transfer'] },
   formats:   { imports: ['files', 'kv/model', 'kv/redis/(libraries|native-keys)', 'rdb', 'redis-transfer/(key-piece|piece-edits)'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },

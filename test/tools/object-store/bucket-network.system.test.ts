@@ -5,6 +5,7 @@ import { createServer, request as send, type IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import debug from 'debug';
 import { execaSync } from 'execa';
 import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
 
@@ -84,6 +85,22 @@ it('AWS_CA_BUNDLE is trusted, and a file without a certificate is named', async 
   writeFileSync(join(root, 'empty'), '');
   vi.stubEnv('AWS_CA_BUNDLE', join(root, 'empty'));
   await expect(storeAndRead()).rejects.toThrow('cannot use AWS_CA_BUNDLE');
+});
+
+it.each([undefined, TLS])('DEBUG=* prints no password of a proxy (%#)', async (tls) => {
+  await useBucket(tls);
+  await useProxy();
+  const before = debug.disable();
+  let printed = '';
+  const spy = vi
+    .spyOn(process.stderr, 'write')
+    .mockImplementation((text) => Boolean((printed += String(text))));
+  debug.enable('*');
+  await storeAndRead().finally(() => {
+    debug.enable(before);
+    spy.mockRestore();
+  });
+  expect(printed).not.toMatch(/hush|authorization/i);
 });
 
 it.each([

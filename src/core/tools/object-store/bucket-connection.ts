@@ -3,7 +3,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { S3Client } from '@aws-sdk/client-s3';
-import { defaultProvider } from '@aws-sdk/credential-provider-node';
 
 import { backoff } from '../../base/backoff.js';
 import { nodeRandom } from '../../io/platform/node/node-random.js';
@@ -16,6 +15,7 @@ import {
   type Attempt,
   type BucketSettings,
 } from './bucket-failures.js';
+import { credentialsProvider, secretsOf } from './bucket-credentials.js';
 import { networkOptions } from './bucket-network.js';
 import { proxyFor } from './proxy-choice.js';
 
@@ -85,8 +85,7 @@ export class Connection {
         requestHandler,
         // The agent for plain requests through a proxy would send such a request's head twice.
         ...(requestHandler.httpAgent && { expectContinueHeader: false }),
-        // By default a process reads the credentials file only once.
-        credentials: defaultProvider({ ignoreCache: true, clientConfig: { requestHandler } }),
+        credentials: credentialsProvider(requestHandler),
       });
     return new Connection(newClient, { bucket, region, endpoint, proxy }, options);
   }
@@ -154,11 +153,6 @@ export class Connection {
 
 async function keysOf(client: S3Client) {
   return await client.config.credentials().catch(() => undefined);
-}
-
-/** A server may quote the request. The key's id counts too, because users swap it with the secret. */
-function secretsOf(keys: Awaited<ReturnType<typeof keysOf>>): (string | undefined)[] {
-  return [keys?.sessionToken, keys?.secretAccessKey, keys?.accessKeyId];
 }
 
 /** The origin of a URL has no password, so messages can show it. */

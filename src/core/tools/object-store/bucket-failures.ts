@@ -27,6 +27,8 @@ export interface Attempt {
 interface ClientError extends Error {
   readonly code?: string;
   readonly Region?: string;
+  /** See `credentialsProvider`. */
+  readonly processFailure?: string;
   readonly $metadata?: { readonly httpStatusCode?: number; readonly clockSkewCorrected?: boolean };
   readonly $response?: { readonly headers?: Readonly<Record<string, string>> };
 }
@@ -69,9 +71,8 @@ export function isTransient(error: unknown): boolean {
 export function explain(thrown: unknown, attempt: Attempt, settings: BucketSettings): StoreError {
   const { what, secrets } = attempt;
   const error = thrown as ClientError;
-  let detail = [error.code ?? error.name, error.message.split('\n')[0]].filter(Boolean).join(': ');
-  for (const secret of secrets) if (secret) detail = detail.replaceAll(secret, '***');
-  detail = detail.slice(0, MAX_DETAIL_LENGTH);
+  const said = [error.code ?? error.name, error.message.split('\n')[0]].filter(Boolean).join(': ');
+  const detail = withoutSecrets(said, secrets).slice(0, MAX_DETAIL_LENGTH);
   const [failure, reason, advice] =
     diagnoseAccess(error, detail, attempt) ?? diagnose(error, detail, settings);
   return new StoreError(failure, printable(`${what}: ${reason}`), {
@@ -79,8 +80,14 @@ export function explain(thrown: unknown, attempt: Attempt, settings: BucketSetti
   });
 }
 
+export function withoutSecrets(text: string, secrets: Attempt['secrets']): string {
+  let rest = text;
+  for (const secret of secrets) if (secret) rest = rest.replaceAll(secret, '***');
+  return rest;
+}
+
 function diagnoseAccess(
-  { name }: ClientError,
+  { name, processFailure }: ClientError,
   detail: string,
   { deniedHint, hasProvenVariables }: Attempt,
 ): Diagnosis | undefined {
@@ -90,7 +97,10 @@ function diagnoseAccess(
   }
   switch (name) {
     case 'CredentialsProviderError':
-      // The client's message can quote the output of a profile's credential_process.
+      if (processFailure !== undefined) {
+        const advice = 'Run that program in a terminal to see what it prints or waits for.';
+        return ['rejected', `no usable AWS credentials were found: ${processFailure}`, advice];
+      }
       return ['rejected', 'no usable AWS credentials were found', `Set ${KEYS}, or attach a role.`];
     case 'InvalidAccessKeyId':
       return ['rejected', 'the access key is unknown', `Check AWS_ENDPOINT_URL, and ${KEYS}.`];

@@ -15,6 +15,7 @@ import type { Duplex } from 'node:stream';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 
 import { Agent, type AgentConnectOpts } from 'agent-base';
+import debug from 'debug';
 import { HttpProxyAgent } from 'http-proxy-agent';
 import { HttpsProxyAgent } from 'https-proxy-agent';
 
@@ -37,6 +38,7 @@ export function networkOptions(): typeof TIMEOUTS & {
 } {
   const trust = readTrust(process.env.AWS_CA_BUNDLE);
   if (hasProxy(process.env)) {
+    silenceProxyAgents();
     const [httpAgent, httpsAgent] = [
       new RoutingAgent('http', trust),
       new RoutingAgent('https', trust),
@@ -46,6 +48,12 @@ export function networkOptions(): typeof TIMEOUTS & {
   if (trust.ca === undefined) return TIMEOUTS;
   // If the client got only the agent's options, it would drop them for large uploads.
   return { ...TIMEOUTS, httpsAgent: new HttpsAgent({ keepAlive: true, ...trust }) };
+}
+
+/** With `DEBUG=*`, the agents would print the proxy's password, and requests with their session token. */
+function silenceProxyAgents(): void {
+  const names = ['http-proxy-agent', 'https-proxy-agent'].filter((name) => debug.enabled(name));
+  if (names.length > 0) debug.enable([debug.disable(), ...names.map((name) => `-${name}`)].join());
 }
 
 /** As in AWS's command line, the file replaces the usual authorities. */

@@ -6,6 +6,7 @@
  * - `omnikv lock` and its helper shells must pass on exactly the signals that they receive. execa
  *   adds exit handlers and a delayed SIGKILL, and would have to load while the lock is held.
  * - A node starts its gateway, `systemd-notify` and `ps`, and would keep execa in its memory.
+ * - A profile's `credential_process` must run as it does with the `exec` of AWS's client.
  */
 
 export { execFile, spawn, spawnSync } from 'node:child_process';
