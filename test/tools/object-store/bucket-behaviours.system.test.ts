@@ -224,3 +224,14 @@ it.each(Object.entries(BEHAVIOURS))('a bucket %s', async (_, [behaviour, check])
   useS3Endpoint(await bucket.start());
   await check(bucket);
 });
+
+it('points to an endpoint that names the bucket, and stores nothing under the wrong name', async () => {
+  const bucket = new MockBucket({});
+  useS3Endpoint(`${await bucket.start()}/acme`);
+  const written = writeFileAt('s3://acme/monday', chunksOf(noise(5)), { isBinary: true });
+  await expect(written).rejects.toThrow(/the endpoint http\S+ probably names a bucket/);
+  await expect(openCatalog(ARCHIVE, undefined)).rejects.toThrow('probably names a bucket');
+  const read = readAll((await openStore('s3://acme')).get('monday'));
+  await expect(read).rejects.toThrow('no such object; the endpoint also has the name acme');
+  expect(bucket.objects.size).toBe(0);
+});

@@ -34,7 +34,7 @@ const MAX_DELAY_MS = 5_000;
 /** New credentials of a role cost a request, and seldom end a rejection. */
 const ROLE_RENEWAL_MS = 60_000;
 
-export interface Call extends Pick<Attempt, 'what' | 'deniedHint'> {
+export interface Call extends Pick<Attempt, 'what' | 'deniedHint' | 'isListing'> {
   readonly signal: AbortSignal | undefined;
 }
 
@@ -64,7 +64,9 @@ export class Connection {
     // The notice concerns later versions of the client, which a user of omnikv cannot choose.
     process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
     const { config } = new S3Client();
-    const endpoint = originOf(await config.serviceConfiguredEndpoint?.());
+    const url = urlOf(await config.serviceConfiguredEndpoint?.());
+    // The origin has no password, so messages can show it.
+    const endpoint = url?.origin;
     const configuredRegion =
       [process.env.AWS_REGION, process.env.AWS_DEFAULT_REGION].find(Boolean) ??
       (await config.region().catch(() => undefined));
@@ -87,7 +89,9 @@ export class Connection {
         ...(requestHandler.httpAgent && { expectContinueHeader: false }),
         credentials: credentialsProvider(requestHandler),
       });
-    return new Connection(newClient, { bucket, region, endpoint, proxy }, options);
+    const isBucketInEndpoint = url !== undefined && namesBucket(url, bucket);
+    const settings = { bucket, region, endpoint, isBucketInEndpoint, proxy };
+    return new Connection(newClient, settings, options);
   }
 
   /** Repeats `request` while its failure may pass. Throws a `StoreError`, or the signal's reason. */
@@ -155,10 +159,14 @@ async function keysOf(client: S3Client) {
   return await client.config.credentials().catch(() => undefined);
 }
 
-/** The origin of a URL has no password, so messages can show it. */
-function originOf(endpoint: string | undefined): string | undefined {
+/** A server's host can have the name of a bucket by chance, so this only explains a failure. */
+function namesBucket({ hostname, pathname }: URL, bucket: string): boolean {
+  return `${hostname}.`.startsWith(`${bucket}.`) || pathname.split('/').includes(bucket);
+}
+
+function urlOf(endpoint: string | undefined): URL | undefined {
   if (endpoint === undefined) return undefined;
-  if (/^https?:\/\//i.test(endpoint) && URL.canParse(endpoint)) return new URL(endpoint).origin;
+  if (/^https?:\/\//i.test(endpoint) && URL.canParse(endpoint)) return new URL(endpoint);
   throw new StoreError('rejected', 'the S3 endpoint is not an http:// or https:// URL', {
     suggestions: ['Set AWS_ENDPOINT_URL to a URL such as https://s3.example.com'],
   });

@@ -9,6 +9,8 @@ export interface BucketSettings {
   readonly region: string;
   /** Undefined for AWS itself. */
   readonly endpoint: string | undefined;
+  /** Providers show such URLs, but the client adds the bucket to the URL a second time. */
+  readonly isBucketInEndpoint: boolean;
   /** The origin of the proxy through which the server is reached. */
   readonly proxy: string | undefined;
 }
@@ -19,6 +21,7 @@ export interface Attempt {
   readonly what: string;
   /** A likely cause of AccessDenied. It is part of the message, because an archiver logs no advice. */
   readonly deniedHint?: string;
+  readonly isListing?: boolean;
   readonly secrets: readonly (string | undefined)[];
   /** Whether the credentials come from variables, and have worked before. */
   readonly hasProvenVariables: boolean;
@@ -41,7 +44,11 @@ const TRANSIENT =
 const NETWORK = /^E(?:CONN|HOST|NET|PIPE|TIMEDOUT|NOTFOUND|AI_AGAIN|ADDR|RR_STREAM_PREMATURE)/;
 /** Providers differ in how they reject a key whose time is over. */
 const ENDED_KEY = /^(?:ExpiredToken|TokenRefreshRequired|InvalidToken|InvalidAccessKeyId)/;
+/** What a request gets if its path or its host names the bucket twice. */
+const WRONG_PLACE = /NoSuchKey|NoSuchBucket|ENOTFOUND|ERR_TLS_CERT_ALTNAME_INVALID/;
+const PROVIDER_HOST = /(?:^|\.)s3[.-].*\.[a-z]+$|\.r2\.cloudflarestorage\.com$/;
 const KEYS = 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE';
+const OMIT_BUCKET = "Set AWS_ENDPOINT_URL to the provider's URL without the bucket's name.";
 const MAX_DETAIL_LENGTH = 300;
 
 /** Undefined if no server answered. */
@@ -74,7 +81,9 @@ export function explain(thrown: unknown, attempt: Attempt, settings: BucketSetti
   const said = [error.code ?? error.name, error.message.split('\n')[0]].filter(Boolean).join(': ');
   const detail = withoutSecrets(said, secrets).slice(0, MAX_DETAIL_LENGTH);
   const [failure, reason, advice] =
-    diagnoseAccess(error, detail, attempt) ?? diagnose(error, detail, settings);
+    diagnoseAccess(error, detail, attempt) ??
+    diagnoseAddress(error, attempt, settings) ??
+    withEndpointHint(error, diagnose(error, detail, settings), settings);
   return new StoreError(failure, printable(`${what}: ${reason}`), {
     suggestions: [printable(advice)],
   });
@@ -128,6 +137,36 @@ function diagnoseAccess(
     default:
       return undefined;
   }
+}
+
+/** Recognises a bucket and an endpoint that the user has not separated as the client expects. */
+function diagnoseAddress(
+  { name }: ClientError,
+  { isListing }: Attempt,
+  { bucket, endpoint }: BucketSettings,
+): Diagnosis | undefined {
+  if (name === 'NoSuchKey' && isListing === true) {
+    // After `rejected`, a backup would go on without the listing, and be stored under a wrong name.
+    const reason = `the server reads the listing as a request for an object, so the endpoint ${endpoint ?? 'of AWS'} probably names a bucket in its host or path`;
+    return ['missing', reason, OMIT_BUCKET];
+  }
+  if (name === 'NoSuchBucket' && PROVIDER_HOST.test(bucket)) {
+    const reason = `the bucket ${bucket} does not exist, and its name looks like that of a server`;
+    return ['rejected', reason, 'Write s3://BUCKET/PATH, and name the server in AWS_ENDPOINT_URL.'];
+  }
+  return undefined;
+}
+
+/** The hint is part of the message, because an archiver logs no advice. */
+function withEndpointHint(
+  { name, code = '' }: ClientError,
+  diagnosis: Diagnosis,
+  { bucket, isBucketInEndpoint }: BucketSettings,
+): Diagnosis {
+  if (!isBucketInEndpoint || !WRONG_PLACE.test(`${name} ${code}`)) return diagnosis;
+  const [failure, reason, advice] = diagnosis;
+  const hint = `the endpoint also has the name ${bucket}, so the request may name the bucket twice`;
+  return [failure, `${reason}; ${hint}`, `${OMIT_BUCKET} ${advice}`];
 }
 
 function diagnose(error: ClientError, detail: string, settings: BucketSettings): Diagnosis {

@@ -105,7 +105,7 @@ export class BucketStore implements ObjectStore {
   }
 
   async scan(visit: (object: StoredObject) => void, { from = '', signal }: ScanOptions = {}) {
-    const call = { what: `listing ${this.location}`, signal };
+    const call = { what: `listing ${this.location}`, signal, isListing: true };
     const after = from.length > 1 ? this.#prefix + from.slice(0, -1) : undefined;
     for await (const page of this.#lister.pages(call, after)) {
       for (const { Key: key, Size: sizeBytes, StorageClass: storageClass } of page) {
