@@ -456,6 +456,11 @@ export const INTERNAL_LIMITS: Readonly<Record<string, Table>> = {
       `${limits.AUDIT_BURST_LINES.toLocaleString('en-US')}, then one every ${limits.AUDIT_INTERVAL_MS / 1_000} s`,
       'Further lines are counted in `heldBack`',
     ],
+    [
+      'Login that a command claims in the audit log',
+      `${limits.MAX_CLAIMED_LOGIN_BYTES} bytes`,
+      'The name is cut off',
+    ],
     ['Diagnostic log of a node', `${size(limits.MAX_NODE_LOG_BYTES)}`, 'The file is rotated'],
     [
       'Requests in flight on one connection',

@@ -1,5 +1,7 @@
 /** Commands take the names of hosts, on three directories with their own loopback addresses. */
 
+import { readFileSync } from 'node:fs';
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
@@ -61,5 +63,18 @@ it('a removal names its host, and says which dead node it waits for', async () =
     `waiting, because the change would leave no quorum: node 3 (${THREE}) is unreachable`,
   );
   expect(needed.status).toBe(124);
-  expect(await db1.ok('member', 'remove', THREE)).toContain(`node 3 (${THREE}) is out`);
+  const removal = await db1.run(['member', 'remove', THREE], { environment: { SUDO_USER: 'ada' } });
+  expect(removal.stdout).toContain(`node 3 (${THREE}) is out`);
+});
+
+it('the audit log says who has removed which host, and that the other removal did not happen', () => {
+  const lines = [db1.path('logs', 'node1.log'), db2.path('logs', 'node2.log')]
+    .flatMap((path) => readFileSync(path, 'utf8').trim().split('\n'))
+    .map((line) => JSON.parse(line) as { action?: string; outcome?: string; details?: object });
+  const changes = (outcome: string) =>
+    lines.filter((line) => line.action === 'reconfigure' && line.outcome === outcome);
+  const details = { removed: [3], removedAddresses: [`${THREE}:${port}`] };
+  expect(changes('done')).toMatchObject([{ claimedLogin: 'ada', details }]);
+  expect(changes('rejected')[0]).toMatchObject({ details: { removed: [2] } });
+  expect(lines.findLast(({ action }) => action === 'membersChanged')).toMatchObject({ details });
 });

@@ -29,6 +29,7 @@ import {
   decodeAnnouncement,
   encodeAnnouncement,
 } from '../../src/core/logic/wire/announcement-codec.js';
+import { decodeLoginClaim, encodeLoginClaim } from '../../src/core/logic/wire/login-claim-codec.js';
 import { decodeZoneNotice, encodeZoneNotice } from '../../src/core/logic/wire/zone-codec.js';
 import { announcement } from '../logic/wire/access-arbitraries.js';
 import * as arbitrary from '../logic/wire/arbitraries.js';
@@ -185,6 +186,17 @@ export function createCorpus(seed: number): readonly Sample[] {
         decode: (body) => decodeRelay(FRAME_KIND.busy, body),
         values: arbitrary.busyNotice,
         encode: inFrame(encodeRelay),
+      },
+      seed,
+    ),
+    ...samplesOf(
+      {
+        name: 'login claim',
+        frameKind: FRAME_KIND.loginClaim,
+        maxBodyBytes: MAX_CLIENT_FRAME_BYTES,
+        decode: decodeLoginClaim,
+        values: fc.constantFrom('alice', 'uid 1002', 'zoë@example.com'),
+        encode: inFrame(encodeLoginClaim),
       },
       seed,
     ),

@@ -8,6 +8,7 @@ import { string } from '@oclif/core/args';
 import { string as stringFlag } from '@oclif/core/flags';
 import { advice, omnikv, recoverNodes } from '../../core/base/advice/index.js';
 import {
+  addressBookOf,
   chooseCluster,
   gatewayDirectoryOf,
   isGatewayConfigured,
@@ -30,11 +31,15 @@ import {
 } from '../../core/management/admin/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { printableLine } from '../../core/base/text.js';
+import { loginName } from '../../core/io/platform/login-name.js';
 import { givenDirectory } from './arguments.js';
 import { COMMAND_PLACES } from '../../core/base/advice/command-places.js';
 import { withHostAdvice } from './unavailable-error.js';
 import { BaseCommand } from './base-command.js';
 import { describeTooFew } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+
+/** These commands act for their clients, and not for the person who has started them. */
+const SERVERS: readonly string[] = ['redis', 'run'];
 
 /** The flags that name a cluster, as oclif parses them. `dir` includes `OMNIKV_DIR`. */
 export interface DirectoryFlags {
@@ -78,6 +83,7 @@ export abstract class ClusterCommand extends BaseCommand {
     checkDirectoryFlag(flags);
     const cluster = reach(locateCluster(this.clusterName(flags)));
     this.#cluster = cluster;
+    if (!SERVERS.includes(this.commandName)) addressBookOf(cluster).claimedLogin = loginName();
     if (!isRemote(cluster)) this.output.findSupervised = () => supervisedAudienceOf(cluster);
     return cluster;
   }

@@ -1,6 +1,6 @@
 /** What a line of the audit log says. */
 
-/** Who has sent a request. Every field comes from the connection, and none from the request (N55). */
+/** Who has sent a request. The node establishes every field but `claimedLogin` itself (N55). */
 export interface Actor {
   /**
    * The role and the name in a certificate, such as `admin alice` or `node 2`. Callers without one are
@@ -11,6 +11,8 @@ export interface Actor {
   readonly user?: string | undefined;
   /** The IP address of the other end, or `local` for a Unix socket. */
   readonly address: string;
+  /** The person who runs the command, according to the client. */
+  readonly claimedLogin?: string | undefined;
 }
 
 type Scalar = string | number | boolean | null;

@@ -6,7 +6,10 @@ import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
 import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.js';
 import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
+import {
+  PROTOCOL_VERSIONS,
+  RECOVERY_VERSION,
+} from '../../../src/core/logic/wire/handshake-codec.js';
 import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 
 interface Shop {
@@ -221,7 +224,7 @@ export function snapshotsKeepFailures(): void {
 }
 
 export function upgradeStartsTheRecords(): void {
-  const cluster = shopCluster({ version: PROTOCOL_VERSIONS.highest - 1 });
+  const cluster = shopCluster({ version: RECOVERY_VERSION });
   const { world, leader, followers, older, peers, order, ordersOf } = cluster;
   assert.deepEqual([order('bad'), order('lamp')], [`node ${leader.pid} rejects bad`, 1]);
   peers.version = PROTOCOL_VERSIONS.highest;

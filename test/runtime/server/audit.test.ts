@@ -2,14 +2,16 @@
 
 import { setImmediate } from 'node:timers/promises';
 
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import {
   AUDIT_BURST_LINES,
+  AUDIT_FAILURE_INTERVAL_MS,
   AUDIT_INTERVAL_MS,
   AUDIT_REPEAT_INTERVAL_MS,
 } from '../../../src/core/base/limits.js';
-import { DONE } from '../../../src/core/io/platform/audit-log.js';
+import { AuditLog, DONE } from '../../../src/core/io/platform/audit-log.js';
 import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
 import { DECLARATIONS, type Operation } from '../../../src/core/logic/kv/operations/index.js';
 import type { OperationReply } from '../../../src/core/logic/kv/operations/replies.js';
@@ -19,6 +21,7 @@ import type {
 } from '../../../src/core/logic/wire/client-messages.js';
 import { auditOf } from '../../../src/core/logic/wire/requests.js';
 import { AuditLines } from '../../support/audit-lines.js';
+import { ManualScheduler } from '../../support/manual-scheduler.js';
 
 const ALICE = { role: 'admin', name: 'alice' } as const;
 const BY_ALICE = { event: 'audit', credential: 'admin alice', user: null, address: '10.0.0.7' };
@@ -136,7 +139,53 @@ it("N55: a caller's text stays short and on its line, and no certificate passes 
   expect((remote!.details as { name: string }).name).toMatch(/^[ -~]{250,300}$/);
 });
 
+it('N55: a claimed login is escaped, stays beside the credential, and earns no further lines', () => {
+  const audit = new AuditLines();
+  for (let count = 0; count < 2 * AUDIT_BURST_LINES; count++) {
+    const actor = { credential: 'admin eve', address: '::1', claimedLogin: `a\n\x1b${count}` };
+    audit.log.record(actor, { action: 'snapshot' }, DONE);
+  }
+  expect(audit.lines).toHaveLength(AUDIT_BURST_LINES + 1);
+  expect(audit.lines[0]).toMatchObject({ credential: 'admin eve' });
+  expect(audit.lines[0]!.claimedLogin).toMatch(/^a[ -~]+0$/);
+});
+
 describe('N56: a flood', () => {
+  it('is counted exactly, within a minute of its end or at the shutdown', () => {
+    // The largest burst has more addresses than the log has allowances.
+    const burst = fc.record({
+      count: fc.constantFrom(1, 11, 300, 12_000),
+      addressCount: fc.constantFrom(1, 7, 12_000),
+      pauseMs: fc.constantFrom(0, 9_000, 70_000),
+    });
+    const property = fc.property(
+      fc.array(burst, { maxLength: 4 }),
+      fc.boolean(),
+      (bursts, isClosed) => {
+        const [audit, scheduler] = [new AuditLines(), new ManualScheduler()];
+        const log = new AuditLog(audit.logger, scheduler, scheduler);
+        for (const { count, addressCount, pauseMs } of bursts) {
+          scheduler.advance(pauseMs);
+          for (let at = 0; at < count; at++) {
+            const actor = { credential: 'local', address: `::${at % addressCount}` };
+            log.record(
+              actor,
+              { action: 'redis.login' },
+              { outcome: 'rejected', reason: 'WRONGPASS' },
+            );
+          }
+        }
+        if (isClosed) log.close();
+        else scheduler.advance(AUDIT_FAILURE_INTERVAL_MS);
+        const lines = audit.lines.filter(({ event }) => event === 'audit');
+        const counted = lines.reduce((sum, { heldBack }) => sum + 1 + Number(heldBack ?? 0), 0);
+        expect(counted).toBe(bursts.reduce((sum, { count }) => sum + count, 0));
+        expect(lines.length).toBeLessThan(AUDIT_BURST_LINES + 50);
+      },
+    );
+    fc.assert(property, { numRuns: 20 });
+  });
+
   it('is cut off with a warning, and hides no other action or caller', () => {
     const { audit, ask } = connected();
     for (let count = 0; count < AUDIT_BURST_LINES + 500; count++) ask({ kind: 'snapshot' });

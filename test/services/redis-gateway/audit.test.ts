@@ -2,7 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { AUDIT_FAILURE_BURST_LINES } from '../../../src/core/base/limits.js';
+import {
+  AUDIT_FAILURE_BURST_LINES,
+  AUDIT_FAILURE_INTERVAL_MS,
+} from '../../../src/core/base/limits.js';
 import { AuditLines } from '../../support/audit-lines.js';
 import { GatewayHarness } from './gateway-harness.js';
 
@@ -31,6 +34,24 @@ it('logs the first login from an address, and failed ones at a bounded rate', as
   };
   expect(audit.take()).toEqual(Array(AUDIT_FAILURE_BURST_LINES).fill({ ...BY_CLIENT, ...failure }));
 });
+
+it.each(['after a minute', 'when the gateway stops'])(
+  'N56: counts the last failed logins %s',
+  async (when) => {
+    const { audit, harness } = setUp();
+    const socket = harness.connect();
+    await harness.ask(socket, 'AUTH wrong\r\n'.repeat(50));
+    audit.take();
+    if (when === 'after a minute') harness.scheduler.advance(AUDIT_FAILURE_INTERVAL_MS);
+    else {
+      const closed = harness.gateway.close(1);
+      harness.scheduler.advance(1);
+      await closed;
+    }
+    const heldBack = 50 - AUDIT_FAILURE_BURST_LINES - 1;
+    expect(audit.take()).toMatchObject([{ ...BY_CLIENT, outcome: 'rejected', heldBack }]);
+  },
+);
 
 it('N54: logs no password that a client has sent as a name or as a setting', async () => {
   const { audit, harness } = setUp();

@@ -61,6 +61,9 @@ export const AUDIT_FAILURE_BURST_LINES = 10;
 export const AUDIT_FAILURE_INTERVAL_MS = 60_000;
 /** Logins, and requests that programs repeat, get one line for each address in this time. */
 export const AUDIT_REPEAT_INTERVAL_MS = 3_600_000;
+/** A proposed change of members that is not decided in this time is logged as unknown. */
+export const AUDIT_MEMBER_CHANGE_MS = 60_000;
+export const MAX_CLAIMED_LOGIN_BYTES = 128;
 export const MAX_DECODE_DEPTH = 32;
 
 /** Linux silently truncates a longer socket path (N2). */

@@ -26,7 +26,8 @@ import type { FrameSocket } from './frame-socket.js';
 import { StallTimer } from './stall-timer.js';
 import type { Reservation, ReceiveBudget } from './receive-budget.js';
 import type { UnreadAnswers } from './unread-answers.js';
-import { REDIS_VERSION } from '../../logic/wire/handshake-codec.js';
+import { LOGIN_CLAIM_VERSION, REDIS_VERSION } from '../../logic/wire/handshake-codec.js';
+import { decodeLoginClaim } from '../../logic/wire/login-claim-codec.js';
 import { isHandledBy } from '../../logic/wire/requests.js';
 
 /** More than the kernel buffers. Above this backlog, progress depends on the client reading. */
@@ -43,6 +44,8 @@ export interface ClientShares {
 }
 
 export interface AcceptedClientHandlers {
+  /** Called with the unverified name of the person who runs the client. */
+  onLoginClaim?(login: string): void;
   onRequest(request: ReceivedRequest): void;
   /** Called once, when the connection has closed and nothing more can be sent. */
   onClose(): void;
@@ -194,6 +197,12 @@ export class AcceptedClient {
   receive(kind: number, body: Uint8Array): void {
     this.#lastAskedAtMs = this.#shares.clock.nowMs();
     this.#releaseReservation();
+    if (kind === FRAME_KIND.loginClaim && this.version >= LOGIN_CLAIM_VERSION) {
+      const claim = decodeLoginClaim(body);
+      if (claim.ok) this.#handlers?.onLoginClaim?.(claim.value);
+      else this.#reject(claim.error.reason);
+      return;
+    }
     if (kind !== FRAME_KIND.clientRequest) {
       this.#reject(`a frame of kind ${kind} from a client`);
       return;

@@ -22,6 +22,8 @@ import {
   FRAME_KIND,
   PROTOCOL_VERSIONS,
 } from '../../logic/wire/index.js';
+import { LOGIN_CLAIM_VERSION } from '../../logic/wire/handshake-codec.js';
+import { encodeLoginClaim } from '../../logic/wire/login-claim-codec.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { DialFailure, DialHandlers, DialOptions } from './dial.js';
@@ -40,6 +42,8 @@ export interface ClientConnectionOptions {
   readonly pid: Pid;
   /** Another way to the node, in case `endpoint` cannot be reached. */
   readonly detour?: Detour | undefined;
+  /** The person who runs the client, for the node's audit log. */
+  readonly claimedLogin?: string | undefined;
   readonly scheduler: Scheduler;
   readonly handshakeTimeoutMs?: number;
   readonly handlers: ConnectionHandlers;
@@ -136,7 +140,9 @@ export class ClientConnection {
       maxBodyBytes: MAX_REDIS_FRAME_BYTES,
       maxSendBufferBytes: MAX_CLIENT_REQUEST_BUFFER_BYTES,
     });
-    const { handlers } = this.#options;
+    const { handlers, claimedLogin } = this.#options;
+    if (claimedLogin !== undefined && server.version >= LOGIN_CLAIM_VERSION)
+      socket.queue(encodeLoginClaim(claimedLogin));
     socket.setHandlers({
       onFrame: (kind, body) => {
         if (kind === FRAME_KIND.serverReply) this.#receive(body);

@@ -39,6 +39,7 @@ export const FRAME_KIND = {
   clock: 15,
   transfer: 16,
   zone: 17,
+  loginClaim: 18,
 } as const;
 
 export type FrameKind = (typeof FRAME_KIND)[keyof typeof FRAME_KIND];

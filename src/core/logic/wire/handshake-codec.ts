@@ -49,8 +49,9 @@ import {
  * - 11: feature level 5, and the requests for large Redis commands, replies and messages
  * - 12: feature level 6
  * - 13: feature level 7, and the request that ends an upgrade
+ * - 14: the login that a client claims
  */
-export const PROTOCOL_VERSIONS = { lowest: 2, highest: 13 } as const;
+export const PROTOCOL_VERSIONS = { lowest: 2, highest: 14 } as const;
 export const HAND_OVER_VERSION = 3;
 export const RELAY_VERSION = 4;
 const MEMBERSHIP_VERSION = 5;
@@ -64,6 +65,7 @@ export const REDIS_VERSION = 10;
 export const LARGE_DATA_VERSION = 11;
 export const RECOVERY_VERSION = 12;
 export const OPERATOR_VERSION = 13;
+export const LOGIN_CLAIM_VERSION = 14;
 
 /**
  * The first protocol version whose nodes can apply the entries of a feature level, which is the

@@ -37,6 +37,7 @@ import {
 import { DONE, type AuditLog } from '../../io/platform/audit-log.js';
 import { actorOf, audited, type ClientSink } from './access/audited-sink.js';
 import type { Invited } from './access/invitations.js';
+import type { MemberAudit } from './access/member-audit.js';
 import { refusalOf } from './access/own-requests.js';
 import type { NodeAuthority } from './authority/node-authority.js';
 import { BusyNotices } from './busy-notices.js';
@@ -63,6 +64,7 @@ export interface ClientServiceOptions {
   readonly authority?: Pick<NodeAuthority, 'rotate' | 'renewalStatus'> | undefined;
   readonly meter: RequestMeter;
   readonly audit?: AuditLog | undefined;
+  readonly memberAudit?: MemberAudit | undefined;
   /** Returns the metrics in the Prometheus text format, with or without other clients' gateways. */
   readonly metrics: (showsOthers: boolean) => string;
   /** Returns why writes are rejected while the node is founding a cluster (M14). */
@@ -130,7 +132,7 @@ export class ClientService {
   }
 
   accept(connection: AcceptedClient): void {
-    const { audit } = this.#options;
+    const { audit, memberAudit } = this.#options;
     const sink = {
       isClosed: false,
       actor: actorOf(connection.caller, connection.address),
@@ -146,6 +148,7 @@ export class ClientService {
     // The handshake has just found the credential, and its prefixes never change.
     const deniesRedis = connection.version < OPERATOR_VERSION && this.#hasSeveralPrefixes(serial);
     connection.setHandlers({
+      onLoginClaim: (claimedLogin) => (sink.actor = { ...sink.actor, claimedLogin }),
       onRequest: (request) => {
         if (deniesRedis && isRedisRequest(request.body)) {
           connection.reply({ id: request.id, body: SEVERAL_PREFIXES });
@@ -153,7 +156,7 @@ export class ClientService {
         }
         this.#handleRequest(
           connection,
-          audit === undefined ? sink : audited(sink, request.body, audit),
+          audit === undefined ? sink : audited(sink, request.body, audit, memberAudit),
           serial === undefined ? request : withSerial(request, serial),
         );
       },

@@ -9,7 +9,7 @@
 
 import type { Audience } from '../../base/advice/index.js';
 import type { OmniPaxosConfig } from '../../io/config/omnipaxos-config.js';
-import type { Endpoint } from '../../base/endpoint.js';
+import { formatEndpoint, type Endpoint } from '../../base/endpoint.js';
 import type { Credentials } from '../../base/identity.js';
 import type { KvStateMachine } from '../../logic/kv/index.js';
 import { MAX_INIT_NODES, SHUTDOWN_DRAIN_MS } from '../../base/limits.js';
@@ -40,6 +40,7 @@ import type { Reconfiguration } from '../../logic/wire/client-messages.js';
 import { versionOfLevel } from '../../logic/wire/handshake-codec.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../../logic/wire/index.js';
 import { abandon } from './abandonment.js';
+import { MemberAudit } from './access/member-audit.js';
 import { ClientService, type ClientServiceOptions } from './client-service.js';
 import {
   canRelayTo,
@@ -92,7 +93,7 @@ export interface NodeHostOptions {
   /** The answers to the requests that depend on the owner. */
   readonly services: Omit<
     ClientServiceOptions,
-    'replica' | 'audit' | 'requestDigest' | 'reconfigure' | 'abandon'
+    'replica' | 'audit' | 'memberAudit' | 'requestDigest' | 'reconfigure' | 'abandon'
   >;
   /** May reject a membership change before it is proposed. */
   readonly checkNextMembers?: (members: readonly number[]) => Refusal | undefined;
@@ -104,6 +105,9 @@ export class NodeHost {
   readonly replica: Replica;
   readonly links: PeerLinks;
   readonly socketServer: SocketServer;
+  /** All services of the node share this log, so that `stop` writes their last counts. */
+  readonly audit: AuditLog;
+  readonly #memberAudit: MemberAudit;
   readonly #options: NodeHostOptions;
   readonly #clientService: ClientService;
   readonly #ticks: TickDriver;
@@ -118,9 +122,18 @@ export class NodeHost {
     this.#level = options.stateMachine.level;
     this.replica = this.#buildReplica();
     this.links = this.#buildLinks();
+    this.audit = new AuditLog(options.logger, nodeClock, nodeScheduler);
+    this.#memberAudit = new MemberAudit({
+      pid: options.protocol.pid,
+      log: this.audit,
+      scheduler: nodeScheduler,
+      configuration: this.replica.configuration,
+      addressOf: (pid) => this.#addressOf(pid),
+    });
     this.#clientService = new ClientService({
       ...options.services,
-      audit: new AuditLog(options.logger, nodeClock),
+      audit: this.audit,
+      memberAudit: this.#memberAudit,
       replica: this.replica,
       requestDigest: (atIdx) => this.replica.snapshots?.digests.request(atIdx),
       reconfigure: (change) => this.#reconfigure(change),
@@ -167,6 +180,8 @@ export class NodeHost {
     } finally {
       this.replica.stop();
       this.#ticks.stop();
+      this.#memberAudit.close();
+      this.audit.close();
     }
   }
 
@@ -232,7 +247,10 @@ export class NodeHost {
           if (this.#level !== stateMachine.level) this.#closeOlderLinks();
         },
         onEvent: (event) => {
-          if (event.kind === 'configurationEntered') this.#updateLinks();
+          if (event.kind === 'configurationEntered') {
+            this.#memberAudit.entered(event.configuration);
+            this.#updateLinks();
+          }
           handlers.onEvent(event);
         },
         onFatal: (error) => {
@@ -321,6 +339,15 @@ export class NodeHost {
     const { sinceIdx = 0 } = this.replica.configuration ?? {};
     const forMembers = sinceIdx > 0 ? MEMBERS_VERSION : PROTOCOL_VERSIONS.lowest;
     return Math.max(forMembers, versionOfLevel(this.#options.stateMachine.level));
+  }
+
+  /** A node that has just left is no longer listed, but its endpoint is still known. */
+  #addressOf(pid: number): string | undefined {
+    const { services, endpointOf } = this.#options;
+    const listed = services.members().members.find((member) => member.pid === pid);
+    if (listed !== undefined) return listed.address;
+    const endpoint = endpointOf(pid);
+    return endpoint?.kind === 'tcp' ? formatEndpoint(endpoint) : undefined;
   }
 
   #closeOlderLinks(): void {

@@ -40,6 +40,8 @@ export interface AddressBookOptions {
 export type Forwarders = 'seeds' | 'anyNode';
 
 export class AddressBook implements Endpoints {
+  /** The person on whose behalf the clients of this book connect, for the audit log. */
+  claimedLogin: string | undefined;
   readonly #options: AddressBookOptions;
   #list: MemberList;
   /** The seed at index `i` has the id `-1 - i`. Seeds are only ever appended. */

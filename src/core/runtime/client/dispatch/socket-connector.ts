@@ -35,13 +35,15 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
       if (!(error instanceof OmnikvError)) throw error;
       return neverOpened(error, handlers, scheduler);
     }
+    const book = options.nodes instanceof AddressBook ? options.nodes : undefined;
     const connection = new ClientConnection({
       endpoint,
       clusterId,
       credentials,
       // A seed has a negative id, and any node may answer there.
       pid: Math.max(pid, 0),
-      detour: options.nodes instanceof AddressBook ? options.nodes.detourTo(pid) : undefined,
+      detour: book?.detourTo(pid),
+      claimedLogin: book?.claimedLogin,
       handshakeTimeoutMs: endpoint.kind === 'tcp' ? REMOTE_CONNECT_TIMEOUT_MS : undefined,
       scheduler,
       handlers,

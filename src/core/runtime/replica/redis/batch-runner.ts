@@ -274,17 +274,18 @@ export class BatchRunner {
   ): void {
     const user = rights.userName;
     // A relayed request brings only the serial number of its credential along.
-    const { credential, address } = sink.actor ?? {
+    const actor = sink.actor ?? {
       credential:
         serial === undefined
           ? LOCAL
           : (this.#rightsOfGateway(serial)?.credential ?? `serial ${serial}`),
       address: 'relayed',
     };
+    const { credential } = actor;
     for (const [action, db] of actions) {
       // The other actions do not concern the selected database.
       const details = action === 'redis.flushdb' ? { db, index } : { index };
-      this.#audit.record({ credential, user, address }, { action, details }, DONE);
+      this.#audit.record({ ...actor, user }, { action, details }, DONE);
     }
     if (command !== undefined)
       this.#flushLog.warn('redis-flushed', { command, user: user ?? null, credential, index });

@@ -11,6 +11,7 @@ import {
 import type { ClientRequestBody, ServerReplyBody } from '../../../logic/wire/client-messages.js';
 import { auditOf } from '../../../logic/wire/requests.js';
 import type { ReplySink } from '../../replica/requests/request.js';
+import type { MemberAudit } from './member-audit.js';
 
 /** Every response to a client passes through this, so that no outcome escapes the audit. */
 export interface ClientSink extends ReplySink {
@@ -24,13 +25,24 @@ export function actorOf(caller: Caller, address: string): Actor {
 }
 
 /** Returns a sink that also records the outcome, if the request is audited (N53). */
-export function audited(sink: ClientSink, request: ClientRequestBody, log: AuditLog): ClientSink {
-  const entry = auditOf(request);
-  if (entry === undefined) return sink;
+export function audited(
+  sink: ClientSink,
+  request: ClientRequestBody,
+  log: AuditLog,
+  members?: MemberAudit,
+): ClientSink {
+  const plain = auditOf(request);
+  if (plain === undefined) return sink;
+  const change = request.kind === 'reconfigure' ? request : undefined;
+  const entry = change
+    ? { ...plain, details: { ...plain.details, ...members?.detailsOf(change.members) } }
+    : plain;
   const record = (body: ServerReplyBody): void => {
     // A redirect decides nothing, and the client then asks the leader.
     if (body.kind === 'refused' && body.code === 'OMNIKV_NOT_LEADER') return;
     log.record(sink.actor, entry, outcomeOf(body));
+    if (change !== undefined && body.kind === 'reconfiguring')
+      members?.proposed(sink.actor, change);
   };
   return {
     actor: sink.actor,

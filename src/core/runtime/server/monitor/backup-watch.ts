@@ -31,6 +31,7 @@ import type {
 } from '../../../logic/wire/client-messages.js';
 import {
   LARGE_DATA_VERSION,
+  OPERATOR_VERSION,
   PROTOCOL_VERSIONS,
   versionOfLevel,
 } from '../../../logic/wire/handshake-codec.js';
@@ -222,7 +223,7 @@ export class BackupWatch {
       windowStartMs: each.windowStartMs ?? null,
       gapCount: each.gapCount ?? null,
       error: each.error ?? null,
-      isArchiverOlder: (each.protocol ?? 0) < PROTOCOL_VERSIONS.highest,
+      isArchiverOlder: (each.protocol ?? 0) < OPERATOR_VERSION,
       location: each.location,
     }));
   }

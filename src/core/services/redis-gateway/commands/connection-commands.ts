@@ -85,12 +85,15 @@ async function authenticate(
 ): Promise<ErrorReply | undefined> {
   const { audit, guesses, isPassword, users } = client.gateway;
   if (client.needsPassword) await guesses.wait(client.host);
-  if (client.isClosing) return WRONG_PASSWORD;
+  if (client.isClosing) {
+    audit.loginFailed(client, name, 'closing');
+    return WRONG_PASSWORD;
+  }
   const isOwn = name === 'default' && (isPassword !== undefined || !client.needsPassword);
   const login = isOwn ? undefined : await users.verify(name, password);
   if (isOwn ? isPassword?.(password) === false : login === undefined) {
     guesses.noteFailure(client.host);
-    audit.loginFailed(client, name);
+    audit.loginFailed(client, name, 'WRONGPASS');
     return WRONG_PASSWORD;
   }
   // The subscriptions would outlive the rights with which they were made.

@@ -42,11 +42,12 @@ export class GatewayAudit {
     this.#log.record(this.#actorOf(client, name), LOGIN, DONE);
   }
 
-  loginFailed(client: AuditedClient, name: ByteString): void {
+  /** `closing` means that the connection ended before the password was checked. */
+  loginFailed(client: AuditedClient, name: ByteString, reason: 'WRONGPASS' | 'closing'): void {
     // The name is only a claim. As a detail, it also earns the caller no further allowance.
     const isKnown = name === 'default' || this.#knownNames.has(name);
     const entry = { ...LOGIN, details: isKnown ? { name } : undefined };
-    this.#log.record(this.#actorOf(client), entry, { outcome: 'rejected', reason: 'WRONGPASS' });
+    this.#log.record(this.#actorOf(client), entry, { outcome: 'rejected', reason });
   }
 
   /** `reply` is undefined for a command that is about to go to the leader. */
@@ -62,6 +63,10 @@ export class GatewayAudit {
     const isShown = result.outcome === 'done' && SHOWS_ARGUMENTS.has(action);
     const details = { db: client.db, arguments: isShown ? args.slice(2) : undefined };
     this.#log.record(this.#actorOf(client, client.login?.name), { action, details }, result);
+  }
+
+  close(): void {
+    this.#log.close();
   }
 
   #actorOf({ host }: AuditedClient, user?: ByteString): Actor {

@@ -118,7 +118,10 @@ export class Gateway implements GatewayState {
     this.users = this.#engine.users;
     this.tracking = new Tracking(this.cluster, this.batcher, this.users, this.limits.trackingBytes);
     this.guesses = new GuessThrottle(ports);
-    this.audit = new GatewayAudit(new AuditLog(logger, clock), options.credential ?? LOCAL);
+    this.audit = new GatewayAudit(
+      new AuditLog(logger, clock, scheduler),
+      options.credential ?? LOCAL,
+    );
     this.masterName = options.masterName ?? 'mymaster';
     const throttle = new LogThrottle(logger, clock);
     this.#context = {
@@ -216,6 +219,7 @@ export class Gateway implements GatewayState {
     });
     const leftCount = this.clients.size;
     for (const connection of this.clients) connection.destroy();
+    this.audit.close();
     return leftCount;
   }
 

@@ -1,0 +1,22 @@
+/** The bytes that protocol 14 added keep their meaning. */
+
+import { expect, it } from 'vitest';
+
+import { MAX_CLAIMED_LOGIN_BYTES } from '../../../src/core/base/limits.js';
+import {
+  decodeLoginClaim,
+  encodeLoginClaim,
+} from '../../../src/core/logic/wire/login-claim-codec.js';
+import { readRoot } from '../../style/sources.js';
+import { bodyOf, valueOf } from './frames.js';
+
+it('a login claim has the recorded bytes', () => {
+  const [, hex = ''] = readRoot('test/fixtures/protocol-14.txt').trim().split(' ');
+  expect(Buffer.from(encodeLoginClaim('zoë')).toString('hex')).toBe(hex);
+  expect(valueOf(decodeLoginClaim(bodyOf(Uint8Array.from(Buffer.from(hex, 'hex')))))).toBe('zoë');
+});
+
+it('a long login is cut off between two characters', () => {
+  const login = valueOf(decodeLoginClaim(bodyOf(encodeLoginClaim(`a${'😀'.repeat(500)}`))));
+  expect(login).toBe(`a${'😀'.repeat(MAX_CLAIMED_LOGIN_BYTES / 4 - 1)}`);
+});
