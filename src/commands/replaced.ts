@@ -1,6 +1,7 @@
 /** omnikv replaced: lets any admin finish what an interrupted `undo` or `import --replace` has left. */
 
 import { boolean } from '@oclif/core/flags';
+import { omnikv } from '../core/base/advice/index.js';
 import { applyBucketFlags } from '../cli/base/bucket-flags.js';
 import { longTimeoutFlag } from '../cli/base/flags.js';
 import { saveFlags } from '../cli/base/import-flags.js';
@@ -64,7 +65,7 @@ export default class Replaced extends StoreCommand {
         output.success({ phase: current?.phase ?? null });
       }
     } catch (error) {
-      throw interruption.error('replaced was interrupted', ['omnikv replaced']) ?? error;
+      throw interruption.error('replaced was interrupted', [omnikv`replaced`]) ?? error;
     } finally {
       interruption.end();
       client.close();

@@ -1,8 +1,8 @@
+import { advice, omnikv, type Advice } from '../core/base/advice/index.js';
 import { databaseFlag, longTimeoutFlag, nullFlag } from '../cli/base/flags.js';
 import { quoteForMessage } from '../cli/terminal/output.js';
 import { itemToJson, scanKey, scanLine } from '../cli/terminal/render-value.js';
 import { scanPages } from '../core/runtime/client/index.js';
-import { commandLine } from '../core/base/text.js';
 import type { ScanRequest } from '../cli/syntax/verb.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
 import { SCAN } from '../cli/verbs/scan.js';
@@ -86,12 +86,10 @@ export default class Scan extends VerbCommand {
   }
 }
 
-function whyEmpty({ prefix, from, to }: ScanRequest): string {
+function whyEmpty({ prefix, from, to }: ScanRequest): Advice {
   const range = from === undefined && to === undefined ? '' : ' in this range';
   if (prefix === '') return `no keys${range}`;
   const isPattern = prefix.endsWith('*');
-  const next = isPattern
-    ? `; for a prefix: ${commandLine(['omnikv', 'scan', prefix.slice(0, -1)])}`
-    : '';
-  return `no key${range} begins with ${quoteForMessage(prefix)}${next}`;
+  const next = isPattern ? advice`; for a prefix: ${omnikv`scan ${prefix.slice(0, -1)}`}` : '';
+  return advice`no key${range} begins with ${quoteForMessage(prefix)}${next}`;
 }

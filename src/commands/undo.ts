@@ -1,6 +1,7 @@
 /** omnikv undo: `import --replace` from the cluster's own archive, which finds the moment by itself. */
 
 import { string } from '@oclif/core/args';
+import { advice, omnikv } from '../core/base/advice/index.js';
 import { byDefault, durationFlag, longTimeoutFlag } from '../cli/base/flags.js';
 import { dryRunFlag, replacementFlags, stateFlags } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
@@ -14,7 +15,6 @@ import { StoreCommand } from '../cli/operations/store-command.js';
 import { openUndoSource, type UndoContext } from '../cli/operations/undo-source.js';
 import type { JsonObject } from '../cli/terminal/output.js';
 import { OmnikvError } from '../core/base/errors.js';
-import { commandLine } from '../core/base/text.js';
 import type { ImportData } from '../core/tools/import/index.js';
 import { isArchiveLocation } from '../core/tools/object-store/index.js';
 
@@ -89,8 +89,8 @@ async function undo(context: UndoContext): Promise<JsonObject> {
 function noArchive(path: string): OmnikvError {
   return new OmnikvError('OMNIKV_USAGE', `${path} is not the directory or bucket of an archive`, {
     suggestions: [
-      'Name the place that omnikv backup --follow writes to. After a flush, omnikv why shows it.',
-      `To go back to a backup file: ${commandLine(['omnikv', 'import', path, '--replace'])}`,
+      advice`Name the place that the archiver writes to. After a flush, ${omnikv`why`} shows it.`,
+      advice`To go back to a backup file: ${omnikv`import ${path} --replace`}`,
     ],
   });
 }

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { string } from '@oclif/core/args';
+import { advice, omnikv } from '../core/base/advice/index.js';
 import { countFlag, databaseFlag, longTimeoutFlag } from '../cli/base/flags.js';
 import {
   describeType,
@@ -76,7 +77,7 @@ export default class Usage extends StoreCommand {
     this.output.line(totalOf(survey));
     if (prefixes.some(({ depth, hasUnlisted }) => hasUnlisted && depth < maxDepth))
       this.output.note(
-        'only the largest prefixes are listed; omnikv usage PREFIX sums any one exactly',
+        advice`only the largest prefixes are listed; ${omnikv`usage PREFIX`} sums any one exactly`,
       );
     this.output.success({ keyCount, sizeBytes, prefixes, largest: largest.map(keyToJson) });
   }

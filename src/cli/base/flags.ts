@@ -1,6 +1,7 @@
 /** Flags that several commands share. */
 
 import { boolean, custom, integer, string } from '@oclif/core/flags';
+import { omnikv } from '../../core/base/advice/index.js';
 import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import {
@@ -44,7 +45,7 @@ export function parseCount({ command, name, max, typical }: CountLimits) {
     const count = parseWholeNumber(text);
     if (count >= 1 && count <= max) return await Promise.resolve(count);
     throw new OmnikvError('OMNIKV_USAGE', `--${name} ${text}: expected a number from 1 to ${max}`, {
-      suggestions: [`omnikv ${command} --${name} ${typical}`],
+      suggestions: [omnikv`${command.split(' ')} --${name} ${typical}`],
     });
   };
 }

@@ -7,6 +7,7 @@
  * the others are reported as not sent.
  */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { rejectOtherKind, type Input } from '../../core/tools/files/index.js';
 import { MAX_CLIENT_SESSIONS } from '../../core/base/limits.js';
@@ -121,7 +122,7 @@ function unreadable(kind: 'notUtf8' | 'tooLong'): ParsedOperation {
     ? `a line has at most ${MAX_LINE_BYTES} bytes`
     : 'the line is not valid UTF-8; the file may have another encoding, such as Windows-1252';
   const next = isLong
-    ? 'put values that are larger with omnikv put KEY --file PATH'
+    ? advice`put values that are larger with ${omnikv`put KEY --file PATH`}`
     : 'save the file as UTF-8; bytes are written as base64: put KEY aGVsbG8= --base64';
   const error = new OmnikvError('OMNIKV_USAGE', message, { suggestions: [next] });
   return { kind: 'bad', column: 1, error };

@@ -3,10 +3,10 @@
 import { statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { omnikv } from '../../core/base/advice/index.js';
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../core/base/limits.js';
-import { commandLine, printable } from '../../core/base/text.js';
+import { printable } from '../../core/base/text.js';
 import type { ClusterLocation } from '../../core/management/cluster/directory/find-cluster.js';
 import { openNewSnapshot, saveBackup } from '../../core/tools/backup/index.js';
 import { syncDirectoryIfPossible } from '../../core/tools/files/synced-file.js';
@@ -81,10 +81,9 @@ async function saveReplaced(id: string, context: SaveContext): Promise<Saved> {
   if (context.key === undefined && file.endsWith('.age'))
     output.warn(`${printable(file)} is not encrypted, despite its name: that needs --key-file`);
   output.line(`saved the ${counted(saved, 'previous key')} in ${printable(file)}`);
-  output.note(
-    `to bring them back: ${commandLine(['omnikv', 'import', file, '--replace', ...keyFlagOf(flags)])}`,
-    { isCommand: true },
-  );
+  output.note(advice`to bring them back: ${omnikv`import ${file} --replace ${keyFlagOf(flags)}`}`, {
+    isCommand: true,
+  });
   if (!isBucketUrl(file)) await warnIfGitWouldAdd(output, file, "the cluster's data");
   return { saved, file };
 }

@@ -7,6 +7,7 @@
  * is no such command for a write without a request id, or with an expired one.
  */
 
+import { omnikv, renderAdvice, type Advice } from '../../core/base/advice/index.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import { persistentClient } from '../../core/runtime/client/persistent-client.js';
 import { connectToCluster, type ClusterLocation } from '../../core/management/cluster/index.js';
@@ -15,7 +16,6 @@ import { AnsweredError } from '../terminal/answered-error.js';
 import { hasTimeout } from '../base/arguments.js';
 import { ClusterCommand } from '../base/cluster-command.js';
 import type { DirectoryFlags } from '../base/cluster-command.js';
-import { commandLine } from '../../core/base/text.js';
 import { withNextStep } from '../base/unavailable-error.js';
 import { verbOf } from '../verbs/index.js';
 import type { Answer, KeyOperation } from '../syntax/verb.js';
@@ -104,7 +104,7 @@ export abstract class StoreCommand extends ClusterCommand {
   }
 
   /** Returns the command as it was typed, with --request-id added. */
-  #retryCommand(requestId: string): string {
+  #retryCommand(requestId: string): Advice {
     const words: string[] = [];
     const dashes = this.argv.indexOf('--');
     const end = dashes === -1 ? this.argv.length : dashes;
@@ -114,8 +114,8 @@ export abstract class StoreCommand extends ClusterCommand {
       else if (!word.startsWith('--request-id=')) words.push(word);
     }
     words.push('--request-id', requestId, ...this.argv.slice(end));
-    const line = commandLine(['omnikv', ...this.commandName.split(' '), ...words]);
-    if (line.length <= MAX_SHOWN_COMMAND) return line;
+    const command = omnikv`${this.commandName.split(' ')} ${words}`;
+    if (renderAdvice(command).length <= MAX_SHOWN_COMMAND) return command;
     return `the same command with --request-id ${requestId}`;
   }
 

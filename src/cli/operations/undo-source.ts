@@ -250,7 +250,7 @@ function archiveIsBehind(catalog: Catalog, neededIdx: number, context: UndoConte
     `the undo needs entry ${neededIdx - 1}, but after ${waited} the archive still ${state}; nothing was replaced`,
     {
       suggestions: [
-        'Start the archiver if omnikv status says that it is not running, and run the same command again.',
+        advice`Start the archiver if ${omnikv`status`} says that it is not running, and run the same command again.`,
         advice`To go back to the archive's last state instead: ${commandOn('import', context, '--replace')}`,
       ],
     },

@@ -9,6 +9,13 @@
  */
 
 import {
+  advice,
+  omnikv,
+  showLogs,
+  UPGRADE_NODES,
+  type Advice,
+} from '../../../base/advice/index.js';
+import {
   adviceOf,
   errorIdOf,
   OmnikvError,
@@ -213,7 +220,7 @@ async function queryMembers(
 function olderVersionError(): OmnikvError {
   const message = 'the nodes run an older version that does not support membership changes';
   return new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', message, {
-    suggestions: ['omnikv restart --rolling'],
+    suggestions: [UPGRADE_NODES],
   });
 }
 
@@ -226,7 +233,7 @@ function validateChange(
   const isRemoved = (pid: number): boolean => change.removed.includes(pid);
   if (change.addedCount === 0 && members.every(isRemoved)) {
     const message = 'a cluster needs at least one member; omnikv destroy removes the whole cluster';
-    throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv member list'] });
+    throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [omnikv`member list`] });
   }
   if (change.addedCount === 0) requireOwnRights(cluster, change.removed);
   const known = [...members, ...allPids(cluster)];
@@ -381,7 +388,7 @@ class Change {
     } catch (error) {
       if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_NODE_EXITED') throw error;
       // Restarting the node by itself would not complete the change.
-      const suggestions = [resumeHint(this.#change), `omnikv logs ${pids.join(',')}`];
+      const suggestions = [resumeHint(this.#change), showLogs(...pids)];
       throw new OmnikvError(error.code, error.message, { suggestions });
     }
   }
@@ -463,7 +470,7 @@ class Change {
         suggestions: [
           'free space on that disk: a node needs up to three times the snapshot size, plus 100 MB',
           resumeHint(this.#change),
-          `omnikv member remove ${pid} abandons the new node`,
+          advice`${omnikv`member remove ${pid}`} abandons the new node`,
         ],
       });
     }
@@ -492,8 +499,8 @@ class Change {
         // `replace` and `remove` are safe to repeat, but repeating `add` could add too many nodes.
         suggestions:
           this.#change.removed.length === 0
-            ? ['omnikv member list']
-            : ['omnikv member list', resumeHint(this.#change)],
+            ? [omnikv`member list`]
+            : [omnikv`member list`, resumeHint(this.#change)],
       });
     }
     // Name only this step's node, because earlier steps may already have replaced others.
@@ -504,17 +511,20 @@ class Change {
         : `node ${removed.join(', ')} did not leave`;
     const message = `${what} ${when}: ${this.#problem}`;
     return new OmnikvError(isInterrupted ? 'OMNIKV_INTERRUPTED' : 'OMNIKV_WAIT_TIMEOUT', message, {
-      suggestions: [resumeHint(this.#change), 'omnikv member list'],
+      suggestions: [resumeHint(this.#change), omnikv`member list`],
     });
   }
 }
 
 /** The hint uses ids rather than selectors, because `leader` may mean another node by now. */
-function resumeHint({ addedCount, leaving }: Step): string {
+function resumeHint({ addedCount, leaving }: Step): Advice {
   const pids = leaving.join(',');
   const replaced = addedCount > 0 ? 'replace' : 'remove';
-  const command = leaving.length === 0 ? `add --count ${addedCount}` : `${replaced} ${pids}`;
-  return `omnikv member ${command} resumes the change`;
+  const command =
+    leaving.length === 0
+      ? omnikv`member add --count ${addedCount}`
+      : omnikv`member ${replaced} ${pids}`;
+  return advice`${command} resumes the change`;
 }
 
 function answerOf(answers: readonly NodeAnswer[], pid: number): NodeAnswer | undefined {

@@ -1,5 +1,6 @@
 /** Takes the steps of a rotation of the certificate authority, for an admin. Each can be repeated. */
 
+import { advice, elsewhere, omnikv, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import {
@@ -139,7 +140,7 @@ export async function finishRotation(client: Client, options: StepOptions): Prom
       if (seen.phase === undefined) throw notOpen();
       if (seen.phase.name === 'both') {
         throw new OmnikvError('OMNIKV_ROTATION_PENDING', 'the authority is not switched yet', {
-          suggestions: ['omnikv authority switch'],
+          suggestions: [omnikv`authority switch`],
         });
       }
       return { nodes: seen.phase.name === 'switched' ? seen.nodesBehind : [], clients: [] };
@@ -160,7 +161,7 @@ async function take(client: Client, step: AuthorityStep): Promise<boolean> {
 
 function notOpen(): OmnikvError {
   return new OmnikvError('OMNIKV_ROTATION_PENDING', 'no rotation is open', {
-    suggestions: ['omnikv authority rotate'],
+    suggestions: [omnikv`authority rotate`],
   });
 }
 
@@ -200,14 +201,14 @@ async function stillWaiting(client: Client, outcome: string, { nodes, clients }:
   const reasons = (await whyNodesAreBehind(client, nodes)).map(({ pid, reason }) => {
     return `node ${pid} has not confirmed the phase (${reason})`;
   });
-  const suggestions: string[] = [];
+  const suggestions: Advice[] = [];
   if (nodes.length > 0)
     suggestions.push('Start or repair those nodes, or remove them. Then repeat this command.');
   if (clients.length > 0) {
     reasons.push(`these credentials are not renewed: ${clients.join(', ')}`);
     suggestions.push(
-      'Run omnikv authority renew with every copy of those credentials, or revoke them.',
-      'omnikv authority switch --force locks them out.',
+      advice`Run ${elsewhere(omnikv`authority renew`)} with every copy of those credentials, or revoke them.`,
+      advice`${omnikv`authority switch --force`} locks them out.`,
     );
   }
   return new OmnikvError('OMNIKV_ROTATION_PENDING', `${outcome}; ${reasons.join('; ')}`, {
