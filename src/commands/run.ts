@@ -35,6 +35,7 @@ import {
   keyOfToken,
   parseMemberList,
 } from '../core/io/founding/index.js';
+import type { RestartAfterDamage } from '../core/base/gateway-companion.js';
 import { streamLogger } from '../core/io/platform/node/file-logger.js';
 import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
 import type { Logger } from '../core/io/platform/ports/index.js';
@@ -167,7 +168,7 @@ export default class Run extends ClusterCommand {
 
 async function runMember(
   options: Parameters<typeof foundOrJoin>[0],
-  own: { readonly token: string; readonly restart: ((damage: string) => never) | undefined },
+  own: { readonly token: string; readonly restart: RestartAfterDamage | undefined },
   shared: Omit<Parameters<typeof runHere>[1], 'pid'>,
 ): Promise<never> {
   const { directory, members, network } = options;

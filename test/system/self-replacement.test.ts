@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
 import { connect } from '../../src/core/entry-points/api/index.js';
+import { readProcessStat } from '../../src/core/io/platform/linux/processes.js';
 import { DamagedHosts, HOSTS } from '../support/damaged-hosts.js';
 import type { RunProcess } from '../support/run-process.js';
 import { until } from '../support/until.js';
@@ -26,6 +27,15 @@ async function untilWaiting(node: RunProcess, reason: string): Promise<void> {
     async () => (await node.readiness(503)).includes(reason),
     () => `${reason}:\n${node.stderr}`,
   );
+}
+
+/** Only a Node.js with `execve` keeps the process, and with it the gateway of the damaged node. */
+function zombiesOf({ child }: RunProcess): number[] {
+  const osPids = readdirSync('/proc').map(Number).filter(Number.isInteger);
+  return osPids.filter((osPid) => {
+    const stat = readProcessStat(osPid);
+    return stat?.state === 'Z' && stat.parent === child.pid;
+  });
 }
 
 async function expectAllWrites(host: number): Promise<void> {
@@ -78,6 +88,7 @@ it('one damaged node returns under load with a new id, its settings and every wr
   expect(text).toMatch(/^omnikv_members 3$.*^omnikv_self_replacement_timestamp_seconds [1-9]/ms);
   const { stdout, stderr } = await ask(1, 'status');
   expect(stdout + stderr).toContain('replaced a node with damaged data');
+  await until(() => zombiesOf(node).length === 0, 'the first gateway to be reaped');
   await expectAllWrites(0);
 });
 

@@ -4,6 +4,9 @@
  * also does that to replace a damaged node, so that it needs no help from a supervisor.
  */
 
+import { existsSync } from 'node:fs';
+
+import type { RestartAfterDamage } from '../../core/base/gateway-companion.js';
 import { commandLine } from '../../core/base/text.js';
 import {
   flagsFor,
@@ -18,6 +21,8 @@ type Execve = (file: string, words: readonly string[], environment: NodeJS.Proce
 
 /** Tells the new program why the node has stopped, which a file on a full disk could not. */
 const DAMAGE_VARIABLE = 'OMNIKV_INTERNAL_DAMAGE';
+
+const SHELL = '/bin/sh';
 
 /** Returns only if this process lacks nothing, or cannot start again. */
 export function restartWithFlags(program: Program, argv: readonly string[]): void {
@@ -38,17 +43,33 @@ export function takeReportedDamage(): string | undefined {
  * Returns a function that starts the program again with its present arguments, environment and
  * directory, all of which a node changes. Returns undefined if the program cannot start again.
  */
-export function prepareRestartAfterDamage(): ((damage: string) => never) | undefined {
+export function prepareRestartAfterDamage(): RestartAfterDamage | undefined {
   const argv = process.argv.slice(1);
   const execve = execveFor(argv);
   // A secret on standard input cannot be read twice.
   if (execve === undefined || argv.some((word) => word.endsWith('/dev/stdin'))) return undefined;
   const [environment, directory] = [{ ...process.env }, workingDirectory()];
-  return (damage) => {
+  return (damage, gatewayPid) => {
     process.chdir(directory);
-    const words = [process.execPath, ...process.execArgv, ...argv];
-    return execve(process.execPath, words, { ...environment, [DAMAGE_VARIABLE]: damage });
+    const words = afterReaping(gatewayPid, [process.execPath, ...process.execArgv, ...argv]);
+    return execve(words[0]!, words, { ...environment, [DAMAGE_VARIABLE]: damage });
   };
+}
+
+/**
+ * Returns a command that waits for a child of this process to exit, reaps it, and becomes `words`.
+ *
+ * The gateway exits when `execve` closes its channel. It would then stay a zombie, because Node.js
+ * reaps only the children that the present program has spawned. Nor can the failed node wait for it
+ * first, since its event loop must not run again (D17). A shell reaps any child while it waits for
+ * `sleep`. It gives up after 15 s, and the new program then reports a gateway that still runs.
+ */
+export function afterReaping(childPid: number | undefined, words: readonly string[]): string[] {
+  // A failed `execve` aborts the process, which is worse than a zombie.
+  if (childPid === undefined || !existsSync(SHELL)) return [...words];
+  const script =
+    'polls=0; while kill -0 "$0" 2>/dev/null && [ $((polls += 1)) -le 150 ]; do sleep 0.1; done; exec "$@"';
+  return [SHELL, '-c', script, String(childPid), ...words];
 }
 
 function execveFor(argv: readonly string[]): Execve | undefined {

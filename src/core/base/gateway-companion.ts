@@ -3,8 +3,16 @@ export interface GatewayCompanion {
   /** The base name of the gateway's files. */
   readonly name: string;
   readonly restartCount: number;
+  /** The gateway's process, until this process has seen it exit. */
+  readonly osPid: number | undefined;
   /** Passes SIGHUP on. */
   reload(): void;
   /** Resolves when the gateway has exited. */
   stop(): Promise<void>;
 }
+
+/**
+ * Starts `omnikv run` again in this process, so that it replaces its damaged node. `gatewayPid` names
+ * a child process that has yet to be reaped.
+ */
+export type RestartAfterDamage = (damage: string, gatewayPid: number | undefined) => never;

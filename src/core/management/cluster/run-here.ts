@@ -15,7 +15,7 @@ import { formatEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 import type { Logger } from '../../io/platform/ports/index.js';
-import type { GatewayCompanion } from '../../base/gateway-companion.js';
+import type { GatewayCompanion, RestartAfterDamage } from '../../base/gateway-companion.js';
 import { ensureDirectory } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
@@ -42,7 +42,7 @@ export interface RunHereOptions {
 /** The exports of `server/main.ts`. */
 interface NodeProgram {
   attachGateway(gateway: GatewayCompanion): void;
-  restartOnDamage(restart: (damage: string) => never): void;
+  restartOnDamage(restart: RestartAfterDamage): void;
 }
 
 /** What `--members` tells the node. */
@@ -53,8 +53,7 @@ interface Founding {
   readonly token: string;
   /** The Unix time at which a damaged node of this directory last replaced itself. */
   readonly replacedAtMs: number | undefined;
-  /** Starts `omnikv run` again in this process, so that it replaces the damaged node. */
-  readonly restart: ((damage: string) => never) | undefined;
+  readonly restart: RestartAfterDamage | undefined;
 }
 
 /** The node handles these itself. */

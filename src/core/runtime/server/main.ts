@@ -22,7 +22,7 @@ import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
 import { detectSupervision, nodeAudience } from '../../io/platform/supervisor.js';
-import type { GatewayCompanion } from '../../base/gateway-companion.js';
+import type { GatewayCompanion, RestartAfterDamage } from '../../base/gateway-companion.js';
 import { parseServerArguments } from './arguments.js';
 import { describeExit, FatalHandler, type ExitingNode } from './fatal.js';
 import { serveHealth } from '../../io/transport/port/health-server.js';
@@ -43,7 +43,7 @@ let runDirectory: RunDirectory | undefined;
 let gateway: GatewayCompanion | undefined;
 /** Whether `--members` names other nodes, which can replace this one. */
 let hasOtherHosts = false;
-let restart: ((damage: string) => never) | undefined;
+let restart: RestartAfterDamage | undefined;
 /** The message of the fatal error, if the process starts again instead of exiting. */
 let damage: string | undefined;
 
@@ -54,7 +54,7 @@ export function attachGateway(companion: GatewayCompanion): void {
 }
 
 /** `omnikv run --members` calls this if it can replace a node whose data is damaged. */
-export function restartOnDamage(action: (damage: string) => never): void {
+export function restartOnDamage(action: RestartAfterDamage): void {
   restart = action;
 }
 
@@ -76,7 +76,7 @@ const fatal = new FatalHandler({
   exit(status) {
     try {
       // A new program ends this one as abruptly as an exit does, and releases the data (D17).
-      if (damage !== undefined) restart?.(damage);
+      if (damage !== undefined) restart?.(damage, gateway?.osPid);
     } catch {
       // The next start finds the failure file instead.
     }

@@ -55,6 +55,11 @@ export class GatewaySupervisor implements GatewayCompanion {
     return this.#cluster.layout.gatewayName;
   }
 
+  get osPid(): number | undefined {
+    const child = this.#child;
+    return child?.exitCode === null && child.signalCode === null ? child.pid : undefined;
+  }
+
   /** Rejects if the first start fails, such as for a port that is taken. Later ones are repeated. */
   async start(): Promise<void> {
     const other = await findGateway(this.#cluster);
