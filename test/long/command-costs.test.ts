@@ -51,7 +51,7 @@ function string(unit: string, sizeBytes: number): Subject {
       SETBIT k 9 1 & SETBIT k 9 0; BITCOUNT k 5 9; BITPOS k 1; BITFIELD k INCRBY u8 80 1; BITFIELD_RO k GET u8 80;
       SETNX k 1; MSETNX k 1; MSET k 1; SETEX k 9 1; PSETEX k 9 1`,
     linear:
-      'GET k; MGET k; GETEX k; GETDEL k; GETSET k 1; BITCOUNT k; BITPOS k 0; BITOP NOT d k; DUMP k; LCS k d',
+      'GET k; MGET k; GETEX k; GETDEL k; DELEX k IFNE 1; DELIFEQ k 1; GETSET k 1; BITCOUNT k; BITPOS k 0; BITOP NOT d k; DUMP k; LCS k d',
   };
 }
 

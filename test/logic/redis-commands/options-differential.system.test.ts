@@ -3,6 +3,7 @@ import { describe, test } from 'vitest';
 import { sweep } from '../../support/sweep.js';
 import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
 import { eventsOfRedis, localEvents } from './differential/events.js';
+import { DELEX, DELIFEQ } from './differential/generators/conditional-deletes.js';
 import { NEWER_OPTIONS } from './differential/generators/newer-options.js';
 import { localExchange } from './differential/local-exchange.js';
 import { randomDialogue } from './differential/random-dialogue.js';
@@ -10,20 +11,31 @@ import { LocalRedis } from './local-redis.js';
 
 const LIVE_SEEDS = Array.from({ length: sweep({ part: 0, whole: 5 }) }, (_, seed) => String(seed));
 
-describe.each(['recorded', ...LIVE_SEEDS])('the options since Redis 7.2 (%s)', (seed) => {
-  test.each(['replies', 'events'])('give the %s of Redis 8', (subject) => {
-    const local = new LocalRedis();
-    local.protocol = 3;
-    local.wallMs = FIXED_START_MS;
-    const options = { seed, stepCount: 1_000, generators: [NEWER_OPTIONS] };
-    return expectRepliesOfRedis(localExchange(local), {
-      protocol: 3,
-      version: '8',
-      dialogueAt: (startMs) => randomDialogue(startMs, options),
-      recording: seed === 'recorded' ? `options-${subject}` : undefined,
-      ...(subject === 'events' && {
-        observers: { omnikv: localEvents(local), redis: eventsOfRedis },
-      }),
+const CASES = [
+  ...['recorded', ...LIVE_SEEDS].flatMap((seed) => [
+    { name: 'options', generator: NEWER_OPTIONS, version: '8', seed } as const,
+    { name: 'delex', generator: DELEX, version: '8', seed } as const,
+  ]),
+  { name: 'delifeq', generator: DELIFEQ, version: 'valkey', seed: 'recorded' } as const,
+];
+
+describe.each(CASES)(
+  'added since Redis 7.2: $name ($seed)',
+  ({ name, generator, version, seed }) => {
+    test.each(['replies', 'events'])('gives the %s of the real server', (subject) => {
+      const local = new LocalRedis();
+      local.protocol = 3;
+      local.wallMs = FIXED_START_MS;
+      const options = { seed, stepCount: 1_000, generators: [generator] };
+      return expectRepliesOfRedis(localExchange(local), {
+        protocol: 3,
+        version,
+        dialogueAt: (startMs) => randomDialogue(startMs, options),
+        recording: seed === 'recorded' ? `${name}-${subject}` : undefined,
+        ...(subject === 'events' && {
+          observers: { omnikv: localEvents(local), redis: eventsOfRedis },
+        }),
+      });
     });
-  });
-});
+  },
+);

@@ -41,7 +41,7 @@ export const COMMAND_RIGHTS = {
   /** These also need the role writer. */
   writesKeys: lines(`
     set @s 1, setnx @n 1, setex @s 9 1, psetex @s 9000 1, getset @s 1, getdel @s, getex @s persist
-    mset @s 1 @t 1, msetnx @n 1 @o 1, append @s 1, setrange @s 0 1
+    delex @s ifeq 7, delifeq @s 7, mset @s 1 @t 1, msetnx @n 1 @o 1, append @s 1, setrange @s 0 1
     incr @s, decr @s, incrby @s 1, decrby @s 1, incrbyfloat @s 1
     setbit @s 0 1, bitop and @n @s @t, bitfield @s set u8 0 1
     hset @h f 2, hmset @h f 2, hsetnx @h g 1, hdel @h f, hincrby @h f 1, hincrbyfloat @h f 1

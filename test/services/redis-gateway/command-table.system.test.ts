@@ -71,6 +71,7 @@ test('COMMAND gives the arity, flags and key specifications of Redis', async () 
   const linesOf = (replies: WireReply[]): string[] => describeAll(replies).sort();
   // Redis 8 is the reference only for the commands that 7.2 lacks.
   const lines = [
+    ...(await recorded('command-info-valkey', [['COMMAND', 'INFO', 'delifeq']], linesOf, 'valkey')),
     ...(await recorded('command-info-8', [['COMMAND']], linesOf, '8')),
     ...(await recorded('command-info', [['COMMAND']], linesOf)),
   ];

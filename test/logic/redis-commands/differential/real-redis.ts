@@ -11,17 +11,21 @@ import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/
 import { untilListening } from '../../../support/until.js';
 import { SocketExchange, type Exchange } from './exchange.js';
 
-/** omnikv spells scores and words errors as 7.0 does. Whatever is newer than 7.2 follows 8. */
-export type RedisVersion = '7.0' | '7.2' | '8';
+/**
+ * omnikv spells scores and words errors as 7.0 does. Whatever is newer than 7.2 follows 8, or Valkey 9
+ * if Redis lacks it.
+ */
+export type RedisVersion = '7.0' | '7.2' | '8' | 'valkey';
 
 /** Searches the whole PATH. On other processors, Redis's long double has another precision. */
 function findServer(version: RedisVersion): string | undefined {
   if (process.arch !== 'x64') return undefined;
+  const [name, number] = version === 'valkey' ? ['valkey-server', '9'] : ['redis-server', version];
   return (process.env.PATH ?? '')
     .split(delimiter)
-    .map((directory) => join(directory, 'redis-server'))
+    .map((directory) => join(directory, name))
     .filter((path) => existsSync(path))
-    .find((path) => String(spawnSync(path, ['--version']).stdout).includes(`v=${version}.`));
+    .find((path) => String(spawnSync(path, ['--version']).stdout).includes(`v=${number}.`));
 }
 
 export function hasRedis7(version: RedisVersion = '7.0'): boolean {

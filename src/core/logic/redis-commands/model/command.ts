@@ -29,7 +29,7 @@ export type Hint =
   | 'denyoom'
   | `@${'admin' | 'dangerous' | 'connection' | 'set' | 'sortedset' | 'list'}`
   | `${'RO' | 'RW' | 'OW' | 'RM'}${'' | ' access'}${'' | ' insert' | ' update' | ' delete'}`
-  | 'RW access update variable_flags'
+  | `RW ${'access update' | 'delete'} variable_flags`
   | 'not_key';
 
 export interface CommandSignature {

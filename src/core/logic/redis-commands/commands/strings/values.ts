@@ -59,6 +59,8 @@ export const VALUE_COMMANDS: readonly Command[] = [
   writeCommand('msetnx', -3, setIfAllAbsent, { keys: PAIRS, hints: ['denyoom', 'OW insert'] }),
   writeCommand('getset', 3, getset, { hints: ['fast', 'denyoom'] }),
   writeCommand('getdel', 2, getdel, { hints: ['fast', 'RW access delete'] }),
+  writeCommand('delex', -2, delex, { hints: ['fast', 'RW delete variable_flags'] }),
+  writeCommand('delifeq', 3, delifeq, { hints: ['fast', 'RM delete'] }),
   writeCommand('getex', -2, getex, { hints: ['fast'] }),
 ];
 
@@ -170,6 +172,34 @@ function getdel(args: ArgumentCursor, context: Context): Reply {
   if (old === undefined) return null;
   deleteKey(context, key);
   return old;
+}
+
+/** DELEX key [IFEQ value | IFNE value] */
+function delex(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  if (!args.hasNext()) return Number(deleteKey(context, key));
+  if (args.left !== 2) throw new CommandError(`ERR ${wrongArity('delex')}`);
+  const condition = args.option();
+  if (condition === 'ifdeq' || condition === 'ifdne') {
+    throw new CommandError('ERR omnikv does not support IFDEQ and IFDNE; use IFEQ or IFNE');
+  }
+  // Redis checks the key before the condition's name, and answers another type without WRONGTYPE.
+  const value = context.db.get(key);
+  if (value === undefined) return 0;
+  if (!isString(value)) {
+    throw new CommandError('ERR Key should be of string type if conditions are specified');
+  }
+  if (condition !== 'ifeq' && condition !== 'ifne') {
+    throw new CommandError('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE');
+  }
+  const isEqual = bytesIn(context, value) === args.next();
+  return Number(isEqual === (condition === 'ifeq') && deleteKey(context, key));
+}
+
+/** DELIFEQ key value */
+function delifeq(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  return Number(context.db.string(key) === args.next() && deleteKey(context, key));
 }
 
 /** GETEX key [EX seconds | PX ms | EXAT unix-seconds | PXAT unix-ms | PERSIST] */
