@@ -362,8 +362,7 @@ const registry = {
   },
   OMNIKV_OVERLOADED: {
     exit: EXIT.unavailable,
-    meaning:
-      'Too many requests are waiting to be decided. This one was rejected before it was proposed.',
+    meaning: 'Too many requests are waiting. This one was rejected, and had no effect.',
     next: 'Send fewer requests at once, and try again.',
   },
   OMNIKV_TOO_MANY_CLIENTS: {

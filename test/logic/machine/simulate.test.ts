@@ -1,6 +1,7 @@
 /** `simulate` passes a deterministic machine, and says where any other one diverges. */
 
 import { randomUUID } from 'node:crypto';
+import { types } from 'node:util';
 import { describe, expect, it } from 'vitest';
 
 import { defineMachine, type Machine } from '../../../src/core/index.js';
@@ -100,6 +101,21 @@ describe('simulate', () => {
     );
     expect(code).toBe('OMNIKV_STATES_DIFFER');
     expect(message).toContain("threw: 'seen before'");
+  });
+
+  it('catches a machine that hides a change from the probe of a rejected command', async () => {
+    const apply: Shop['apply'] = (state, item) => {
+      if (!types.isProxy(state)) state.orders.push({ item, tag: 0 });
+      throw new Error('closed');
+    };
+    const { code, message } = await failureOf(
+      simulate(
+        shop(() => 0, { apply }),
+        { command },
+      ),
+    );
+    expect(code).toBe('OMNIKV_STATES_DIFFER');
+    expect(message).toContain('apply changed nothing when it got proxies');
   });
 
   it('names the line that read the clock, repeats its values, and restores the globals', async () => {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 
 import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { SHED_MESSAGE } from '../../../src/core/logic/kv/operations/machine.js';
 import { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
 import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.js';
 import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
@@ -23,20 +24,31 @@ interface ShopOptions {
   readonly snapshotBytes?: number;
   /** Called whenever a node runs a command. */
   readonly onApply?: (pid: number, order: string) => void;
+  /** Called whenever a node rebuilds or copies its state. */
+  readonly onRestore?: () => void;
 }
 
-/** An order that begins with `bad` throws on every node, and so does one that was placed before. */
+/**
+ * An order that begins with `bad` throws on every node, and so does one that was placed before. One that
+ * begins with `void` throws before it has changed anything.
+ */
 function shopOf(pid: number, older: ReadonlySet<number>, options: ShopOptions): AnyMachine {
   return {
     name: 'shop/1',
     initial: (): Shop => ({ orders: [], padding: 'x'.repeat(options.paddingBytes ?? 0) }),
     apply({ orders }: Shop, order: string) {
       options.onApply?.(pid, order);
+      if (order.startsWith('void')) throw new Error(`${order} is void`);
       const isRepeated = orders.includes(order);
       orders.push(order);
       if (isRepeated || order.startsWith('bad')) throw new Error(`node ${pid} rejects ${order}`);
       if (older.has(pid) && order.startsWith('new')) throw new Error(`node ${pid} is too old`);
       return orders.length;
+    },
+    save: (shop) => shop,
+    restore(shop: Shop) {
+      options.onRestore?.();
+      return shop;
     },
   };
 }
@@ -260,4 +272,50 @@ export function failuresLeaveNoTrace(): void {
   assert.deepEqual(results, [1, 2, `node ${leader.pid} is too old`]);
   older.clear();
   assert.deepEqual(['new chair', 'desk'].map(order), [3, `node ${leader.pid} rejects desk`]);
+}
+
+/** A cluster whose rollbacks take 400 ms of virtual time. */
+function slowRollbacks(paddingBytes: number) {
+  let onRestore = (): void => undefined;
+  const cluster = shopCluster({ paddingBytes, onRestore: () => onRestore() });
+  assert.equal(cluster.order('first'), 1);
+  const rollbacks = { count: 0 };
+  onRestore = () => {
+    rollbacks.count += 1;
+    cluster.world.scheduler.sleep(400);
+  };
+  const answersTo = (orders: readonly string[]): unknown[] => {
+    const answers = orders.map((order) => cluster.send(cluster.leader, order));
+    cluster.world.until(() => answers.every((answer) => answer() !== undefined));
+    cluster.world.ticks(3);
+    return answers.map((answer) => answer());
+  };
+  return { ...cluster, rollbacks, answersTo };
+}
+
+export function earlyRejectionsNeedNoRollback(): void {
+  const { rollbacks, answersTo } = slowRollbacks(2 ** 20);
+  const orders = Array.from({ length: 50 }, (_, i) => `void ${i}`);
+  const expected = orders.map((order) => `${order} is void`);
+  assert.deepEqual(answersTo([...orders, 'lamp']), [...expected, 2]);
+  assert.equal(rollbacks.count, 1);
+}
+
+export function rollbacksStarveNoCommand(paddingBytes = 2 ** 20): void {
+  const { world, leader, rollbacks, answersTo, ordersOf } = slowRollbacks(paddingBytes);
+  const rounds = Array.from({ length: 30 }, (_, i) => i);
+  const answers = answersTo(rounds.flatMap((i) => [`bad ${i}`, `void ${i}`, `good ${i}`]));
+  const rejected = (order: string): string => `node ${leader.pid} rejects ${order}`;
+  const expected = rounds.flatMap((i) => [
+    i < 4 ? rejected(`bad ${i}`) : SHED_MESSAGE,
+    `void ${i} is void`,
+    i + 2,
+  ]);
+  assert.deepEqual(answers, expected);
+  assert.equal(rollbacks.count, 4);
+  const accepted = ['first', ...rounds.map((i) => `good ${i}`)];
+  for (const node of world.nodes) assert.deepEqual([node.fatal, ordersOf(node)], [[], accepted]);
+  // Once the overload has passed, callers get the machine's own message again.
+  world.ticks(300);
+  assert.deepEqual(answersTo(['bad a', 'bad b']), [rejected('bad a'), rejected('bad b')]);
 }

@@ -6,8 +6,12 @@ import {
   decodeCommand,
   encodeCommand,
 } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { MAX_RECORDED_FAILURES } from '../../../src/core/logic/kv/operations/machine.js';
+import {
+  MAX_RECORDED_FAILURES,
+  SHED_MESSAGE,
+} from '../../../src/core/logic/kv/operations/machine.js';
 import { RECOVERY_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
+import { commandFailure } from '../../../src/core/runtime/embedded/calls.js';
 import type { ReplicaNode } from '../../support/replica-world.js';
 import * as scenarios from './outcome-scenarios.js';
 
@@ -38,6 +42,14 @@ describe('the dry run of a leader', () => {
 
   it('undoes a command that threw, before it runs the next (F2)', () =>
     scenarios.failuresLeaveNoTrace());
+
+  it('rolls back only the first of many commands that throw before a change (F8)', () =>
+    scenarios.earlyRejectionsNeedNoRollback());
+
+  it.each([0, 2 ** 20])(
+    'sheds commands whose rollbacks would starve others, at %i bytes (F9)',
+    (bytes) => scenarios.rollbacksStarveNoCommand(bytes),
+  );
 
   it('announces the rollback of a large state, and no other command (G27)', () =>
     scenarios.largeRollbackIsAnnounced());
@@ -97,6 +109,11 @@ it('a machine below level 7 writes no record, and runs each command once', () =>
   expect(order('lamp')).toBe(1);
   expect(runs.toSorted((a, b) => a - b)).toEqual([1, 2, 3]);
   expect(new Set(kindsIn(leader))).toEqual(new Set(['configure', 'clock', 'oneShot']));
+});
+
+it('a shed command fails as overloaded, and not as if apply had thrown', () => {
+  const codes = [SHED_MESSAGE, 'no lamp left'].map((message) => commandFailure(message).code);
+  expect(codes).toEqual(['OMNIKV_OVERLOADED', 'OMNIKV_COMMAND_FAILED']);
 });
 
 it('a record has the bytes that the formats page gives, and a bounded count of failures', () => {

@@ -13,7 +13,7 @@ import type { ContentPart, FrozenContent, StateHead } from './frozen-state.js';
 import type { MemoryUse } from './memory-use.js';
 import type { Command, OperationReply } from './operations/command.js';
 import type { ApplicationOperation } from './operations/index.js';
-import type { RecordedOutcome } from './operations/machine.js';
+import type { Apply, RecordedOutcome } from './operations/machine.js';
 
 /** The content of the last clock entry, by which the leader advances the replicated time. */
 export interface LogTime {
@@ -67,8 +67,10 @@ export interface Application {
 }
 
 export interface DryRunApplication extends Application {
-  /** Whether a command has thrown and left changes behind, which the next one must not see. */
+  /** Whether a command has thrown and may have left changes, which the next one must not see. */
   readonly needsRollback: boolean;
+  /** While a rollback is needed, tries a later command and says whether it would need one too. */
+  forecastsRollback(operation: Apply, index: number): boolean;
   /** Undoes those changes, which takes time in proportion to the size of the state. */
   rollBack(): void;
 }

@@ -14,7 +14,7 @@ import type { Digest } from '../kv/digest.js';
 import type { ContentPart, FrozenContent } from '../kv/frozen-state.js';
 import type { MemoryUse } from '../kv/memory-use.js';
 import type { Operation } from '../kv/operations/index.js';
-import type { Enroll, RecordedOutcome } from '../kv/operations/machine.js';
+import type { Apply, Enroll, RecordedOutcome } from '../kv/operations/machine.js';
 import type { OperationReply } from '../kv/operations/replies.js';
 import { SNAPSHOT_CHUNK_BYTES } from '../../base/limits.js';
 import { MachineState } from './machine-state.js';
@@ -75,12 +75,12 @@ export class MachineApplication implements DryRunApplication {
     if (this.#original === undefined) return this.#state.run(command, context);
     assertRule(!this.#needsRollback, 'F2', 'a dry run undoes a failed command before the next');
     this.#state.shareCheckpoint(this.#original);
-    const outcome = this.#state.attempt(command, context);
-    this.#needsRollback = outcome.kind === 'threw';
+    const { outcome, needsRollback } = this.#state.attempt(command, context);
+    this.#needsRollback = needsRollback;
     return outcome;
   }
 
-  dryRun(): DryRunApplication {
+  dryRun(): MachineApplication {
     const copy = new MachineApplication(this.#machine, this.#state);
     copy.advance(this.time);
     copy.#joined = new Map(this.#joined);
@@ -89,6 +89,11 @@ export class MachineApplication implements DryRunApplication {
 
   get needsRollback(): boolean {
     return this.#needsRollback;
+  }
+
+  forecastsRollback({ command }: Apply, index: number): boolean {
+    assertRule(this.#needsRollback, 'F9', 'a forecast runs only on a state that will be discarded');
+    return this.#state.forecastsRollback(command, { index, ...this.time });
   }
 
   rollBack(): void {

@@ -10,6 +10,10 @@
  *
  * From feature level 7 on, only the leader finds out whether a command throws, on a copy of the
  * state. All nodes then run just the commands that have succeeded there (F6).
+ *
+ * Most commands that throw do so before they change anything. Once one has thrown, that copy
+ * therefore probes each command first (`write-probe.ts`). The real run still decides the outcome. It
+ * needs no rollback if the probe threw the same message before any write (F8).
  */
 
 import { OmnikvError, reasonOf } from '../../base/errors.js';
@@ -19,14 +23,25 @@ import type { OperationReply } from '../kv/operations/replies.js';
 import { decodeData, encodeData, type Purpose } from './data-codec.js';
 import type { AnyMachine, ApplyContext } from './machine.js';
 import { NotData } from './not-data.js';
+import { WriteProbe } from './write-probe.js';
 
 export type Outcome = Extract<OperationReply, { kind: 'applied' | 'threw' }>;
+
+export interface Attempt {
+  readonly outcome: Outcome;
+  /** Whether the command has thrown, and may have changed the state before. */
+  readonly needsRollback: boolean;
+}
 
 /** What a command weighs in the journal besides its text, in characters. */
 const JOURNAL_OVERHEAD = 32;
 /** A small state gets a checkpoint at the latest when the journal weighs this much. */
 const MIN_JOURNAL_WEIGHT = 32 * 1_024;
 const MAX_QUOTED_COMMAND_LENGTH = 200;
+/** Every probe may read this many values. Further reads are taken from the credit. */
+const FREE_PROBE_READS = 256;
+/** A read of a probe takes about as long as the rollback of this many characters of the state. */
+const CHARACTERS_PER_PROBE_READ = 8;
 
 export class MachineState {
   readonly #machine: AnyMachine;
@@ -42,6 +57,13 @@ export class MachineState {
    * cannot be encoded is reported during development and not at the first snapshot.
    */
   #minWeight = JOURNAL_OVERHEAD;
+  /** `distrusted` means that `apply` has once behaved differently in a probe than on the state. */
+  #probing: 'unneeded' | 'on' | 'distrusted' = 'unneeded';
+  /**
+   * How many more reads the probes may make. Each command that throws renews it to the cost of one
+   * rollback, so probes of commands that scan the state never cost much more than they can save.
+   */
+  #probeCredit = 0;
 
   /** Starts from an encoded state, or else from the initial one. Throws `OMNIKV_INVALID_MACHINE`. */
   constructor(machine: AnyMachine, encoded?: string) {
@@ -85,7 +107,7 @@ export class MachineState {
 
   /** Runs an encoded command. Throws `OMNIKV_INVALID_MACHINE` if the node cannot continue. */
   run(command: string, context: ApplyContext): Outcome {
-    const outcome = this.attempt(command, context);
+    const outcome = this.#outcomeOf(command, context);
     if (outcome.kind === 'threw') this.rollBack();
     else this.#checkpointIfDue();
     return outcome;
@@ -109,8 +131,46 @@ export class MachineState {
     return { kind: 'applied', result };
   }
 
-  /** Runs a command, and takes no checkpoint. If it throws, the caller must call `rollBack` next. */
-  attempt(command: string, context: ApplyContext): Outcome {
+  /** Runs a command, and takes no checkpoint. The caller must call `rollBack` if it is needed. */
+  attempt(command: string, context: ApplyContext): Attempt {
+    const expected = this.#probe(command, context);
+    const outcome = this.#outcomeOf(command, context);
+    const message = outcome.kind === 'threw' ? outcome.message : undefined;
+    if (expected !== undefined && expected !== message) this.#probing = 'distrusted';
+    if (message === undefined) return { outcome, needsRollback: false };
+    if (this.#probing === 'unneeded') this.#probing = 'on';
+    this.#probeCredit = this.#checkpoint.length / CHARACTERS_PER_PROBE_READ;
+    return { outcome, needsRollback: message !== expected };
+  }
+
+  /**
+   * Whether `attempt` would ask for a rollback. This runs the command without journaling it, so the
+   * caller must call `rollBack` afterwards.
+   */
+  forecastsRollback(command: string, context: ApplyContext): boolean {
+    if (this.#probe(command, context) !== undefined) return false;
+    try {
+      encodeResult(this.#apply(command, context));
+      return false;
+    } catch {
+      return true;
+    }
+  }
+
+  /** Returns the message with which the command throws before its first write, if that is known. */
+  #probe(command: string, context: ApplyContext): string | undefined {
+    if (this.#probing !== 'on') return undefined;
+    const probe = new WriteProbe(FREE_PROBE_READS + Math.max(0, this.#probeCredit));
+    const run = (view: object): void => {
+      // A promise may still write later, so it must not count as a rejection before any write.
+      discardIfThenable(this.#call(view, command, context));
+    };
+    const message = probe.rejectionOf(this.#state, run, messageOf);
+    this.#probeCredit -= Math.max(0, probe.readCount - FREE_PROBE_READS);
+    return message;
+  }
+
+  #outcomeOf(command: string, context: ApplyContext): Outcome {
     try {
       return { kind: 'applied', result: this.#runAndJournal(command, context) };
     } catch (error) {
@@ -146,13 +206,16 @@ export class MachineState {
       this.checkpoint();
   }
 
-  #apply(command: string, { index, nowMs, wallMs }: ApplyContext): unknown {
-    // `apply` may keep or change its arguments, so it never gets the journal's own context.
-    const result = this.#machine.apply(this.#state, decodeData(command), { index, nowMs, wallMs });
-    if (!isThenable(result)) return result;
+  #apply(command: string, context: ApplyContext): unknown {
+    const result = this.#call(this.#state, command, context);
+    if (!discardIfThenable(result)) return result;
     // Whatever the promise does later, it does to a state object that the rollback has discarded.
-    result.then(undefined, () => undefined);
     throw new Error('apply returned a promise, but it must be synchronous');
+  }
+
+  #call(state: object, command: string, { index, nowMs, wallMs }: ApplyContext): unknown {
+    // `apply` may keep or change its arguments, so it never gets the journal's own context.
+    return this.#machine.apply(state, decodeData(command), { index, nowMs, wallMs });
   }
 
   /** Undoes what a command has changed before it threw. Throws `OMNIKV_INVALID_MACHINE`. */
@@ -213,6 +276,13 @@ function encodeResult(result: unknown): string {
 
 export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function';
+}
+
+/** Returns whether the value is a promise, whose rejection then goes unreported. */
+function discardIfThenable(value: unknown): boolean {
+  if (!isThenable(value)) return false;
+  value.then(undefined, () => undefined);
+  return true;
 }
 
 /** The message is stored with the session, so it must be short and valid Unicode. */

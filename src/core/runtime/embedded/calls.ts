@@ -3,6 +3,7 @@
 import { renderAll } from '../../base/advice/index.js';
 import { wrongCall } from '../client/kv/program-error.js';
 import { adviceOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.js';
+import { SHED_MESSAGE } from '../../logic/kv/operations/machine.js';
 import { decodeData, encodeData, type Purpose } from '../../logic/machine/data-codec.js';
 import { isThenable } from '../../logic/machine/machine-state.js';
 import { NotData } from '../../logic/machine/not-data.js';
@@ -28,6 +29,12 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
 
 export function encodeCommand(command: unknown): string {
   return encodeNamed('command', command, 'logged');
+}
+
+/** The error of a command that the log records as failed. */
+export function commandFailure(message: string): OmnikvError {
+  const code = message === SHED_MESSAGE ? 'OMNIKV_OVERLOADED' : 'OMNIKV_COMMAND_FAILED';
+  return new OmnikvError(code, message);
 }
 
 /** Returns a copy of the query's value, which later commands cannot change. */

@@ -29,7 +29,7 @@ import { RequestMeter } from '../server/monitor/request-meter.js';
 import { NodeHost } from '../server/node-host.js';
 import { SnapshotDownload } from '../server/snapshot-download.js';
 import type { PersistentStorage } from '../../io/storage/index.js';
-import { encodeCommand, forCaller, runQuery } from './calls.js';
+import { commandFailure, encodeCommand, forCaller, runQuery } from './calls.js';
 import { changeMembers } from './change-members.js';
 import { LocalConnection } from './local-connection.js';
 import {
@@ -129,7 +129,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     try {
       this.#requireRunning();
       const reply = await this.#client.send(operation, options);
-      if (reply.kind === 'threw') throw new OmnikvError('OMNIKV_COMMAND_FAILED', reply.message);
+      if (reply.kind === 'threw') throw commandFailure(reply.message);
       return decodeData(reply.result) as Result;
     } catch (error) {
       throw forCaller(error, this.#failure);

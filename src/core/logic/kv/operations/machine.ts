@@ -41,6 +41,13 @@ export interface RecordedFailure {
 /** What the log says about one command. */
 export type RecordedOutcome = 'succeeded' | RecordedFailure;
 
+/**
+ * The recorded message of a command that the leader has shed (F9). The text is part of the format:
+ * nodes recognise it, and those of 0.6.0 pass it on as if `apply` had thrown it.
+ */
+export const SHED_MESSAGE =
+  'the leader is overloaded with commands that throw and must be undone, and rejected this one because it would probably throw too; it had no effect';
+
 /** With this many of the longest messages, a record is still smaller than the largest command. */
 export const MAX_RECORDED_FAILURES = 256;
 /** The message of a command that threw is cut to this many UTF-16 code units. */

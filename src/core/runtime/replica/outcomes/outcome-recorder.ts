@@ -30,6 +30,7 @@ import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { BusyPeriods } from '../time/busy-periods.js';
 import type { RecordedOutcomes } from './recorded-outcomes.js';
+import { Rollbacks } from './rollbacks.js';
 
 const READ_BYTES = 16 * 1_024;
 /** The clock is read after this many entries, because reading it costs as much as a small command. */
@@ -57,6 +58,7 @@ export class OutcomeRecorder {
   /** The ballot in which this node leads, and to which the following fields belong. */
   #ballot: Ballot | undefined;
   #dryRun: DryRun | undefined;
+  #rollbacks: Rollbacks;
   /** Whether the dry run has passed a command since the last record, and which of those failed. */
   #hasUnrecorded = false;
   #failures: RecordedFailure[] = [];
@@ -67,6 +69,7 @@ export class OutcomeRecorder {
 
   constructor(options: OutcomeRecorderOptions) {
     this.#options = options;
+    this.#rollbacks = new Rollbacks(options);
   }
 
   /** Whether another turn would make progress. */
@@ -100,6 +103,7 @@ export class OutcomeRecorder {
   #reset(ballot: Ballot | undefined): void {
     this.#ballot = ballot;
     this.#dryRun = undefined;
+    this.#rollbacks = new Rollbacks(this.#options);
     this.#hasUnrecorded = false;
     this.#failures = [];
   }
@@ -131,7 +135,7 @@ export class OutcomeRecorder {
   #runSlice(isLarge: boolean): void {
     const { stateMachine, clock } = this.#options;
     const dryRun = (this.#dryRun ??= stateMachine.dryRun());
-    if (dryRun.application.needsRollback) dryRun.application.rollBack();
+    if (dryRun.application.needsRollback) this.#rollbacks.rollBack(dryRun);
     const startedAtMs = clock.nowMs();
     this.#runEntries(dryRun, startedAtMs + SLICE_MS, isLarge);
     const nowMs = clock.nowMs();
@@ -139,7 +143,8 @@ export class OutcomeRecorder {
   }
 
   /** The rollback of a large state ends the slice, because it must be announced. */
-  #runEntries({ stateMachine, application }: DryRun, endsAtMs: number, isLarge: boolean): void {
+  #runEntries(dryRun: DryRun, endsAtMs: number, isLarge: boolean): void {
+    const { stateMachine, application } = dryRun;
     const { consensus, storage, clock } = this.#options;
     const endIdx = consensus.getAcceptedIdx();
     while (stateMachine.appliedIdx < endIdx) {
@@ -147,17 +152,15 @@ export class OutcomeRecorder {
       for (const entry of entries) {
         if (this.#failures.length === MAX_RECORDED_FAILURES) return;
         const index = stateMachine.appliedIdx;
-        const reply = stateMachine.apply(index, decodeEntry(entry, index));
+        const shed = this.#rollbacks.takeShed(index);
+        const reply = stateMachine.apply(index, decodeEntry(entry, index), shed);
         this.#hasUnrecorded ||= isOperationEntry(entry);
-        // A retry gets the stored failure without running, and so leaves nothing to roll back.
-        if (
-          application.needsRollback &&
-          reply.kind === 'executed' &&
-          reply.reply.kind === 'threw'
-        ) {
+        // The record of a retry is ignored, because every node finds the reply in the session.
+        if (reply.kind === 'executed' && reply.reply.kind === 'threw')
           this.#failures.push({ index, message: reply.reply.message });
+        if (application.needsRollback) {
           if (isLarge) return;
-          application.rollBack();
+          this.#rollbacks.rollBack(dryRun);
         }
         if (index % CLOCK_INTERVAL === 0 && clock.nowMs() >= endsAtMs) return;
       }

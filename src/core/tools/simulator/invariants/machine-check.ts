@@ -8,7 +8,6 @@
  */
 
 import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
-import type { DryRunApplication } from '../../../logic/kv/application.js';
 import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
 import { MachineApplication } from '../../../logic/machine/machine-application.js';
 import { MachineState, type Outcome } from '../../../logic/machine/machine-state.js';
@@ -38,6 +37,8 @@ export type MachineFault = Position &
 
 const RESTORED = 'a replica restored from a snapshot';
 const DRY_RUN = "the leader's dry run, before the command succeeded there";
+const ROLLED_BACK = 'a replica that has undone the command';
+const NOT_ROLLED_BACK = "the leader's dry run, where apply changed nothing when it got proxies";
 const UNKNOWN_COMMAND = 'the older code does not know this command';
 
 export class MachineCheck {
@@ -98,14 +99,24 @@ export class MachineCheck {
     return new KvStateMachine(undefined, application);
   }
 
-  /** The rollback of a dry run may be the first to meet a state that cannot be saved. */
-  #guarded(dryRun: DryRunApplication): DryRunApplication {
+  /**
+   * Checks each rejection that a dry run does not roll back (F8). A rollback may also be the first
+   * to meet a state that cannot be saved.
+   */
+  #guarded(dryRun: MachineApplication): MachineApplication {
     let position: Position = { index: 0, command: undefined };
     const [execute, rollBack] = [dryRun.execute.bind(dryRun), dryRun.rollBack.bind(dryRun)];
-    dryRun.execute = (operation, index) => {
-      const reply = execute(operation, index);
-      if (operation.kind === 'apply' && reply.kind === 'applied')
-        position = { index, command: operation.command };
+    dryRun.execute = (operation, index, recorded) => {
+      const reply = execute(operation, index, recorded);
+      if (operation.kind !== 'apply') return reply;
+      const current = { index, command: operation.command };
+      if (reply.kind === 'applied') position = current;
+      else if (!dryRun.needsRollback) {
+        const kept = this.#guard(position, () => dryRun.state.encode());
+        dryRun.rollBack();
+        const undone = { replica: ROLLED_BACK, state: dryRun.state.encode() };
+        this.#compare(current, undone, { replica: NOT_ROLLED_BACK, state: kept });
+      }
       return reply;
     };
     dryRun.rollBack = () => this.#guard(position, rollBack);
