@@ -56,6 +56,7 @@ const PROGRAMS = {
   sidekiq: { debian: 'ruby-sidekiq' },
   strace: { debian: 'strace' },
   traefik: { conda: 'traefik=3.7' },
+  'valkey-server': { conda: 'valkey-server=9.1' },
   weed: { conda: 'seaweedfs=4.18' },
 };
 
