@@ -1,10 +1,12 @@
 /** Bugs in how the nodes of a user's machine agree on which commands have failed. */
 
+import type * as Probes from '../../logic/machine/probe-scenarios.js';
 import type * as Scenarios from '../../runtime/replica/outcome-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const RECORDS = 'src/core/runtime/replica/outcomes/recorded-outcomes.ts';
 const RECORDER = 'src/core/runtime/replica/outcomes/outcome-recorder.ts';
+const PROBE = 'src/core/logic/machine/write-probe.ts';
 const APPLICATION = 'src/core/logic/machine/machine-application.ts';
 
 /** test/long/bugbank-older-code.test.ts hunts the mutants that have this reason. */
@@ -13,6 +15,14 @@ export const NEEDS_OLDER_CODE = "it takes the seeds of a user's machine with old
 function scenario(name: Exclude<keyof typeof Scenarios, 'shopCluster'>): Mutant['kill'] {
   return async (load: Load) =>
     (await load<typeof Scenarios>('test/runtime/replica/outcome-scenarios.ts'))[name]();
+}
+
+const NEEDS_PROBED_MACHINE =
+  'the hunt runs only the store; with a machine that has such a command, invariant 30 notices it';
+
+function probeScenario(name: 'everyWriteIsUndone' | 'unfaithfulProbeIsDistrusted'): Mutant['kill'] {
+  return async (load: Load) =>
+    (await load<typeof Probes>('test/logic/machine/probe-scenarios.ts'))[name]();
 }
 
 export const OUTCOME_MUTANTS: readonly Mutant[] = [
@@ -131,5 +141,49 @@ export const OUTCOME_MUTANTS: readonly Mutant[] = [
     edits: [{ file: RECORDER, find: ' && !(isLarge && copiesState)', replace: '' }],
     unseenBySimulator: 'work takes no virtual time, and the simulated states are small',
     kill: scenario('largeRollbackIsAnnounced'),
+  },
+  {
+    id: 380,
+    title: 'a probe misses a write whose interruption apply has caught',
+    takenFrom: 'rule F8',
+    edits: [{ file: PROBE, find: 'isUnchanged && !this.#isStopped', replace: 'isUnchanged' }],
+    unseenBySimulator: NEEDS_PROBED_MACHINE,
+    kill: probeScenario('everyWriteIsUndone'),
+  },
+  {
+    id: 381,
+    title: 'a probe misses a change of a date',
+    takenFrom: 'rule F8',
+    edits: [{ file: PROBE, find: '    this.#dates.push(copy);\n', replace: '' }],
+    unseenBySimulator: NEEDS_PROBED_MACHINE,
+    kill: probeScenario('everyWriteIsUndone'),
+  },
+  {
+    id: 382,
+    title: 'a dry run believes a probe that threw another error than the real run',
+    takenFrom: 'rule F8',
+    edits: [
+      {
+        file: 'src/core/logic/machine/machine-state.ts',
+        find: 'needsRollback: message !== expected',
+        replace: 'needsRollback: expected === undefined',
+      },
+    ],
+    unseenBySimulator: NEEDS_PROBED_MACHINE,
+    kill: probeScenario('unfaithfulProbeIsDistrusted'),
+  },
+  {
+    id: 383,
+    title: 'a leader sheds no command, so that rollbacks starve the valid ones',
+    takenFrom: 'rule F9',
+    edits: [
+      {
+        file: 'src/core/runtime/replica/outcomes/rollbacks.ts',
+        find: '    this.#waitedMs += this.#lastDurationMs;\n',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: 'work takes no virtual time, and the simulated states are small',
+    kill: scenario('rollbacksStarveNoCommand'),
   },
 ];
