@@ -73,6 +73,7 @@ export const RULES = [
   [['deploy/'], [MANUAL, named(/alerts/)]],
   [['bench/'], [named(/^test\/bench\//)]],
   [['scripts/kubernetes/', 'scripts/check-kubernetes.js', 'test/vm/', '.ci/run'], []],
+  [['scripts/power-cuts/'], [inParts('power-cuts')]],
   [['test/screens/'], [COMMAND_LINE]],
   [['test/bugbank/'], [named(/bugbank|explore/)]],
 ];

@@ -14,6 +14,10 @@ const HAS_SWEEP = /\bsweep\(|\bIS_WHOLE_SWEEP\b|\/(crash-checks|host-cluster)\.j
  * always runs, and runs once. `programs` are names from programs.js.
  */
 const SWEEPS = {
+  'power-cuts': {
+    pattern: /^long\/power-cuts/,
+    programs: ['mkfs.ext4', 'mkfs.xfs', 'mkfs.btrfs'],
+  },
   seeds: { pattern: /^tools\/simulator\/.*seeds/, programs: [] },
   simulator: { pattern: /^(tools\/simulator\/|long\/bugbank)/, programs: [] },
   backups: {
