@@ -5,6 +5,8 @@
  * under `?mutant=ID`. A change must match exactly one place, so that it cannot silently miss.
  */
 
+import type { ScenarioName } from '../explore/scenarios.js';
+
 export interface Edit {
   /** The path from the root of the repository. */
   readonly file: string;
@@ -29,6 +31,10 @@ export interface Mutant {
   readonly firstSeed?: bigint;
   /** The reason, if no seed of the simulator can detect the mutant. */
   readonly unseenBySimulator?: string;
+  /** The scenarios of the exhaustive search that expose this mutant of the protocol. */
+  readonly scenarios?: readonly ScenarioName[];
+  /** The reason, if a mutant of the protocol has neither a seed nor a scenario. */
+  readonly unseenBySearch?: string;
 }
 
 /** An incident that this version cannot have. */

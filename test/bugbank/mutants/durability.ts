@@ -21,6 +21,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
         replace: `  promise: 'nothing',`,
       },
     ],
+    scenarios: ['follower-crash'],
     async kill(load) {
       const { StepNode, ballot, prepare } = await loadSteps(load);
       const node = new StepNode({ flushes: 'whenTold' });
@@ -41,6 +42,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
         replace: `  accepted: 'nothing',`,
       },
     ],
+    scenarios: ['follower-crash'],
     async kill(load) {
       const { StepNode, ballot, acceptDecide } = await loadSteps(load);
       const n = ballot(1, 1);
@@ -63,6 +65,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     this.handleAccepted(this.#context.pid, this.ballot, this.#context.log.acceptedIdx);`,
       },
     ],
+    scenarios: ['leader-crash', 'abandon-crash'],
     async kill(load) {
       const { StepNode } = await loadSteps(load);
       const node = new StepNode();
@@ -114,6 +117,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     this.#submit([{ kind: 'appendOnPrefix', fromIdx, entries }]);`,
       },
     ],
+    unseenBySearch: 'the disk of the search clamps the decided index too, so the bug has no effect',
     async kill(load) {
       const { StepNode, ballot, acceptDecide } = await loadSteps(load);
       const n = ballot(1, 1);
@@ -138,6 +142,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
         replace: `const endIdx = Math.min(firstIdx + 1, Math.max(firstIdx, this.#adopted.length));`,
       },
     ],
+    scenarios: ['three-ballots'],
     async kill(load) {
       const { StepNode, ballot } = await loadSteps(load);
       const node = new StepNode();

@@ -37,6 +37,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
         replace: `return count > 0;`,
       },
     ],
+    scenarios: ['reads'],
     async kill(load) {
       const { StepNode } = await loadSteps(load);
       const node = new StepNode();
@@ -94,6 +95,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
         replace: `if (!members.isAcceptQuorum(promiseCount)) return;`,
       },
     ],
+    scenarios: ['small-write-quorum'],
     async kill(load) {
       const { StepNode, promise } = await loadSteps(load);
       const flexibleQuorum = { readQuorumSize: 4, writeQuorumSize: 2 };
@@ -130,6 +132,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
   resend(): void {`,
       },
     ],
+    scenarios: ['heartbeat-reads'],
     async kill(load) {
       const { StepNode, ELECTION_TICKS } = await loadSteps(load);
       const node = new StepNode();
@@ -152,6 +155,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
         replace: `this.#reads.startRound();`,
       },
     ],
+    scenarios: ['reads'],
     kill: assertReadWaitsForReadiness,
   },
   {

@@ -39,6 +39,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
         replace: `const entries = stopSignAt < 0 ? chunk : chunk.slice(0);`,
       },
     ],
+    scenarios: ['two-changes'],
     async kill(load) {
       const { node, ballot, prepare } = await newNode(load);
       node.follow(ballot(1, 1), ['a', STOP], 2);
@@ -61,6 +62,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
         replace: `return stopSign !== undefined && decidedIdx <= acceptedIdx ? stopSign : undefined;`,
       },
     ],
+    scenarios: ['rival-changes'],
     async kill(load) {
       const { node, ballot } = await newNode(load);
       node.follow(ballot(1, 1), ['a', STOP], 1);
@@ -78,6 +80,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
         replace: `return this.#phase === 'accept';`,
       },
     ],
+    scenarios: ['replace'],
     async kill(load) {
       const { node, ballot, promise } = await newNode(load);
       node.follow(ballot(1, 1), ['a', STOP], 1);
@@ -100,6 +103,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
 `,
       },
     ],
+    scenarios: ['change-crash'],
     async kill(load) {
       const { node, ballot } = await newNode(load);
       node.follow(ballot(1, 1), ['a', STOP], 2);
@@ -120,6 +124,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
         replace: `return promise.configurationId > Infinity;`,
       },
     ],
+    scenarios: ['snapshot-change'],
     async kill(load) {
       const { node, ballot, decidedEntries } = await newNode(load);
       node.follow(ballot(1, 1), ['a'], 1);
@@ -138,6 +143,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
         replace: `if (configuration === undefined || ownId >= 0) return [];`,
       },
     ],
+    scenarios: ['snapshot-change', 'stale-suffix'],
     async kill(load) {
       const { node, ballot } = await newNode(load);
       const snapshot = { snapshotIdx: 5, layout: 1, digest: 1, chunkCount: 1, sizeBytes: 9 };
@@ -161,6 +167,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
         replace: `log.decide(Math.min(decidedIdx, log.decidedIdx));`,
       },
     ],
+    scenarios: ['remove-leader'],
     async kill(load) {
       const { node } = await newNode(load);
       node.leadAndBeReady();
@@ -184,6 +191,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
         replace: `return this.#stopSignEndIdx !== undefined || chosenIdx >= 0;`,
       },
     ],
+    scenarios: ['change'],
     async kill(load) {
       const { node, ballot, promise } = await newNode(load);
       node.follow(ballot(1, 1), ['a', STOP], 1);
@@ -207,6 +215,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
         replace: `    if (snapshotIdx > this.#acceptedIdx) {`,
       },
     ],
+    scenarios: ['stale-stop-sign'],
     async kill(load) {
       const { node, ballot } = await newNode(load);
       node.follow(ballot(1, 1), ['a', STOP], 1);
@@ -231,6 +240,8 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
         replace: `decidedIdx`,
       },
     ],
+    unseenBySearch:
+      'the check of the next members (M6) depends on timers, so the search runs without it',
     async kill(load) {
       const { StepNode } = await loadSteps(load);
       const protocol = { stopSigns };
@@ -257,6 +268,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
         replace: `if (message.fromIdx > context.log.decidedIdx) return;`,
       },
     ],
+    scenarios: ['replace-all'],
     async kill(load) {
       const { node, ballot } = await newNode(load);
       node.follow(ballot(1, 1), ['a', STOP], 1).sent();

@@ -45,6 +45,7 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
       },
     ],
     firstSeed,
+    scenarios: ['abandon-2-of-4'],
     async kill(load) {
       const { node, ballot } = await narrowedNode(load);
       node.takeOver([4]);
@@ -63,6 +64,7 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
       },
     ],
     firstSeed,
+    scenarios: ['abandon-2-of-4'],
     async kill(load) {
       assert.equal((await narrowedLeader(load)).node.decidedIdx, 0);
     },
@@ -114,6 +116,7 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
       { file: PARTICIPANT, find: '&& leadership.isLogOpen', replace: '&& leadership.takesEntries' },
     ],
     firstSeed,
+    scenarios: ['abandon-1-of-2'],
     async kill(load) {
       const { node, n } = await narrowedLeader(load);
       node.receiveLastAccepted(4, n).tickFollowed(31, n, [4]);
@@ -157,6 +160,8 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
     takenFrom: 'M21: the first attempt may have decided its stop sign',
     edits: [{ file: NARROWING, find: 'if (isSameSet(earlier, known))', replace: 'if (earlier)' }],
     unseenBySimulator: 'each simulated configuration has one fixed set of survivors',
+    unseenBySearch:
+      'two sets of survivors that share this node intersect, so agreement still holds',
     async kill(load) {
       const { node } = await narrowedNode(load, 1);
       assert.throws(() => node.tick().omniPaxos.narrow([2, 3], 1));

@@ -27,6 +27,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
         replace: `    const knownCount = log.acceptedIdx - message.firstIdx;`,
       },
     ],
+    scenarios: ['large-entries'],
     async kill(load) {
       const { StepNode, ballot, acceptDecide } = await loadSteps(load);
       const n = ballot(1, 1);
@@ -71,6 +72,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
         replace: `log.decide(decidedIdx);`,
       },
     ],
+    scenarios: ['five-servers'],
     async kill(load) {
       const { StepNode, ballot } = await loadSteps(load);
       const n = ballot(1, 1);
@@ -90,6 +92,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
         replace: `if (order !== 0) return;`,
       },
     ],
+    scenarios: ['heartbeats'],
     async kill(load) {
       const { StepNode, ballot, prepare } = await loadSteps(load);
       const n = ballot(2, 3);
@@ -116,6 +119,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     }`,
       },
     ],
+    scenarios: ['transfers'],
     async kill(load) {
       const { StepNode, ballot, decidedEntries } = await loadSteps(load);
       const n = ballot(1, 1);
@@ -137,6 +141,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     if (this.#leadership !== null) return;`,
       },
     ],
+    scenarios: ['transfers'],
     async kill(load) {
       const { StepNode, ballot, decidedEntries } = await loadSteps(load);
       const node = new StepNode();
@@ -189,6 +194,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     sendHeartbeatRequests(this.#context, ballot.n > 0 ? { ballot, acceptedIdx, decidedIdx } : undefined);`,
       },
     ],
+    scenarios: ['small-read-quorum'],
     async kill(load) {
       const { StepNode, ELECTION_TICKS, ballot, prepare, acceptSync } = await loadSteps(load);
       const node = new StepNode();
@@ -221,6 +227,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
         replace: ``,
       },
     ],
+    scenarios: ['two-leaders', 'three-leaders'],
     async kill(load) {
       const { StepNode, ballot, prepare, acceptDecide } = await loadSteps(load);
       const old = ballot(1, 1);
@@ -244,6 +251,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
   const maxBytes`,
       },
     ],
+    scenarios: ['forgotten-change'],
     async kill(load) {
       const { StepNode, ballot, prepare } = await loadSteps(load);
       const n = ballot(1, 1);
@@ -258,7 +266,8 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     id: 49,
     title: 'ballots are ordered without the configuration id',
     takenFrom: 'E1',
-    unseenBySimulator: 'one configuration is all that this version has',
+    unseenBySimulator:
+      'no seed is known: a ballot of the old configuration must race one of the next',
     edits: [
       {
         file: 'src/core/logic/omnipaxos/model/ballot.ts',
@@ -266,6 +275,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
         replace: `a.n - b.n`,
       },
     ],
+    scenarios: ['change'],
     async kill(load) {
       const { compareBallots } = await load<typeof Ballots>(
         'src/core/logic/omnipaxos/model/ballot.ts',

@@ -56,6 +56,8 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     edits: [
       { file: ELECTION, find: `if (wasRoundHeld || this.#isRoundHeld)`, replace: `if (false)` },
     ],
+    unseenBySearch:
+      'the bug costs only time, and disks are fast when the search runs the real election',
     async kill(load) {
       const { StepNode, ELECTION_TICKS } = await loadSteps(load);
       const node = new StepNode({ flushes: 'whenTold' });

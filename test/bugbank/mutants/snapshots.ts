@@ -167,6 +167,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
         replace: `if (snapshot === undefined || isAnswer) return undefined;`,
       },
     ],
+    scenarios: ['snapshot-takeover'],
     async kill(load) {
       const { StepNode, ballot } = await loadSteps(load);
       const node = new StepNode().follow(ballot(1, 1), ['a', 'b', 'c'], 3);
@@ -257,6 +258,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     if (snapshotIdx > 0) {`,
       },
     ],
+    scenarios: ['snapshots'],
     async kill(load) {
       const { StepNode, ballot } = await loadSteps(load);
       const n = ballot(1, 1);
@@ -283,6 +285,8 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
         replace: `      if (log.compactedIdx < log.acceptedIdx) offerSnapshot(this.#context, pid);`,
       },
     ],
+    unseenBySearch:
+      'the bug only delays the follower, which asks for the snapshot after a later heartbeat',
     async kill(load) {
       const { StepNode, promise } = await loadSteps(load);
       const node = new StepNode();

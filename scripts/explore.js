@@ -1,0 +1,122 @@
+/**
+ * Tries every order of events in small clusters of the real protocol (test/explore/).
+ *
+ * It exits with 0 only if each scenario was searched to its end without a finding, and each of its
+ * mutants was found. --only prints the transcript of a mutant too.
+ *
+ * npm run explore -- --tier wide --workers 2 --max-states 5000000
+ * npm run explore -- --only two-leaders,stale-stop-sign:72
+ */
+
+import { fork } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join, resolve } from 'node:path';
+import { bundleTests } from './lab/bundle-tests.js';
+import { readOptions } from './lab/options.js';
+
+const WORKER = join(import.meta.dirname, 'lab/explore-worker.js');
+/** Instances are rebuilt all the time, and a larger young generation saves collections. */
+const WORKER_FLAGS = ['--min-semi-space-size=32', '--max-semi-space-size=32'];
+/** A terminal shows the progress in one line that is overwritten. A log gets a line now and then. */
+const PROGRESS_INTERVAL_MS = process.stderr.isTTY ? 250 : 30_000;
+
+function exitWithUsage(message) {
+  process.stderr.write(`${message}\n`);
+  process.exit(64);
+}
+
+let options;
+try {
+  options = readOptions({
+    tier: 'standard',
+    only: '',
+    'max-states': 5_000_000,
+    workers: Math.min(4, availableParallelism()),
+  });
+} catch (error) {
+  exitWithUsage(`${error.message}. The flags are --tier, --only, --max-states and --workers.`);
+}
+if (options.workers === 0) exitWithUsage('--workers must be at least 1');
+
+const reports = resolve(import.meta.dirname, '../reports');
+mkdirSync(reports, { recursive: true });
+const directory = mkdtempSync(join(reports, 'explore-'));
+process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
+process.on('SIGINT', () => process.exit(130));
+process.on('SIGTERM', () => process.exit(143));
+
+const urls = await bundleTests(['explore/job', 'explore/plan', 'explore/report'], directory);
+const [{ hasPassed }, { planJobs, UsageError }, { describeOutcome, formatCount, labelOf }] =
+  await Promise.all(urls.map((url) => import(url)));
+
+const only = options.only === '' ? [] : options.only.split(',');
+let jobs;
+try {
+  jobs = planJobs({ tier: options.tier, only, maxStates: options['max-states'] });
+} catch (error) {
+  if (!(error instanceof UsageError)) throw error;
+  exitWithUsage(error.message);
+}
+
+const waiting = [...jobs];
+/** The progress of each running search, as text. */
+const running = new Map();
+const totals = { ended: 0, passed: 0, states: 0, cpuSeconds: 0 };
+
+function print(text) {
+  if (process.stderr.isTTY) process.stderr.write('\r\x1b[K');
+  process.stdout.write(`${text}\n`);
+}
+
+function showProgress() {
+  const line = `[${totals.ended}/${jobs.length}] ${[...running.values()].join('; ')}`;
+  const { isTTY, columns } = process.stderr;
+  process.stderr.write(isTTY ? `\r\x1b[K${line.slice(0, (columns || 80) - 1)}` : `${line}\n`);
+}
+
+/** Resolves with the worker's last message about the job. */
+function search(worker, job) {
+  running.set(job, labelOf(job));
+  return new Promise((done) => {
+    worker.on('exit', (status, signal) => {
+      done({ kind: 'failed', reason: `its process ended with ${signal ?? `status ${status}`}` });
+    });
+    worker.on('message', (message) => {
+      if (message.kind !== 'progress') return done(message);
+      const { counts, waitingCount } = message;
+      const task = counts.recoveries > 0 ? 'to recover from' : 'queued';
+      const rest = `${formatCount(waitingCount)} ${task}`;
+      running.set(job, `${labelOf(job)}: ${formatCount(counts.states)} states, ${rest}`);
+    });
+    worker.send(job);
+  }).finally(() => {
+    running.delete(job);
+    worker.removeAllListeners('exit').removeAllListeners('message');
+  });
+}
+
+async function work() {
+  let worker;
+  for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) {
+    if (!worker?.connected) worker = fork(WORKER, [urls[0]], { execArgv: WORKER_FLAGS });
+    const { kind, outcome, cpuSeconds, reason } = await search(worker, job);
+    totals.ended += 1;
+    if (kind === 'failed') {
+      print(`FAIL ${labelOf(job)} is UNFINISHED: ${reason}`);
+      continue;
+    }
+    print(describeOutcome(job, outcome, { cpuSeconds, isVerbose: only.length > 0 }));
+    if (hasPassed(job, outcome)) totals.passed += 1;
+    if (job.mutant === undefined) totals.states += outcome.counts.states;
+    totals.cpuSeconds += cpuSeconds;
+  }
+  if (worker?.connected) worker.disconnect();
+}
+
+const timer = setInterval(showProgress, PROGRESS_INTERVAL_MS);
+await Promise.all(Array.from({ length: Math.min(options.workers, jobs.length) }, work));
+clearInterval(timer);
+const effort = `${formatCount(totals.states)} states of the source, ${totals.cpuSeconds.toFixed(0)} s of CPU`;
+print(`\n${totals.passed} of ${jobs.length} searches passed (${effort})`);
+process.exitCode = totals.passed === jobs.length ? 0 : 1;

@@ -1,0 +1,43 @@
+/**
+ * The private members of the protocol that the search uses, under the names that load-protocol.ts
+ * gives them. The compiler cannot compare this list with the source. After a rename, the search fails
+ * with a TypeError, or stops exposing a mutant.
+ */
+
+import type { Configurations } from '../../../src/core/logic/omnipaxos/configurations.js';
+import type { ReplicatedLog } from '../../../src/core/logic/omnipaxos/log/replicated-log.js';
+import type { Ballot, Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
+import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.js';
+import type { Narrowing } from '../../../src/core/logic/omnipaxos/narrowing.js';
+import type { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.js';
+import type { Leader } from '../../../src/core/logic/omnipaxos/roles/leader.js';
+import type { Participant } from '../../../src/core/logic/omnipaxos/roles/participant.js';
+import type { ProtocolContext } from '../../../src/core/logic/omnipaxos/roles/protocol-context.js';
+import type { Entry } from './inputs.js';
+
+export interface OpenNode extends OmniPaxos<Entry> {
+  readonly _configurations: OpenConfigurations;
+  readonly _log: ReplicatedLog<Entry>;
+  readonly _outbox: { _held: { readonly after: number; readonly message: Message<Entry> }[] };
+  readonly _failure: unknown;
+  _input(handle: () => void): void;
+}
+
+interface OpenConfigurations extends Configurations<Entry> {
+  readonly _context: ProtocolContext<Entry> & { readonly election: OpenElection };
+  readonly _participant: OpenParticipant | undefined;
+  readonly _narrowing: Narrowing;
+  readonly _learners: Map<Pid, unknown>;
+  _restartPart(): void;
+}
+
+interface OpenElection {
+  _followed: Ballot;
+  _isOutdated(view: { readonly promise: Ballot }): boolean;
+}
+
+export interface OpenParticipant extends Participant<Entry> {
+  readonly _follower: { _prepare: unknown; _shortSince: unknown };
+  readonly _leadership: (Leader<Entry> & { readonly _promises: Map<Pid, unknown> }) | undefined;
+  _openRound(): void;
+}

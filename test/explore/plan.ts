@@ -1,0 +1,41 @@
+/** Chooses the searches of `npm run explore`. */
+
+import { MUTANTS } from '../bugbank/mutants.js';
+import type { Job } from './job.js';
+import { TIERS } from './model/scenario.js';
+import { SCENARIOS, type ScenarioName } from './scenarios.js';
+
+export interface Choice {
+  /** Selects the scenarios of this tier and the smaller ones, with their mutants. */
+  readonly tier: string;
+  /** Unless this is empty, it selects the searches instead: `SCENARIO` or `SCENARIO:MUTANT`. */
+  readonly only: readonly string[];
+  readonly maxStates: number;
+}
+
+export class UsageError extends Error {}
+
+const NAMES = Object.keys(SCENARIOS) as ScenarioName[];
+
+export function planJobs({ tier, only, maxStates }: Choice): Job[] {
+  const tiers = TIERS.slice(0, TIERS.findIndex((known) => known === tier) + 1);
+  if (tiers.length === 0) throw new UsageError(`no tier ${tier}: use ${TIERS.join(', ')}`);
+  const inTiers = NAMES.filter((name) => tiers.includes(SCENARIOS[name].tier));
+  const words = only.length > 0 ? only : inTiers.flatMap(withMutants);
+  return words.map((word) => jobOf(word, maxStates));
+}
+
+function withMutants(name: ScenarioName): string[] {
+  const exposed = MUTANTS.filter(({ scenarios }) => scenarios?.includes(name));
+  return [name, ...exposed.map(({ id }) => `${name}:${id}`)];
+}
+
+function jobOf(word: string, maxStates: number): Job {
+  const name = NAMES.find((known) => word === known || word.startsWith(`${known}:`));
+  if (name === undefined) throw new UsageError(`no scenario ${word}: use ${NAMES.join(', ')}`);
+  const job = { name, scenario: SCENARIOS[name], maxStates };
+  if (word === name) return job;
+  const mutant = MUTANTS.find(({ id }) => word === `${name}:${id}`);
+  if (mutant === undefined) throw new UsageError(`${word}: the bug bank has no such mutant`);
+  return { ...job, mutant: { id: mutant.id, title: mutant.title, edits: mutant.edits } };
+}
