@@ -66,7 +66,7 @@ export const AUDIT_MUTANTS: readonly Mutant[] = [
       {
         file: 'src/core/io/platform/audit-log.ts',
         find: 'this.#lines.find(key, nowMs)',
-        replace: 'this.#lines.find(credential, nowMs)',
+        replace: 'this.#lines.find(attempts.last.actor.credential, nowMs)',
       },
     ],
     unseenBySimulator: NO_AUDIT,

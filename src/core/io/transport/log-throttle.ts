@@ -7,32 +7,59 @@
  */
 
 import { BAD_INPUT_LOG_INTERVAL_MS } from '../../base/limits.js';
-import type { Clock, Logger } from '../platform/ports/index.js';
+import type { Clock, Logger, Scheduler, Timer } from '../platform/ports/index.js';
+
+type Fields = Readonly<Record<string, unknown>>;
 
 interface Silence {
-  untilMs: number;
-  heldBack: number;
+  readonly untilMs: number;
+  /** The last suppressed warning, and how many came before it. */
+  held?: { readonly event: string; readonly fields: Fields; readonly heldBack: number };
+  timer?: Timer | undefined;
 }
 
 export class LogThrottle {
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #silences = new Map<string, Silence>();
+  #scheduler: Scheduler | undefined;
 
-  constructor(logger: Logger, clock: Clock) {
+  /**
+   * With a scheduler, the last suppressed warning is logged at the end of its minute, because no
+   * further one may come. The owner must then call `close`.
+   */
+  constructor(logger: Logger, clock: Clock, scheduler?: Scheduler) {
     this.#logger = logger;
     this.#clock = clock;
+    this.#scheduler = scheduler;
   }
 
-  warn(source: string, event: string, fields: Readonly<Record<string, unknown>>): void {
+  warn(source: string, event: string, fields: Fields): void {
     const nowMs = this.#clock.nowMs();
     const silence = this.#silences.get(source);
-    if (silence !== undefined && nowMs < silence.untilMs) {
-      silence.heldBack++;
+    const heldBack = silence?.held === undefined ? 0 : silence.held.heldBack + 1;
+    if (silence === undefined || nowMs >= silence.untilMs) {
+      this.#write(source, { event, fields, heldBack });
       return;
     }
-    const heldBack = silence?.heldBack ?? 0;
-    this.#silences.set(source, { untilMs: nowMs + BAD_INPUT_LOG_INTERVAL_MS, heldBack: 0 });
+    silence.held = { event, fields, heldBack };
+    silence.timer ??= this.#scheduler?.after(silence.untilMs - nowMs, () => this.#release(source));
+  }
+
+  /** Logs the counts that are still held back. */
+  close(): void {
+    this.#scheduler = undefined;
+    for (const source of this.#silences.keys()) this.#release(source);
+  }
+
+  #release(source: string): void {
+    const held = this.#silences.get(source)?.held;
+    if (held !== undefined) this.#write(source, held);
+  }
+
+  #write(source: string, { event, fields, heldBack }: NonNullable<Silence['held']>): void {
+    this.#silences.get(source)?.timer?.cancel();
+    this.#silences.set(source, { untilMs: this.#clock.nowMs() + BAD_INPUT_LOG_INTERVAL_MS });
     this.#logger.warn(event, heldBack > 0 ? { ...fields, heldBack } : fields);
   }
 }

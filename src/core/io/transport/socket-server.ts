@@ -119,7 +119,7 @@ export class SocketServer {
   constructor(options: SocketServerOptions) {
     this.#options = options;
     this.#path = options.path;
-    this.#log = new LogThrottle(options.logger, options.clock);
+    this.#log = new LogThrottle(options.logger, options.clock, options.scheduler);
     this.#server = createServer((socket) => this.#accept(socket));
   }
 
@@ -193,6 +193,7 @@ export class SocketServer {
   /** Closes all connections and removes the socket file. Release the lock only afterwards (N3). */
   async close(): Promise<void> {
     this.#isStopping = true;
+    this.#log.close();
     await this.#moving;
     this.#options.links.close();
     // Flush first, so that clients receive the responses that are already queued.

@@ -382,6 +382,7 @@ export class ServerNode {
   #buildAccess(): NodeAccess {
     const { layout, clusterId, config, founding, logger } = this.#options;
     return new NodeAccess({
+      audit: this.#host.audit,
       layout,
       clusterId,
       config,
@@ -402,6 +403,7 @@ export class ServerNode {
   #buildAuthority(): NodeAuthority {
     const { layout, clusterId, config, logger } = this.#options;
     return new NodeAuthority({
+      audit: this.#host.audit,
       layout,
       clusterId,
       pid: config.omniPaxos.pid,

@@ -98,7 +98,7 @@ export class TlsListener {
 
   constructor(options: TlsListenerOptions) {
     this.#options = options;
-    this.#log = new LogThrottle(options.logger, options.clock);
+    this.#log = new LogThrottle(options.logger, options.clock, options.scheduler);
     this.#wait = new AddressWait(options.logger);
     this.#tls = loadTls().createServer({
       ...contextOptions(options.node?.credentials),
@@ -170,6 +170,7 @@ export class TlsListener {
     this.#server.close();
     this.#queue.close();
     this.#forwarder.close();
+    this.#log.close();
   }
 
   #keyOf(socket: TLSSocket, name: string): Uint8Array | null {

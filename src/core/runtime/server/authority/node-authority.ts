@@ -20,7 +20,7 @@ import {
 } from '../../../io/certificates/index.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { machine } from '../../../io/platform/machine.js';
-import { AuditLog } from '../../../io/platform/audit-log.js';
+import type { AuditLog } from '../../../io/platform/audit-log.js';
 import { nodeClock } from '../../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { nodeRandom } from '../../../io/platform/node/node-random.js';
@@ -75,6 +75,7 @@ export interface NodeAuthorityOptions {
   readonly gatewayReport: () => GatewayReport | undefined;
   /** Called when the files may have changed. `hasLostTrust` says that an authority was dropped. */
   readonly onFilesChanged: (hasLostTrust: boolean) => void;
+  readonly audit: AuditLog;
   readonly logger: Logger;
 }
 
@@ -130,7 +131,7 @@ export class NodeAuthority {
       stateMachine,
       onSighting: (sighting) => this.#report(sighting),
     });
-    const audit = new AuditLog(logger, nodeClock);
+    const { audit } = options;
     const warnings = new LogThrottle(logger, nodeClock);
     const configuration = () => replica.configuration;
     this.services = [
