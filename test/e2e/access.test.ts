@@ -7,7 +7,7 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
-import { PATIENT } from '../support/patience.js';
+import { PATIENT } from '../support/patient-timeout.js';
 import { parseInvitation } from '../../src/core/io/certificates/index.js';
 import { readAddressesFile } from '../../src/core/io/config/addresses-file.js';
 import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';

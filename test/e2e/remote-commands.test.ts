@@ -12,7 +12,7 @@ import type { ActionRecord, ScenesAnswer } from '../../src/core/services/dashboa
 import { packagePath } from '../../src/core/base/package-path.js';
 import { cliEnvironment, envelopeOf, outputOf, RUN_JS } from '../support/cli.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
-import { PATIENT } from '../support/patience.js';
+import { PATIENT } from '../support/patient-timeout.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { commandLine } from '../../src/core/base/text.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { holdAt } from '../support/held-command.js';
-import { PATIENT } from '../support/patience.js';
+import { PATIENT } from '../support/patient-timeout.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { firstDifference } from '../tools/redis-transfer/sample-data.js';
 import { SourceRedis } from '../tools/redis-transfer/source-redis.js';

@@ -9,7 +9,7 @@ import { openCatalog } from '../../src/core/tools/archive/index.js';
 import { storePointer } from '../../src/core/tools/archive/successor-places.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { patiently } from '../support/patience.js';
+import { patiently } from '../support/patient-timeout.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 const cluster = new TempCluster();

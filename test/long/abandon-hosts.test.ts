@@ -12,7 +12,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { packagePath } from '../../src/core/base/package-path.js';
 import { Hosts, lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
-import { PATIENT } from '../support/patience.js';
+import { PATIENT } from '../support/patient-timeout.js';
 import { OMNIKV } from '../support/run-process.js';
 import { until } from '../support/until.js';
 

@@ -15,7 +15,7 @@ import { openCatalog } from '../../src/core/tools/archive/index.js';
 import { ROOT } from '../style/sources.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { cliEnvironment, envelopeOf, RUN_JS } from '../support/cli.js';
-import { PATIENT } from '../support/patience.js';
+import { PATIENT } from '../support/patient-timeout.js';
 import { RotationDrill, trustOf } from '../support/rotation-drill.js';
 import { RunProcess } from '../support/run-process.js';
 import type { TempCluster } from '../support/temp-cluster.js';

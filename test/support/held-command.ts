@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { onTestFinished } from 'vitest';
 import { cliEnvironment, RUN_JS } from './cli.js';
-import { patiently } from './patience.js';
+import { patiently } from './patient-timeout.js';
 import type { TempCluster } from './temp-cluster.js';
 import { until } from './until.js';
 

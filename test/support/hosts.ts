@@ -8,7 +8,7 @@ import {
 } from '../../bench/hosts/namespaces.js';
 import { cliEnvironment, envelopeOf, resultOf, RUN_JS } from './cli.js';
 import type { CliOptions, CliResult, Envelope } from './cli.js';
-import { patiently } from './patience.js';
+import { patiently } from './patient-timeout.js';
 
 export type { HostProcess };
 

@@ -8,7 +8,7 @@ import { expect, onTestFinished } from 'vitest';
 import { RUN_JS } from './cli.js';
 import { Hosts, type Host, type HostProcess } from './hosts.js';
 import { until } from './until.js';
-import { PATIENT } from './patience.js';
+import { PATIENT } from './patient-timeout.js';
 
 const JOBS_PROGRAM = fileURLToPath(new URL('host-jobs.js', import.meta.url));
 export const PATIENCE_MS = 240_000;

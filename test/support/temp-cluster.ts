@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { envelopeOf, runCli } from './cli.js';
 import type { CliOptions, CliResult, Envelope } from './cli.js';
-import { patiently } from './patience.js';
+import { patiently } from './patient-timeout.js';
 import { until } from './until.js';
 
 export class TempCluster {

@@ -27,7 +27,7 @@ interface Manifest {
 let manifest: Manifest | undefined;
 
 /** A default in minutes is patient already. */
-function needsPatience([first = '', second = '']: readonly string[]): boolean {
+function hasShortDefault([first = '', second = '']: readonly string[]): boolean {
   const path = new URL('../../oclif.manifest.json', import.meta.url);
   const { commands } = (manifest ??= JSON.parse(readFileSync(path, 'utf8')) as Manifest);
   const id = [`${first}:${second}`, first].find((each) => Object.hasOwn(commands, each));
@@ -39,6 +39,6 @@ function needsPatience([first = '', second = '']: readonly string[]): boolean {
 export function patiently(args: readonly string[]): readonly string[] {
   const end = args.includes('--') ? args.indexOf('--') : args.length;
   const words = args.slice(0, end);
-  if (!needsPatience(words) || words.some((word) => /^--timeout(?:=|$)/.test(word))) return args;
+  if (!hasShortDefault(words) || words.some((word) => /^--timeout(?:=|$)/.test(word))) return args;
   return [...words, ...PATIENT, ...args.slice(end)];
 }
