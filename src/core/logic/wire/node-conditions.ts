@@ -46,11 +46,11 @@ export interface Wording {
   readonly remedy?: Advice;
 }
 
-const RENEW = elsewhere(omnikv`authority renew`);
+const INVITE = omnikv`invite ROLE NAME`;
 const LOCKOUT_REMEDIES: Readonly<Record<Lockout['cause'], Advice>> = {
-  restored: advice`A gateway or an archiver follows the restore by itself. On the host of any other client, run ${RENEW}`,
-  notRenewed: advice`Return to the old authority with ${omnikv`authority switch --back`}, and then run ${RENEW} on the client's host`,
-  invalid: advice`Stop it, or let it join again with ${omnikv`invite ROLE NAME`}`,
+  restored: advice`A gateway or an archiver follows the restore by itself. On the host of any other client, run ${elsewhere(omnikv`authority renew`)}`,
+  notRenewed: advice`If the client is yours, let it join again with ${INVITE}. Until the rotation is finished, it can also renew after ${omnikv`authority switch --back`}`,
+  invalid: advice`Stop it, or let it join again with ${INVITE}`,
 };
 
 const WORDINGS: { readonly [Kind in NodeCondition['kind']]: (it: ConditionOf<Kind>) => Wording } = {

@@ -41,7 +41,7 @@ export const leaderZoneEmpty: Reading = ({ status }) => {
           actions: [
             zones.length === 0
               ? 'give the nodes their zones with --zone or OMNIKV_ZONE, or remove --leader-zone'
-              : `set --leader-zone to one of ${zones.join(', ')}, or add a member in ${name}`,
+              : `set --leader-zone to the zone of a member (${zones.join(', ')}), or add a member in ${name}`,
           ],
         }),
       ),
