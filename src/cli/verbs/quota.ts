@@ -1,6 +1,5 @@
-import { omnikv } from '../../core/base/advice/index.js';
+import { joinAdvice, omnikv } from '../../core/base/advice/index.js';
 import { quotaProblem } from '../../core/management/admin/findings/readings/resources.js';
-import { noteFinding } from '../views/render-findings.js';
 import { READ_INDEX } from '../../core/runtime/client/coordination/read-index.js';
 import {
   describeEviction,
@@ -144,7 +143,8 @@ function usageAnswer(usage: Usage, showsEviction = describeEviction(usage).lengt
       output.line(describeUsage(usage));
       for (const line of describeEviction(usage)) output.line(line);
       const warning = quotaProblem(usage);
-      if (warning !== undefined && !output.isJson) noteFinding(output, warning);
+      if (warning !== undefined && !output.isJson)
+        output.note(joinAdvice([warning.sentence, ...warning.actions], '; '));
     },
   };
 }
