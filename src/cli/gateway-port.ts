@@ -2,7 +2,7 @@
 
 import { relative } from 'node:path';
 
-import { advice, omnikv, startNodes } from '../core/base/advice/index.js';
+import { advice, launch, omnikv, startNodes } from '../core/base/advice/index.js';
 import { formatEndpoint } from '../core/base/endpoint.js';
 import { errorIdOf, OmnikvError } from '../core/base/errors.js';
 import { printable, shellQuote } from '../core/base/text.js';
@@ -43,7 +43,7 @@ export function wantedPortOf(flags: { readonly redis: string | undefined }): Wan
   return wanted;
 }
 
-const NEEDS_PASSWORD = advice`${omnikv`start --redis PORT`}, without --no-password, gives the port a password`;
+const NEEDS_PASSWORD = advice`${launch(omnikv`start --redis PORT`)}, without --no-password, gives the port a password`;
 
 export function storesNoPassword(cluster: Cluster): boolean {
   try {
@@ -162,9 +162,9 @@ export async function setUpGateway(
       );
     return { redis: { outcome: 'configured', port: configured.endpoint.port } };
   } catch (error) {
-    const place = shellQuote(String(plan.wanted.listen ?? plan.wanted.port ?? 'PORT'));
+    const place = String(plan.wanted.listen ?? plan.wanted.port ?? 'PORT');
     output.note(
-      advice`the host has joined, but has no gateway; next: ${omnikv`start --redis ${place}`}`,
+      advice`the host has joined, but has no gateway; next: ${omnikv`start redis --redis ${place}`}`,
     );
     throw error;
   }

@@ -1,5 +1,5 @@
 import { boolean, string } from '@oclif/core/flags';
-import { omnikv } from '../core/base/advice/index.js';
+import { locateDamage } from '../core/base/advice/index.js';
 import { counted } from '../cli/terminal/counted.js';
 import { nodesArgument } from '../cli/base/cluster-command.js';
 import { indexFlag } from '../cli/base/flags.js';
@@ -94,7 +94,7 @@ export default class Entries extends LogCommand {
       if (contents.problem !== undefined) {
         const { file, offset, what } = contents.problem;
         throw new OmnikvError('OMNIKV_CORRUPT_DATA', `${file} at offset ${offset}: ${what}`, {
-          suggestions: [omnikv`verify --files ${target.pid}`],
+          suggestions: [locateDamage(target.pid)],
         });
       }
     }

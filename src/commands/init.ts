@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 
 import { boolean } from '@oclif/core/flags';
-import { advice, omnikv, startNodes } from '../core/base/advice/index.js';
+import { advice, launch, omnikv, START_NEW_NODE, startNodes } from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
@@ -20,6 +20,7 @@ import { parseZone } from '../core/io/config/placement.js';
 import { formatEndpoint } from '../core/base/endpoint.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { MAX_INIT_NODES } from '../core/base/limits.js';
+import { installedUnitAudience } from '../core/io/platform/supervisor.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 export default class Init extends BaseCommand {
@@ -50,7 +51,9 @@ export default class Init extends BaseCommand {
       return;
     }
     const message = '--redis takes no port in init; start opens a port';
-    const suggestions = [advice`omit --redis here, and then run ${omnikv`start --redis ${port}`}`];
+    const suggestions = [
+      advice`omit --redis here, and then use ${launch(omnikv`start --redis ${port}`)}`,
+    ];
     await super.catch(new OmnikvError('OMNIKV_USAGE', message, { suggestions }));
   }
 
@@ -71,6 +74,7 @@ export default class Init extends BaseCommand {
     });
     const network = networkOf(flags);
     const directory = resolve(workingDirectory(), flags.dir ?? '');
+    this.output.findSupervised = () => installedUnitAudience(directory);
     const isPlaced = placements.some((node) => (node.zone ?? node.leaderPriority) !== undefined);
     const mayAdd = flags.redis && !flags.force && !isPlaced;
     const existing = mayAdd
@@ -108,10 +112,9 @@ export default class Init extends BaseCommand {
     const warning = network && (await loopbackWarning(network));
     if (warning !== undefined) this.output.note(warning);
     if (report.movedTo !== undefined) this.output.note(`the old data is in ${report.movedTo}`);
-    if (nodeCount < DEFAULT_INIT_NODES) {
+    if (nodeCount < DEFAULT_INIT_NODES)
       this.output.note(`${count} cannot survive any failure; 3 nodes survive one`);
-    }
-    if (!this.output.isJson) this.output.note(advice`next: ${startNodes()}`);
+    if (!this.output.isJson) this.output.note(advice`next: ${START_NEW_NODE}`);
     this.output.success({ ...report, movedTo: report.movedTo ?? null });
   }
 }

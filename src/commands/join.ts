@@ -14,6 +14,7 @@ import { planGateway, setUpGateway, wantedPortOf } from '../cli/gateway-port.js'
 import { renderJoin } from '../cli/views/render-access.js';
 import { joinCluster, loopbackWarning } from '../core/management/cluster/index.js';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/base/limits.js';
+import { installedUnitAudience } from '../core/io/platform/supervisor.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 export default class Join extends BaseCommand {
@@ -69,6 +70,7 @@ export default class Join extends BaseCommand {
     }
     const invitation = await invitationOf(args.invitation, flags['token-file']);
     const directory = resolve(workingDirectory(), flags.dir ?? '');
+    this.output.findSupervised = () => installedUnitAudience(directory);
     const hasRedis = hasBareRedis || flags.redis !== undefined;
     if (!hasRedis && flags['cluster-mode'])
       throw usageError('join', '--cluster-mode needs --redis');

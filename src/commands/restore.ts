@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
-import { advice, omnikv, startNodes } from '../core/base/advice/index.js';
+import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
@@ -20,9 +20,14 @@ import { renderRestoredAccess, type RestoredAccess } from '../cli/views/render-r
 import type { JsonObject } from '../cli/terminal/output.js';
 import { readSavedAuthority, restoreCluster } from '../core/tools/backup/index.js';
 import type { NodeSource, RestoreReport } from '../core/tools/backup/index.js';
-import { DEFAULT_INIT_NODES } from '../core/management/cluster/index.js';
+import {
+  DEFAULT_INIT_NODES,
+  findCluster,
+  supervisedAudienceOf,
+} from '../core/management/cluster/index.js';
 import { ClusterLayout } from '../core/io/config/cluster-layout.js';
 import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
+import { installedUnitAudience } from '../core/io/platform/supervisor.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 export default class Restore extends BaseCommand {
@@ -99,6 +104,8 @@ export default class Restore extends BaseCommand {
       directory: pathOf(flags.dir ?? ''),
       fileSystem: nodeFileSystem,
     });
+    const supervised = supervisorOf(layout.directory);
+    this.output.findSupervised = () => supervised;
     const isAwaited = existsSync(layout.foundingFile);
     const report = await this.step('restoring', async () => {
       const sources = { file: args.file, from: flags.from?.map(pathOf), moment, key };
@@ -204,9 +211,21 @@ export default class Restore extends BaseCommand {
     if (lacksGateway && !isAwaited)
       output.note(advice`${need} ${omnikv`init --redis`} adds one, and keeps the data`);
     if (output.isJson) return;
-    output.note(
-      isAwaited ? 'omnikv run --members now starts this node' : advice`next: ${startNodes()}`,
-    );
+    if (isAwaited) output.note('omnikv run --members now starts this node');
+    // The node's pod starts when its StatefulSet is scaled up again, which is not the next step.
+    else if (output.audience.supervisor !== 'kubernetes')
+      output.note(advice`next: ${START_NEW_NODE}`);
+  }
+}
+
+/** Call this before the restore, which moves the old node's files aside. */
+function supervisorOf(directory: string) {
+  try {
+    const cluster = findCluster({ directory, workingDirectory: directory });
+    return supervisedAudienceOf(cluster) ?? installedUnitAudience(directory);
+  } catch {
+    // The directory holds no cluster yet, or the restore itself reports what is wrong with it.
+    return installedUnitAudience(directory);
   }
 }
 

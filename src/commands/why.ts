@@ -88,7 +88,8 @@ export default class Why extends ClusterCommand {
       return;
     }
     const { path = 'ARCHIVE', host = hostname(), isEncrypted = false } = archive.location ?? {};
-    const where = host === hostname() || isBucketUrl(path) ? '' : ` on ${host}`;
+    // Only the archiver's host is known to have a bucket's credentials and the key file.
+    const where = host === hostname() ? '' : ` on ${host}`;
     const command = omnikv`undo ${path} ${isEncrypted ? ['--key-file', 'FILE'] : []}`;
     output.prose(printable(`If that flush was a mistake, take it back${where}:`));
     output.line(printable(`  ${output.advise(where === '' ? command : elsewhere(command))}`));

@@ -36,6 +36,12 @@ describe('a command', () => {
     expect(renderAdvice(command)).toBe("omnikv put 'a b' x1y '' --ttl '3 s' --json");
   });
 
+  it('puts an argument that looks like a flag after two dashes', () => {
+    expect(renderAdvice(omnikv`put ${'-k'} 1 --ttl 3s`)).toBe('omnikv put --ttl 3s -- -k 1');
+    expect(renderAdvice(omnikv`lock ${'-k'} -- COMMAND`)).toBe('omnikv lock -- -k COMMAND');
+    expect(renderAdvice(omnikv`put KEY ${'-'}`)).toBe('omnikv put KEY -');
+  });
+
   it('says that it needs a host with a node if the cluster was named by a URL', () => {
     const audience = { supervisor: 'shell', cluster: ['--url', 'omnikv://db1'] } as const;
     expect(renderAdvice(omnikv`status`, audience)).toBe('omnikv --url omnikv://db1 status');
@@ -109,8 +115,10 @@ describe('advice for a node under omnikv run', () => {
       renderAdvice(omnikv`config`, { ...audience, hasExited: true }),
     );
     expect(texts).toEqual([
-      'docker run --rm --volumes-from c0ffee omnikv config',
-      expect.stringMatching(/^kubectl debug kv-1 .* -- omnikv config; kubectl delete pod rescue$/),
+      expect.stringMatching(/^docker run --rm --volumes-from c0ffee .* omnikv config$/),
+      expect.stringMatching(
+        /^kubectl debug kv-1 .* exec rescue -- omnikv config; .* pod rescue; }$/,
+      ),
     ]);
   });
 

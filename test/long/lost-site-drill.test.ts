@@ -3,7 +3,7 @@
  * commands that `why` prints, while BullMQ runs.
  */
 
-import { copyFileSync, existsSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
@@ -61,8 +61,12 @@ describe.skipIf(lacksHosts())('a site with two of three hosts', { timeout: 1_200
       archive: { isStale: true },
       nodes: [{}, {}, { lag: null }],
     });
-    const keyFile = /Copy\s+its\s+key\s+file\s+to\s+\S+\/(\S+)\./.exec(text)![1]!;
-    copyFileSync(join(backup.host.disk, 'backup.key'), join(db3.disk, keyFile));
+    expect(text).toMatch(/variables to saved\/bucket\.env.* key file to saved\/backup\.key/);
+    mkdirSync(join(db3.disk, 'saved'));
+    copyFileSync(join(backup.host.disk, 'backup.key'), join(db3.disk, 'saved', 'backup.key'));
+    const variables = Object.entries(process.env).filter(([name]) => name.startsWith('AWS_'));
+    const lines = variables.map(([name, value]) => `${name}='${value}'\n`);
+    writeFileSync(join(db3.disk, 'saved', 'bucket.env'), lines.join(''));
     const winner = newest === 'archive' ? ARCHIVE : 'node3';
     expect(await drill.paste(restore)).toContain(`${winner} has the newest data`);
     const newJobs = drill.startJobs(db3);

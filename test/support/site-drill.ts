@@ -13,6 +13,12 @@ import { PATIENT } from './patient-timeout.js';
 const JOBS_PROGRAM = fileURLToPath(new URL('host-jobs.js', import.meta.url));
 export const PATIENCE_MS = 240_000;
 
+/** Stands in for the installed program. Like that of a `Host`, it is patient with a busy machine. */
+const OMNIKV_FUNCTION = `node=$1; program=$2; omnikv() {
+  [ "$1" = restore ] || set -- "$@" ${PATIENT.join(' ')}
+  "$node" "$program" "$@"
+}`;
+
 export class SiteDrill {
   readonly db1: Host;
   readonly db2: Host;
@@ -60,13 +66,18 @@ export class SiteDrill {
     const text = await until(
       async () => {
         const { stdout } = await this.db3.run(['why', '--timeout', '3s']);
-        return stdout.includes('  omnikv restore') && stdout;
+        return stdout.includes(' omnikv restore ') && stdout;
       },
       'why to advise a restore',
       PATIENCE_MS,
     );
-    const commands = text.match(/(?<=^ {2})omnikv .*/gm)!;
-    const restoreCount = commands.findIndex((command) => command.includes(' invite '));
+    const commands = text.split('\n\n').flatMap((paragraph) => {
+      const [, host] = /On (this host|db\d), as the node's user[^\n]*:\n/.exec(paragraph) ?? [];
+      if (host === undefined) return [];
+      const lines = paragraph.match(/(?<=^ {2}).*/gm)!;
+      return lines.map((line) => ({ host: host === 'this host' ? 'db3' : host, line }));
+    });
+    const restoreCount = commands.findIndex(({ line }) => line.includes(' invite '));
     return {
       text,
       restore: commands.slice(0, restoreCount),
@@ -74,18 +85,15 @@ export class SiteDrill {
     };
   }
 
-  /** Runs the commands in a shell on db3. A join, and the start after it, run on the host that it names. */
-  async paste(commands: readonly string[]): Promise<string> {
-    let [host, invitation, transcript] = [this.db3, '', ''];
-    for (const command of commands) {
-      if (command.includes(' invite ')) host = this.db3;
-      if (command.includes(' join ')) host = this.hosts.get(/--advertise (\w+)/.exec(command)![1]!);
-      const patience = command.includes(' restore ') ? '' : PATIENT.join(' ');
-      const line = `${command.replace('INVITATION', invitation)} ${patience}`;
-      const script = `omnikv() { "$node" "$program" "$@"; }; node=$1; program=$2; ${line}`;
+  /** Runs each line in a shell on the host that `why` has named for it. */
+  async paste(commands: readonly { host: string; line: string }[]): Promise<string> {
+    let [invitation, transcript] = ['', ''];
+    for (const { host: name, line } of commands) {
+      const host = this.hosts.get(name);
+      const script = `${OMNIKV_FUNCTION}; ${line.replace('INVITATION', invitation)}`;
       const shell = ['sh', '-c', script, 'sh', process.execPath, RUN_JS];
       const { status, stdout, stderr } = await host.exec(shell, { timeoutMs: PATIENCE_MS });
-      expect(status, `${host.name}$ ${command}\n${stderr}`).toBe(0);
+      expect(status, `${name}$ ${line}\n${stderr}`).toBe(0);
       invitation = /^omnikv join (\S+)/.exec(stdout)?.[1] ?? invitation;
       transcript += stdout + stderr;
     }

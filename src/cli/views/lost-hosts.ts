@@ -5,7 +5,14 @@
 
 import { join } from 'node:path';
 
-import { advice, elsewhere, omnikv } from '../../core/base/advice/index.js';
+import {
+  advice,
+  elsewhere,
+  omnikv,
+  SAVED,
+  VARIABLES_FILE,
+  type RestoreAction,
+} from '../../core/base/advice/index.js';
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../core/base/endpoint.js';
 import type { ArchiveLocation, ReportedArchive } from '../../core/logic/wire/node-status.js';
 import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
@@ -40,6 +47,10 @@ interface Host {
 }
 
 const PAGE = 'docs/operate/emergency.md';
+
+/** The names of the files that the reader saves for a restore. */
+const ARCHIVE_COPY = 'archive';
+const KEY_FILE = 'backup.key';
 
 /** The ages of two archives that both follow the log differ by less than this. */
 const SAME_AGE_MS = 15_000;
@@ -130,7 +141,7 @@ function replaceSteps(lost: readonly Host[]): RecoveryStep[] {
       text: `${namesOf(lost)} may only be cut off, and may still be running. A node that returns catches up by itself. Otherwise stop it for good, and replace it, which loses no acknowledged write.`,
     },
     ...lost.map(({ pid, name, host, addressFlags }): RecoveryStep => ({
-      text: `To replace ${name} with a host of the same address:`,
+      text: `The next steps replace ${name} with a host of the same address.`,
       actions: [{ kind: 'joinHost', host, addressFlags, replaces: pid }],
     })),
     {
@@ -155,34 +166,31 @@ function restoreSteps(
     ];
   }
   const others = left.filter(({ isHere }) => !isHere);
-  const copyOf = ({ pid }: Host): string => join(directory, `data-of-node${pid}`);
-  const sources = [join(directory, 'data'), ...others.map(copyOf)].flatMap((path) => [
-    '--from',
-    path,
-  ]);
-  const target = ['--dir', directory, '--force', '--nodes', '1', ...survivor.addressFlags];
-  const kept = [
-    '--keep-users',
-    '--keep-authority',
-    join(directory, 'tls'),
-    '--replace-cluster',
-    '--keep-clients',
-  ];
-  const archive = here.archive && archiveSteps(here.archive, directory);
-  const words = [...(archive?.words ?? []), ...sources, ...target, ...kept];
   const replaced = all.filter(({ pid }) => pid !== survivor.pid);
-  const otherHosts = replaced.map(({ host, addressFlags }) => ({ host, addressFlags }));
+  const action = restoreOfSurvivor({
+    directory,
+    addressFlags: survivor.addressFlags,
+    archive: here.archive,
+    copiedPids: others.map(({ pid }) => pid),
+    otherHosts: replaced.map(({ host, addressFlags }) => ({ host, addressFlags })),
+  });
+  const files = [
+    ...others.map(({ pid, name }) => ({
+      text: `Stop ${name}, which may have later writes, and copy its data/ to ${SAVED}/${copyOf(pid)}.`,
+    })),
+    ...(here.archive === undefined ? [] : [archiveStep(here.archive)]),
+  ];
+  const needsFiles = action.needsVariables || action.words.some((word) => typeof word !== 'string');
+  const create = `Create a private directory named ${SAVED} where you will type the commands below.`;
   return [
     {
       text: 'A restore loses the acknowledged writes that only the lost hosts had, and can apply writes that were never acknowledged. After a theft, omit --keep-clients, the other --keep- flags and --replace-cluster, or the thief can enter the new cluster.',
     },
-    ...others.map((host) => ({
-      text: `Stop ${host.name}, which may have later writes, and copy its data/ to ${copyOf(host)} on this host.`,
-    })),
-    ...(archive?.steps ?? []),
+    ...(needsFiles ? [{ text: create }] : []),
+    ...files,
     {
-      text: "Run these one at a time. The restore moves this node's old data and settings aside:",
-      actions: [{ kind: 'restoreHere', words, otherHosts }],
+      text: "Run these one at a time, and stop if one fails. The restore moves this node's old data and settings aside.",
+      actions: [action],
     },
     {
       text: advice`Gateways beside applications and the archiver follow by themselves. Other clients with certificates need ${elsewhere(omnikv`authority renew`)} and a restart. See ${PAGE}.`,
@@ -190,24 +198,57 @@ function restoreSteps(
   ];
 }
 
-/** Returns the steps that make the archive readable here, and the words that name it in a restore. */
-function archiveSteps({ location, isAccessible, others = [] }: KnownArchive, directory: string) {
-  const [copy, keyFile] = [join(directory, 'archive-copy'), join(directory, 'backup.key')];
-  const isBucket = location?.path.startsWith('s3://') === true;
+export interface Survivor {
+  /** The cluster directory, or `.` if the restore runs in it. */
+  readonly directory: string;
+  readonly addressFlags: readonly string[];
+  readonly archive?: KnownArchive | undefined;
+  /** The other surviving nodes, whose data the reader has saved. */
+  readonly copiedPids: readonly number[];
+  readonly otherHosts: RestoreAction['otherHosts'];
+}
+
+/** The emergency page shows this action too. */
+export function restoreOfSurvivor(survivor: Survivor): RestoreAction {
+  const { directory, addressFlags, archive, copiedPids, otherHosts } = survivor;
+  const location = archive?.location;
+  const source = location && archive.isAccessible ? location.path : { saved: ARCHIVE_COPY };
+  const words = [
+    ...(archive === undefined ? [] : [source]),
+    ...(location?.isEncrypted === true ? ['--key-file', { saved: KEY_FILE }] : []),
+    ...['--from', join(directory, 'data')],
+    ...copiedPids.flatMap((pid) => ['--from', { saved: copyOf(pid) }]),
+    ...(directory === '.' ? [] : ['--dir', directory]),
+    ...['--force', '--nodes', '1', ...addressFlags],
+    ...['--keep-users', '--keep-authority', join(directory, 'tls')],
+    ...['--replace-cluster', '--keep-clients'],
+  ];
+  const needsVariables = isBucket(location);
+  return { kind: 'restore', survivor: 'thisHost', words, needsVariables, otherHosts };
+}
+
+function copyOf(pid: number): string {
+  return `data-of-node${pid}`;
+}
+
+function isBucket(location: ArchiveLocation | undefined): boolean {
+  return location?.path.startsWith('s3://') === true;
+}
+
+/** Says which files make the archive readable here. */
+function archiveStep({ location, isAccessible, others = [] }: KnownArchive): RecoveryStep {
+  const copy = `${SAVED}/${ARCHIVE_COPY}`;
   const sentences = [
     `The archive${location ? ` ${location.path}` : ''} may have later writes than this host, and the restore takes the newer of the two.`,
     location === undefined &&
-      `Copy the archive to ${copy}, or put its s3:// URL in place of that path. Add --key-file if it is encrypted.`,
-    location && !isAccessible && `Copy it from the host ${location.host} to ${copy} on this host.`,
-    isBucket && "Set the bucket's AWS_ variables for the restore.",
-    location?.isEncrypted === true && `Copy its key file to ${keyFile}.`,
+      `No archiver has reported its location, so copy it to ${copy}. If it is in a bucket or encrypted, restore as in ${PAGE} instead.`,
+    location && !isAccessible && `Copy it from the host ${location.host} to ${copy}.`,
+    isBucket(location) &&
+      `Write the bucket's AWS_ variables to ${SAVED}/${VARIABLES_FILE}, as NAME='VALUE' lines. The file can be empty if the node's own role may read the bucket.`,
+    location?.isEncrypted === true && `Copy its key file to ${SAVED}/${KEY_FILE}.`,
     others.length > 0 &&
       `If that archive is lost, use ${others.map(({ path }) => path).join(' or ')} instead.`,
     'Omit the archive only if it is lost too.',
   ];
-  const words = [
-    location && isAccessible ? location.path : copy,
-    ...(location?.isEncrypted === true ? ['--key-file', keyFile] : []),
-  ];
-  return { steps: [{ text: sentences.filter(Boolean).join(' ') }], words };
+  return { text: sentences.filter(Boolean).join(' ') };
 }

@@ -6,6 +6,7 @@ import {
   type Action,
   type Advice,
   type Audience,
+  type Line,
 } from '../../core/base/advice/index.js';
 
 export interface RecoveryStep {
@@ -18,22 +19,36 @@ export interface RenderedStep {
   readonly commands?: readonly string[];
 }
 
-/** A step is split wherever its commands move to another host, so that each part names its own. */
+/** A step is split wherever its commands move to another host or user, so that each part names both. */
 export function renderSteps(steps: readonly RecoveryStep[], audience: Audience): RenderedStep[] {
   return steps.flatMap(({ text, actions = [] }) => {
     const parts: { text: string; commands?: string[] }[] = [{ text: renderAdvice(text, audience) }];
     let current: string | undefined;
     for (const line of renderLines(actions, audience)) {
-      const place = capitalized(line.place ?? 'on this host');
-      if (line.isProse === true) parts.push({ text: `${place}, ${line.text}.` });
-      else {
-        if (line.place !== current) parts.push({ text: `${place}:` });
-        (parts.at(-1)!.commands ??= []).push(line.text);
-      }
-      current = line.place;
+      const place = capitalized(placeOf(line, audience));
+      const heading = `${place}, ${userOf(line, audience)}:`;
+      if (line.isProse === true) parts.push({ text: `${place}: ${line.text}.` });
+      else if (heading === current) parts.at(-1)!.commands!.push(line.text);
+      else if (parts.length > 1 || current !== undefined)
+        parts.push({ text: heading, commands: [line.text] });
+      else parts[0] = { text: `${parts[0]!.text} ${heading}`, commands: [line.text] };
+      current = line.isProse === true ? undefined : heading;
     }
     return parts;
   });
+}
+
+function placeOf({ place }: Line, { supervisor }: Audience): string {
+  if (place !== undefined) return place;
+  if (supervisor === 'kubernetes') return 'outside the pods';
+  return supervisor === 'container' ? 'on the host of this container' : 'on this host';
+}
+
+function userOf({ needsSudo, place }: Line, { supervisor }: Audience): string {
+  if (needsSudo === true) return 'as a user who may use sudo';
+  if (supervisor === 'kubernetes') return 'as a user who may manage them with kubectl';
+  if (supervisor === 'container') return 'as a user who may use docker';
+  return `as the node's user${place === undefined ? '' : ' and in its cluster directory'}`;
 }
 
 function capitalized(text: string): string {

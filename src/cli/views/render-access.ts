@@ -1,12 +1,12 @@
 /** The output of `invite`, `join`, `access password` and `access list`. */
 
-import { advice, startNodes } from '../../core/base/advice/index.js';
 import {
   nodesWithHosts,
   stateOfInvitation,
   type CreatedInvitation,
 } from '../../core/management/admin/index.js';
 import type { JoinReport } from '../../core/management/cluster/index.js';
+import { advice, omnikv, renderAdvice, START_NEW_NODE } from '../../core/base/advice/index.js';
 import { DEFAULT_PORT } from '../../core/base/endpoint.js';
 import {
   prefixesOf,
@@ -17,7 +17,6 @@ import {
   type User,
   type UserOffer,
 } from '../../core/logic/kv/model/access.js';
-import { shellQuote } from '../../core/base/text.js';
 import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
 import { keyToWord } from './render-changes.js';
 
@@ -29,15 +28,17 @@ export function renderInvitation(
 ): void {
   const { id, invitation, expiresAtMs } = created;
   // Debian resolves a host's own name to 127.0.1.1, so a node must not listen at that name.
-  const listen =
-    offer.role === 'node'
-      ? ` --listen '[::]:${DEFAULT_PORT}' --advertise HOST && omnikv start`
-      : '';
-  const command = `omnikv join ${shellQuote(invitation)}${listen}`;
+  const address = ['--listen', `[::]:${DEFAULT_PORT}`, '--advertise', 'HOST'];
+  const join = renderAdvice(omnikv`join ${invitation} ${offer.role === 'node' ? address : []}`);
+  // A unit is started by another user than the one who joins, so `join` prints that step.
+  const hasUnit = output.audience.supervisor === 'systemd';
+  const start = offer.role === 'node' && !hasUnit ? [renderAdvice(START_NEW_NODE)] : [];
+  const command = [join, ...start].join(' && ');
   output.line(command);
   if (!output.isJson) {
+    const user = hasUnit ? "as the unit's user and in its directory, " : '';
     const host =
-      offer.role === 'node' ? 'the new host, with its name for HOST' : "the client's host";
+      offer.role === 'node' ? `the new host, ${user}with its name for HOST` : "the client's host";
     output.note(`run this on ${host}; it is a secret, and works once until ${timeOf(expiresAtMs)}`);
     if (offer.role === 'node' && offer.replaces !== undefined)
       output.note(`${nodesWithHosts([offer.replaces], hosts)} leaves when the new node enters`);
@@ -67,7 +68,7 @@ export function renderJoin(output: Output, report: JoinReport): JsonObject {
   if (!output.isJson) {
     output.note(
       url === null
-        ? advice`next: ${startNodes()}`
+        ? advice`next: ${START_NEW_NODE}`
         : `commands work in that directory; programs use ${url}`,
     );
   }

@@ -155,6 +155,6 @@ export async function renderChanges(
       `the archive ends at ${end.time}, before index ${end.index}; it lacks later writes`,
     );
   if (key === undefined)
-    output.note(advice`${omnikv`undo`} waits for the latest flush, and takes it back`);
+    output.note(advice`${omnikv`undo ARCHIVE`} waits for the latest flush, and takes it back`);
   return key === undefined ? { changes, end } : { key, changes, end };
 }

@@ -183,7 +183,7 @@ const registry = {
     exit: EXIT.corrupt,
     meaning:
       'The cluster directory was copied while its nodes were running, so their data is inconsistent. Starting it could overwrite decided entries.',
-    next: advice`Run ${elsewhere(omnikv`stop`)} in the original, copy it again, then start both.`,
+    next: 'Stop the nodes of the original, copy it again, then start both.',
   },
   OMNIKV_CORRUPT_DATA: {
     exit: EXIT.corrupt,

@@ -44,10 +44,13 @@ function adviceFor(states: string, link: Partial<LinkStatus> = { absentForMs: 30
 const HALF = 'unreachable unreachable running running';
 
 it.each([
-  [HALF, /accept writes\.\nomnikv member abandon 1 2$/],
+  [HALF, /accept writes\. On this host, as the node's user:\nomnikv member abandon 1 2$/],
   ['running unreachable', /node 1 can go on.*\nomnikv member abandon 2$/s],
   ['down down running running', /\nomnikv member abandon 1 2$/],
-  ['unreachable unreachable running down', /Bring back node 4 first\.\nomnikv member abandon 1 2$/],
+  [
+    'unreachable unreachable running down',
+    /Bring back node 4 first\..*\nomnikv member abandon 1 2$/,
+  ],
 ])('prints the command for %s', (states, advice) => {
   expect(adviceFor(states)).toMatch(advice);
 });

@@ -6,15 +6,11 @@ import {
   type KnownArchive,
 } from '../../../src/cli/views/lost-hosts.js';
 import { renderSteps } from '../../../src/cli/views/recovery-steps.js';
-import { SHELL, type Supervision } from '../../../src/core/base/advice/index.js';
+import { SHELL, SUPERVISORS, type Supervision } from '../../../src/core/base/advice/index.js';
 import type { ClusterExplanation } from '../../../src/core/management/admin/index.js';
 
-/** The commands for a stuck cluster whose node 1 is on this host. */
-function commandsFor(
-  states: string,
-  supervisor?: Supervision['supervisor'],
-  archive?: KnownArchive,
-): string[] {
+/** The steps for a stuck cluster whose node 1 is on this host. */
+function stepsFor(states: string, supervisor?: Supervision['supervisor'], archive?: KnownArchive) {
   const members = states.split(' ').map((state, at) => {
     return {
       pid: at + 1,
@@ -32,8 +28,22 @@ function commandsFor(
     listenOf: (_, address) => ({ ...address, host: '0.0.0.0' }),
     archive,
   });
-  return renderSteps(steps, supervision ?? SHELL).flatMap(({ commands = [] }) => commands);
+  return renderSteps(steps, supervision ?? SHELL);
 }
+
+function commandsFor(...given: Parameters<typeof stepsFor>): string[] {
+  return stepsFor(...given).flatMap(({ commands = [] }) => commands);
+}
+
+it.each([undefined, ...SUPERVISORS])('says where and as whom each line runs: %s', (supervisor) => {
+  const steps = stepsFor('running unreachable unreachable', supervisor);
+  const withCommands = steps.filter(({ commands }) => commands !== undefined);
+  expect(withCommands).not.toEqual([]);
+  for (const { text, commands } of withCommands) {
+    expect(text).toMatch(/(?:^|\. )(?:On|Outside) [^.,]+, as [^.]*user[^.]*:$/);
+    for (const line of commands!) expect(line.startsWith('sudo')).toBe(text.includes('sudo'));
+  }
+});
 
 it('suggests no restore if starting the node of this host gives a quorum', () => {
   expect(commandsFor('down running unreachable')).toEqual([]);
@@ -41,17 +51,17 @@ it('suggests no restore if starting the node of this host gives a quorum', () =>
 
 it('restores from the data of every survivor', () => {
   expect(commandsFor('running running unreachable unreachable unreachable')[1]).toBe(
-    'omnikv restore --from /kv/data --from /kv/data-of-node2 --dir /kv --force --nodes 1 ' +
+    'omnikv restore --from /kv/data --from saved/data-of-node2 --dir /kv --force --nodes 1 ' +
       '--listen 0.0.0.0:16664 --advertise db-0:16664 --keep-users --keep-authority /kv/tls --replace-cluster --keep-clients',
   );
 });
 
 it.each([
   ['a bucket', 's3://acme/my shop', true, false, "'s3://acme/my shop'"],
-  ['an encrypted bucket', 's3://acme/a', true, true, 's3://acme/a --key-file /kv/backup.key'],
+  ['an encrypted bucket', 's3://acme/a', true, true, 's3://acme/a --key-file saved/backup.key'],
   ['a directory on this host', '/archive', true, false, '/archive'],
-  ['a directory on another host', '/archive', false, false, '/kv/archive-copy'],
-  ['at an unknown place', undefined, false, false, '/kv/archive-copy'],
+  ['a directory on another host', '/archive', false, false, 'saved/archive'],
+  ['at an unknown place', undefined, false, false, 'saved/archive'],
 ])(
   'compares the survivor with an archive that is %s',
   (_, path, isAccessible, isEncrypted, words) => {

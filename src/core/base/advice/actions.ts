@@ -19,6 +19,18 @@ export interface ProcessAction {
   readonly pids: readonly number[];
 }
 
+/** A `start` or `run` whose arguments are the advice. A supervisor keeps those in its configuration. */
+export interface LaunchAction {
+  readonly kind: 'launch';
+  readonly words: readonly string[];
+}
+
+/** Stops the nodes that root has started in another user's cluster directory. */
+export interface StopAsRootAction {
+  readonly kind: 'stopAsRoot';
+  readonly directory: string;
+}
+
 /** An action on nodes that are not known yet if `pids` is empty. `forNode` supplies them. */
 export interface NodeAction {
   readonly kind: 'replaceNode' | 'replaceLostData' | 'showLogs' | 'verifyFiles';
@@ -27,6 +39,7 @@ export interface NodeAction {
 
 /** The remedies that need no argument. Most are rendered as a sentence instead of a command. */
 export const PLAIN_ACTIONS = [
+  'startNewNode',
   'upgrade',
   'raiseHeap',
   'raiseLimits',
@@ -65,11 +78,20 @@ export interface JoinHostAction extends HostAddress {
   readonly replaces?: number | undefined;
 }
 
-/** Stops the node of this host, restores its directory, starts it, and lets the others join anew. */
-export interface RestoreHereAction {
-  readonly kind: 'restoreHere';
+/** A file or directory that the reader has put into the directory `saved`. */
+export interface SavedFile {
+  readonly saved: string;
+}
+
+/** Restores a cluster of one node on this host, starts it, and lets the others join anew. */
+export interface RestoreAction {
+  readonly kind: 'restore';
+  /** Whether this host still has a node, which is stopped first. */
+  readonly survivor: 'thisHost' | 'none';
   /** The arguments after `restore`. */
-  readonly words: readonly string[];
+  readonly words: readonly (string | SavedFile)[];
+  /** Set if the reader has saved the variables of a bucket. */
+  readonly needsVariables: boolean;
   /** All other members, whose data is given up. */
   readonly otherHosts: readonly HostAddress[];
 }
@@ -77,12 +99,14 @@ export interface RestoreHereAction {
 export type Action =
   | CommandAction
   | ProcessAction
+  | LaunchAction
+  | StopAsRootAction
   | NodeAction
   | PlainAction
   | IgnoreSuccessorAction
   | MakePrivateAction
   | JoinHostAction
-  | RestoreHereAction;
+  | RestoreAction;
 
 /** Prose with actions in it. */
 export interface Sentence {
@@ -98,12 +122,14 @@ type Word = string | number | bigint;
 /**
  * Creates a command, as in omnikv`get ${key} --meta`. Spaces in the template separate the words. A
  * value is always part of one word, whatever it contains, and an array supplies several words.
+ * Write the arguments before the flags, so that a value with a leading dash can be moved after `--`.
  */
 export function omnikv(
   template: TemplateStringsArray,
   ...values: readonly (Word | readonly Word[])[]
 ): CommandAction {
   const words: string[] = [];
+  const dashedValues: number[] = [];
   let isInWord = false;
   const append = (text: string): void => {
     words.push(isInWord ? `${words.pop()!}${text}` : text);
@@ -115,10 +141,33 @@ export function omnikv(
       if (piece !== '') append(piece);
     });
     const value = values[at];
+    if (!isInWord && typeof value === 'string' && isLikeFlag(value))
+      dashedValues.push(words.length);
     if (typeof value === 'object') words.push(...value.map(String));
     else if (value !== undefined) append(String(value));
   });
-  return { kind: 'command', words };
+  return { kind: 'command', words: withArgumentsProtected(words, dashedValues) };
+}
+
+function isLikeFlag(word: string): boolean {
+  return word.startsWith('-') && word !== '-';
+}
+
+/** Quotes do not keep the parser from reading an argument as a flag. Only a preceding `--` does. */
+function withArgumentsProtected(words: readonly string[], dashedValues: readonly number[]) {
+  const found = words.findIndex((word, at) => isLikeFlag(word) && !dashedValues.includes(at));
+  const firstFlag = found === -1 ? words.length : found;
+  const [first = firstFlag] = dashedValues;
+  if (first >= firstFlag) return words;
+  const end = words.includes('--', firstFlag) ? words.indexOf('--', firstFlag) : words.length;
+  const flags = words.slice(firstFlag, end);
+  const moved = [...words.slice(first, firstFlag), ...words.slice(end + 1)];
+  return [...words.slice(0, first), ...flags, '--', ...moved];
+}
+
+/** Marks a `start` or `run` that is advised for the sake of its arguments. */
+export function launch({ words }: CommandAction): Action {
+  return { kind: 'launch', words };
 }
 
 /** Marks a command as one for another host, which the surrounding sentence names. */
@@ -181,6 +230,8 @@ export const replaceLostData = (...pids: readonly number[]): Action => ({
 export const showLogs = (...pids: readonly number[]): Action => ({ kind: 'showLogs', pids });
 export const locateDamage = (...pids: readonly number[]): Action => ({ kind: 'verifyFiles', pids });
 
+/** Starts the node of a directory that has just been created, and makes a supervisor keep it running. */
+export const START_NEW_NODE: Action = { kind: 'startNewNode' };
 /** Restarts all nodes with the installed version, one after another. */
 export const UPGRADE_NODES: Action = { kind: 'upgrade' };
 /** The setting that gives a node a larger heap. */

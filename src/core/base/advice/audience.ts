@@ -29,6 +29,8 @@ export interface UnsupervisedAudience extends AnyAudience {
 export interface SupervisedAudience extends AnyAudience, Supervision {
   /** The account that owns the cluster, if the reader is logged in as another one. */
   readonly user?: string | undefined;
+  /** That account's home, if it is the cluster directory and relative paths begin there. */
+  readonly home?: string | undefined;
   /** Set if the node has exited, so that its container can run no command. */
   readonly hasExited?: boolean | undefined;
 }

@@ -1,7 +1,7 @@
 /** Builds the quoted command lines from which the renderings of actions are composed. */
 
 import { COMMAND_PLACES } from './command-places.js';
-import { commandLine } from '../text/escape.js';
+import { commandLine, printable, shellQuote } from '../text/escape.js';
 import type { Audience, SupervisedAudience } from './audience.js';
 
 /** A command that can be pasted, or a step in words. */
@@ -9,9 +9,16 @@ export interface Line {
   readonly text: string;
   /** Where or how the line runs, if not once and in the reader's shell: "on db2". */
   readonly place?: string | undefined;
-  /** Set if a step of a procedure has no command, and is described instead. */
+  /** The name of the host that `place` means, if it is known. */
+  readonly host?: string | undefined;
+  /** Set if the line is not for a shell. */
   readonly isProse?: boolean;
+  /** Set if the line uses sudo, which a node's own account may not. */
+  readonly needsSudo?: boolean;
 }
+
+/** The pod in which commands use the volume of a node that does not run. */
+export const RESCUE_POD = 'rescue';
 
 const { anyHost, nodeHost, oneHost } = COMMAND_PLACES;
 const NEEDS_DIRECTORY = [...nodeHost, ...oneHost, 'init', 'join', 'restore'];
@@ -25,52 +32,97 @@ const INTERACTIVE = [
   'top',
 ];
 
+export function prose(text: string): Line {
+  return { text, isProse: true };
+}
+
 function isOneOf(names: readonly string[], [first, second]: readonly string[]): boolean {
   return names.some((name) => name === first || name === `${first} ${second}`);
 }
 
 /** The flags with which Docker and kubectl pass a terminal or standard input on to the command. */
 function inputFlags(words: readonly string[]): readonly string[] {
-  if (isOneOf(INTERACTIVE, words)) return ['-it'];
-  const readsInput = words.includes('-') || words.includes('--stdin') || words.join() === 'import';
-  return readsInput ? ['-i'] : [];
+  const asks =
+    isOneOf(INTERACTIVE, words) || (words[0] === 'import' && words.includes('--replace'));
+  if (words.includes('-') || words.includes('--stdin') || words.join() === 'import') return ['-i'];
+  // Docker rejects -t in a script, which has no terminal.
+  return asks && !words.includes('--yes') ? ['-it'] : [];
 }
 
 /** Returns the command with the flag that names the reader's cluster, if it acts on a cluster. */
-export function omnikvWords(words: readonly string[], { cluster }: Audience): readonly string[] {
+function omnikvLine(words: readonly string[], { cluster }: Audience): string {
   const flags = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
   const isNamed = flags.some((word) => /^--(?:dir|url)(?:=|$)/.test(word));
   const isUsed = isOneOf(NEEDS_DIRECTORY, words)
     ? cluster?.[0] === '--dir'
     : isOneOf(anyHost, words);
-  return ['omnikv', ...(isUsed && !isNamed ? (cluster ?? []) : []), ...words];
+  return commandLine(['omnikv', ...(isUsed && !isNamed ? (cluster ?? []) : []), ...words]);
+}
+
+/** Quotes commands as one word. Double quotes are easier to read if the commands have single ones. */
+function script(commands: readonly string[]): string {
+  const text = commands.join(' && ');
+  const isLiteral = !/["$`\\!]/.test(text) && printable(text) === text;
+  return isLiteral && text.includes("'") ? `"${text}"` : shellQuote(text);
+}
+
+/**
+ * Sudo, Docker and kubectl pass none of the reader's variables on. A command that needs some gets a
+ * shell of its own, which first runs `setUp` and exports whatever that sets.
+ */
+function afterSetUp(setUp: readonly string[], line: string): string {
+  return setUp.length === 0 ? line : `sh -ac ${script([...setUp, line])}`;
 }
 
 /** A command as the reader's own account runs it. A URL reaches no process or file of a node. */
-export function inShell(words: readonly string[], audience: Audience): Line {
+export function inShell(
+  words: readonly string[],
+  audience: Audience,
+  setUp: readonly string[] = [],
+): Line {
   const isRemote = audience.cluster?.[0] === '--url' && isOneOf([...nodeHost, ...oneHost], words);
-  const text = commandLine(omnikvWords(words, audience));
+  const line = omnikvLine(words, audience);
+  const text = setUp.length === 0 ? line : `(${['set -a', ...setUp, line].join(' && ')})`;
   return isRemote ? { text, place: "on a node's host" } : { text };
 }
 
-export function asOwner(words: readonly string[], audience: SupervisedAudience): Line {
-  const { text, place } = inShell(words, audience);
-  const { user } = audience;
-  if (user === undefined) return { text, place };
-  return { text: `${commandLine(['sudo', '-u', user])} ${text}`, place };
+export function asOwner(
+  words: readonly string[],
+  audience: SupervisedAudience,
+  setUp: readonly string[] = [],
+): Line {
+  const { user, home } = audience;
+  if (user === undefined) return inShell(words, audience, setUp);
+  const known = home === undefined ? audience : withoutFlag(audience);
+  const line = afterSetUp(setUp, omnikvLine(words, known));
+  // The login shell of `sudo -i` would expand a dollar sign, and lose a newline or an empty word.
+  const fitsLogin = !/[$\n]/.test(line) && !words.includes('');
+  const sudo =
+    home === undefined
+      ? ['sudo', '-u', user]
+      : ['sudo', ...(fitsLogin ? ['-iu', user] : ['-u', user, 'env', '-C', home])];
+  return { text: `${commandLine(sudo)} ${line}`, needsSudo: true };
 }
 
 export function containerOf({ containerId }: SupervisedAudience): string {
   return containerId ?? 'CONTAINER';
 }
 
-/** A container ends with its node. A second one, of the image `omnikv`, can then use its volume. */
-export function inContainer(words: readonly string[], audience: SupervisedAudience): Line {
-  const terminal = inputFlags(words);
-  const docker = audience.hasExited
-    ? ['docker', 'run', '--rm', ...terminal, '--volumes-from', containerOf(audience)]
-    : ['docker', 'exec', ...terminal, containerOf(audience)];
-  return { text: `${commandLine(docker)} ${commandLine(omnikvWords(words, audience))}` };
+/** A container ends with its node. A second one, of the same image, can then use its volume. */
+export function inContainer(
+  words: readonly string[],
+  audience: SupervisedAudience,
+  setUp: readonly string[] = [],
+): Line {
+  const container = shellQuote(containerOf(audience));
+  const line = omnikvLine(words, audience);
+  const input = setUp.length > 0 ? ['-i'] : inputFlags(words);
+  if (!audience.hasExited)
+    return { text: ['docker exec', ...input, container, afterSetUp(setUp, line)].join(' ') };
+  const image = `"$(docker inspect --format '{{.Image}}' ${container})"`;
+  // `env` replaces the image's entry point, so that the line can name its own program.
+  const flags = ['--rm', ...input, '--volumes-from', container, '--entrypoint env', image];
+  return { text: `docker run ${flags.join(' ')} ${afterSetUp(setUp, line)}` };
 }
 
 /** Another namespace may have pods and claims of the same names, so commands name the pod's own. */
@@ -79,20 +131,77 @@ export function kubectl({ namespace }: SupervisedAudience, ...words: readonly st
   return commandLine(['kubectl', ...scope, ...words]);
 }
 
-/** Creates the pod `rescue` with the node's volume. Without the profile, it would keep the probes. */
-export function copyPod(audience: SupervisedAudience, ...flags: readonly string[]): string {
-  const copy = ['--copy-to=rescue', '--same-node', '--profile=restricted', '--container=omnikv'];
-  return kubectl(audience, 'debug', audience.name, ...flags, ...copy, '--');
+/**
+ * Creates the rescue pod with the node's volume. Without the profile, it would keep the probes. It
+ * only sleeps, because Kubernetes would run any other command again each time that it has ended.
+ */
+export function copyPod(audience: SupervisedAudience): string {
+  const copy = [`--copy-to=${RESCUE_POD}`, '--same-node', '--profile=restricted'];
+  const sleep = ['--container=omnikv', '--', 'sleep', 'infinity'];
+  return kubectl(audience, 'debug', audience.name, ...copy, ...sleep);
 }
 
-export function inPod(words: readonly string[], audience: SupervisedAudience): Line {
-  const command = commandLine(omnikvWords(words, audience));
-  if (audience.hasExited) {
-    const cleanUp = kubectl(audience, 'delete', 'pod', 'rescue');
-    return { text: `${copyPod(audience, '-it')} ${command}; ${cleanUp}` };
+export function waitForPod(
+  audience: SupervisedAudience,
+  pod: string,
+  condition: string,
+  timeout = '2m',
+): string {
+  return kubectl(audience, 'wait', `--for=${condition}`, `pod/${pod}`, `--timeout=${timeout}`);
+}
+
+export function inPod(
+  words: readonly string[],
+  audience: SupervisedAudience,
+  setUp: readonly string[] = [],
+): Line {
+  const pod = audience.hasExited ? RESCUE_POD : audience.name;
+  const exec = kubectl(audience, 'exec', ...inputFlags(words), pod, '--');
+  const text = `${exec} ${afterSetUp(setUp, omnikvLine(words, audience))}`;
+  if (!audience.hasExited) return { text };
+  const ready = waitForPod(audience, pod, 'condition=Ready');
+  const cleanUp = kubectl(audience, 'delete', 'pod', pod);
+  // If the copy fails, a pod of that name may be somebody's unfinished restore, which must stay.
+  return { text: `${copyPod(audience)} && { ${ready} && ${text}; ${cleanUp}; }` };
+}
+
+/** A command that runs where the node does, and as its user. */
+export function command(
+  words: readonly string[],
+  audience: Audience,
+  setUp: readonly string[] = [],
+): Line {
+  switch (audience.supervisor) {
+    case 'shell':
+    case 'program':
+    case 'test':
+    case 'other':
+      return inShell(words, audience, setUp);
+    case 'systemd':
+      return asOwner(words, audience, setUp);
+    case 'container':
+      return inContainer(words, audience, setUp);
+    case 'kubernetes':
+      return inPod(words, audience, setUp);
   }
-  const terminal = inputFlags(words);
-  return { text: `${kubectl(audience, 'exec', ...terminal, audience.name, '--')} ${command}` };
+}
+
+/** Nothing is known about the other host, except that the same unit has the same user and directory. */
+export function onAnotherHost(words: readonly string[], audience: Audience): Line {
+  const isSameUnit = audience.supervisor === 'systemd' && audience.user !== undefined;
+  return isSameUnit ? asOwner(words, audience) : { text: commandLine(['omnikv', ...words]) };
+}
+
+export function withoutFlag<Known extends Audience>(audience: Known): Known {
+  return { ...audience, cluster: undefined };
+}
+
+export function hasMembers(audience: Audience): audience is SupervisedAudience {
+  return 'hasMembers' in audience && audience.hasMembers;
+}
+
+export function systemctl({ name }: SupervisedAudience, ...words: readonly string[]): Line {
+  return { text: commandLine(['sudo', 'systemctl', ...words, name]), needsSudo: true };
 }
 
 /** A StatefulSet's pods are named after it, with a number. */
@@ -100,6 +209,13 @@ export function statefulSetOf({ name }: SupervisedAudience): string {
   return name.replace(/-\d+$/, '');
 }
 
-export function podOf(host: string): string {
-  return host.split('.')[0]!;
+export function scale(audience: SupervisedAudience, count: number): string {
+  return kubectl(audience, 'scale', 'statefulset', statefulSetOf(audience), `--replicas=${count}`);
+}
+
+export function emptyPod(pod: string, audience: SupervisedAudience, ...flags: readonly string[]) {
+  return [
+    kubectl(audience, 'delete', 'pvc', `data-${pod}`, '--wait=false'),
+    kubectl(audience, 'delete', 'pod', pod, ...flags),
+  ];
 }

@@ -4,32 +4,48 @@
  */
 
 import { commandLine } from '../text/escape.js';
-import type {
-  Action,
-  CommandAction,
-  JoinHostAction,
-  MakePrivateAction,
-  NodeAction,
-  ProcessAction,
-  RestoreHereAction,
+import {
+  launch,
+  omnikv,
+  type Action,
+  type CommandAction,
+  type IgnoreSuccessorAction,
+  type JoinHostAction,
+  type LaunchAction,
+  type MakePrivateAction,
+  type NodeAction,
+  type ProcessAction,
+  type StopAsRootAction,
 } from './actions.js';
 import type { Audience, SupervisedAudience } from './audience.js';
 import {
   asOwner,
+  command,
   containerOf,
-  copyPod,
-  inContainer,
-  inPod,
+  emptyPod,
+  hasMembers,
   inShell,
   kubectl,
-  podOf,
+  onAnotherHost,
+  prose,
+  scale,
   statefulSetOf,
+  systemctl,
+  withoutFlag,
   type Line,
 } from './command-lines.js';
+import {
+  joinHost,
+  restoreAsOwner,
+  restoreInContainer,
+  restoreInPod,
+  restoreInShell,
+  type Step,
+} from './procedures.js';
 
 type Kind = Action['kind'];
 type Reader = Audience['supervisor'];
-type Rendered = string | Line | readonly (string | Line)[];
+type Rendered = Step | readonly Step[];
 
 type Rendering<K extends Kind, R extends Reader> = (
   action: Action & { readonly kind: K },
@@ -40,6 +56,9 @@ type Row<K extends Kind> = { readonly [R in Reader]: Rendering<K, R> };
 const RAISE_HEAP = '--max-old-space-size=MEGABYTES';
 const READ_ONLY = 'That file system is read-only: mount it writable, or use another directory.';
 const ONE_AT_A_TIME = 'on one host after another';
+/** Only the supervisor knows the flags of this command. */
+const USUAL_RUN = "the node's usual omnikv run command";
+const PROGRAM_AGAIN = prose("the node's program again");
 
 /** Completes a row in which the remaining audiences share one rendering. */
 function everyone<Done>(render: (action: Done, audience: Audience) => Rendered) {
@@ -53,36 +72,55 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
   ),
   start: startRow(),
   recover: startRow(),
+  startNewNode: {
+    ...everyone((): Action => ({ kind: 'start', pids: [] })),
+    systemd: (_, audience) => systemctl(audience, 'enable', '--now'),
+  },
   stop: {
     shell: inOwnShell,
-    program: () => 'await node.close()',
-    test: ({ pids }) => `await cluster.crash('${pids.join(',') || 'all'}')`,
-    other: (action, audience) => onHostOf(action, audience, command(['stop'], audience).text),
-    systemd: (action, audience) => onHostOf(action, audience, systemctl('stop', audience)),
+    program: () => prose('await node.close()'),
+    test: ({ pids }) => prose(`await cluster.crash('${pids.join(',') || 'all'}')`),
+    other: (action, audience) => onHostOf(action, audience, command(['stop'], audience)),
+    systemd: (action, audience) => onHostOf(action, audience, systemctl(audience, 'stop')),
     container: (action, audience) => docker('stop', action, audience),
     kubernetes: (_, audience) => ({
       text: scale(audience, 0),
       place: 'for all nodes, because a StatefulSet cannot stop just one',
     }),
   },
+  stopAsRoot: {
+    ...everyone(({ directory }: StopAsRootAction) => ({
+      text: commandLine(['sudo', 'omnikv', 'stop', '--dir', directory]),
+      needsSudo: true,
+    })),
+    systemd: (_, audience) => systemctl(audience, 'stop'),
+  },
+  launch: {
+    ...everyone(({ words }: LaunchAction, audience) => inShell(words, audience)),
+    other: (action) => argumentsIn(action, "the node's omnikv run command"),
+    systemd: (action) => argumentsIn(action, 'RUN_FLAGS of /etc/default/omnikv'),
+    container: (action) => argumentsIn(action, 'the command of the container'),
+    kubernetes: (action) => argumentsIn(action, 'the args of the StatefulSet'),
+  },
   restart: {
     shell: inOwnShell,
-    program: () => "the node's program again",
+    program: () => PROGRAM_AGAIN,
     test: ({ pids }) =>
-      `await cluster.crash('${pids.join(',') || 'all'}'); await cluster.recover()`,
+      prose(`await cluster.crash('${pids.join(',') || 'all'}'); await cluster.recover()`),
     other: (action, audience) => onHostOf(action, audience, stopAndRun(audience)),
-    systemd: (action, audience) => onHostOf(action, audience, systemctl('restart', audience)),
+    systemd: (action, audience) => onHostOf(action, audience, systemctl(audience, 'restart')),
     container: (action, audience) => docker('restart', action, audience),
     kubernetes: deletePod,
   },
   upgrade: {
     shell: (_, audience) => inShell(['restart', '--rolling'], audience),
     test: (_, audience) => inShell(['restart', '--rolling'], audience),
-    program: () => ({ text: 'your program again', place: 'for one node after another' }),
-    other: (_, audience) => ({ text: stopAndRun(withoutFlag(audience)), place: ONE_AT_A_TIME }),
+    program: () => ({ ...prose('your program again'), place: 'for one node after another' }),
+    other: (_, audience) => ({ ...stopAndRun(withoutFlag(audience)), place: ONE_AT_A_TIME }),
     systemd: (_, audience) => ({
-      text: `${asOwner(['restart', '--check'], audience).text} && ${systemctl('restart', audience)}`,
+      text: `${asOwner(['restart', '--check'], audience).text} && ${systemctl(audience, 'restart').text}`,
       place: ONE_AT_A_TIME,
+      needsSudo: true,
     }),
     container: () => ({
       text: 'docker compose up --detach --wait SERVICE',
@@ -100,7 +138,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
     ...everyone(({ pids }: NodeAction, audience) =>
       command(['logs', ...nodeWords(pids)], audience),
     ),
-    test: () => "the node's log in cluster.dir",
+    test: () => prose("the node's log in cluster.dir"),
     container: (action, audience) => docker('logs', action, audience),
     kubernetes: (action, audience) => forPod(action, audience, 'logs'),
   },
@@ -110,88 +148,99 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
   replaceNode: {
     shell: memberReplace,
     test: memberReplace,
-    program: () => 'node.reconfigure() with a new node in its place',
+    program: () => prose('node.reconfigure() with a new node in its place'),
     other: replaceSupervised,
     systemd: replaceSupervised,
     container: replaceSupervised,
     kubernetes: replaceSupervised,
   },
   replaceLostData: {
-    ...everyone(
-      ({ pids }: NodeAction, audience) =>
+    ...everyone(({ pids }: NodeAction, audience) =>
+      prose(
         `If a majority of the others runs, replace the node: ${inline({ kind: 'replaceNode', pids }, audience)}. Otherwise the cluster needs omnikv restore.`,
+      ),
     ),
     program: () =>
-      'If a majority of the others runs, start a node with a new id and an empty directory, and swap it in with reconfigure().',
+      prose(
+        'If a majority of the others runs, start a node with a new id and an empty directory, and swap it in with reconfigure().',
+      ),
   },
   rejoin: {
-    ...everyone((_: Action, audience) => joinAgain(audience)),
+    ...everyone((_: Action, audience) => prose(joinAgain(audience))),
     program: () =>
-      'start a node with a new id and an empty directory, and add it with reconfigure()',
+      prose('start a node with a new id and an empty directory, and add it with reconfigure()'),
   },
   ignoreSuccessor: {
-    ...everyone(
-      ({ clusterId }: { readonly clusterId: string }) =>
+    ...everyone(({ clusterId }: IgnoreSuccessorAction) =>
+      prose(
         `add ${commandLine(['--ignore-successor', clusterId])} to the flags of its run command`,
+      ),
     ),
-    shell: ({ clusterId }) =>
-      `run ${commandLine(['omnikv', 'start', '--ignore-successor', clusterId])}`,
+    shell: ({ clusterId }, audience) =>
+      prose(`run ${inline(launch(omnikv`start --ignore-successor ${clusterId}`), audience)}`),
   },
   raiseHeap: {
-    shell: () => `OMNIKV_NODE_OPTIONS=${RAISE_HEAP}`,
-    test: () => `OMNIKV_NODE_OPTIONS=${RAISE_HEAP}`,
-    program: () => `NODE_OPTIONS=${RAISE_HEAP} in the environment of the program`,
-    other: () => `NODE_OPTIONS=${RAISE_HEAP} in the environment of omnikv run`,
-    systemd: () => `NODE_OPTIONS=${RAISE_HEAP} in /etc/default/omnikv`,
-    container: () => `NODE_OPTIONS=${RAISE_HEAP} in the environment of the containers`,
-    kubernetes: () =>
-      `NODE_OPTIONS=${RAISE_HEAP} under env in the chart's values or in the StatefulSet`,
+    shell: () => prose(`OMNIKV_NODE_OPTIONS=${RAISE_HEAP}`),
+    test: () => prose(`OMNIKV_NODE_OPTIONS=${RAISE_HEAP}`),
+    program: () => heapOptionIn('in the environment of the program'),
+    other: () => heapOptionIn('in the environment of omnikv run'),
+    systemd: () => heapOptionIn('in /etc/default/omnikv'),
+    container: () => heapOptionIn('in the environment of the containers'),
+    kubernetes: () => heapOptionIn("under env in the chart's values or in the StatefulSet"),
   },
   raiseLimits: {
-    ...everyone(
-      () => 'ulimit -n 4096; ulimit -f unlimited; then start the nodes from the same shell.',
+    ...everyone(() =>
+      prose('ulimit -n 4096; ulimit -f unlimited; then start the nodes from the same shell.'),
     ),
     systemd: (_, audience) =>
-      `Raise LimitNOFILE or LimitFSIZE with ${systemctl('edit', audience)}, and start the unit again.`,
+      prose(
+        `Raise LimitNOFILE or LimitFSIZE with ${systemctl(audience, 'edit').text}, and start the unit again.`,
+      ),
     container: () =>
-      'Create the container again with --ulimit nofile=65536, or with ulimits in the Compose file.',
+      prose(
+        'Create the container again with --ulimit nofile=65536, or with ulimits in the Compose file.',
+      ),
     kubernetes: (_, audience) =>
-      `Raise the limit in the container runtime of the pod's machine, and run ${kubectl(audience, 'delete', 'pod', audience.name)}.`,
+      prose(
+        `Raise the limit in the container runtime of the pod's machine, and run ${kubectl(audience, 'delete', 'pod', audience.name)}.`,
+      ),
   },
   makeWritable: {
-    ...everyone(() => READ_ONLY),
+    ...everyone(() => prose(READ_ONLY)),
     systemd: (_, audience) =>
-      `${READ_ONLY} The unit can write only to its own directory: add ReadWritePaths= with ${systemctl('edit', audience)}.`,
-    container: () =>
-      `${READ_ONLY} Only the volumes of the container are writable: use a path in one of them.`,
-    kubernetes: () =>
-      `${READ_ONLY} Only the volumes of the pod are writable: use a path in one of them.`,
+      prose(
+        `${READ_ONLY} The unit can write only to its own directory: add ReadWritePaths= with ${systemctl(audience, 'edit').text}.`,
+      ),
+    container: () => onlyVolumesAreWritable('container'),
+    kubernetes: () => onlyVolumesAreWritable('pod'),
   },
-  makePrivate: everyone(({ path }: MakePrivateAction) => commandLine(['chmod', '700', path])),
+  makePrivate: everyone(({ path }: MakePrivateAction) =>
+    commandLine(['chmod', '700', path.startsWith('-') ? `./${path}` : path]),
+  ),
   freeNodePort: {
     ...everyone((_: Action, audience) =>
-      hasMembers(audience)
-        ? 'Stop the other program, or change the port in --members.'
-        : "Stop the other program, or change listen in the node's configuration file.",
+      prose(
+        hasMembers(audience)
+          ? 'Stop the other program, or change the port in --members.'
+          : "Stop the other program, or change listen in the node's configuration file.",
+      ),
     ),
-    program: () => "Stop the other program, or change the node's address.",
+    program: () => prose("Stop the other program, or change the node's address."),
   },
   useLocalDisk: {
-    ...everyone(
-      () =>
+    ...everyone(() =>
+      prose(
         'Move the cluster to a local disk. If no other machine opens it, set allow_network_disk = true under [storage] in config/nodeN.toml.',
+      ),
     ),
-    kubernetes: () => 'Give the claims a storage class with block volumes, instead of NFS or SMB.',
+    kubernetes: () =>
+      prose('Give the claims a storage class with block volumes, instead of NFS or SMB.'),
   },
-  joinHost: {
-    ...everyone(joinHost),
-    kubernetes: (action, audience) =>
-      audience.hasMembers
-        ? emptyPod(podOf(action.host), audience, '--force')
-        : joinHost(action, audience),
-  },
-  restoreHere: {
-    ...everyone(restoreHere),
+  joinHost: everyone((action: JoinHostAction, audience) => joinHost(action, audience, linesOf)),
+  restore: {
+    ...everyone(restoreInShell),
+    systemd: restoreAsOwner,
+    container: restoreInContainer,
     kubernetes: restoreInPod,
   },
 };
@@ -200,9 +249,10 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
 export function linesOf(action: Action, audience: Audience): readonly Line[] {
   // The compiler cannot relate the two indexes to the types of the two arguments.
   const render = RENDERINGS[action.kind][audience.supervisor] as Rendering<Kind, Reader>;
-  return [render(action, audience)]
-    .flat()
-    .map((text) => (typeof text === 'string' ? { text } : text));
+  return [render(action, audience)].flat().flatMap((step) => {
+    if (typeof step === 'string') return { text: step };
+    return 'kind' in step ? linesOf(step, audience) : step;
+  });
 }
 
 /** Renders an action as part of a sentence. */
@@ -212,38 +262,22 @@ export function inline(action: Action, audience: Audience): string {
     .join(', and then ');
 }
 
-function command(words: readonly string[], audience: Audience): Line {
-  switch (audience.supervisor) {
-    case 'shell':
-    case 'program':
-    case 'test':
-    case 'other':
-      return inShell(words, audience);
-    case 'systemd':
-      return asOwner(words, audience);
-    case 'container':
-      return inContainer(words, audience);
-    case 'kubernetes':
-      return inPod(words, audience);
-  }
-}
-
-/** Nothing is known about the other host, except that the same unit has the same user and directory. */
-function onAnotherHost(words: readonly string[], audience: Audience): Line {
-  const isSameUnit = audience.supervisor === 'systemd' && audience.user !== undefined;
-  return isSameUnit ? asOwner(words, audience) : { text: commandLine(['omnikv', ...words]) };
-}
-
-function withoutFlag<Known extends Audience>(audience: Known): Known {
-  return { ...audience, cluster: undefined };
-}
-
-function hasMembers(audience: Audience): audience is SupervisedAudience {
-  return 'hasMembers' in audience && audience.hasMembers;
-}
-
 function nodeWords(pids: readonly number[]): readonly string[] {
   return pids.length === 0 ? [] : [pids.join(',')];
+}
+
+function argumentsIn({ words }: LaunchAction, place: string): Line {
+  return prose(`${commandLine(words.slice(1))} in ${place}`);
+}
+
+function heapOptionIn(place: string): Line {
+  return prose(`NODE_OPTIONS=${RAISE_HEAP} ${place}`);
+}
+
+function onlyVolumesAreWritable(owner: string): Line {
+  return prose(
+    `${READ_ONLY} Only the volumes of the ${owner} are writable: use a path in one of them.`,
+  );
 }
 
 function inOwnShell({ kind, pids }: ProcessAction, audience: Audience): Line {
@@ -253,10 +287,11 @@ function inOwnShell({ kind, pids }: ProcessAction, audience: Audience): Line {
 function startRow(): Row<'start' | 'recover'> {
   return {
     shell: inOwnShell,
-    program: () => "the node's program again",
-    test: ({ pids }) => `await cluster.recover(${pids.length === 0 ? '' : `'${pids.join(',')}'`})`,
-    other: (action, audience) => onHostOf(action, audience, runLine(audience)),
-    systemd: (action, audience) => onHostOf(action, audience, systemctl('start', audience)),
+    program: () => PROGRAM_AGAIN,
+    test: ({ pids }) =>
+      prose(`await cluster.recover(${pids.length === 0 ? '' : `'${pids.join(',')}'`})`),
+    other: (action, audience) => onHostOf(action, audience, prose(USUAL_RUN)),
+    systemd: (action, audience) => onHostOf(action, audience, systemctl(audience, 'start')),
     container: (action, audience) => docker('start', action, audience),
     kubernetes: deletePod,
   };
@@ -268,26 +303,18 @@ function otherNodes({ pids }: ProcessAction | NodeAction, { pid }: SupervisedAud
   return pids.length === 1 ? `node ${pids[0]}` : `each of nodes ${pids.join(', ')}`;
 }
 
-function onHostOf(action: ProcessAction | NodeAction, audience: SupervisedAudience, text: string) {
+function onHostOf(action: ProcessAction | NodeAction, audience: SupervisedAudience, line: Line) {
   const others = otherNodes(action, audience);
-  return { text, place: others && `on the host of ${others}` };
+  return { ...line, place: others && `on the host of ${others}` };
 }
 
-function runLine(audience: SupervisedAudience): string {
-  return inShell(['run', ...(audience.hasMembers ? ['--members', 'LIST'] : [])], audience).text;
-}
-
-function stopAndRun(audience: SupervisedAudience): string {
-  return `${inShell(['stop'], audience).text} && ${runLine(audience)}`;
-}
-
-function systemctl(verb: string, { name }: SupervisedAudience): string {
-  return `sudo systemctl ${verb} ${commandLine([name])}`;
+function stopAndRun(audience: SupervisedAudience): Line {
+  return prose(`${inline({ kind: 'stop', pids: [] }, audience)}, and then ${USUAL_RUN}`);
 }
 
 function docker(verb: string, action: ProcessAction | NodeAction, audience: SupervisedAudience) {
   const container = otherNodes(action, audience) ? 'CONTAINER' : containerOf(audience);
-  return onHostOf(action, audience, commandLine(['docker', verb, container]));
+  return onHostOf(action, audience, { text: commandLine(['docker', verb, container]) });
 }
 
 function forPod(
@@ -304,17 +331,6 @@ function deletePod(action: ProcessAction, audience: SupervisedAudience): Line {
   return forPod(action, audience, 'delete', 'pod');
 }
 
-function scale(audience: SupervisedAudience, count: number): string {
-  return kubectl(audience, 'scale', 'statefulset', statefulSetOf(audience), `--replicas=${count}`);
-}
-
-function emptyPod(pod: string, audience: SupervisedAudience, ...flags: readonly string[]) {
-  return [
-    kubectl(audience, 'delete', 'pvc', `data-${pod}`, '--wait=false'),
-    kubectl(audience, 'delete', 'pod', pod, ...flags),
-  ];
-}
-
 function memberReplace({ pids }: NodeAction, audience: Audience): Line {
   return inShell(['member', 'replace', pids.join(',') || 'NODE'], audience);
 }
@@ -325,7 +341,7 @@ function emptyOwnNode(audience: SupervisedAudience): string {
     case 'other':
       return 'move everything out of its cluster directory, and start it again';
     case 'systemd':
-      return `move everything out of its cluster directory, and run ${systemctl('restart', audience)}`;
+      return `move everything out of its cluster directory, and run ${systemctl(audience, 'restart').text}`;
     case 'container':
       return 'remove its container and its volume, and create them again';
     case 'kubernetes':
@@ -334,65 +350,20 @@ function emptyOwnNode(audience: SupervisedAudience): string {
 }
 
 /** `omnikv member replace` would create a process that the supervisor does not know. */
-function replaceSupervised(action: NodeAction, audience: SupervisedAudience): string {
+function replaceSupervised(action: NodeAction, audience: SupervisedAudience): Line {
   const others = otherNodes(action, audience);
   if (audience.hasMembers)
-    return others ? `start ${others} with an empty directory` : emptyOwnNode(audience);
+    return prose(others ? `start ${others} with an empty directory` : emptyOwnNode(audience));
   const pid = action.pids.length > 1 ? 'NODE' : (action.pids[0] ?? audience.pid ?? 'NODE');
-  const invite = onAnotherHost(['invite', 'node', '--replace', String(pid)], audience).text;
+  const invite = onAnotherHost(omnikv`invite node --replace ${pid}`.words, audience).text;
   const start = inline({ kind: 'start', pids: action.pids }, audience);
-  return `run ${invite} on another member, the printed omnikv join with --force ${others ? `on the host of ${others}` : 'here'}, and ${start}`;
+  return prose(
+    `run ${invite} on another member, the printed omnikv join with --force ${others ? `on the host of ${others}` : 'here'}, and ${start}`,
+  );
 }
 
 function joinAgain(audience: Audience): string {
   if (hasMembers(audience)) return emptyOwnNode(audience);
-  const invite = onAnotherHost(['invite', 'node'], audience).text;
+  const invite = onAnotherHost(omnikv`invite node`.words, audience).text;
   return `run ${invite} on a member, and the printed omnikv join with --force here`;
-}
-
-function joinHost({ host, addressFlags, replaces }: JoinHostAction, audience: Audience): Rendered {
-  const place = `on ${host}`;
-  if (hasMembers(audience))
-    return {
-      text: 'start the node with its usual command line and an empty directory',
-      place,
-      isProse: true,
-    };
-  const replace = replaces === undefined ? [] : ['--replace', String(replaces)];
-  const there = { ...withoutFlag(audience), containerId: undefined };
-  return [
-    command(['invite', 'node', ...replace], audience),
-    { ...onAnotherHost(['join', 'INVITATION', '--force', ...addressFlags], audience), place },
-    { text: inline({ kind: 'start', pids: [] }, there), place },
-  ];
-}
-
-function restoreHere({ words, otherHosts }: RestoreHereAction, audience: Audience): Rendered {
-  const stopped = 'hasMembers' in audience ? { ...audience, hasExited: true } : audience;
-  return [
-    ...linesOf({ kind: 'stop', pids: [] }, audience),
-    command(['restore', ...words], stopped),
-    ...linesOf({ kind: 'start', pids: [] }, audience),
-    ...otherHosts.flatMap((host) => linesOf({ kind: 'joinHost', ...host }, audience)),
-  ];
-}
-
-/**
- * The restore runs in a copy of the pod, which keeps the volume mounted. Kubernetes cannot confirm
- * that the pods of lost machines have stopped, so their claims are freed only by a forced deletion.
- */
-function restoreInPod({ words, otherHosts }: RestoreHereAction, audience: SupervisedAudience) {
-  const pods = otherHosts.map(({ host }) => podOf(host));
-  const wait = (condition: string, pod: string): string =>
-    kubectl(audience, 'wait', `--for=${condition}`, `pod/${pod}`, '--timeout=2m');
-  return [
-    `${copyPod(audience)} sleep infinity`,
-    scale(audience, 0),
-    kubectl(audience, 'delete', 'pod', ...pods, '--force', '--ignore-not-found'),
-    `${wait('delete', audience.name)} && ${wait('condition=Ready', 'rescue')}`,
-    inPod(['restore', ...words], { ...audience, name: 'rescue', hasExited: false }),
-    kubectl(audience, 'delete', 'pod', 'rescue'),
-    kubectl(audience, 'delete', 'pvc', ...pods.map((pod) => `data-${pod}`)),
-    scale(audience, pods.length + 1),
-  ];
 }

@@ -1,6 +1,6 @@
 /** The value of `omnikv run --members`: the addresses of all nodes, in the same order on each. */
 
-import { omnikv } from '../../base/advice/index.js';
+import { launch, omnikv } from '../../base/advice/index.js';
 import {
   formatEndpoint,
   readTcpEndpoint,
@@ -64,6 +64,6 @@ function firstLabel(name: string): string | undefined {
 
 function usage(message: string): OmnikvError {
   return new OmnikvError('OMNIKV_USAGE', message, {
-    suggestions: [omnikv`run --members db1,db2,db3 --advertise db2`],
+    suggestions: [launch(omnikv`run --members db1,db2,db3 --advertise db2`)],
   });
 }

@@ -1,7 +1,7 @@
 /** Finds out what supervises `omnikv run`, from the traces that each leaves in the process. */
 
 import { existsSync, readFileSync } from 'node:fs';
-import { hostname } from 'node:os';
+import { hostname, userInfo } from 'node:os';
 
 import type { SupervisedAudience, Supervision } from '../../base/advice/index.js';
 import { readServiceUnit } from './linux/service-unit.js';
@@ -39,7 +39,31 @@ function readContainerId(): string | undefined {
 export function nodeAudience(supervision: Supervision, directory: string): SupervisedAudience {
   const { USER: user } = process.env;
   if (supervision.supervisor !== 'systemd' || user === undefined) return supervision;
-  return { ...supervision, user, cluster: ['--dir', directory] };
+  const home = isLoginDirectory(directory) ? directory : undefined;
+  return { ...supervision, user, home, cluster: ['--dir', directory] };
+}
+
+/** Whether this process runs in `directory`, as `sudo -i` would run the next command of its user. */
+function isLoginDirectory(directory: string): boolean {
+  try {
+    const { homedir, shell } = userInfo();
+    const canLogIn = !/nologin$|false$/.test(shell ?? '');
+    return canLogIn && homedir === directory && process.cwd() === directory;
+  } catch {
+    // The user has no account, or the working directory is gone.
+    return false;
+  }
+}
+
+/** The reader of a command that creates a node in the directory of the installed unit. */
+export function installedUnitAudience(directory: string): SupervisedAudience | undefined {
+  try {
+    const unit = readFileSync('/etc/systemd/system/omnikv.service', 'utf8');
+    if (!unit.split('\n').includes(`WorkingDirectory=${directory}`)) return undefined;
+    return commandAudience({ supervisor: 'systemd', name: 'omnikv', hasMembers: false }, directory);
+  } catch {
+    return undefined;
+  }
 }
 
 /** The reader of a node's last words. */

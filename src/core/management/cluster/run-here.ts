@@ -8,7 +8,7 @@
 
 import { createRequire } from 'node:module';
 
-import { omnikv, stopNodes } from '../../base/advice/index.js';
+import { launch, omnikv, stopNodes } from '../../base/advice/index.js';
 import type { PlacementFlags } from '../../io/config/placement.js';
 import type { RedisConfig } from '../../io/config/redis-config.js';
 import { formatEndpoint } from '../../base/endpoint.js';
@@ -115,7 +115,9 @@ function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number 
   if (chosen !== undefined && pids.includes(chosen)) return chosen;
   const problem = pid === undefined ? 'name the node to run' : `node ${pid} is not one of them`;
   const message = `${layout.directory} holds the nodes ${pids.join(', ')}: ${problem}`;
-  throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [omnikv`run ${pids[0]!}`] });
+  throw new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: [launch(omnikv`run ${pids[0]!}`)],
+  });
 }
 
 /** The file decides where a node listens, so a volume of another node must not go unnoticed. */

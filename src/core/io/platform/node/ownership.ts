@@ -8,7 +8,6 @@
 import { existsSync, mkdtempSync, rmdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
-import { advice, omnikv } from '../../../base/advice/index.js';
 import { isError, OmnikvError } from '../../../base/errors.js';
 import { shellQuote } from '../../../base/text.js';
 
@@ -57,7 +56,7 @@ export function withOwnerAdvice(error: OmnikvError): OmnikvError {
   const suggestions =
     ownerOf(join(directory, 'config')) === owner
       ? [runAs(owner), `To take the cluster over: ${chown(directory)}`]
-      : [advice`sudo ${omnikv`stop --dir ${directory}`}`, chown(directory)];
+      : [{ kind: 'stopAsRoot', directory } as const, chown(directory)];
   return new OmnikvError(error.code, message, { suggestions, cause: error });
 }
 

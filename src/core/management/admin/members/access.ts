@@ -204,9 +204,11 @@ export async function revokeAccess(
   // Withdrawing a used invitation would look like success, and leave its holder connected.
   if (redemption !== undefined && (offer.role !== 'node' || isMember)) {
     const command =
-      offer.role === 'node' ? `member remove ${redemption.pid}` : `access revoke ${offer.name}`;
+      offer.role === 'node'
+        ? omnikv`member remove ${redemption.pid}`
+        : omnikv`access revoke ${offer.name}`;
     throw new OmnikvError('OMNIKV_ACCESS_UNCHANGED', 'the invitation was already used', {
-      suggestions: [omnikv`${command.split(' ')}`],
+      suggestions: [command],
     });
   }
   await changeAccess(client, { kind: 'withdraw', id: nameOrId });

@@ -135,7 +135,7 @@ function settingsOf(
     const message =
       'cluster mode needs a port, because cluster clients dial the addresses that it names';
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
-      suggestions: [omnikv`start --redis PORT --cluster-mode`],
+      suggestions: [omnikv`start redis --redis PORT --cluster-mode`],
     });
   }
   const password = passwordOf(config, sources, reachesOtherHosts(network));

@@ -1,0 +1,165 @@
+/**
+ * A real shell runs every line of every action for every audience. Stand-ins for sudo, Docker and
+ * kubectl pass their commands on, and the real parser reads what arrives at omnikv.
+ */
+
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+
+import {
+  elsewhere,
+  launch,
+  omnikv,
+  renderLines,
+  type Action,
+  type Audience,
+} from '../../src/core/base/advice/index.js';
+import { AWKWARD_VALUES, parseCommand } from '../support/real-parser.js';
+
+const root = mkdtempSync(join(tmpdir(), 'omnikv-advice-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+/**
+ * The stand-ins are functions, and no program is on the PATH, so an unknown word fails. Like the real
+ * ones, they drop the reader's variables. The login shell of `sudo -i` is left to the test at the end.
+ */
+const STAND_INS = String.raw`
+omnikv() { printf '%s\0' "${'$'}{AWS_REGION-}" "$@" END >>calls; }
+sh() { [ "$1" = -ac ] && (set -a; eval "$2"); }
+env() { shift 2; "$@"; }
+sudo() { case $1 in -u | -iu) shift 2 ;; esac; (unset AWS_REGION; "$@"); }
+after() { while [ "$2" != "$1" ]; do set -- "$1" "${'$'}{@:3}"; done; (unset AWS_REGION; "${'$'}{@:3}"); }
+kubectl() { [ "$1 $2" = '-n shop' ] || return; [ "$3" != exec ] || after -- "$@"; }
+docker() { case $1 in inspect) echo IMAGE ;; run) after IMAGE "$@" ;; exec) after c0ffee "$@" ;; esac; }
+.() { [[ $1 = */bucket.env ]] && AWS_REGION=saved; }
+for name in systemctl helm tar cp chown chmod rm; do eval "$name() { :; }"; done
+`;
+
+/** Runs the lines, and returns what each call of omnikv has received. */
+function callsOf(lines: readonly string[]) {
+  const cwd = mkdtempSync(join(root, 'shell-'));
+  writeFileSync(join(cwd, 'calls'), '');
+  const checked = lines.map((line, at) => `{ ${line}\n} || { echo line ${at} >&2; exit 1; }`);
+  writeFileSync(join(cwd, 'script'), ['PATH=', STAND_INS, ...checked].join('\n'));
+  execFileSync('bash', ['script'], { cwd, env: { PATH: process.env.PATH }, stdio: 'pipe' });
+  const calls = readFileSync(join(cwd, 'calls'), 'utf8').split('END\0').slice(0, -1);
+  return calls.map((call) => {
+    const [region, ...words] = call.split('\0').slice(0, -1);
+    return { region, words };
+  });
+}
+
+function audiencesOf(directory: string): Record<string, Audience> {
+  const cluster = ['--dir', directory] as const;
+  const node = { name: 'kv-1', namespace: 'shop', containerId: 'c0ffee', pid: 2, cluster };
+  const audiences: Record<string, Audience> = {
+    shell: { supervisor: 'shell', cluster },
+    url: { supervisor: 'shell', cluster: ['--url', `omnikv://db1?credentials=${directory}`] },
+    program: { supervisor: 'program' },
+    test: { supervisor: 'test', cluster },
+  };
+  for (const hasMembers of [false, true]) {
+    const own = { ...node, hasMembers };
+    const variants = {
+      other: { ...own, supervisor: 'other' },
+      unit: { ...own, supervisor: 'systemd' },
+      sudo: { ...own, supervisor: 'systemd', user: 'omnikv' },
+      login: { ...own, supervisor: 'systemd', user: 'omnikv', home: directory },
+      container: { ...own, supervisor: 'container' },
+      exitedContainer: { ...own, supervisor: 'container', hasExited: true },
+      pod: { ...own, supervisor: 'kubernetes' },
+      exitedPod: { ...own, supervisor: 'kubernetes', hasExited: true },
+    } as const;
+    for (const [name, audience] of Object.entries(variants))
+      audiences[`${name}${hasMembers ? ' with --members' : ''}`] = audience;
+  }
+  return audiences;
+}
+
+const ADDRESS = ['--listen', '[::]:16664', '--advertise', 'db2'];
+
+function restoreOf(value: string, survivor: 'thisHost' | 'none', needsVariables: boolean): Action {
+  const key = needsVariables ? ['--key-file', { saved: 'backup.key' }] : [];
+  const words = ['s3://acme/shop', ...key, '--from', value, ...ADDRESS];
+  const otherHosts = [{ host: 'kv-2.kv', addressFlags: ADDRESS }];
+  return { kind: 'restore', survivor, words, needsVariables, otherHosts };
+}
+
+/** The compiler reports a kind of action that has no example. */
+function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
+  const forNodes = (kind: (Action & { pids: unknown })['kind']): Action[] =>
+    [[], [2], [1, 3]].map((pids) => ({ kind, pids }));
+  return {
+    command: [omnikv`put ${value} ${value} --ttl 3s`, elsewhere(omnikv`import ${value} --replace`)],
+    start: forNodes('start'),
+    recover: forNodes('recover'),
+    stop: forNodes('stop'),
+    restart: forNodes('restart'),
+    replaceNode: forNodes('replaceNode'),
+    replaceLostData: forNodes('replaceLostData'),
+    showLogs: forNodes('showLogs'),
+    verifyFiles: forNodes('verifyFiles'),
+    launch: [launch(omnikv`run --members db1 --token-file ${value}`)],
+    stopAsRoot: [{ kind: 'stopAsRoot', directory: value }],
+    startNewNode: [{ kind: 'startNewNode' }],
+    upgrade: [{ kind: 'upgrade' }],
+    raiseHeap: [{ kind: 'raiseHeap' }],
+    raiseLimits: [{ kind: 'raiseLimits' }],
+    makeWritable: [{ kind: 'makeWritable' }],
+    freeNodePort: [{ kind: 'freeNodePort' }],
+    useLocalDisk: [{ kind: 'useLocalDisk' }],
+    rejoin: [{ kind: 'rejoin' }],
+    ignoreSuccessor: [{ kind: 'ignoreSuccessor', clusterId: 'abc' }],
+    makePrivate: [{ kind: 'makePrivate', path: value }],
+    joinHost: [{ kind: 'joinHost', host: 'kv-2.kv', addressFlags: ADDRESS, replaces: 3 }],
+    restore: [restoreOf(value, 'thisHost', false), restoreOf(value, 'none', false)],
+  };
+}
+
+function commandsOf(actions: readonly Action[], audience: Audience): string[] {
+  return renderLines(actions, audience).flatMap(({ text, isProse }) => (isProse ? [] : text));
+}
+
+describe.each(Object.keys(audiencesOf('')))('for the audience %s', (name) => {
+  it('omnikv accepts every command, and receives each value unchanged', async () => {
+    for (const value of AWKWARD_VALUES) {
+      const audience = audiencesOf(value)[name]!;
+      const calls = callsOf(commandsOf(Object.values(examplesOf(value)).flat(), audience));
+      const parsed = await Promise.all(calls.map(({ words }) => parseCommand(words)));
+      const of = (command: string) => parsed.filter((each) => each.name === command);
+      expect(of('put')).toMatchObject([{ args: { key: value, value } }]);
+      expect(of('import').map(({ args }) => Object.values(args))).toEqual([[value]]);
+      expect(of('restore').map(({ flags }) => flags.from)).toEqual([[value], [value]]);
+      for (const { flags } of parsed) {
+        expect([undefined, value]).toContain(flags.dir);
+        expect([undefined, audience.cluster?.[1]]).toContain(flags.url);
+      }
+      const isNamed = of('put').some(({ flags }) => (flags.dir ?? flags.url) !== undefined);
+      expect(isNamed).toBe(audience.cluster !== undefined && !('home' in audience));
+    }
+  });
+
+  it("a restore from a bucket gets the bucket's variables, and no other command does", async () => {
+    const actions = AWKWARD_VALUES.flatMap((value) => [
+      restoreOf(value, 'thisHost', true),
+      restoreOf(value, 'none', true),
+    ]);
+    const calls = callsOf(commandsOf(actions, audiencesOf('/kv')[name]!));
+    const restores = calls.filter(({ region }) => region === 'saved');
+    const parsed = await Promise.all(restores.map(({ words }) => parseCommand(words)));
+    expect(parsed.map(({ flags }) => flags.from)).toEqual(
+      AWKWARD_VALUES.flatMap((value) => [[value], [value]]),
+    );
+  });
+});
+
+it('gives a login shell no word that sudo -i would change', () => {
+  const prefixOf = (value: string) =>
+    commandsOf([omnikv`put key ${value}`], audiencesOf('/kv').login!)[0]!.split(' omnikv put')[0];
+  expect(prefixOf(`ada's "db"`)).toBe('sudo -iu omnikv');
+  for (const value of ['$HOME', 'a\nb', ''])
+    expect(prefixOf(value)).toBe('sudo -u omnikv env -C /kv');
+});
