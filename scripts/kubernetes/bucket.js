@@ -6,7 +6,7 @@ import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client
 
 import { BRIDGE, until } from './control-plane.js';
 
-export const BUCKET = 'backups';
+export const BUCKET = 'acme-backups';
 
 /** Returns the variables that a client needs, and a function that stops the server. */
 export async function startBucket(plane) {

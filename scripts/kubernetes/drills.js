@@ -255,8 +255,8 @@ async function* sizes(world) {
   yield 'it grows to three nodes without TLS';
 
   const [, oldUid] = release.uids;
-  await release.type('kubectl delete pvc data-cache-1 --wait=false');
-  await release.type('kubectl delete pod cache-1');
+  await release.type('kubectl -n sizes delete pvc data-cache-1 --wait=false');
+  await release.type('kubectl -n sizes delete pod cache-1');
   await until('a new pod', () => release.uids[1] !== oldUid && release.pod(1).isReady);
   assert.equal((await release.omnikv(1, 'get', 'kept')).value.value, 'yes');
   assert.equal(await release.memberCount(), 3);
@@ -264,13 +264,13 @@ async function* sizes(world) {
 
   for (const { pid, address } of (await release.omnikv(0, 'member', 'list')).nodes) {
     if (!address.startsWith('cache-0.'))
-      await release.type(`kubectl exec cache-0 -- omnikv member remove ${pid}`);
+      await release.type(`kubectl -n sizes exec cache-0 -- omnikv member remove ${pid}`);
   }
   await until('the removed nodes to exit', () =>
     [1, 2].every((ordinal) => release.pod(ordinal).sandbox.exitCode === 78),
   );
   await release.upgrade(['replicas=1', 'membersRemoved=true']);
-  await release.type('kubectl delete pvc data-cache-1 data-cache-2');
+  await release.type('kubectl -n sizes delete pvc data-cache-1 data-cache-2');
   await release.upgrade(['membersRemoved=false']);
   assert.equal(await release.memberCount(), 1);
   assert.equal((await release.omnikv(0, 'get', 'kept')).value.value, 'yes');

@@ -78,6 +78,12 @@ export class Machines {
     return [...this.#entries.values()].findLast(({ pod }) => pod.metadata.name === name);
   }
 
+  /** The entries of the pods whose containers run. */
+  get running() {
+    const entries = [...this.#entries.values()];
+    return entries.filter(({ sandbox }) => sandbox?.isRunning);
+  }
+
   get podCount() {
     return this.#entries.size;
   }

@@ -43,21 +43,30 @@ export class Release {
   }
 
   /**
-   * Runs a line that an operator would type, and returns its output. No kubelet serves
+   * Runs a line as an operator would type it, and returns its output. No kubelet serves
    * `kubectl exec`, so the pod's sandbox stands in for it. `answer` is typed at a terminal.
    */
   async type(line, answer) {
-    const quote = (word) => `'${word.replaceAll("'", `'\\''`)}'`;
-    const script = line
-      .replaceAll(/kubectl (?:-n \S+ )?exec (?:-it? )?(\S+) --/g, (_, name) =>
-        this.machines.get(name).sandbox.execWords.map(quote).join(' '),
-      )
-      .replaceAll('kubectl ', `kubectl --namespace=${this.namespace} `);
+    const script = `${this.#kubectlFunction()}\n${line}`;
     const run = this.plane.run({ input: answer ?? '', timeout: TIMEOUT_MS });
     const { stdout } = await (answer === undefined
       ? run('bash', ['-o', 'pipefail', '-c', script])
-      : run('script', ['--quiet', '--return', '--command', script, '/dev/null']));
+      : run({ env: { SHELL: '/bin/bash' } })('script', ['-qec', script, '/dev/null']));
     return stdout;
+  }
+
+  /** A shell function that serves `kubectl -n NAMESPACE exec`, and passes everything else on. */
+  #kubectlFunction() {
+    const quote = (word) => `'${word.replaceAll("'", `'\\''`)}'`;
+    const pods = this.machines.running.map(({ pod: { metadata }, sandbox }) => {
+      return `${metadata.namespace}/${metadata.name}) ${sandbox.execWords.map(quote).join(' ')} "\${@:3}" ;;`;
+    });
+    return `kubectl() (
+      [ "$1 $3" = '-n exec' ] || { command kubectl "$@"; exit; }
+      namespace=$2; shift 3
+      case $1 in -i | -it) shift ;; *) exec </dev/null ;; esac
+      case $namespace/$1 in ${pods.join(' ')} *) echo "no pod $1 runs" >&2; exit 1 ;; esac
+    )`;
   }
 
   async helm(verb, ...words) {

@@ -136,6 +136,10 @@ export class Sandbox {
     return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')) || undefined;
   }
 
+  get isRunning() {
+    return this.#child !== undefined && this.#pid !== undefined;
+  }
+
   kill(signal) {
     const pid = this.#pid;
     if (pid !== undefined) process.kill(pid, signal);

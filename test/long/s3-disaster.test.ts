@@ -42,8 +42,10 @@ afterAll(async () => {
 
 /** The words of the manual's example for this command, with the test's address. */
 function fromManual(command: string): string[] {
-  const page = command === 'restore' ? 'emergency' : 'buckets-and-encryption';
-  const lines = codeBlocks(`docs/operate/${page}.md`, 'sh').join('').split('\n');
+  const lines = codeBlocks('docs/operate/buckets-and-encryption.md', 'sh').join('').split('\n');
+  // The emergency page runs its restore through sudo, in a shell that has the bucket's variables.
+  const emergency = codeBlocks('docs/operate/emergency.md', 'text').join('');
+  lines.push(/omnikv restore s3:\S+ --key-file \S+ --nodes [^"]*/.exec(emergency)![0]);
   const line = lines.find((each) => each.startsWith(`omnikv ${command} `))!;
   const filled = line.replace(/ +#.*/, '').replaceAll(/'\[::\]:16664'|db1/g, addressOf(1));
   return filled.split(' ').slice(1);
@@ -98,7 +100,7 @@ it('every archived job runs after all hosts were lost', { timeout: 900_000 }, as
   const password = await db1.ok('access', 'password', 'shop', '--role', 'writer');
   await db1.ok(...fromManual('keygen'));
   for (const name of ['backup.key', 'tls'])
-    cpSync(db1.path(name), newDb1.path('saved', name), { recursive: true });
+    cpSync(db1.path(name), newDb1.path('restoring', name), { recursive: true });
   const options = { cwd: db1.directory, env: cliEnvironment(), extendEnv: false, reject: false };
   const archiver = execa(process.execPath, [RUN_JS, ...fromManual('backup')], options);
   onTestFinished(() => void archiver.kill('SIGKILL'));

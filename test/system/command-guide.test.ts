@@ -1,19 +1,15 @@
-/**
- * docs/reference/commands.md matches the commands' own help. This is a system test because it needs a fresh
- * build.
- */
+/** The generated parts of the manual are current. This is a system test because it needs a fresh build. */
 
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { ROOT } from '../style/sources.js';
 
-it('docs/reference/commands.md equals the output of npm run docs:commands', () => {
+it.each([
+  ['docs/reference/commands.md', 'scripts/command-guide.js'],
+  ['docs/operate/emergency.md', 'scripts/emergency-guide.js'],
+])('%s equals the output of npm run docs:commands', (_, script) => {
   const options = { cwd: ROOT, encoding: 'utf8' } as const;
-  const { status, stderr } = spawnSync(
-    process.execPath,
-    ['scripts/command-guide.js', '--check'],
-    options,
-  );
+  const { status, stderr } = spawnSync(process.execPath, [script, '--check'], options);
   expect(stderr).toBe('');
   expect(status).toBe(0);
 });
