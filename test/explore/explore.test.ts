@@ -83,6 +83,16 @@ describe('the search', () => {
     });
   });
 
+  it('lets a learner fetch the log although no member has contacted it', async () => {
+    const scenario = { ...PAIR, may: {}, joining: { 3: [1] }, fetches: { 3: [1] } };
+    const job = pairWith(
+      'log/replicated-log.ts',
+      'this.decide(endIdx);',
+      `throw new Error('asked');`,
+    );
+    expect(await runJob({ ...job, scenario })).toMatchObject({ message: 'n3 stops: asked' });
+  });
+
   it('finds a fault that occurs before its first state', async () => {
     const opening = 'handleDecide(from: Pid, message: Decide): void {';
     const job = pairWith('roles/follower.ts', opening, `${opening} throw new Error('broken');`);

@@ -240,14 +240,15 @@ export const SCENARIOS = {
     may: { lead: { 3: 1 }, append: { 1: 1 }, change: { 1: 1 }, compact: { 1: 1 } },
     changes: [to(1, 2)],
     fetches: { 3: [1] },
+    lost: [...HINTS, 'decide'],
   },
   'stale-suffix': {
     ...USUAL,
     tier: 'wide',
     summary: 'A snapshot covers a stop sign, and leaves entries of the old leader after it',
     firstEntries: 1,
-    may: { lead: { 1: 1, 2: 1 }, append: { 1: 2 }, change: { 2: 1 }, compact: { 2: 1 } },
-    changes: [to(1, 2)],
+    may: { lead: { 2: 1 }, append: { 1: 2 }, change: { 2: 1 }, compact: { 2: 1 } },
+    changes: [to(1)],
     fetches: { 1: [2] },
   },
   'two-changes': {
@@ -272,9 +273,11 @@ export const SCENARIOS = {
   'five-servers': {
     ...USUAL,
     tier: 'wide',
-    summary: 'A takeover races a write among five members',
+    summary: 'One of five members lacks a decided entry, and takes over',
     memberCount: 5,
-    may: { lead: { 2: 1 }, append: { 1: 1 } },
+    firstEntries: 1,
+    lagging: 5,
+    may: { lead: { 5: 1 } },
   },
 } as const satisfies Record<string, Scenario>;
 

@@ -241,7 +241,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     id: 48,
     title: "decided transfer carries the source's bare promise",
     takenFrom: 'X1: the ballot of a dead candidate deposes a healthy leader',
-    unseenBySimulator: 'the bug costs only an extra election, and no invariant counts elections',
+    unseenBySimulator: 'it mostly costs only an extra election, and no invariant counts elections',
     edits: [
       {
         file: 'src/core/logic/omnipaxos/roles/decided-transfer.ts',

@@ -8,33 +8,39 @@
  * The search overwrites two of these objects millions of times, so they allocate nothing.
  */
 
+import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
 import type { ServerState, ServerStates, StepId } from './server-states.js';
 
 /** Step ids are stored in 16 bits. */
-export const MAX_STEPS = 2 ** 16;
+const MAX_STEPS = 2 ** 16;
+
+type SilentStepListener = (state: ServerState, step: StepId) => void;
 
 export class Cluster {
   /** In the order of their ids. */
   readonly servers: ServerState[];
   readonly messages = new Uint16Array(MAX_STEPS);
   messageCount = 0;
-  /** Called for each silent step. */
-  onSilentStep: ((state: ServerState, step: StepId) => void) | undefined;
   readonly #states: ServerStates;
+  readonly #onSilentStep: SilentStepListener | undefined;
   /** The messages whose receivers have yet to be tried. */
   readonly #arriving = new Uint16Array(MAX_STEPS);
   #arrivingCount = 0;
   /** A message has been seen or kept in this state if its element equals `#stamp`. */
   readonly #seen = new Float64Array(MAX_STEPS);
   readonly #kept = new Float64Array(MAX_STEPS);
-  #stamp = 0;
+  #stamp = 1;
 
-  constructor(states: ServerStates, servers: readonly ServerState[]) {
+  /** The servers have empty disks, and have sent what they can send without changing. */
+  constructor(states: ServerStates, pids: readonly Pid[], onSilentStep?: SilentStepListener) {
     this.#states = states;
-    this.servers = [...servers];
+    this.#onSilentStep = onSilentStep;
+    this.servers = pids.map((pid) => states.first(pid));
+    for (const server of this.servers) this.#prompt(server);
+    this.#takeSilentSteps();
   }
 
-  /** Whether the network holds the message. Valid only after `follow`. */
+  /** Whether the network holds the message. Invalid after `ClusterStates.read`. */
   has(message: StepId): boolean {
     return this.#kept[message] === this.#stamp;
   }
@@ -55,7 +61,17 @@ export class Cluster {
       else this.#keep(message);
     }
     for (const message of sent) this.#arrive(message);
-    for (const prompt of next.prompts) this.#tryStep(next, prompt);
+    this.#prompt(next);
+    this.#takeSilentSteps();
+  }
+
+  #prompt(server: ServerState): void {
+    for (const prompt of server.prompts) this.#tryStep(server, prompt);
+  }
+
+  #takeSilentSteps(): void {
+    const { servers } = this;
+    const states = this.#states;
     for (let at = 0; at < this.#arrivingCount; at++) {
       const message = this.#arriving[at]!;
       const isStale = this.#tryStep(servers[states.steps[message]!.pid - 1]!, message);
@@ -68,7 +84,7 @@ export class Cluster {
   #tryStep(state: ServerState, step: StepId): boolean {
     const { next, sent, isStale } = this.#states.transition(state, step);
     if (next !== state) return false;
-    this.onSilentStep?.(state, step);
+    this.#onSilentStep?.(state, step);
     for (const message of sent) this.#arrive(message);
     return isStale;
   }

@@ -3,7 +3,7 @@
 import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
 import type { Step } from '../model/inputs.js';
 import { Cluster } from './cluster.js';
-import type { ServerStates, StepId } from './server-states.js';
+import type { ServerState, ServerStates, StepId } from './server-states.js';
 
 /** Inserts those silent steps (see cluster.ts) that send a message which the path needs. */
 export function withSilentSteps(
@@ -19,16 +19,16 @@ export function withSilentSteps(
     taken.push({ step, isSilent });
   };
 
-  const first = pids.map((pid) => states.first(pid));
-  let cluster = new Cluster(states, first);
+  const noteSilent = (state: ServerState, step: StepId): void => {
+    note(step, states.transition(state, step).sent, true);
+  };
+  let cluster = new Cluster(states, pids, noteSilent);
+  let spare = new Cluster(states, pids, noteSilent);
   for (const step of path) {
     const { next, sent } = states.transition(cluster.servers[states.steps[step]!.pid - 1]!, step);
     note(step, sent, false);
-    const after = new Cluster(states, first);
-    after.onSilentStep = (state, silent) =>
-      note(silent, states.transition(state, silent).sent, true);
-    after.follow(cluster, next, sent);
-    cluster = after;
+    spare.follow(cluster, next, sent);
+    [cluster, spare] = [spare, cluster];
   }
 
   const needed = new Set<number | undefined>();

@@ -72,11 +72,11 @@ export class Search {
     this.#options = options;
     this.#membership = firstMembership(setup.scenario);
     this.#servers = new ServerStates(setup);
-    const first = pidsOf(setup.scenario).map((pid) => this.#servers.first(pid));
-    this.#clusters = new ClusterStates(this.#servers, first.length);
+    const pids = pidsOf(setup.scenario);
+    this.#clusters = new ClusterStates(this.#servers, pids.length);
     this.#progress = new ProgressCheck(setup);
-    this.#current = new Cluster(this.#servers, first);
-    this.#next = new Cluster(this.#servers, first);
+    this.#current = new Cluster(this.#servers, pids);
+    this.#next = new Cluster(this.#servers, pids);
   }
 
   get counts(): Counts {
