@@ -15,7 +15,7 @@ const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.{ts,js}'];
 const E2E = ['test/e2e/**/*.test.ts', 'test/**/*.e2e.test.ts'];
 const LONG = ['test/long/**/*.test.ts'];
 /** In-process tests that CI runs, but for which the five minutes of `npm test` have no time. */
-const SLOW = ['test/bugbank/{bank,simulator}.test.ts'];
+const SLOW = ['test/bugbank/{bank,simulator}.test.ts', 'test/explore/*.test.ts'];
 /** These files run a second time, with the adapters for systems other than Linux. */
 const PORTABLE = IS_WHOLE_SWEEP
   ? [

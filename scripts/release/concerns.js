@@ -12,7 +12,9 @@ const inParts =
 const named = (pattern) => (test) => pattern.test(test.file);
 
 /** The tests that start real processes. */
-const PROCESSES = named(/^test\/(e2e|system|redis-clients|long(?!\/bugbank))\/|\.(system|e2e)\./);
+const PROCESSES = named(
+  /^test\/(e2e|system|redis-clients|long(?!\/(bugbank|explore)))\/|\.(system|e2e)\./,
+);
 const SIMULATIONS = named(/simulat|bugbank/);
 const COMMAND_LINE = named(/^test\/(cli|system)\//);
 /** These tests read what a command prints, or type the commands that it advises. */
@@ -75,6 +77,7 @@ export const RULES = [
   [['scripts/kubernetes/', 'scripts/check-kubernetes.js', 'test/vm/', '.ci/run'], []],
   [['scripts/power-cuts/'], [inParts('power-cuts')]],
   [['test/screens/'], [COMMAND_LINE]],
+  [['test/explore/', 'scripts/explore.js'], [named(/explore/)]],
   [['test/bugbank/'], [named(/bugbank|explore/)]],
 ];
 

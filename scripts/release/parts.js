@@ -18,6 +18,7 @@ const SWEEPS = {
     pattern: /^long\/power-cuts/,
     programs: ['mkfs.ext4', 'mkfs.xfs', 'mkfs.btrfs'],
   },
+  explore: { pattern: /^long\/explore/, programs: [] },
   seeds: { pattern: /^tools\/simulator\/.*seeds/, programs: [] },
   simulator: { pattern: /^(tools\/simulator\/|long\/bugbank)/, programs: [] },
   backups: {
