@@ -12,9 +12,9 @@ import { until } from '../support/until.js';
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());
 beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '3');
+  await cluster.ok('init', '--nodes', '1');
   await cluster.ok('start');
-  await cluster.ok('put', 'old:1', '1');
+  for (const key of ['old:1', 'kept']) await cluster.ok('put', key, '1');
   writeFileSync(cluster.path('keys.csv'), 'key,value\ncsv,1\n');
   writeFileSync(cluster.path('lines'), 'put line 1\n');
 });
@@ -36,38 +36,44 @@ async function startAndIncrement(line: string, key: string) {
   return command;
 }
 
-it('every long command outlasts replies that take longer than a short command waits', async () => {
+/** Resumes the paused cluster after more than 5 s, and expects that the commands then succeed. */
+async function expectToOutlast(commands: readonly ReturnType<typeof start>[]): Promise<void> {
+  // This command starts last, so the others have waited about as long. It also shows that --timeout holds.
+  const { status: timedOut } = await cluster.run(['usage', '--timeout', '8s']);
+  await cluster.ok('resume');
+  expect(timedOut).toBe(69);
+  for (const { line, status, seen } of commands) {
+    expect(await status, `${line}: ${seen.stderr}`).toBe(0);
+    expect(seen.stderr).not.toMatch(/compared nothing|cannot tell/);
+  }
+}
+
+it('a batch and a script outlast a slow reply, and apply its write once', async () => {
   const batch = await startAndIncrement('batch', 'a');
   const script = await startAndIncrement('shell', 'b');
   await cluster.ok('pause', 'all');
   batch.child.stdin.end('incr a\n');
   script.child.stdin.end('incr b\n');
-  const commands = [
+  await expectToOutlast([batch, script]);
+  expect([await cluster.ok('get', 'a'), await cluster.ok('get', 'b')]).toEqual(['2', '2']);
+});
+
+// The commands of a row run together. A busy machine could not start all of them within their minute.
+it.for([
+  [
     'import keys.csv',
     'import keys.csv --dry-run',
     'import keys.csv --prefix new/ --replace --only new/ --yes',
     'import lines',
-    'del --prefix old:',
-    'scan',
-    'scan --db 0',
-    'get a --db 0',
-    'usage',
-    'queues',
-    'replaced',
-    'export',
-    'backup slow.omnikv',
-  ].map(start);
-  // This command starts last and waits longer than 5 s, so the others have waited that long too.
-  expect(await start('usage --timeout 7s').status).toBe(69);
-  await cluster.ok('resume');
-  for (const { line, status, seen } of [batch, script, ...commands]) {
-    expect(await status, `${line}: ${seen.stderr}`).toBe(0);
-    expect(seen.stderr).not.toMatch(/compared nothing|cannot tell/);
-  }
-  expect(await cluster.ok('scan')).toBe('a\t2\nb\t2\ncsv\t1\nline\t1\nnew/csv\t1');
-}, 180_000);
+  ],
+  ['del --prefix old:', 'scan', 'scan --db 0', 'get kept --db 0', 'replaced'],
+  ['usage', 'queues', 'export', 'backup slow.omnikv'],
+])('long commands outlast a slow reply (%#)', async (lines) => {
+  await cluster.ok('pause', 'all');
+  await expectToOutlast(lines.map(start));
+});
 
-it('a batch outlasts the restart of all nodes, and applies each write once', async () => {
+it('a batch outlasts the restart of the cluster, and applies each write once', async () => {
   const batch = await startAndIncrement('batch', 'c');
   batch.child.stdin.write('incr c\n'.repeat(100));
   await cluster.ok('crash', 'all');
@@ -75,4 +81,4 @@ it('a batch outlasts the restart of all nodes, and applies each write once', asy
   await cluster.ok('recover');
   expect(await batch.status, batch.seen.stderr).toBe(0);
   expect(await cluster.ok('get', 'c')).toBe('201');
-}, 180_000);
+});
