@@ -119,6 +119,20 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     kill: story('places the times after a clock that was ahead, and none during it (Y7)'),
   },
   {
+    id: 367,
+    title: 'a write with an idempotency key counts as no write, so a disputed time selects a state',
+    takenFrom: 'rule Y23',
+    edits: [
+      {
+        file: 'src/core/tools/archive/model/changes-data.ts',
+        find: "'clock', 'register']",
+        replace: "'clock', 'register', 'oneShot']",
+      },
+    ],
+    firstSeed: FIRST_ARCHIVER_SEED,
+    kill: story('places no time between wrong clocks if a write lies between them (Y23)'),
+  },
+  {
     id: 220,
     title: 'a first snapshot that could not be read back at once is never counted',
     takenFrom: 'rule Y9',

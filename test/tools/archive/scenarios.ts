@@ -144,6 +144,14 @@ export const STORIES = {
     assert.equal(s.at(instants[4]!), instants[4]!.digest);
   },
 
+  'places no time between wrong clocks if a write lies between them (Y23)'(s: Scenario) {
+    s.cluster.clockErrorMs = 5_000;
+    s.start();
+    const instant = s.write(5);
+    s.write(5);
+    assert.throws(() => s.at(instant), /cannot be placed/);
+  },
+
   'takes no jump for a pause if only the stamps count (Y7)'(s: Scenario) {
     s.start();
     s.write(2);

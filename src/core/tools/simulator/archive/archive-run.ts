@@ -12,7 +12,6 @@
 import { crc32 } from '../../../base/codec/checksum.js';
 import { errorIdOf, reasonOf } from '../../../base/errors.js';
 import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
-import { mayChangeData } from '../../archive/model/changes-data.js';
 import { numberOf } from '../../archive/model/names.js';
 import { latestPlace, type Moment } from '../../archive/model/plan-restore.js';
 import type { Task } from '../../archive/model/ports.js';
@@ -127,8 +126,11 @@ export class ArchiveRun {
 
   /** If the clocks disagree, `--at` may choose among other places between which no write lies (Y23). */
   #isEquivalent(otherIdx: number, idx: number): boolean {
-    const between = this.#world.cluster.log.slice(Math.min(otherIdx, idx), Math.max(otherIdx, idx));
-    return this.#met.has('wrongClock') && between.length > 0 && !between.some(mayChangeData);
+    const { cluster } = this.#world;
+    const [fromIdx, toIdx] = [Math.min(otherIdx, idx), Math.max(otherIdx, idx)];
+    if (!this.#met.has('wrongClock') || fromIdx >= Math.min(toIdx, cluster.log.length))
+      return false;
+    return !cluster.hasWriteBetween(fromIdx, toIdx);
   }
 
   #inject(fault: Fault): void {

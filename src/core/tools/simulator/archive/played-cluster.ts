@@ -13,6 +13,7 @@ import type { LogPage, Task } from '../../archive/model/ports.js';
 import type { EventQueue } from '../base/event-queue.js';
 import type { Prng } from '../base/prng.js';
 import { FIRST_WALL_MS } from '../node/host-clocks.js';
+import { hasWriteFrom } from './data-changes.js';
 
 const PLAYED_COUNT = 100;
 const KEY_COUNT = 30;
@@ -90,6 +91,10 @@ export class PlayedCluster {
     }
     if (played.length === 0) this.#writtenIdx = this.#log.length;
     this.#compactedIdx = Math.max(this.#compactedIdx, Math.min(idx, this.keepFromIdx));
+  }
+
+  hasWriteBetween(fromIdx: number, toIdx: number): boolean {
+    return hasWriteFrom(this.#log.slice(0, toIdx).map(commandOf), fromIdx);
   }
 
   reconnect(): void {
