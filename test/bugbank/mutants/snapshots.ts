@@ -9,6 +9,7 @@ import type * as CrashStates from '../../support/crash-states.js';
 import type * as Replicas from '../../support/replica-world.js';
 import type * as Bench from '../../support/storage-bench.js';
 import type * as Snapshots from '../../support/write-snapshot.js';
+import type * as Distant from '../../tools/simulator/distant-learner.js';
 import type { Load, Mutant } from '../mutant.js';
 import { loadSteps } from './load-steps.js';
 
@@ -327,6 +328,22 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       for (const file of leader.snapshots.files.values()) file[40]! ^= 1;
       world.restart(behind!.pid);
       world.until(() => world.node(behind!.pid).stateMachine.store.keyCount === 40);
+    },
+  },
+  {
+    id: 366,
+    title: 'a distant learner asks for every snapshot just after it has been replaced',
+    takenFrom: 'omnikv 0.6.0, rule X9',
+    edits: [
+      {
+        file: 'src/core/runtime/replica/snapshot/snapshot-source.ts',
+        find: 'request.snapshotIdx < (info?.snapshotIdx ?? 0)',
+        replace: 'false',
+      },
+    ],
+    unseenBySimulator: 'few seeds have a lone member, long links and a fast writer together',
+    async kill(load) {
+      (await load<typeof Distant>('test/tools/simulator/distant-learner.ts')).joinsBusyLoneMember();
     },
   },
 ];

@@ -84,6 +84,15 @@ it('X9: postpones a newer snapshot while this one is fetched, unless the log aft
   expect(source.isServing(50, 1_000 + MAX_LOG_BEHIND_SERVED_BYTES, false)).toBe(false);
 });
 
+it('X9: keeps the snapshot for a node that was too late for the previous one', () => {
+  const { source } = newSource();
+  source.handle(2, { ...REQUEST, snapshotIdx: 12, number: 0 }, 0);
+  expect(source.isServing(0, 1_000, true)).toBe(false);
+  source.handle(2, { ...REQUEST, snapshotIdx: 5, number: 0 }, 0);
+  expect(source.isServing(0, 1_000, true)).toBe(true);
+  expect(source.isServing(0, 1_000 + MAX_LOG_BEHIND_SERVED_BYTES, true)).toBe(false);
+});
+
 it('X9: keeps the snapshot for a node that reads the log after it, although no node fetches it', () => {
   const { source } = newSource();
   source.followed(50);

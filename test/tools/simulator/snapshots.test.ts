@@ -11,6 +11,7 @@ import type { CutLink } from '../../../src/core/tools/simulator/network/partitio
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { World } from '../../../src/core/tools/simulator/world.js';
 import { calmPlan, leaderOf } from './calm-cluster.js';
+import { joinsBusyLoneMember } from './distant-learner.js';
 
 /** Enough callers that the entries which only the leader accepts reach beyond the next snapshot. */
 const WRITER = {
@@ -58,6 +59,10 @@ test(
     expect(world.violation).toBeUndefined();
   },
 );
+
+test('X9: a distant learner joins a member whose snapshots last less than a round trip', () => {
+  expect(joinsBusyLoneMember).not.toThrow();
+});
 
 test('D42: a lagging node catches up although its only source has a damaged snapshot', () => {
   const prng = new Prng('damaged snapshot');

@@ -42,7 +42,7 @@ export class SnapshotSource {
     this.#snapshot = snapshot;
   }
 
-  /** Notes that a lagging peer still needs entries which the next snapshot would compact. */
+  /** Notes that a lagging peer needs this snapshot, or entries which the next one would compact. */
   followed(nowMs: number): void {
     this.#followedAtMs = nowMs;
   }
@@ -66,6 +66,10 @@ export class SnapshotSource {
       info.digest === request.digest &&
       request.number < info.chunkCount;
     if (!isKnown) {
+      // The peer was too late for a snapshot that has been replaced, and will ask for the newest one.
+      // If snapshots follow each other within a round trip, it would otherwise miss every one (X9).
+      if (request.number === 0 && request.snapshotIdx < (info?.snapshotIdx ?? 0))
+        this.followed(nowMs);
       this.#options.send(from, { ...request, kind: 'chunk', bytes: undefined });
       return;
     }
