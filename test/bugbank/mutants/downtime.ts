@@ -5,11 +5,13 @@ import assert from 'node:assert/strict';
 import {
   FIRST_OUTAGE_SEED,
   FIRST_SLOW_LINK_SEED,
+  FIRST_SUSPENSION_SEED,
 } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as WorldModule from '../../runtime/replica/downtime-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const DOWNTIME = 'src/core/runtime/replica/time/downtime.ts';
+const LAST_READING = 'src/core/runtime/replica/time/last-reading.ts';
 const LOG_CLOCK = 'src/core/runtime/replica/time/log-clock.ts';
 
 async function clusterOf(load: Load): Promise<WorldModule.DowntimeWorld> {
@@ -17,6 +19,13 @@ async function clusterOf(load: Load): Promise<WorldModule.DowntimeWorld> {
     'test/runtime/replica/downtime-world.ts',
   );
   return new DowntimeWorld();
+}
+
+async function expiresDuringSuspension(load: Load): Promise<void> {
+  const cluster = await clusterOf(load);
+  cluster.put('token', 8_000);
+  cluster.suspend(20_000);
+  assert.equal(cluster.leftMs('token'), undefined);
 }
 
 export const DOWNTIME_MUTANTS: readonly Mutant[] = [
@@ -174,6 +183,47 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
       world.crash(leader.pid);
       world.scheduler.advance(1_000_000);
       cluster.host(world.followers(leader)[0]!.pid).aheadMs += 40_000;
+      assert.notEqual(cluster.leftMs('token'), undefined);
+    },
+  },
+  {
+    id: 361,
+    title: 'a leader leads on after a suspension, in which its clock stood still',
+    takenFrom: 'V20',
+    firstSeed: FIRST_SUSPENSION_SEED,
+    edits: [
+      { file: DOWNTIME, find: 'return this.#suspension.hasSlept;', replace: 'return false;' },
+    ],
+    kill: expiresDuringSuspension,
+  },
+  {
+    id: 362,
+    title: 'the age of a reading leaves out a suspension',
+    takenFrom: 'V20',
+    firstSeed: FIRST_SUSPENSION_SEED,
+    edits: [
+      {
+        file: LAST_READING,
+        find: 'this.#ageMs(this.#anchor) + sleptMs }',
+        replace: 'this.#ageMs(this.#anchor) }',
+      },
+    ],
+    kill: expiresDuringSuspension,
+  },
+  {
+    id: 363,
+    title: 'the clocks of one host decide how long a suspension was',
+    takenFrom: 'V20',
+    unseenBySimulator: 'the uptime of a simulated host is never wrong',
+    edits: [{ file: LAST_READING, find: ' && sleptMs === 0;', replace: ';' }],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      cluster.put('token', 60_000);
+      const { pid } = cluster.world.elect();
+      const others = cluster.outageAround(pid, 1_000);
+      cluster.host(pid).wallOffsetMs += 3_600_000;
+      cluster.host(pid).bootedAtMs -= 3_600_000;
+      for (const other of others) cluster.world.restart(other);
       assert.notEqual(cluster.leftMs('token'), undefined);
     },
   },

@@ -134,6 +134,15 @@ export class DowntimeWorld {
     };
   }
 
+  /** Suspends these hosts, whose monotonic clocks stand still, while the other nodes run. */
+  suspend(ms: number, pids = this.pids): void {
+    const resumes = pids.map((pid) => this.freeze(pid));
+    if (pids.length < this.pids.length) this.run(ms);
+    else this.world.scheduler.advance(ms);
+    for (const pid of pids) this.host(pid).aheadMs -= ms;
+    for (const resume of resumes) resume();
+  }
+
   /** Crashes all other nodes, and lets the time pass. Returns their ids. */
   outageAround(survivor: number, ms: number): readonly number[] {
     const others = this.pids.filter((pid) => pid !== survivor);

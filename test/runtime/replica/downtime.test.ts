@@ -322,16 +322,109 @@ describe('a frozen node', () => {
     expectOnTime();
   });
 
-  it('ends no key early if it leads on, although its clock stood still', () => {
+  it('ends no key early if it leads on, although all its clocks stood still', () => {
     const { cluster, world } = started();
     const { pid } = world.elect();
     world.scheduler.advance(HOUR_MS);
+    // A hypervisor that pauses a virtual machine can hide that time from it.
     cluster.host(pid).aheadMs -= HOUR_MS;
+    cluster.host(pid).wallOffsetMs -= HOUR_MS;
+    cluster.host(pid).bootedAtMs += HOUR_MS;
     cluster.put('token', 60_000);
     cluster.run(600);
     world.crash(pid);
     world.scheduler.advance(10_000);
     expect(cluster.leftMs('token')).toBeGreaterThan(48_000);
+  });
+});
+
+describe('a suspension', () => {
+  it.each([1, 2, 3, 5])('of all %i hosts counts before the first read', (nodeCount) => {
+    const { cluster, expectOnTime } = started({ nodeCount });
+    cluster.put('session', HOUR_MS);
+    const ticket = cluster.acquire('lock', 10_000);
+    cluster.suspend(8 * HOUR_MS);
+    expect(redisGet(cluster, 'session')).toBe('$-1');
+    expect(cluster.isHeld(ticket)).toBe(false);
+    expectOnTime();
+  });
+
+  it.each([
+    { leads: true, followerCount: 0 },
+    { leads: true, followerCount: 1 },
+    { leads: false, followerCount: 1 },
+    { leads: false, followerCount: 2 },
+  ])('of some hosts counts once: %o', ({ leads, followerCount }) => {
+    const { cluster, world, expectOnTime } = started();
+    const leader = world.elect();
+    const sleepers = [
+      ...(leads ? [leader] : []),
+      ...world.followers(leader).slice(0, followerCount),
+    ];
+    cluster.suspend(
+      10_000,
+      sleepers.map(({ pid }) => pid),
+    );
+    expectOnTime();
+  });
+
+  it('counts if the other nodes were down meanwhile', () => {
+    const { cluster, world, expectOnTime } = started();
+    const { pid } = world.elect();
+    const others = cluster.outageAround(pid, HOUR_MS);
+    cluster.host(pid).aheadMs -= HOUR_MS;
+    for (const other of others) world.restart(other);
+    expectOnTime();
+  });
+
+  it('counts each time, also if the hosts wake only for a moment', () => {
+    const { cluster, lateMs } = started();
+    for (const awakeMs of [0, 10, 200, 400, 600, 800, 1_500]) {
+      cluster.suspend(HOUR_MS);
+      cluster.run(awakeMs);
+    }
+    expect(lateMs()).toBeGreaterThanOrEqual(0);
+    expect(lateMs()).toBeLessThanOrEqual(7 * LATE_MS);
+  });
+
+  it.each([500, 3_000, HOUR_MS])('of %i ms shortens no TTL that is set after it', (ms) => {
+    const { cluster } = started();
+    cluster.suspend(ms);
+    const fromMs = cluster.nowMs;
+    cluster.put('token', 60_000);
+    cluster.outage(10_000);
+    expect(cluster.leftMs('token')! + cluster.nowMs - fromMs).toBeGreaterThanOrEqual(60_000);
+  });
+
+  it.each([-DAY_MS, DAY_MS])('has its length although the wall clock is set by %i ms', (ms) => {
+    const { cluster, expectOnTime } = started({ nodeCount: 1 });
+    cluster.host(1).wallOffsetMs += ms;
+    cluster.suspend(HOUR_MS);
+    expectOnTime();
+  });
+
+  it("that only the leader's wall clock and uptime claim ends no key", () => {
+    const { cluster, world, expectOnTime } = started();
+    const host = cluster.host(world.elect().pid);
+    host.wallOffsetMs += DAY_MS;
+    host.bootedAtMs -= DAY_MS;
+    expectOnTime();
+  });
+
+  it.each([
+    { wallMs: DAY_MS, uptimeMs: 0 },
+    { wallMs: -DAY_MS, uptimeMs: 0 },
+    { wallMs: 0, uptimeMs: DAY_MS },
+    { wallMs: 0, uptimeMs: -1_000 },
+  ])('is not assumed if only one clock jumps: %o', ({ wallMs, uptimeMs }) => {
+    const { cluster, world, expectOnTime } = started({ nodeCount: 1 });
+    cluster.run(1_000);
+    const ballot = world.elect().omniPaxos.getPromise();
+    cluster.host(1).wallOffsetMs += wallMs;
+    cluster.host(1).bootedAtMs -= uptimeMs;
+    cluster.run(1_000);
+    expectOnTime();
+    expect(world.elect().omniPaxos.getPromise()).toEqual(ballot);
   });
 });
 

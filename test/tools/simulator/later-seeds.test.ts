@@ -10,6 +10,7 @@ import {
   FIRST_REPLACEMENT_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
+  FIRST_SUSPENSION_SEED,
 } from '../../../src/core/tools/simulator/base/plan.js';
 import { sweep } from '../../support/sweep.js';
 import { describeSeeds } from './seeds.js';
@@ -22,4 +23,5 @@ describeSeeds(Number(FIRST_SLOW_LINK_SEED), sweep({ part: 1, whole: 60 }));
 describeSeeds(Number(FIRST_REPLACEMENT_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_PREFERENCE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_ARCHIVER_SEED), sweep({ part: 1, whole: 50 }));
+describeSeeds(Number(FIRST_SUSPENSION_SEED), sweep({ part: 1, whole: 75 }));
 describeSeeds(Number(FIRST_CACHE_SEED), sweep({ part: 1, whole: 50 }));

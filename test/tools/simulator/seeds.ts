@@ -19,6 +19,7 @@ import {
   REDIS_MARKS,
   REPLACEMENT_MARKS,
   SLOW_DISK_MARKS,
+  SUSPENSION_MARKS,
 } from '../../../src/core/tools/simulator/base/marks.js';
 import {
   FIRST_ARCHIVE_SEED,
@@ -32,6 +33,7 @@ import {
   FIRST_REPLACEMENT_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
+  FIRST_SUSPENSION_SEED,
   prefersLeader,
 } from '../../../src/core/tools/simulator/base/plan.js';
 import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
@@ -62,6 +64,7 @@ function marksFrom(first: number): readonly string[] {
   if (first >= FIRST_GATEWAY_SEED) return GATEWAY_MARKS;
   if (prefersLeader(BigInt(first))) return PREFERENCE_MARKS;
   if (first === Number(FIRST_NARROWING_SEED)) return NARROWING_MARKS;
+  if (first === Number(FIRST_SUSPENSION_SEED)) return SUSPENSION_MARKS;
   if (first >= FIRST_CACHE_SEED) return REDIS_MARKS.filter((mark) => mark.includes('evicted'));
   if (first >= FIRST_ARCHIVER_SEED) return ARCHIVER_MARKS;
   if (first >= FIRST_SLOW_LINK_SEED) return BACKLOG_MARKS;
@@ -75,6 +78,7 @@ function marksFrom(first: number): readonly string[] {
     ...REDIS_MARKS,
     ...SLOW_DISK_MARKS,
     ...OUTAGE_MARKS,
+    ...SUSPENSION_MARKS,
     ...BACKLOG_MARKS,
     ...PART_MARKS,
     ...PREFERENCE_MARKS,

@@ -149,9 +149,13 @@ export class Configurations<T> {
     if (!this.members.isNarrowed) this.#restartPart();
   }
 
+  resign(): void {
+    if (this.#part.status.role === 'leader') this.#restartPart();
+  }
+
   /**
-   * Starts this server's role again with other quorums, as after a restart of the process. A leader
-   * steps down, so the votes of one ballot are never counted under two rules (M19).
+   * Starts this server's role again, as after a restart of the process. A leader steps down, so if
+   * the quorums have changed, the votes of one ballot are never counted under two rules (M19).
    */
   #restartPart(): void {
     // Entering the next configuration starts a new role anyway, and needs the old one's outcome.

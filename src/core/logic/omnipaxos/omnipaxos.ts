@@ -251,6 +251,16 @@ export class OmniPaxos<T> {
   }
 
   /**
+   * Ends this server's ballot if it leads, as a restart would. An ordinary election follows, which
+   * this server may win.
+   *
+   * @internal
+   */
+  resign(): void {
+    this.#input(() => this.#configurations.resign());
+  }
+
+  /**
    * Proposes a new set of members, which need not include the current leader. New members should
    * first catch up on the log, using `isJoining`. The `configurationEntered` event reports that the
    * change is complete. A removed server may be shut down permanently once a leader of the new

@@ -259,11 +259,11 @@ export class ReplicaParts {
     const { clock, logger } = options.ports;
     const send = (to: number, message: ClockMessage): void => options.handlers.onRelay(to, message);
     const acceptsRenewals = (): boolean => this.diskRoom() !== 'none' && !this.isLoading;
-    const shared = { pid, consensus, stateMachine, clock, send };
+    const shared = { pid, consensus, stateMachine, clock, wallMs, send };
     const downtime =
       options.downtime &&
       new Downtime({ ...shared, ...options.downtime, storage, connected, versionOf, logger });
-    return new LogClock({ ...shared, wallMs, tickMs, acceptsRenewals, downtime });
+    return new LogClock({ ...shared, tickMs, acceptsRenewals, downtime });
   }
 
   #buildLongPolls(): LongPolls {

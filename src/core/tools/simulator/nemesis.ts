@@ -1,7 +1,7 @@
 /**
- * The nemesis injects faults into a simulated cluster: kills, power cuts, pauses, partitions,
- * clogged (stalled) and flapping links, slow disks, disk corruption and a wrong wall clock. It also
- * triggers leader hand-overs and membership changes.
+ * The nemesis injects faults into a simulated cluster: kills, power cuts, pauses, suspended hosts,
+ * partitions, clogged (stalled) and flapping links, slow disks, disk corruption and a wrong wall
+ * clock. It also triggers leader hand-overs and membership changes.
  *
  * Each class of faults has its own timer and random stream, and all but corruption, hand-overs and
  * membership changes are undone after a while. After `end`, the caller must repair whatever is
@@ -60,6 +60,7 @@ export class Nemesis {
       this.#crash(prng, victim.pids, () => victim.blackout());
     });
     this.#repeat('pause', plan.pauseEveryMs, (prng) => this.#pause(prng));
+    this.#repeat('suspension', outages?.suspendEveryMs ?? Infinity, (prng) => this.#suspend(prng));
     this.#repeat('partition', plan.partitionEveryMs, (prng) => this.#partition(prng));
     this.#repeat('clog', plan.clogEveryMs, (prng) => this.#clog(prng));
     this.#repeat('flap', plan.flapEveryMs, (prng) => this.#flap(prng));
@@ -157,6 +158,19 @@ export class Nemesis {
     if (pid === undefined) return;
     victim.stop(pid);
     this.#after(prng.exponential(plan.pauseMs), () => victim.resume(pid));
+  }
+
+  /** Suspends the hosts of all nodes, or of some. */
+  #suspend(prng: Prng): void {
+    const { victim, plan } = this.#options;
+    const share = prng.pick([0.4, 1]);
+    const pids = victim.pids.filter(
+      (pid) => victim.stateOf(pid) === 'running' && prng.chance(share),
+    );
+    for (const pid of pids) victim.suspend(pid);
+    this.#after(prng.exponential(plan.pauseMs), () => {
+      for (const pid of pids) victim.resume(pid);
+    });
   }
 
   #partition(prng: Prng): void {

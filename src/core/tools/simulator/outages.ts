@@ -1,7 +1,8 @@
 /**
  * The outage phase: a healed cluster gets keys with long TTLs, and then goes down or loses its
  * quorum for longer than an election, while one host's wall clock is set wrong. One node may be frozen
- * just before, so that it reads the last messages of the others only after the outage.
+ * just before, so that it reads the last messages of the others only after the outage. In some
+ * runs the outage is a suspension of all hosts or of some, whose monotonic clocks stand still (V20).
  *
  * Invariant 21 checks throughout that no key expires early. This phase checks the other direction:
  * the first read after an outage finds no key whose time had passed in it (38).
@@ -11,6 +12,7 @@ import type { Operation } from '../../logic/kv/operations/index.js';
 import { OUTAGE_MS } from '../../base/limits.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.js';
 import { isReplicaRequest } from '../../logic/wire/client-request-codec.js';
+import type { Mark } from './base/marks.js';
 import { MAX_CLOCK_DRIFT, type OutagePlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
 import { InvariantViolation, violationIn } from './invariants/invariant-violation.js';
@@ -27,9 +29,21 @@ const MIN_OUTAGE_MS = OUTAGE_MS + 1_500;
 const ALLOWANCE_MS = 1_500;
 /** By then every running node has stored a reading of the leader's clock. */
 const CLOCK_MARGIN_MS = 1_500;
+/** Hosts wake within this time of each other, which a new leader waits for their readings. */
+const MAX_WAKING_MS = 1_500;
 const ANSWER_MS = 20_000;
 const ATTEMPT_MS = 3_000;
 const KINDS = ['kill', 'power cut', 'followers down', 'partition', 'pause'] as const;
+
+interface Outage {
+  /** The keys whose time had passed by then must be gone. */
+  readonly countedUntilUs: number;
+  /** False if the cluster may rightly have lost an unknown amount of time. */
+  readonly isComparable: boolean;
+  readonly haveAllDied: boolean;
+  readonly jumpMs: number;
+  readonly mark: Mark;
+}
 
 export class Outages {
   readonly #world: World;
@@ -70,28 +84,74 @@ export class Outages {
     const isSettled =
       world.queue.nowUs >= writtenUs + CLOCK_MARGIN_MS * 1_000 && world.leaderReadyUs <= writtenUs;
     const hasWitnesses = this.#running().length >= world.inForce.readQuorumSize;
+    const outage = prng.split(`${name} suspended`).chance(this.#plan.suspendedShare)
+      ? this.#suspend()
+      : this.#goDown(name);
+    const crashCount = prng.pick([0, 0, 1, 2]);
+    for (let i = 0; i < crashCount; i++) this.#crashInRecovery();
+    const found = this.#scan(`${name}/`);
+    // Without a quorum of good readings, an outage rightly goes uncounted.
+    const needsWallClocks = crashCount > 0 || outage.haveAllDied;
+    if (!isSettled || !hasWitnesses || !outage.isComparable) return;
+    if (outage.jumpMs < 0 && needsWallClocks) return;
+    world.marks.hit(outage.mark);
+    for (const key of found) {
+      const lateMs = (outage.countedUntilUs - deadlinesUs.get(key)!) / 1_000;
+      if (lateMs <= ALLOWANCE_MS) continue;
+      const message = `${key} was read, although its time passed ${lateMs} ms before the outage ended`;
+      world.violation ??= new InvariantViolation(38, message);
+    }
+  }
+
+  /** Interrupts the service for a while, and then heals the cluster. */
+  #goDown(name: string): Outage {
+    const [world, prng] = [this.#world, this.#prng];
     const isFrozen = prng.split(name).chance(this.#plan.frozenShare);
     const kind = isFrozen ? 'kill' : prng.pick(KINDS);
     let isComparable = true;
     if (isFrozen) isComparable = this.#killAroundFrozenNode();
     else this.#interrupt(kind);
-    const jumpMs = prng.chance(0.7) ? world.setWrongClock(prng) : 0;
-    this.#wait(MIN_OUTAGE_MS + prng.fraction() * 8_000);
-    const endedUs = world.queue.nowUs;
+    const jumpMs = this.#stayDown();
+    const countedUntilUs = world.queue.nowUs;
     healCluster(world);
-    const crashCount = prng.pick([0, 0, 1, 2]);
-    for (let i = 0; i < crashCount; i++) this.#crashInRecovery();
-    const found = this.#scan(`${name}/`);
-    // Without a quorum of good readings, an outage rightly goes uncounted.
-    const haveAllDied = crashCount > 0 || kind === 'kill' || kind === 'power cut';
-    if (!isSettled || !isComparable || !hasWitnesses || (jumpMs < 0 && haveAllDied)) return;
-    world.marks.hit('first read after an outage checked');
-    for (const key of found) {
-      const lateMs = (endedUs - deadlinesUs.get(key)!) / 1_000;
-      if (lateMs <= ALLOWANCE_MS) continue;
-      const message = `${key} was read, although its time passed ${lateMs} ms before the outage ended`;
-      world.violation ??= new InvariantViolation(38, message);
+    const haveAllDied = kind === 'kill' || kind === 'power cut';
+    const mark = 'first read after an outage checked';
+    return { countedUntilUs, isComparable, haveAllDied, jumpMs, mark };
+  }
+
+  /** Suspends all hosts or some, and wakes them together or one by one. The others may serve on. */
+  #suspend(): Outage {
+    const [world, prng] = [this.#world, this.#prng];
+    const running = prng.shuffle(world.pids.filter((pid) => world.stateOf(pid) === 'running'));
+    const count = prng.chance(0.5) ? running.length : prng.int(1, running.length);
+    const sleepers = running.slice(0, count);
+    const fromUs = world.queue.nowUs;
+    for (const pid of sleepers) world.suspend(pid);
+    const jumpMs = this.#stayDown();
+    const sleptMs = (world.queue.nowUs - fromUs) / 1_000;
+    // An election among the others is not counted.
+    const countedUntilUs = world.queue.nowUs - Math.max(0, world.leaderReadyUs - fromUs);
+    const gapMs = prng.pick([0, 0, MAX_WAKING_MS / count]);
+    for (const pid of sleepers) {
+      world.resume(pid);
+      if (gapMs > 0) this.#wait(prng.fraction() * gapMs);
     }
+    healCluster(world);
+    return {
+      countedUntilUs,
+      // A leader does not notice a suspension if its wall clock is set back by just that time.
+      isComparable: Math.abs(jumpMs + sleptMs) > sleptMs * 2 * MAX_CLOCK_DRIFT,
+      haveAllDied: false,
+      jumpMs,
+      mark: `first read after a suspension of ${count < running.length ? 'some' : 'all'} hosts checked`,
+    };
+  }
+
+  /** Lets the time of an outage pass. Returns by how much a wall clock was set meanwhile. */
+  #stayDown(): number {
+    const jumpMs = this.#prng.chance(0.7) ? this.#world.setWrongClock(this.#prng) : 0;
+    this.#wait(MIN_OUTAGE_MS + this.#prng.fraction() * 8_000);
+    return jumpMs;
   }
 
   /** Returns for each key the true time by which even the slowest clock has passed its deadline. */

@@ -20,10 +20,12 @@ import {
   FIRST_REDIS_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
+  FIRST_SUSPENSION_SEED,
   narrowsMembers,
   prefersLeader,
   replacesKeys,
   runsGateways,
+  suspendsHosts,
   type RunPlan,
 } from './base/plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
@@ -139,6 +141,7 @@ function planOf(options: SimulationOptions, prng: Prng): RunPlan {
     mayUseRedis: isFrom(FIRST_REDIS_SEED),
     mayHaveSlowDisks: isFrom(FIRST_SLOW_DISK_SEED),
     countsDowntime: isFrom(FIRST_OUTAGE_SEED) || narrows !== undefined,
+    hasSuspensions: isFrom(FIRST_SUSPENSION_SEED) && suspendsHosts(options.seed),
     hasBacklogs: isFrom(FIRST_SLOW_LINK_SEED),
     hasReplacements,
     hasFullCaches,
@@ -223,10 +226,8 @@ function runLivenessPhase(world: World, plan: RunPlan, prng: Prng): void {
   if (world.violation === undefined) repairMachines(world);
   if (world.violation === undefined) requireSettledMembers(world);
   if (world.violation === undefined) requireProgress(world, plan, prng.split('core'));
-  // A lone member replaces its tiny snapshots faster than a distant node can ask for one.
-  const isLone = plan.narrowing !== undefined || world.inForce.members.length === 1;
-  const isChanging =
-    plan.faults.includes('changes of the members') && !(isLone && plan.network.distanceUs > 0);
+  // An admin who has abandoned members adds new ones next.
+  const isChanging = plan.faults.includes('changes of the members') || plan.narrowing !== undefined;
   if (world.violation === undefined && isChanging) requireNewMember(world);
   if (world.violation === undefined) requireConvergence(world);
   if (world.violation === undefined) requireExpiry(world, plan);

@@ -315,6 +315,14 @@ export class World {
     this.#readRounds?.onStopped(pid);
   }
 
+  /** Suspends the node's host until `resume`. */
+  suspend(pid: number): void {
+    this.#say(pid, 'is suspended');
+    this.marks.hit('host suspended');
+    this.node(pid).suspend();
+    this.#readRounds?.onStopped(pid);
+  }
+
   resume(pid: number): void {
     this.#say(pid, 'goes on');
     this.node(pid).resume();

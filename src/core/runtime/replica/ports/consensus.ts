@@ -32,6 +32,7 @@ export type Consensus = Pick<
   | 'durable'
   | 'requestRead'
   | 'handOver'
+  | 'resign'
   | 'takeOutgoingMessages'
   | 'takeReadyReads'
   | 'takeEvents'

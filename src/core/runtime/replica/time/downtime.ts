@@ -6,10 +6,14 @@
  * log time and not a duration: an outage cannot be counted twice, however often recovery crashes.
  *
  * An age that one process has measured is as reliable as a leader's own clock. An age that spans a
- * restart may come from a wall clock, so it counts only as far as a prepare quorum confirms it (V14).
+ * restart or a suspension may come from a wall clock, so it counts only as far as a prepare quorum
+ * confirms it (V14).
  *
  * An age begins when a message is read, which for a frozen node is long after it was sent. A message
  * that may have waited is therefore treated as lost, and its sender is asked again (V17).
+ *
+ * The clock of a leader whose host is suspended loses that time. Such a leader resigns, so that the
+ * suspension is an outage like any other, and no single host decides how long it was (V20).
  */
 
 import { OUTAGE_MS } from '../../../base/limits.js';
@@ -29,6 +33,7 @@ import {
   ANCHOR_TOLERANCE_MS,
   type LastReadingOptions,
 } from './last-reading.js';
+import { SuspensionWatch, type SuspensionOptions } from './suspension.js';
 
 const NOTICE_MS = 500;
 const QUERY_MS = 200;
@@ -39,7 +44,7 @@ const REPORT_WAIT_MS = 3_000;
 /** Every age is reduced by this, for a stale anchor and for the drift between two notices. */
 const MARGIN_MS = 2 * ANCHOR_TOLERANCE_MS;
 
-export interface DowntimeOptions extends LastReadingOptions {
+export interface DowntimeOptions extends LastReadingOptions, SuspensionOptions {
   readonly pid: number;
   readonly stateMachine: Pick<StateMachine, 'nowMs' | 'nextDeadlineMs' | 'lastClockEntry'>;
   readonly connected: ReadonlySet<number>;
@@ -61,6 +66,7 @@ interface Report {
 export class Downtime {
   readonly #options: DowntimeOptions;
   readonly #last: LastReading;
+  readonly #suspension: SuspensionWatch;
   /** The peers' answers to this leader. */
   readonly #reports = new Map<number, Report>();
   /** When the first and the last query since each peer's last report were sent. */
@@ -77,11 +83,17 @@ export class Downtime {
   constructor(options: DowntimeOptions) {
     this.#options = options;
     this.#last = new LastReading(options);
+    this.#suspension = new SuspensionWatch(options);
   }
 
   /** Whether a leader has served so recently that there cannot have been an outage. */
   get hasHeardLeader(): boolean {
     return this.#options.clock.nowMs() - this.#heardAtMs <= OUTAGE_MS && !this.#last.hasSlept;
+  }
+
+  /** Whether this leader's host has been suspended since its ballot began. */
+  get hasLeaderSlept(): boolean {
+    return this.#suspension.hasSlept;
   }
 
   onTurn(): void {
@@ -90,6 +102,7 @@ export class Downtime {
 
   /** Called when this node begins to lead in another ballot. */
   reset(): void {
+    this.#suspension.start();
     this.#reports.clear();
     this.#askedAtMs = this.#announcedAtMs = this.#returnedAtMs = -Infinity;
     this.#waitsUntilMs = undefined;
@@ -107,7 +120,8 @@ export class Downtime {
     const nowMs = clock.nowMs();
     const isDue = nowMs - this.#announcedAtMs >= NOTICE_MS || connected.size > this.#announcedCount;
     this.#announcedCount = connected.size;
-    if (!isDue) return;
+    // After a suspension within this turn, a notice would replace the readings that prove it.
+    if (!isDue || this.hasLeaderSlept) return;
     const wasSilent = nowMs - this.#announcedAtMs > OUTAGE_MS || this.#last.hasSlept;
     if (wasSilent && this.#announcedAtMs > -Infinity) this.#returnedAtMs = nowMs;
     this.#announcedAtMs = nowMs;

@@ -77,10 +77,10 @@ export class LastReading {
     this.#extendCover();
     if (this.#anchor === undefined) return undefined;
     const { reading, cover } = this.#anchor;
-    // The age leaves out a suspension, because the leader's clock may have stopped as well. It must
-    // then not overrule the ages of other nodes.
-    const isLive = this.#arrivedAtMs !== undefined && !this.hasSlept;
-    return { ...reading, cover, isLive, ageMs: this.#ageMs(this.#anchor) };
+    // The kernel may measure a suspension with the hardware's wall clock, so such an age is not live.
+    const sleptMs = this.hasSlept ? this.#sleptMs() : 0;
+    const isLive = this.#arrivedAtMs !== undefined && sleptMs === 0;
+    return { ...reading, cover, isLive, ageMs: this.#ageMs(this.#anchor) + sleptMs };
   }
 
   receive(reading: LeaderReading): void {

@@ -8,8 +8,11 @@
  * (V4). A reading is taken and appended in one step, and is never buffered or forwarded, because a
  * stale reading could end keys that were renewed since (V3).
  *
- * If downtime counts, the clock starts where `Downtime` says, and never stops within its ballot.
- * Otherwise it starts from the applied log time, and runs only while the leader accepts renewals.
+ * If downtime counts, the clock starts where `Downtime` says, and never stops within its ballot:
+ * a suspension of the host ends the ballot.
+ *
+ * If downtime does not count, the clock starts from the applied log time, and runs only while the
+ * leader accepts renewals.
  */
 
 import { assertRule } from '../../../base/assert.js';
@@ -125,7 +128,13 @@ export class LogClock {
     downtime.onTurn();
     this.#isSettling = false;
     if (consensus.getCurrentLeader()?.pid !== pid) return;
-    const logMs = this.#read() ?? this.#start(downtime);
+    const readMs = this.#read();
+    if (downtime.hasLeaderSlept) {
+      // This clock is behind by the suspension. The next leader, which may be this node, adds it (V20).
+      consensus.resign();
+      return;
+    }
+    const logMs = readMs ?? this.#start(downtime);
     if (consensus.refusal(0) === 'OMNIKV_NO_QUORUM') this.#quorumLostMs ??= logMs;
     else if (logMs !== undefined) this.#isSettling = this.#addOutage(logMs);
     // A machine's command reads the log time, which is old if the cluster was merely idle.

@@ -3,7 +3,8 @@
  * and timers, and every event for the process passes through it.
  *
  * A dead process receives no events. While the process is stopped (SIGSTOP), events are queued and
- * then delivered in order when it resumes. Its clock may run slightly fast or slow.
+ * then delivered in order when it resumes. Its clock may run slightly fast or slow, and stands still,
+ * with its timers, while the host is suspended.
  */
 
 import type { Clock, Scheduler, Timer } from '../../../io/platform/ports/index.js';
@@ -21,6 +22,9 @@ export class Life implements Clock, Scheduler {
   readonly #options: LifeOptions;
   #state: 'running' | 'stopped' | 'dead' = 'running';
   #held: (() => void)[] = [];
+  #suspendedAtUs: number | undefined;
+  /** The total length of the suspensions that have ended. */
+  #sleptUs = 0;
 
   constructor(options: LifeOptions) {
     this.#options = options;
@@ -36,7 +40,7 @@ export class Life implements Clock, Scheduler {
 
   nowMs(): number {
     const { queue, clockRate } = this.#options;
-    return (queue.nowUs / 1_000) * clockRate;
+    return (((this.#suspendedAtUs ?? queue.nowUs) - this.#sleptUs) / 1_000) * clockRate;
   }
 
   defer(task: () => void): void {
@@ -44,12 +48,9 @@ export class Life implements Clock, Scheduler {
   }
 
   after(delayMs: number, task: () => void): Timer {
-    const { queue, clockRate } = this.#options;
     let isCancelled = false;
-    queue.after((delayMs * 1_000) / clockRate, () => {
-      this.run(() => {
-        if (!isCancelled) task();
-      });
+    this.#afterWakingUs((delayMs * 1_000) / this.#options.clockRate, () => {
+      if (!isCancelled) task();
     });
     return {
       cancel: () => {
@@ -72,8 +73,17 @@ export class Life implements Clock, Scheduler {
     if (this.#state === 'running') this.#state = 'stopped';
   }
 
+  /** Stops the process and its clock. */
+  suspend(): void {
+    this.stop();
+    this.#suspendedAtUs ??= this.#options.queue.nowUs;
+  }
+
   resume(): void {
     if (this.#state !== 'stopped') return;
+    const { nowUs } = this.#options.queue;
+    this.#sleptUs += nowUs - (this.#suspendedAtUs ?? nowUs);
+    this.#suspendedAtUs = undefined;
     this.#state = 'running';
     const held = this.#held;
     this.#held = [];
@@ -83,5 +93,17 @@ export class Life implements Clock, Scheduler {
   end(): void {
     this.#state = 'dead';
     this.#held = [];
+  }
+
+  /** Runs the task after a delay in which suspensions do not count. */
+  #afterWakingUs(delayUs: number, task: () => void): void {
+    const { queue } = this.#options;
+    const [dueUs, sleptUs] = [queue.nowUs + delayUs, this.#sleptUs];
+    queue.after(delayUs, () => {
+      this.run(() => {
+        if (this.#sleptUs === sleptUs) task();
+        else this.#afterWakingUs(Math.max(0, dueUs + this.#sleptUs - sleptUs - queue.nowUs), task);
+      });
+    });
   }
 }

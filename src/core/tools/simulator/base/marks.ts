@@ -67,6 +67,13 @@ export const OUTAGE_MARKS = [
   'first read after an outage checked',
 ] as const;
 
+/** The marks of runs in which hosts are suspended. */
+export const SUSPENSION_MARKS = [
+  'host suspended',
+  'first read after a suspension of all hosts checked',
+  'first read after a suspension of some hosts checked',
+] as const;
+
 /** The marks of runs in which priorities move the leader. */
 export const PREFERENCE_MARKS = [
   'preferred node leads again',
@@ -92,6 +99,7 @@ export const GATEWAY_MARKS = [
   'job delivered',
   'job lost with its worker',
   'order of two waiters checked',
+  'order of waiters of several keys checked',
   'transfer committed',
   'transfer aborted by a watched key',
   'function called',
@@ -181,6 +189,7 @@ export const MARKS = [
   ...REDIS_MARKS,
   ...SLOW_DISK_MARKS,
   ...OUTAGE_MARKS,
+  ...SUSPENSION_MARKS,
   ...BACKLOG_MARKS,
   ...PREFERENCE_MARKS,
   ...PART_MARKS,

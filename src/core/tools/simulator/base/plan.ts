@@ -87,6 +87,14 @@ export function fillsCaches(seed: bigint): boolean {
   return seed > LAST_RECORDED_SEED ? seed % 8n === 2n : seed >= FIRST_CACHE_SEED;
 }
 
+export const FIRST_SUSPENSION_SEED = 6_001n;
+const LAST_SUSPENSION_SEED = 6_500n;
+
+/** Hosts are suspended in one range of seeds, and in an eighth of the higher ones. */
+export function suspendsHosts(seed: bigint): boolean {
+  return seed > LAST_SUSPENSION_SEED ? seed % 8n === 3n : seed >= FIRST_SUSPENSION_SEED;
+}
+
 export const FIRST_GATEWAY_SEED = 20_001n;
 const LAST_GATEWAY_SEED = 21_000n;
 
@@ -134,6 +142,7 @@ export interface DrawOptions {
   readonly hasFullCaches?: boolean;
   readonly mayHaveSlowDisks?: boolean;
   readonly countsDowntime?: boolean;
+  readonly hasSuspensions?: boolean;
   readonly hasBacklogs?: boolean;
   readonly hasSmallParts?: boolean;
   readonly narrows?: 'oneHalf' | 'bothHalves' | undefined;
@@ -160,7 +169,7 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
   const slowDisks =
     slowSyncMs > 0 ? drawSlowDisks(prng.split('slow disks'), slowSyncMs) : undefined;
   const countsDowntime = options.countsDowntime === true;
-  const hasOutages = faults.draw('outages', countsDowntime ? 0.5 : 0, 0, () => 1) > 0;
+  const outages = drawOutagesIfAny(prng.split('outages'), faults, options);
   const hasBacklogs = options.hasBacklogs === true;
   const slowBytesPerSecond = faults.draw(
     'large writes on slow links',
@@ -189,7 +198,7 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     hasBacklogs,
     /** The bandwidth in the phase of slow-links.ts, or 0 if there is no such phase. */
     slowBytesPerSecond,
-    outages: hasOutages ? drawOutages(prng.split('outages'), hasBacklogs) : undefined,
+    outages,
     preference:
       options.hasPreference === true ? drawPreference(prng.split('preference')) : undefined,
     // Starting a segment takes four syncs, which with real segment sizes is too rare to matter.
@@ -368,9 +377,22 @@ function drawSlowDisks(prng: Prng, syncMs: number) {
   };
 }
 
+function drawOutagesIfAny(prng: Prng, faults: FaultClasses, options: DrawOptions) {
+  const suspendEveryMs = faults.draw('suspension', options.hasSuspensions ? 1 : 0, Infinity, () => {
+    return logUniform(prng.split('suspension'), 500, 10_000);
+  });
+  const share = suspendEveryMs < Infinity ? 1 : options.countsDowntime === true ? 0.5 : 0;
+  if (faults.draw('outages', share, 0, () => 1) === 0) return undefined;
+  return drawOutages(prng, options.hasBacklogs === true, suspendEveryMs);
+}
+
 /** The outages of a phase of their own (outages.ts), and the wall clock that is wrong throughout. */
-function drawOutages(prng: Prng, mayFreeze: boolean) {
+function drawOutages(prng: Prng, mayFreeze: boolean, suspendEveryMs: number) {
   return {
+    /** The mean time between two suspensions of hosts in the safety phase. */
+    suspendEveryMs,
+    /** The share of outages that consist of a suspension. */
+    suspendedShare: suspendEveryMs < Infinity ? 0.8 : 0,
     /** The share of outages that one node spends frozen, with messages in its sockets. */
     frozenShare: mayFreeze ? 0.6 : 0,
     roundCount: prng.int(1, 2),

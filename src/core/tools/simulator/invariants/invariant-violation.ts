@@ -44,7 +44,7 @@ export const INVARIANTS = {
   35: 'effects are never forwarded, and are decided only at the index for which they were computed',
   36: 'a blocked command is woken by the first entry after which it has a reply',
   37: 'a subscriber gets each published message once and in order, or is told of a gap',
-  38: 'the first read after an outage finds no key whose time passed in it',
+  38: 'the first read after an outage or a suspension finds no key whose time passed in it',
   39: 'the parts of a Redis command count only if their commit follows them directly',
   40: 'a key is evicted only under the policy of its database, and only when a write needs its space',
   41: 'an archive reads exactly the decided log',

@@ -268,6 +268,12 @@ export class SimulatedNode implements ObservedNode {
     this.#running?.life.stop();
   }
 
+  /** A host without boot ids behaves like macOS, where Node's monotonic clock includes the sleep. */
+  suspend(): void {
+    if (this.clocks.read().bootId === undefined) this.stop();
+    else this.#running?.life.suspend();
+  }
+
   resume(): void {
     this.#running?.life.resume();
   }
