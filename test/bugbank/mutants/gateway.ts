@@ -102,7 +102,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G56',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/events/waiters.ts',
+        file: 'src/core/services/redis-gateway/events/line.ts',
         find: 'if (!this.#isSorted)',
         replace: 'if (false)',
       },

@@ -8,7 +8,7 @@ const GATEWAY = 'src/core/services/redis-gateway';
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/services/redis-gateway/rider-scenarios.ts');
 
-const ONLY_PAIRS = 'the simulator checks the order of only two waiters of one key';
+const ONE_PUSH = 'the simulator checks the order only if one push feeds waiters that are at rest';
 
 export const RIDER_MUTANTS: readonly Mutant[] = [
   {
@@ -22,7 +22,7 @@ export const RIDER_MUTANTS: readonly Mutant[] = [
         replace: '.some((line) => line.firstExcept(riders)',
       },
     ],
-    unseenBySimulator: ONLY_PAIRS,
+    unseenBySimulator: ONE_PUSH,
     kill: async (load) => (await scenariosOf(load)).overtakesNoWaiterOfAnotherKey(),
   },
   {
@@ -32,11 +32,11 @@ export const RIDER_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${GATEWAY}/requests/batcher.ts`,
-        find: 'answerAttempts(runs, answer);\n      this.#answerOthers(runs, answer);',
-        replace: 'this.#answerOthers(runs, answer);\n      answerAttempts(runs, answer);',
+        find: 'this.#settleAttempts(runs, answer);\n      this.#answerOthers(runs, answer);',
+        replace: 'this.#answerOthers(runs, answer);\n      this.#settleAttempts(runs, answer);',
       },
     ],
-    unseenBySimulator: ONLY_PAIRS,
+    unseenBySimulator: ONE_PUSH,
     kill: async (load) => (await scenariosOf(load)).keepsItsPlaceAfterAWrongGuess(),
   },
   {
@@ -106,7 +106,7 @@ export const RIDER_MUTANTS: readonly Mutant[] = [
         replace: 'if (true) action();',
       },
     ],
-    unseenBySimulator: ONLY_PAIRS,
+    unseenBySimulator: ONE_PUSH,
     kill: async (load) => (await scenariosOf(load)).letsOtherWaitersGoBeforeItsNextCommand(),
   },
   {
@@ -122,5 +122,33 @@ export const RIDER_MUTANTS: readonly Mutant[] = [
     ],
     firstSeed: 20_001n,
     kill: async (load) => (await scenariosOf(load)).seesTheNextEntry(),
+  },
+  {
+    id: 364,
+    title: 'a waiter that is woken for one list takes the element of an earlier waiter of another',
+    takenFrom: 'omnikv 0.6.0, rule G17',
+    edits: [
+      {
+        file: `${GATEWAY}/events/waiters.ts`,
+        find: 'this.#withPredecessors(line.nextIdle(count), line)',
+        replace: 'line.nextIdle(count)',
+      },
+    ],
+    firstSeed: 20_001n,
+    kill: async (load) => (await scenariosOf(load)).keepsTheOrderOfWaitersOfTwoLists(),
+  },
+  {
+    id: 365,
+    title: 'a wave passes over a waiter whose attempt in the same batch has found nothing',
+    takenFrom: 'rule G85',
+    edits: [
+      {
+        file: `${GATEWAY}/requests/batcher.ts`,
+        find: 'if (this.#afterAttempts === undefined) action();',
+        replace: 'if (true) action();',
+      },
+    ],
+    unseenBySimulator: ONE_PUSH,
+    kill: async (load) => (await scenariosOf(load)).triesAWaiterOfItsOwnBatchAgain(),
   },
 ];

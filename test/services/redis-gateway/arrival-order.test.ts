@@ -162,7 +162,7 @@ test('G66: a rejected SUBSCRIBE gets no message, and holds back no other', async
   expect(await received(shop)).toEqual(['__keyspace@0__:shop:k set', 'shop:a 2']);
 });
 
-test('G66: a client is disconnected if its held messages exceed the limit, or if some are gone', async () => {
+test('G66: a new subscriber is disconnected if its held messages exceed the limit, or if the nodes have dropped one', async () => {
   const small = cluster.startGateway({ unreadBytes: 100_000 });
   const [flooded, behind] = [small.connect(), small.connect()];
   await small.connect().run('SUBSCRIBE unrelated');

@@ -112,3 +112,38 @@ export async function letsOtherWaitersGoBeforeItsNextCommand(): Promise<void> {
   assert.deepEqual(await cluster.until(next), [null]);
   assert.deepEqual(await replyOf(3), ['r', 'c']);
 }
+
+/** The first rider's pop makes `urgent` count as changed, where the last worker is next. */
+export async function keepsTheOrderOfWaitersOfTwoLists(): Promise<void> {
+  const [both, one] = ['BLPOP urgent jobs 0', 'BLPOP jobs 0'];
+  const { gateway, producer, replyOf } = await blocked(both, one, one, both);
+  await producer.run('RPUSH jobs a b c');
+  assert.deepEqual(await Promise.race([replyOf(2), replyOf(3).then(() => 'last')]), ['jobs', 'c']);
+  assert.equal(gateway.gateway.blockedCount, 1);
+}
+
+/** The attempt for `urgent` is slow, and meets a push of which the gateway knew nothing. */
+export async function leavesAnUnreportedElementToAnEarlierWaiter(): Promise<void> {
+  const [both, one] = ['BLPOP urgent jobs 0', 'BLPOP jobs 0'];
+  const { cluster, gateway, remote, replyOf } = await blocked('BLPOP urgent 0', one, both);
+  delay(gateway, 'request', 'BLPOP', 200);
+  await remote.run('RPUSH urgent u');
+  await cluster.pass(50);
+  await remote.run('RPUSH jobs j');
+  assert.deepEqual(await Promise.race([replyOf(1), replyOf(2).then(() => 'last')]), ['jobs', 'j']);
+}
+
+/** The second rider has found nothing, but is answered only after the first has woken the last worker. */
+export async function triesAWaiterOfItsOwnBatchAgain(): Promise<void> {
+  const [both, one] = ['BLPOP urgent jobs 0', 'BLPOP jobs 0'];
+  const { cluster, gateway, producer, remote, replyOf } = await blocked(
+    both,
+    one,
+    'BRPOP urgent jobs 0',
+  );
+  delay(gateway, 'request', 'BRPOP', 200);
+  await producer.run('RPUSH jobs a');
+  await cluster.pass(50);
+  await remote.run('RPUSH jobs b');
+  assert.deepEqual(await Promise.race([replyOf(1), replyOf(2).then(() => 'last')]), ['jobs', 'b']);
+}

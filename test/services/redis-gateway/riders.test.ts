@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 
 import { REDIS_BATCH_BYTES } from '../../../src/core/base/limits.js';
-import { delay } from './arrival-scenarios.js';
+import { contains, delay } from './arrival-scenarios.js';
 import * as scenarios from './rider-scenarios.js';
 
 const { blocked } = scenarios;
@@ -94,7 +94,7 @@ test.each<[string, unknown, number]>([
   expect(await replyOf(0)).toEqual(reply);
 });
 
-test('a rider that disconnects before its batch has left leaves the element to the next waiter', async () => {
+test('the next waiter gets the element if a rider disconnects before its batch is sent', async () => {
   const { cluster, gateway, producer, workers, replyOf } = await blocked('BLPOP q 0', 'BLPOP q 0');
   delay(gateway, 'request', 'BLPOP', 500);
   void producer.send('RPUSH q x');
@@ -129,4 +129,37 @@ test.each([
   ],
 ])('a rider %s', async (_, scenario) => {
   await expect(scenario()).resolves.toBeUndefined();
+});
+
+test.each([
+  ['after a push of several elements', scenarios.keepsTheOrderOfWaitersOfTwoLists],
+  [
+    'if an element arrives during its attempt',
+    scenarios.leavesAnUnreportedElementToAnEarlierWaiter,
+  ],
+  ['that has just found nothing', scenarios.triesAWaiterOfItsOwnBatchAgain],
+])('a waiter of two lists overtakes no earlier waiter %s (G17)', async (_, scenario) => {
+  await expect(scenario()).resolves.toBeUndefined();
+});
+
+test('waiters that are linked by a chain of lists are served in order', async () => {
+  const pops = ['BLPOP c 0', 'BLPOP c b 0', 'BLPOP b a 0'];
+  const { cluster, gateway, remote, replyOf } = await blocked(...pops);
+  await remote.run('MULTI', 'RPUSH a 3', 'RPUSH b 2', 'RPUSH c 1', 'EXEC');
+  await cluster.pass(100);
+  expect(gateway.gateway.blockedCount).toBe(0);
+  expect([await replyOf(0), await replyOf(1), await replyOf(2)]).toEqual([
+    ['c', '1'],
+    ['b', '2'],
+    ['a', '3'],
+  ]);
+});
+
+test("a push to one worker's own list does not try all workers that share another list", async () => {
+  const pops = Array.from({ length: 100 }, (_, at) => `BLPOP own${at}. shared 0`);
+  const { gateway, producer, replyOf } = await blocked(...pops);
+  let triesAll = false;
+  gateway.intercept = (request) => void (triesAll ||= contains(request, 'own50.'));
+  await producer.run('RPUSH own99. x');
+  expect([await replyOf(99), triesAll]).toEqual([['own99.', 'x'], false]);
 });

@@ -30,6 +30,7 @@ import { startCache } from './clients/cache.js';
 import { describeCall } from './process/connection.js';
 import { startPubSub } from './clients/pubsub.js';
 import { startQueues, startWaiterPairs } from './clients/queues.js';
+import { startWaiterGroups } from './clients/waiter-groups.js';
 import { isErrorReply } from './process/resp.js';
 import { EventLoop } from './process/event-loop.js';
 import { GatewayFleet } from './process/gateway-fleet.js';
@@ -104,6 +105,7 @@ function startClients(application: Application) {
     () => startBank(application, transfers),
   ]);
   for (const start of kinds.slice(0, prng.pick([1, 2, 3, 4, 4]))) start();
+  if (prng.split('waiter groups').chance(0.4)) startWaiterGroups(application, jobs);
   return [jobs, subscriptions, transfers];
 }
 

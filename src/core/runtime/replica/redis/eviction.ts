@@ -62,7 +62,10 @@ interface Round {
  */
 type Clearance = 'admitted' | 'funded' | Refusal;
 
-/** A write that waits here delays all later ones, even renewals of locks, so its client soon takes over. */
+/**
+ * How long a native write waits for a cache above its limit to shrink. The write delays all later ones,
+ * even renewals of locks, so it is then rejected, and its client retries it.
+ */
 const MAX_SHRINK_WAIT_MS = 1_000;
 /**
  * The effects of a command, which include its evictions, can be larger than its batch. The second

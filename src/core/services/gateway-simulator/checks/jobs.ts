@@ -24,17 +24,23 @@ interface Pop {
   readonly timeoutMs: number | undefined;
 }
 
+/** One push of several jobs, while these pops of its key were waiting at one gateway, in this order. */
+interface Service {
+  readonly pops: readonly Call[];
+  readonly jobs: readonly string[];
+}
+
 export class JobCheck {
   /** The command that stores each job. */
   readonly pushes = new Map<string, Call>();
   readonly pops: Pop[] = [];
-  readonly #pairs: { readonly pops: readonly Call[]; readonly jobs: readonly string[] }[] = [];
+  readonly #services: Service[] = [];
 
   constructor(readonly marks: MarkCounter) {}
 
-  /** The pops arrived at one gateway in this order, and were waiting when the jobs were pushed at once. */
-  onPairServed(pops: readonly Call[], jobs: readonly string[]): void {
-    this.#pairs.push({ pops, jobs });
+  /** No pop may have ended without a job since the push, because the others would then move up. */
+  onServed(pops: readonly Call[], jobs: readonly string[]): void {
+    if (pops.length > 1) this.#services.push({ pops, jobs });
   }
 
   /** The cluster must have been healthy and idle for long enough to serve every waiter. */
@@ -104,16 +110,21 @@ export class JobCheck {
   }
 
   #checkOrder(): void {
-    for (const { pops, jobs } of this.#pairs) {
-      const received = pops.map(jobOf);
-      if (pops.length < 2 || received.includes(undefined)) continue;
-      if (received[0] !== jobs[0]) fail(`${describeCall(pops[1]!)} overtook an earlier waiter`);
-      this.marks.hit('order of two waiters checked');
+    for (const { pops, jobs } of this.#services) {
+      const late = pops.find((pop, at) => {
+        const jobAt = jobs.indexOf(jobOf(pop) ?? '');
+        return jobAt >= 0 && jobAt < at;
+      });
+      if (late !== undefined) fail(`${describeCall(late)} overtook an earlier waiter`);
+      const hasSeveralKeys = pops.some(({ args }) => args.length > 3);
+      this.marks.hit(
+        `order of ${hasSeveralKeys ? 'waiters of several keys' : 'two waiters'} checked`,
+      );
     }
   }
 }
 
-function jobOf({ reply }: Call): string | undefined {
+export function jobOf({ reply }: Call): string | undefined {
   return JOB.exec(JSON.stringify(reply ?? null))?.[0];
 }
 

@@ -1,11 +1,11 @@
 /** Producers and workers of job queues, and pairs of waiters whose order of service is known. */
 
-import { QUEUES, ZSET_QUEUE, type JobCheck } from '../checks/jobs.js';
+import { jobOf, QUEUES, ZSET_QUEUE, type JobCheck } from '../checks/jobs.js';
 import { RedisClient, type Application } from './application.js';
 import type { Call, Connection } from '../process/connection.js';
 import { isErrorReply } from '../process/resp.js';
 
-const POLL_MS = 10;
+export const POLL_MS = 10;
 
 export function startQueues(application: Application, check: JobCheck): void {
   const { prng } = application;
@@ -77,9 +77,7 @@ export function startWaiterPairs(application: Application, check: JobCheck): voi
       pops.push(...connection.send(`BLPOP ${key} 0`));
     }
     check.pops.push(...pops.map((call) => ({ call, timeoutMs: 0 })));
-    const isWaiting = (pop: Call): boolean => pop.connection.isOpen && pop.reply === undefined;
-    while (pops.every(isWaiting) && !pops.every(({ connection }) => connection.isResting))
-      await client.sleep(POLL_MS);
+    await haveComeToRest(client, pops);
     if (client.prng.chance(0.3)) {
       idle!.send(`LREM ${key} 0 absent`);
       await client.sleep(client.prng.exponential(1));
@@ -89,6 +87,17 @@ export function startWaiterPairs(application: Application, check: JobCheck): voi
     for (const job of jobs) check.pushes.set(job, push!);
     if (typeof (await push!.ended) !== 'number') for (const each of pops) each.connection.close();
     await Promise.all(pops.map(({ ended }) => ended));
-    check.onPairServed(pops, jobs);
+    if (pops.every((pop) => jobOf(pop) !== undefined)) check.onServed(pops, jobs);
   });
+}
+
+/** Waits until the gateway tries none of the pops. Returns false if one has ended instead. */
+export async function haveComeToRest(client: RedisClient, pops: readonly Call[]): Promise<boolean> {
+  while (pops.every(isWaiting) && !pops.every(({ connection }) => connection.isResting))
+    await client.sleep(POLL_MS);
+  return pops.every(isWaiting);
+}
+
+export function isWaiting({ connection, reply }: Call): boolean {
+  return connection.isOpen && reply === undefined;
 }

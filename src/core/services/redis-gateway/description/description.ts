@@ -66,7 +66,7 @@ function describeLeaf(row: Row, name: string, arity: number): Description {
   };
 }
 
-/** A gateway's command that replaces one of the leader has the same hints. */
+/** If the gateway overrides a leader's command, it inherits that command's hints. */
 function hintsOf(row: Row, name: string): readonly Hint[] {
   const [, word = ''] = name.split('|');
   return row.subcommandHints?.[word] ?? row.hints ?? findCommand(row.name)?.hints ?? [];

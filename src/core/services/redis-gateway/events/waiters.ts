@@ -6,6 +6,9 @@
  * key, so an attempt that finds nothing speaks for the whole line. A change wakes the first two; while
  * all attempts succeed, the next wave is twice as large.
  *
+ * An attempt takes from whichever of the waiter's keys has an element, also from one whose change has
+ * not been reported yet. The earlier waiters of its other lines are therefore tried just before it (G17).
+ *
  * A write of this gateway need not be answered first. The first two waiters of each key that it names
  * are tried at the end of its batch, as riders, so a push and its pop share one log entry (G84).
  *
@@ -25,84 +28,22 @@ import { copyOf } from '../model/units.js';
 import type { Batcher, Run } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
 import { KeyChanges, type KeyChange, type KeyListener } from './key-changes.js';
+import { byArrival, FIRST_WAVE, Line, LineCursor, LinesAhead } from './line.js';
 import { Waiter, type BlockedCommand, type WaiterHost } from './waiter.js';
 
-/** One attempt takes a new element, and the other finds that there are no more. */
-const FIRST_WAVE = 2;
-/** A command looks at no more lines than this, however many blocked moves lead to its keys. */
+/** A command examines no more lines than this, however many blocked moves lead to its keys. */
 const MAX_EXAMINED_LINES = 256;
+/**
+ * A wave includes at most this many earlier waiters of lines without a known change. Otherwise a push to
+ * one worker's own key would try all workers with which it shares another key.
+ */
+const MAX_RESTING_PREDECESSORS = 32;
 
 /** A command or transaction that is about to be sent. */
 export interface Newcomer {
   readonly unit: Unit;
   readonly isRead: boolean;
   readonly mayBlock: boolean;
-}
-
-/** The lines that must be served before a run of commands. */
-export class LinesAhead {
-  count = 0;
-  onServed: (() => void) | undefined;
-
-  /** The run follows only the moves of waiters up to `lastTicket`, or a ring could hold it forever. */
-  constructor(readonly lastTicket: number) {}
-}
-
-class Line {
-  waiters = new Set<Waiter>();
-  /** The number of waiters with an open attempt, which may be for another of their keys. */
-  openCount = 0;
-  /** The index of the key's latest known change. */
-  changedIdx = -1;
-  /** An attempt has found nothing, and has seen every entry before this index. */
-  checkedIdx = -1;
-  wave = FIRST_WAVE;
-  /** The runs that wait until an attempt has found nothing after the change at some index. */
-  readonly held = new Map<LinesAhead, number>();
-  #lastTicket = 0;
-  #isSorted = true;
-
-  constructor(
-    readonly db: number,
-    readonly key: ByteString,
-    readonly want: string,
-  ) {}
-
-  get isDue(): boolean {
-    return this.changedIdx >= this.checkedIdx;
-  }
-
-  add(waiter: Waiter): void {
-    this.waiters.add(waiter);
-    if (waiter.ticket < this.#lastTicket) this.#isSorted = false;
-    else this.#lastTicket = waiter.ticket;
-  }
-
-  hold(ahead: LinesAhead): void {
-    if (!this.held.has(ahead)) ahead.count++;
-    this.held.set(ahead, this.changedIdx);
-  }
-
-  /** Lets the runs go that wait for a change before this index. */
-  release(checkedIdx: number): void {
-    for (const [ahead, changedIdx] of this.held) {
-      if (changedIdx >= checkedIdx) continue;
-      this.held.delete(ahead);
-      if (--ahead.count === 0) ahead.onServed?.();
-    }
-  }
-
-  firstExcept(others: ReadonlySet<Waiter>): Waiter | undefined {
-    for (const waiter of this.inOrder()) if (!others.has(waiter)) return waiter;
-    return undefined;
-  }
-
-  inOrder(): Iterable<Waiter> {
-    if (!this.#isSorted)
-      this.waiters = new Set([...this.waiters].sort((a, b) => a.ticket - b.ticket));
-    this.#isSorted = true;
-    return this.waiters;
-  }
 }
 
 export class Waiters implements WaiterHost, KeyListener {
@@ -370,22 +311,48 @@ export class Waiters implements WaiterHost, KeyListener {
     return this.#linesOf.get(waiter)!.every((line) => line.firstExcept(riders) === waiter);
   }
 
-  /** Starts the next wave. It waits for open attempts, whose waiters came first. */
+  /**
+   * Starts the next wave. It waits for the line's open attempts, whose waiters came first, and for the
+   * other attempts of the batch that is being answered, whose waiters it may have to try again (G85).
+   */
   #advance(line: Line): void {
     if (!line.isDue || line.openCount > 0) return;
-    this.#wake(line, line.wave);
-    line.wave *= 2;
+    this.batcher.afterAttempts(() => {
+      if (!line.isDue || line.openCount > 0) return;
+      this.#wake(line, line.wave);
+      line.wave *= 2;
+    });
   }
 
   #wake(line: Line, count: number): void {
-    let left = count;
-    for (const waiter of line.inOrder()) {
-      if (line.openCount === line.waiters.size) return;
-      if (waiter.isAttemptOpen) continue;
-      // A read takes nothing away, so what serves one reader serves them all.
-      if (!waiter.isRead && left-- <= 0) return;
+    for (const waiter of this.#withPredecessors(line.nextIdle(count), line)) {
       if (this.#beginAttempt(waiter, false)) this.batcher.submit(waiter);
     }
+  }
+
+  /** Adds to a wave of `woken` the idle waiters that it could overtake, and sorts it by arrival. */
+  #withPredecessors(wave: readonly Waiter[], woken: Line): readonly Waiter[] {
+    if (wave.every((waiter) => waiter.isRead || this.#linesOf.get(waiter)!.length === 1))
+      return wave;
+    const all = new Set(wave);
+    const cursors = new Map<Line, LineCursor>();
+    let restingCount = 0;
+    // The loop also visits the waiters that it adds, because they may have further keys.
+    for (const waiter of all) {
+      for (const line of this.#linesOf.get(waiter)!) {
+        if (line === woken) continue;
+        const cursor = cursors.get(line) ?? new LineCursor(line);
+        cursors.set(line, cursor);
+        while (line.isDue || restingCount < MAX_RESTING_PREDECESSORS) {
+          const earlier = cursor.nextBefore(waiter);
+          if (earlier === undefined) break;
+          if (earlier.isAttemptOpen || all.has(earlier)) continue;
+          all.add(earlier);
+          if (!line.isDue) restingCount++;
+        }
+      }
+    }
+    return [...all].sort(byArrival);
   }
 
   #beginAttempt(waiter: Waiter, isRider: boolean): boolean {

@@ -13,7 +13,7 @@ import { OmnikvError } from '../../../base/errors.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
 import type { Timer } from '../../../io/platform/ports/index.js';
 import { countedSubjects, Precedence, writtenSubjects } from '../events/precedence.js';
-import type { LinesAhead } from '../events/waiters.js';
+import type { LinesAhead } from '../events/line.js';
 import { RESUBMIT_MS, type Batcher, type Run } from '../requests/batcher.js';
 import type { ClusterPorts } from '../requests/cluster.js';
 import type { Quorum } from '../requests/quorum.js';

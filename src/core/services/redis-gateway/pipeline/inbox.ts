@@ -40,7 +40,10 @@ export class Inbox {
     return item;
   }
 
-  /** Shows the first commands to `accepts`, until it returns false. It shows no accepted one again. */
+  /**
+   * Calls `accepts` for each queued command until it returns false. The next call resumes at that
+   * command.
+   */
   lookAhead(accepts: (args: Arguments) => boolean): void {
     for (; ; this.#passedCount++) {
       const item = this.#items[this.#next + this.#passedCount];

@@ -17,7 +17,8 @@ import { MAX_REDIS_WAITING_BYTES, REDIS_BATCH_BYTES } from '../../../base/limits
 import { subjectsOfTail } from '../events/precedence.js';
 import type { Subscriptions } from '../events/subscriptions.js';
 import type { Waiter } from '../events/waiter.js';
-import type { LinesAhead, Waiters } from '../events/waiters.js';
+import type { LinesAhead } from '../events/line.js';
+import type { Waiters } from '../events/waiters.js';
 import type { Connection } from '../model/connection.js';
 import { encodeError, encodeReply, isError } from '../model/encode-reply.js';
 import { MAX_UNIT_BYTES } from '../model/units.js';

@@ -93,6 +93,8 @@ export class Batcher {
   #isFlushDue = false;
   /** Set while the results of a batch are being delivered. */
   #afterDelivery: (() => void)[] | undefined;
+  /** Set while the attempts of a batch are being answered. */
+  #afterAttempts: (() => void)[] | undefined;
   /** Resolves when the last read whose answer was lost has ended. */
   #lastRepeat = Promise.resolve();
 
@@ -135,6 +137,12 @@ export class Batcher {
   afterDelivery(action: () => void): void {
     if (this.#afterDelivery === undefined) action();
     else this.#afterDelivery.push(action);
+  }
+
+  /** Calls `action` now, or once every attempt of the batch that is being answered has its result. */
+  afterAttempts(action: () => void): void {
+    if (this.#afterAttempts === undefined) action();
+    else this.#afterAttempts.push(action);
   }
 
   /** Executes one unit of the gateway itself, which has no script, and resolves to its result. */
@@ -318,10 +326,20 @@ export class Batcher {
     }
     const actions: (() => void)[] = (this.#afterDelivery = []);
     try {
-      answerAttempts(runs, answer);
+      this.#settleAttempts(runs, answer);
       this.#answerOthers(runs, answer);
     } finally {
       this.#afterDelivery = undefined;
+      for (const action of actions) action();
+    }
+  }
+
+  #settleAttempts(runs: readonly Run[], answer: BatchResult): void {
+    const actions: (() => void)[] = (this.#afterAttempts = []);
+    try {
+      answerAttempts(runs, answer);
+    } finally {
+      this.#afterAttempts = undefined;
       for (const action of actions) action();
     }
   }
