@@ -136,4 +136,8 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [279, 10001n],
   [280, 10005n],
   [326, 20001n],
+  [361, 6011n],
+  [362, 6011n],
+  [364, 20002n],
+  [367, 5013n],
 ]);
