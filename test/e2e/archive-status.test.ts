@@ -23,7 +23,9 @@ it('a cluster expects its archive after a restart and a restore, until an admin 
   await restored.ok('start');
   const status = await restored.statusOnce(0);
   expect(status).toMatchObject({ health: 'healthy', archive: { isInherited: true, ageMs: null } });
-  expect(await restored.ok('status')).toMatch(/no archive since it was restored.*--no-archive/s);
+  expect((await restored.run(['status'])).stderr).toMatch(
+    /no archive since it was restored.*--no-archive/s,
+  );
   expect(await restored.ok('metrics')).toContain('\nomnikv_archive_expected 1\n');
 
   await restored.ok('backup', '--no-archive');
