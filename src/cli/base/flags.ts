@@ -37,15 +37,17 @@ export interface CountLimits {
   readonly name: string;
   readonly max: number;
   readonly typical: number;
+  /** Placeholders for the arguments that the command requires. */
+  readonly placeholders?: readonly string[];
 }
 
 /** Returns a parser for the flag `name`, which accepts a whole number from 1 to `max`. */
-export function parseCount({ command, name, max, typical }: CountLimits) {
+export function parseCount({ command, name, max, typical, placeholders = [] }: CountLimits) {
   return async (text: string) => {
     const count = parseWholeNumber(text);
     if (count >= 1 && count <= max) return await Promise.resolve(count);
     throw new OmnikvError('OMNIKV_USAGE', `--${name} ${text}: expected a number from 1 to ${max}`, {
-      suggestions: [omnikv`${command.split(' ')} --${name} ${typical}`],
+      suggestions: [omnikv`${command.split(' ')} --${name} ${typical} ${placeholders}`],
     });
   };
 }

@@ -36,6 +36,7 @@ export const lockFlags = {
     name: 'limit',
     max: MAX_TICKETS,
     typical: 1,
+    placeholders: ['NAME', '--', 'COMMAND'],
     description: 'how many may hold the lock at once',
   }),
   label: string({ description: 'what `lock list` shows for this holder', helpValue: 'TEXT' }),
