@@ -104,6 +104,8 @@ export class ControlPlane {
       'feature-gates': 'PodTopologyLabelsAdmission=true',
     });
     await until('the API server', () => this.call('GET', '/api/v1/namespaces/default'));
+    // The controller manager exits if the API server is not healthy within 10 s.
+    await until('a healthy API server', () => this.run('kubectl', ['get', '--raw=/healthz']));
     const client = { kubeconfig: this.kubeconfig, 'leader-elect': false, 'secure-port': 0 };
     this.serve('kube-controller-manager', { ...client, controllers: CONTROLLERS });
     this.serve('kube-scheduler', client);
