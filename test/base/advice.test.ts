@@ -110,6 +110,16 @@ describe('advice for a node under omnikv run', () => {
     );
   });
 
+  it("assumes the unit's user on another node's host, but not on a client's", () => {
+    const admin = { ...SYSTEMD, user: 'omnikv', home: '/var/lib/omnikv' };
+    const commands = [omnikv`why`, omnikv`authority renew`, omnikv`join INVITATION --redis`];
+    expect(commands.map((command) => renderAdvice(elsewhere(command), admin))).toEqual([
+      'sudo -iu omnikv omnikv why',
+      'omnikv authority renew',
+      'omnikv join INVITATION --redis',
+    ]);
+  });
+
   it('runs no command in the container of a node that has exited', () => {
     const texts = [CONTAINER, POD].map((audience) =>
       renderAdvice(omnikv`config`, { ...audience, hasExited: true }),

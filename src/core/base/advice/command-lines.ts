@@ -22,6 +22,7 @@ export const RESCUE_POD = 'rescue';
 
 const { anyHost, nodeHost, oneHost } = COMMAND_PLACES;
 const NEEDS_DIRECTORY = [...nodeHost, ...oneHost, 'init', 'join', 'restore'];
+const CLIENT_COMMANDS = ['authority renew', 'backup', 'undo'];
 /** These ask a question or read from the terminal. */
 const INTERACTIVE = [
   'authority switch',
@@ -161,7 +162,7 @@ export function inPod(
   if (!audience.hasExited) return { text };
   const ready = waitForPod(audience, pod, 'condition=Ready');
   const cleanUp = kubectl(audience, 'delete', 'pod', pod);
-  // If the copy fails, a pod of that name may be somebody's unfinished restore, which must stay.
+  // If the copy fails, a pod of that name may hold an unfinished restore, which must stay.
   return { text: `${copyPod(audience)} && { ${ready} && ${text}; ${cleanUp}; }` };
 }
 
@@ -186,9 +187,15 @@ export function command(
   }
 }
 
-/** Nothing is known about the other host, except that the same unit has the same user and directory. */
+/**
+ * Nothing is known about the other host, except that another node's unit has the same user and
+ * directory. The host of a client or an archiver has neither.
+ */
 export function onAnotherHost(words: readonly string[], audience: Audience): Line {
-  const isSameUnit = audience.supervisor === 'systemd' && audience.user !== undefined;
+  const isForClient =
+    isOneOf(CLIENT_COMMANDS, words) || (words[0] === 'join' && !words.includes('--listen'));
+  const isSameUnit =
+    audience.supervisor === 'systemd' && audience.user !== undefined && !isForClient;
   return isSameUnit ? asOwner(words, audience) : { text: commandLine(['omnikv', ...words]) };
 }
 
