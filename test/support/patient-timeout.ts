@@ -7,10 +7,10 @@
 import { readFileSync } from 'node:fs';
 
 /** Shorter than the time after which cli.ts kills a command, so that the command can say why it failed. */
-const PATIENT_SECONDS = 90;
+export const PATIENT_MS = 90_000;
 
 /** For a command that `patiently` leaves alone or never sees. */
-export const PATIENT = ['--timeout', `${PATIENT_SECONDS}s`];
+export const PATIENT = ['--timeout', `${PATIENT_MS / 1_000}s`];
 
 /**
  * These commands succeed only after the whole timeout if a node is silent, because they report that

@@ -13,6 +13,7 @@ import { unixEndpoint } from '../../src/core/base/endpoint.js';
 import { initCluster } from '../../src/core/management/cluster/index.js';
 import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
 import { openHandle, type Client } from './handle.js';
+import { PATIENT_MS } from './patient-timeout.js';
 
 const ENTRY = fileURLToPath(new URL('../../dist/core/server/main.bundle.cjs', import.meta.url));
 const WAIT = { timeout: 60_000, interval: 10 };
@@ -99,7 +100,7 @@ export class ServerCluster {
     return existsSync(path) ? parseFailureFile(readFileSync(path)) : undefined;
   }
 
-  client(deadlineMs = 20_000, pids = this.pids): Client {
+  client(deadlineMs = PATIENT_MS, pids = this.pids): Client {
     const nodes = new Map(
       pids.map((pid) => [pid, () => unixEndpoint(this.layout.socketPath(pid))]),
     );

@@ -54,8 +54,10 @@ describe.each([
   });
 
   it('is identified from its start, leads a process group, and shows when it is paused', async () => {
-    const osPid = await startNode('--dir', '/a b/ö', '--node', '7', '--place', '1:2', '--ipc');
-    const identity = processes.spawned(osPid);
+    const starting = startNode('--dir', '/a b/ö', '--node', '7', '--place', '1:2', '--ipc');
+    // The portable adapter assumes that the process has only just started.
+    const identity = processes.spawned(children.at(-1)!.pid!);
+    const osPid = await starting;
     expect(await processes.inspect(identity)).toEqual({
       isStopped: false,
       isExiting: false,
