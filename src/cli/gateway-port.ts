@@ -1,11 +1,7 @@
 /** The port that `--redis` gives the Redis gateway in `start` and `join`. */
 
-import { relative } from 'node:path';
-
 import { advice, launch, omnikv, startNodes } from '../core/base/advice/index.js';
-import { formatEndpoint } from '../core/base/endpoint.js';
 import { errorIdOf, OmnikvError } from '../core/base/errors.js';
-import { printable, shellQuote } from '../core/base/text.js';
 import { listUsers } from '../core/management/admin/index.js';
 import {
   configuredSettings,
@@ -24,16 +20,15 @@ import { gatewayNetwork } from '../core/management/cluster/redis/gateway-network
 import {
   configurePort,
   planPort,
-  type ConfiguredPort,
   type WantedPort,
 } from '../core/management/cluster/redis/port-setup.js';
 import { ClusterLayout } from '../core/io/config/cluster-layout.js';
 import { readRedisConfig } from '../core/io/config/redis-config.js';
 import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
-import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { gatewayConfigOf } from './base/gateway-flags.js';
 import { renderGatewayStart } from './redis-gateway.js';
 import type { JsonObject, Output } from './terminal/output.js';
+import { howToConnect } from './views/connect-line.js';
 
 /** Throws `OMNIKV_USAGE`, or `OMNIKV_INVALID_CONFIG` for `--no-password` beyond loopback. */
 export function wantedPortOf(flags: { readonly redis: string | undefined }): WantedPort {
@@ -103,17 +98,6 @@ export async function preparePort(cluster: Cluster, wanted: WantedPort): Promise
   await configuredSettings(cluster);
   if (!isServed || configured.isChanged) await stopGateway(cluster);
   return howToConnect(configured);
-}
-
-function howToConnect({ endpoint, hasTls, passwordFile }: ConfiguredPort): string {
-  const password = (file: string): string => {
-    if (process.env.OMNIKV_REDIS_PASSWORD) return '$OMNIKV_REDIS_PASSWORD';
-    return `$(cat ${shellQuote(relative(workingDirectory(), file))})`;
-  };
-  const login = passwordFile === undefined ? '' : `default:${password(passwordFile)}@`;
-  return printable(
-    `export REDIS_URL=${hasTls ? 'rediss' : 'redis'}://${login}${formatEndpoint(endpoint)}`,
-  );
 }
 
 export interface GatewayPlan {
