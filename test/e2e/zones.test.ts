@@ -54,7 +54,7 @@ describe('a cluster with zones', () => {
     expect((await cluster.statusOnce(0)).summary).toContain('zone a can lose acknowledged writes');
     await until(async () => {
       await cluster.run(['leader', 'move', 'zone:b']);
-      return (await cluster.run(['status'])).stdout.includes('the leader was chosen by hand');
+      return (await cluster.run(['status'])).stderr.includes('the leader was chosen by hand');
     }, 'a leader that was chosen by hand');
     await cluster.ok('member', 'replace', '2');
     const text = readFileSync(cluster.path('config', 'node4.toml'), 'utf8');
