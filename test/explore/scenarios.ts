@@ -250,10 +250,11 @@ export const SCENARIOS = {
     may: { lead: { 2: 1 }, append: { 1: 2 }, change: { 2: 1 }, compact: { 2: 1 } },
     changes: [to(1)],
     fetches: { 1: [2] },
+    lost: [...HINTS, 'decide', 'decidedEntries'],
   },
   'two-changes': {
     ...USUAL,
-    tier: 'wide',
+    tier: 'standard',
     summary: 'Three members shrink to two and then to one, during a takeover',
     firstEntries: 1,
     may: { lead: { 2: 1 }, change: { 1: 2, 2: 2 } },
