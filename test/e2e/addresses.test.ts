@@ -121,8 +121,8 @@ describe.skipIf(lacksHosts())('nodes with --members', () => {
     await second.stop();
     await setAddress(both[1], '10.204.0.22');
     start(both[1], 'db2');
-    await first.logged(/peer-not-at-its-name.*10\.204\.0\.22/);
     await untilPage(both[0], 'http://10.204.0.22:16680/readyz', 'ok');
+    await first.logged(/peer-not-at-its-name.*10\.204\.0\.22/);
   });
 });
 
