@@ -139,5 +139,5 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [361, 6011n],
   [362, 6011n],
   [364, 20002n],
-  [367, 5013n],
+  [367, 5061n],
 ]);

@@ -130,7 +130,9 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
       },
     ],
     firstSeed: FIRST_ARCHIVER_SEED,
-    kill: story('places no time between wrong clocks if a write lies between them (Y23)'),
+    async kill(load) {
+      (await load<typeof Scenarios>('test/tools/archive/scenarios.ts')).archiveUnderWrongClocks();
+    },
   },
   {
     id: 220,

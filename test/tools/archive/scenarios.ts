@@ -6,6 +6,7 @@ import type { ArchiveReport } from '../../../src/core/logic/wire/client-messages
 import type { LogPage } from '../../../src/core/tools/archive/model/ports.js';
 import { PACE, type ArchiveEvent } from '../../../src/core/tools/archive/write/context.js';
 import { StoreError } from '../../../src/core/tools/object-store/store.js';
+import { ArchiveRun } from '../../../src/core/tools/simulator/archive/archive-run.js';
 import {
   ArchiveWorld,
   type ArchiverPlan,
@@ -78,6 +79,13 @@ export class Scenario {
   assertLatest(): void {
     assert.equal(this.world.restore(LATEST), this.cluster.stateMachine.digest());
   }
+}
+
+/** Runs the simulator's archive phase with a seed in which a disputed time has writes around it (Y23). */
+export function archiveUnderWrongClocks(): void {
+  const { cluster } = new ArchiveWorld(new Prng(1));
+  for (let n = 0; n < 40; n++) cluster.write();
+  new ArchiveRun({ prng: new Prng(116), decided: cluster.log }).run();
 }
 
 export const STORIES = {
