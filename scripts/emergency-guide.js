@@ -70,7 +70,7 @@ const BLOCKS = {
     ofBackup(podHostOf(0), [1, 2].map(podHostOf), BACKUP_FILE),
   ),
   theft: [
-    ...on('db1', omnikv`member remove 3`, omnikv`authority rotate`),
+    ...on('db1', omnikv`member remove db3`, omnikv`authority rotate`),
     // A client's host has no unit, and its credential belongs to the application's user.
     ...renderLines([omnikv`authority renew`], { supervisor: 'shell' }).map(
       ({ text }) => `app$ ${text}`,
