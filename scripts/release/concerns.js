@@ -69,7 +69,15 @@ export const RULES = [
     [COMMAND_LINE, PROCESSES, named(/^test\/(management|services)\//)],
   ],
   [
-    ['docs/', 'examples/', 'README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'CHANGELOG.md'],
+    [
+      'docs/',
+      'examples/',
+      'README.md',
+      'ARCHITECTURE.md',
+      'CONTRIBUTING.md',
+      'CHANGELOG.md',
+      'SECURITY.md',
+    ],
     [MANUAL],
   ],
   [['deploy/'], [MANUAL, named(/alerts/)]],
