@@ -90,7 +90,7 @@ function restoreOf(value: string, survivor: 'thisHost' | 'none', needsVariables:
 
 /** The compiler reports a kind of action that has no example. */
 function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
-  const forNodes = (kind: (Action & { pids: unknown })['kind']): Action[] =>
+  const forNodes = (kind: Extract<Action, { pids: unknown }>['kind']): Action[] =>
     [[], [2], [1, 3]].map((pids) => ({ kind, pids }));
   return {
     command: [omnikv`put ${value} ${value} --ttl 3s`, elsewhere(omnikv`import ${value} --replace`)],

@@ -21,7 +21,6 @@ import { logLineToText, parseLogLine, sortByTime } from '../../src/cli/views/ren
 import { renderRecover, renderStop } from '../../src/cli/views/render-report.js';
 import { detailTable, healthError, statusNotes } from '../../src/cli/views/render-status.js';
 import { toOmnikvError } from '../../src/cli/base/to-omnikv-error.js';
-import { OmnikvError } from '../../src/core/base/errors.js';
 import type { InspectedItem } from '../../src/core/io/storage/index.js';
 import { toFailure } from '../../src/core/runtime/server/fatal.js';
 import { ioError } from '../../src/core/io/storage/format/storage-errors.js';

@@ -15,7 +15,8 @@ export interface Parsed {
   readonly flags: Readonly<Record<string, unknown>>;
 }
 
-type CommandClass = typeof Command & (new (argv: string[], config: Config) => Command);
+type CommandClass = Pick<typeof Command, 'flags' | 'baseFlags' | 'args'> &
+  (new (argv: string[], config: Config) => Command);
 
 const DIRECTORY = join(import.meta.dirname, '../../src/commands');
 

@@ -6,7 +6,7 @@ import { stepsInsteadOfRestore } from '../../../src/cli/views/lost-half.js';
 import { renderSteps } from '../../../src/cli/views/recovery-steps.js';
 import { SHELL } from '../../../src/core/base/advice/index.js';
 import type { LinkStatus, NodeStatus } from '../../../src/core/logic/wire/node-status.js';
-import { connectionProblemsOf } from '../../../src/core/management/admin/diagnosis/connections.js';
+import { failedDialsOf } from '../../../src/core/management/admin/diagnosis/connections.js';
 import { lostHalfOf } from '../../../src/core/management/admin/diagnosis/lost-half.js';
 import type {
   ClusterExplanation,
@@ -30,7 +30,7 @@ function adviceFor(states: string, link: Partial<LinkStatus> = { absentForMs: 30
     stuck: { kind: 'stuck' },
     members: nodes,
     lostHalf: lostHalfOf(status),
-    connections: connectionProblemsOf(status.nodes),
+    connections: { dials: failedDialsOf(status.nodes) },
   } as unknown as ClusterExplanation;
   const steps = stepsInsteadOfRestore(why);
   return (

@@ -4,6 +4,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
+import { omnikv } from '../../../src/core/base/advice/index.js';
 import type { Output } from '../../../src/cli/terminal/output.js';
 import { noteAgeing } from '../../../src/cli/views/render-ageing.js';
 import {
@@ -65,7 +66,7 @@ it('a restored node counts the time until its first start, although no key has a
   await restoreCluster({
     nodeCount: 1,
     mode: 'new',
-    typed: '',
+    typed: omnikv`restore FILE`,
     nowMs: START_MS,
     source,
     directory,

@@ -4,6 +4,7 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { omnikv } from '../../../src/core/base/advice/index.js';
 import { recordsOfLine } from '../../../src/cli/operations/import-lines.js';
 import { ageingOf } from '../../../src/core/tools/backup/ageing.js';
 import {
@@ -68,7 +69,7 @@ describe('a restore', () => {
       directory,
       nodeCount: 1,
       mode: 'new',
-      typed: '',
+      typed: omnikv`restore FILE`,
       nowMs,
       keepsDeadlines,
     } as const;

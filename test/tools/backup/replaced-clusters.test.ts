@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
+import { omnikv } from '../../../src/core/base/advice/index.js';
 import { createAuthority, type Authority } from '../../../src/core/io/certificates/index.js';
 import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
 import { OPERATOR_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
@@ -31,7 +32,14 @@ async function restore(changes: Partial<RestoreOptions>, from?: { readonly direc
     ? nodeSource(join(from.directory, 'data'))
     : backupSource(join(root, 'backup')));
   const directory = changes.directory ?? join(root, `cluster${++directoryCount}`);
-  const options = { source, directory, nodeCount: 1, typed: '', nowMs: NOW_MS, authority };
+  const options = {
+    source,
+    directory,
+    nodeCount: 1,
+    typed: omnikv`restore FILE`,
+    nowMs: NOW_MS,
+    authority,
+  };
   const { clusterId } = await restoreCluster({ ...options, mode: 'new', ...changes });
   source.close();
   const stored = await nodeSource(join(directory, 'data'));

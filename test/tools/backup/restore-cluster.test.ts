@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { omnikv } from '../../../src/core/base/advice/index.js';
 import {
   backupSource,
   nodeSource,
@@ -38,7 +39,7 @@ afterEach(() => {
 });
 
 const NOW_MS = Date.UTC(2030, 0, 1);
-const OPTIONS = { nodeCount: 3, mode: 'new', typed: 'omnikv restore FILE', nowMs: NOW_MS } as const;
+const OPTIONS = { nodeCount: 3, mode: 'new', typed: omnikv`restore FILE`, nowMs: NOW_MS } as const;
 
 it('gives every node the state, at an index derived from the clock, in a new cluster', async () => {
   const made = await restoreCluster({ ...OPTIONS, source, directory });

@@ -12,7 +12,7 @@ it('stops reporting a problem once a confirmation whose reply was lost has taken
   const phase = { idx: 1, name: 'finished', current, next: undefined } as const;
   const inPhase = (confirmed: readonly number[]) => ({
     ...NO_ACCESS,
-    nodes: [{ pid: 1, address: undefined }],
+    nodes: [{ pid: 1, address: undefined, standing: 'member' } as const],
     authority: { ...NEVER_ROTATED, phase, confirmed },
   });
   const host = new ModelHost();
