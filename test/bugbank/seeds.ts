@@ -135,7 +135,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [278, 10001n],
   [279, 10001n],
   [280, 10005n],
-  [326, 20001n],
+  [326, 20010n],
   [361, 6011n],
   [362, 6011n],
   [364, 20002n],
