@@ -55,7 +55,7 @@ describe('the files that a test uses', () => {
     expect(filesUsedBy('test/long/five-hosts.test.ts')).toEqual(
       expect.arrayContaining(['test/support/host-load.js', 'bench/hosts/namespaces.ts']),
     );
-    expect(filesUsedBy(TESTS.s3.file)).toContain('docs/operate/');
+    expect(filesUsedBy(TESTS.s3.file)).toContain('docs/operate/emergency.md');
   });
 
   it('count as helpers unless the configuration loads them for every test', () => {

@@ -131,7 +131,10 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     ],
     firstSeed: FIRST_ARCHIVER_SEED,
     async kill(load) {
-      (await load<typeof Scenarios>('test/tools/archive/scenarios.ts')).archiveUnderWrongClocks();
+      const { archiveUnderWrongClocks } = await load<typeof Scenarios>(
+        'test/tools/archive/scenarios.ts',
+      );
+      archiveUnderWrongClocks();
     },
   },
   {

@@ -16,7 +16,7 @@ import { ArchiveRun } from '../../../src/core/tools/simulator/archive/archive-ru
 import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { sweep } from '../../support/sweep.js';
-import { LATEST, Scenario, STORIES, YEAR_MS } from './scenarios.js';
+import { archiveUnderWrongClocks, LATEST, Scenario, STORIES, YEAR_MS } from './scenarios.js';
 
 describe('the archiver', () => {
   it.each(Object.entries(STORIES))('%s', (_, story) => story(new Scenario()));
@@ -407,4 +407,8 @@ describe('an archive of format 1', () => {
     s.store.delete(name);
     expect(() => s.world.restore(LATEST)).toThrow(`${name} is missing`);
   });
+});
+
+it('restores the data of a disputed time that has writes around it (Y23)', () => {
+  expect(archiveUnderWrongClocks).not.toThrow();
 });

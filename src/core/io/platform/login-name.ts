@@ -2,6 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 
+import { LOGIN_UID_FILE } from './linux/login-uid.js';
+
 /** The login uid of a process that belongs to no session, such as a service. */
 const NO_LOGIN = '4294967295';
 
@@ -15,7 +17,7 @@ export function loginName(
 ): string | undefined {
   const caller = [environment.SUDO_USER, environment.DOAS_USER].find(Boolean);
   if (caller !== undefined && caller !== 'root') return caller;
-  const uid = read('/proc/self/loginuid').trim();
+  const uid = read(LOGIN_UID_FILE).trim();
   if (uid === '' || uid === NO_LOGIN) return caller;
   const users = read('/etc/passwd')
     .split('\n')

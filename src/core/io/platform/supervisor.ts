@@ -1,9 +1,10 @@
 /** Finds out what supervises `omnikv run`, from the traces that each leaves in the process. */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 
 import type { SupervisedAudience, Supervision } from '../../base/advice/index.js';
+import { readContainerId } from './linux/container-id.js';
 import { readServiceUnit } from './linux/service-unit.js';
 
 export function detectSupervision(hasMembers: boolean, pid?: number): Supervision {
@@ -23,16 +24,6 @@ export function detectSupervision(hasMembers: boolean, pid?: number): Supervisio
   const isContainer = process.pid === 1 || (process.ppid === 1 && existsSync('/.dockerenv'));
   if (!isContainer) return { ...node, supervisor: 'other', name };
   return { ...node, supervisor: 'container', name, containerId: readContainerId() };
-}
-
-/** Docker and Podman mount a file from a directory that is named after the container. */
-function readContainerId(): string | undefined {
-  try {
-    const mounts = readFileSync('/proc/self/mountinfo', 'utf8');
-    return /containers\/([0-9a-f]{12})[0-9a-f]{52}\/\S* \/etc\/hostname /.exec(mounts)?.[1];
-  } catch {
-    return undefined;
-  }
 }
 
 /** The reader of a node's output. Under systemd, that is an admin in another account. */
