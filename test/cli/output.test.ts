@@ -19,7 +19,7 @@ const error = new OmnikvError('OMNIKV_NO_QUORUM', '1 of 3 nodes is running', {
 });
 
 describe('output', () => {
-  it('prints an error with its id, the cause and the next command, to standard error (U2, U5)', () => {
+  it('prints an error with its id, the cause and the next command, to standard error', () => {
     const memory = memoryOutput();
     memory.output.failure(error);
     expect(memory.stdout()).toBe('');
@@ -48,7 +48,7 @@ describe('output', () => {
     expect(lines.length).toBeGreaterThan(4);
   });
 
-  it('suggests commands for the cluster that --dir named, and no other (U2)', () => {
+  it('suggests commands for the cluster that --dir named, and no other', () => {
     const memory = memoryOutput({ directory: '../my lab' });
     const suggestions = [
       advice`${omnikv`init --force`} moves its data aside`,
@@ -83,7 +83,7 @@ describe('output', () => {
     );
   });
 
-  it('puts everything into one envelope under --json (U3)', () => {
+  it('puts everything into one envelope under --json', () => {
     const memory = memoryOutput({ isJson: true });
     memory.output.line('for people');
     memory.output.note('by the way');
@@ -131,7 +131,7 @@ describe('output', () => {
     },
   );
 
-  it('writes u64 as strings, so that no reader rounds them (U4)', () => {
+  it('writes u64 as strings, so that no reader rounds them', () => {
     expect(toJson(valueToJson({ kind: 'u64', value: 2n ** 64n - 1n }))).toBe(
       '{"kind":"u64","value":"18446744073709551615"}',
     );

@@ -227,7 +227,7 @@ describe.each(commands.filter(({ hidden }) => hidden !== true))('$id', (command)
     example.replaceAll('<%= config.bin %>', 'omnikv'),
   );
 
-  it('has a summary and at least two examples (U9)', () => {
+  it('has a summary and at least two examples', () => {
     expect(command.summary).toMatch(/^[A-Z].*\.$/);
     expect(examples.length).toBeGreaterThanOrEqual(2);
   });

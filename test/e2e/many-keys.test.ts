@@ -65,7 +65,7 @@ describe('del', () => {
     expect(await cluster.ok('scan', '--keys')).toBe('-k\nother');
   });
 
-  it('reads standard input only on request (U6), and uses its lines verbatim', async () => {
+  it('reads standard input only on request, and uses its lines verbatim', async () => {
     expect((await cluster.run(['del'], { input: 'k1\n' })).status).toBe(64);
     expect((await cluster.run(['del', '-'], { input: 'k1\n' })).stdout).toBe('0\n');
     const { stdout } = await cluster.run(['del', '--stdin'], { input: 'k1\r\nk a\nnone\n' });

@@ -29,7 +29,7 @@ describe('standard streams', () => {
     expect(stderr).toBe('');
   });
 
-  it('standard input is not read unless - asks for it (U6)', async () => {
+  it('standard input is not read unless - asks for it', async () => {
     // The pipe stays open: a command that read it would hang, or take the line for an argument.
     const child = spawn(process.execPath, [RUN_JS, 'put', 'key'], {
       cwd: cluster.directory,
@@ -43,7 +43,7 @@ describe('standard streams', () => {
     expect(await cluster.ok('get', 'key')).toBe('5');
   });
 
-  it('there is no colour and no spinner without a terminal (U8)', async () => {
+  it('there is no colour and no spinner without a terminal', async () => {
     const result = await runCli(['get', 'missing'], {
       cwd: cluster.directory,
       environment: { NO_COLOR: '' },

@@ -48,8 +48,10 @@ it.each(PAGES)('%s has no dead link or anchor', (page) => {
   expect(relativeLinksOf(page).filter((link) => isDead(link, page))).toEqual([]);
 });
 
-it('the index lists every page of the manual', () => {
-  const listed = relativeLinksOf('docs/README.md').map((link) => join('docs', link));
+it('an index lists every page of the manual', () => {
+  const listed = ['docs/README.md', 'docs/internals/rules.md'].flatMap((index) =>
+    relativeLinksOf(index).map((link) => join(dirname(index), link)),
+  );
   const pages = PAGES.filter((page) => page.startsWith('docs/') && page !== 'docs/README.md');
   expect(pages.filter((page) => !listed.includes(page))).toEqual([]);
 });

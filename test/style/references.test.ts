@@ -10,23 +10,43 @@ import { readRoot, ROOT, sourceFiles } from './sources.js';
 
 /** A rule is a list item: `- **P4 One batch for a new round.** text`. */
 const RULE = /^- \*\*([A-Z]\d+) /gm;
-const CITATION = /(?<![\w\\-])([A-Z][1-9]\d?)(?![\w-])/g;
+const CITATION = /(?<![\w\\-])([A-Z][1-9]\d{0,2})(?![\w-])/g;
+/** A row of the table of numbers: the letter, its subject, the highest number and the retired ones. */
+const NUMBERS = /^\| ([A-Z]) \|[^|]+\| (\d+) \|([\d, ]+)\|$/gm;
+/** This file cites no rule, but has integer types of BITFIELD that look like citations. */
+const BITFIELD_TYPES = 'test/logic/redis-commands/differential/generators/strings.ts';
 const FILE_NAME = /`([a-z\d/.-]+\.(?:ts|js))`/g;
 
 function matches(text: string, pattern: RegExp): string[] {
   return [...text.matchAll(pattern)].map(([, found = '']) => found);
 }
 
-it('docs/internals/rules.md defines every rule that the code cites', () => {
-  const rules = new Set(matches(readRoot('docs/internals/rules.md'), RULE));
-  const letters = new Set([...rules].map((id) => id[0]));
-  const undefinedRules = sourceFiles(['src', 'test', 'scripts', 'templates']).flatMap(
-    ({ path, text }) =>
-      matches(text, CITATION)
-        .filter((id) => letters.has(id[0]) && !rules.has(id))
-        .map((id) => `${path}: ${id}`),
+const PAGES = sourceFiles(['docs/internals/rules'], ['.md']);
+const DEFINED = PAGES.flatMap(({ text }) => matches(text, RULE));
+
+it('every number up to the highest of its letter is either retired or defined once', () => {
+  const rows = [...readRoot('docs/internals/rules.md').matchAll(NUMBERS)];
+  const inUse = rows.flatMap(([, letter = '', highest = '', retired = '']) =>
+    Array.from({ length: Number(highest) }, (_, index) => String(index + 1))
+      .filter((number) => !retired.trim().split(', ').includes(number))
+      .map((number) => `${letter}${number}`),
   );
-  expect(undefinedRules).toEqual([]);
+  // Only the letter P begins at 0.
+  expect([...DEFINED].sort()).toEqual(['P0', ...inUse].sort());
+});
+
+it('the rules define every number that they or the code cite', () => {
+  const rules = new Set(DEFINED);
+  const letters = new Set([...rules].map((id) => id[0]));
+  const undefinedRules = [
+    ...sourceFiles(['src', 'test', 'scripts', 'templates']),
+    ...PAGES,
+  ].flatMap(({ path, text }) =>
+    matches(text, CITATION)
+      .filter((id) => letters.has(id[0]) && !rules.has(id))
+      .map((id) => `${path}: ${id}`),
+  );
+  expect(undefinedRules.filter((found) => !found.startsWith(BITFIELD_TYPES))).toEqual([]);
 });
 
 it.each(['ARCHITECTURE.md', 'CONTRIBUTING.md'])('%s names only files that exist', (document) => {

@@ -43,7 +43,7 @@ describe('explain', () => {
     expect(lines.filter((line) => line.length > 80)).toEqual([]);
   });
 
-  it('answers with one object under --json (U3)', async () => {
+  it('answers with one object under --json', async () => {
     const term = { ok: true, word: 'ballot', elsewhere: expect.stringContaining('Raft') as string };
     expect(envelopeOf(await explain('term', '--json'))).toMatchObject(term);
     const error = { ok: true, id: 'OMNIKV_NO_QUORUM', exit: 69 };
@@ -62,7 +62,7 @@ describe('explain', () => {
     ['OMNIKV_BALLOT', 'omnikv explain'],
     ['leader move', 'omnikv leader move --help'],
     ['', 'omnikv explain'],
-  ])('answers %j with what to type instead (U5)', async (text, suggestion) => {
+  ])('answers %j with what to type instead', async (text, suggestion) => {
     const { status, stderr } = await explain(text);
     expect(status).toBe(64);
     expect(stderr).toContain(`\n  try: ${suggestion}\n`);

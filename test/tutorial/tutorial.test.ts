@@ -1,5 +1,5 @@
 /**
- * The tutorial of the Rust library, from top to bottom, in TypeScript (Z1 to Z8).
+ * The tutorial of the Rust library, from top to bottom, in TypeScript.
  *
  * Every snippet has a test that uses only the public API. The owner's loop is the one in the
  * README. The user supplies the network and time, which here are a list of messages and a counter.
@@ -83,7 +83,7 @@ function memoryCluster(): Cluster {
 }
 
 describe('creating a node', () => {
-  test('Z3, Z5: on node 2 of {1, 2, 3}, a config with defaults and a MemoryStorage', () => {
+  test('Z3: on node 2 of {1, 2, 3}, a config with defaults and a MemoryStorage', () => {
     const configurationId = 1;
     const myPid = 2;
     const myPeers = [1, 3];
@@ -133,7 +133,7 @@ describe('creating a node', () => {
   });
 });
 
-describe('Z1, Z2: the replicated log', () => {
+describe('Z2: the replicated log', () => {
   test('each server handles messages, produces messages, and holds the same log', async () => {
     const cluster = memoryCluster();
     await runUntil(cluster, () => leaderOf(cluster) !== undefined);
@@ -194,7 +194,7 @@ describe('Z1, Z2: the replicated log', () => {
   });
 });
 
-describe('Z6, Z7: fail recovery', () => {
+describe('Z7: fail recovery', () => {
   const logOptions = new LogOptions({ segmentBytes: 64 * 1024 });
 
   function persistentConfig(pid: number) {

@@ -169,7 +169,7 @@ describe('init', () => {
 });
 
 describe('finding a cluster', () => {
-  it('walks up from any directory below it (U1)', async () => {
+  it('walks up from any directory below it', async () => {
     const { directory, cluster } = await create();
     const below = join(directory, 'a b', 'ü');
     mkdirSync(below, { recursive: true });
