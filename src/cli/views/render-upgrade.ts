@@ -21,7 +21,7 @@ export function upgradeLines(upgrade: UpgradeOverview): string[] {
   if (level === undefined) return table;
   if (level >= highestLevel) {
     const state = `The cluster is at feature level ${level}, so the upgrade is finished.`;
-    return [...table, '', `${state} No earlier release can read its data.`];
+    return [...table, '', `${state} No release before ${firstReleaseOf(level)} can read its data.`];
   }
   return [
     ...table,
