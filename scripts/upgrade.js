@@ -305,6 +305,13 @@ async function upgrade(lab, earlier) {
   }
 }
 
+/** A node that replays the load's log on a busy machine takes longer than these commands wait by default. */
+function withPatientWaits(lab) {
+  const waits = ([name]) => ['start', 'restart', 'verify'].includes(name);
+  const ok = (args, bin) => lab.ok(waits(args) ? [...args, '--timeout', '300s'] : args, bin);
+  return { ...lab, ok };
+}
+
 const commit = resolveCommit(options.from);
 if (commit === undefined) {
   process.stderr.write(
@@ -314,5 +321,5 @@ if (commit === undefined) {
 }
 
 const earlier = join(builtCommit(commit), 'bin/run.js');
-const lab = await createLab('upgrade');
+const lab = withPatientWaits(await createLab('upgrade'));
 await withCleanup(lab, () => upgrade(lab, earlier));
