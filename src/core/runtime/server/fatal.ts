@@ -55,7 +55,8 @@ export function describeExit(
   const directory = currentPathOf(node.directory);
   const withFullPath = (action: Action): Action =>
     'path' in action ? { ...action, path: resolve(directory, action.path) } : action;
-  const isAboutFiles = exit === EXIT.corrupt || exit === EXIT.ioError;
+  const isAboutFiles =
+    exit === EXIT.corrupt || (exit === EXIT.ioError && code !== 'OMNIKV_PROCESS_LIMIT');
   return failureFileOf(
     { code, message: isAboutFiles ? `${message} (in ${directory})` : message },
     advice.map((item) => mapActions(forNode(item, pid), withFullPath)),
