@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 
 import { LOGIN_UID_FILE } from './linux/login-uid.js';
+import { systemKind } from './system.js';
 
 /** The login uid of a process that belongs to no session, such as a service. */
 const NO_LOGIN = '4294967295';
@@ -13,7 +14,7 @@ const NO_LOGIN = '4294967295';
  */
 export function loginName(
   environment: Readonly<Record<string, string | undefined>> = process.env,
-  read: (path: string) => string = readIfPossible,
+  read: (path: string) => string = systemKind() === 'linux' ? readIfPossible : () => '',
 ): string | undefined {
   const caller = [environment.SUDO_USER, environment.DOAS_USER].find(Boolean);
   if (caller !== undefined && caller !== 'root') return caller;
