@@ -1,6 +1,6 @@
 /** Finds out what supervises `omnikv run`, from the traces that each leaves in the process. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 
 import type { SupervisedAudience, Supervision } from '../../base/advice/index.js';
