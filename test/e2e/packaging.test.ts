@@ -27,6 +27,8 @@ import {
 } from '../support/installed-omnikv.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+/** Packing builds everything, which takes minutes on a busy machine. */
+const PACKING_TIMEOUT_MS = 600_000;
 const TSC = join(ROOT, 'node_modules/typescript/bin/tsc');
 const JEST = fileURLToPath(import.meta.resolve('jest/bin/jest'));
 
@@ -92,7 +94,7 @@ beforeAll(async () => {
   tarball = await pack();
   omnikv = await installInProject(tarball, directory);
   writeProjects();
-});
+}, PACKING_TIMEOUT_MS);
 
 afterAll(() => {
   rmSync(directory, { recursive: true, force: true });
