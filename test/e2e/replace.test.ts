@@ -89,6 +89,9 @@ describe('a replacement', () => {
 
   it('and its saved file leave skipped keys, other prefixes and other types alone', async () => {
     await cluster.ok('put', 'part:odd', 'kept');
+    // The last import gave this key a Unix time, which a saved file keeps. Its PTTL exceeds that by the
+    // duration of the write, so it would seem to shrink. A relative TTL has only one deadline.
+    await cluster.ok('expire', 'session', '9999s');
     const before = await dump();
     await redis.run([
       ['SETRANGE', 'part:odd', String(2 ** 26), 'x'],

@@ -151,7 +151,7 @@ export function firstDifference(
     const maxShiftMs = copied.answeredAtMs - askedAtMs + SLACK_MS;
     const isPossible = (shiftMs: number) => shiftMs >= -SLACK_MS && shiftMs <= maxShiftMs;
     if ((ttlMs === -1) !== (copied.ttlMs === -1) || !isPossible(ttlMs - copied.ttlMs)) {
-      return `${line} has a TTL of ${copied.ttlMs} ms instead of ${ttlMs}`;
+      return `${line} has a TTL of ${copied.ttlMs} ms instead of ${ttlMs}, ${copied.answeredAtMs - askedAtMs} ms later`;
     }
     const isMoved = (timeMs: number, n: number) => !isPossible(copied.deliveries[n]! - timeMs);
     if (deliveries.some(isMoved)) return `${line} has another time of delivery`;
