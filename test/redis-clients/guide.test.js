@@ -48,7 +48,7 @@ describe.skipIf(!HAS_REDIS_CLI || !PYTHON)('guides (need redis-tools and python3
   it.each([CONNECTING, RECIPES].flatMap((page) => codeBlocks(page, 'js|python')))(
     'program %# prints what its comments say',
     async (source) => {
-      const isPython = source.startsWith('import redis\n');
+      const isPython = /^import redis$/m.test(source);
       const [program, ...flags] = isPython
         ? [PYTHON, '-c']
         : [process.execPath, '--input-type=module', '-e'];
