@@ -30,7 +30,7 @@ const worker = join(import.meta.dirname, 'lab/hunt-seeds.js');
 function compileAll(directory) {
   for (const entry of readdirSync(join(root, directory), { recursive: true })) {
     const file = join(directory, entry);
-    if (!file.endsWith('.ts') || file.endsWith('.test.ts')) continue;
+    if (!file.endsWith('.ts') || /\.(?:d|test)\.ts$/.test(file)) continue;
     compile(file, readFileSync(join(root, file), 'utf8'), join(place, 'source'));
   }
 }

@@ -115,7 +115,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [196, 1005n],
   [197, 2503n],
   [200, 1001n],
-  [201, 20004n],
+  [201, 20010n],
   [202, 20049n],
   [203, 20115n],
   [204, 20008n],
