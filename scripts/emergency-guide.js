@@ -1,6 +1,6 @@
 /**
- * Writes the commands of docs/operate/emergency.md from the actions that `omnikv why` prints. A line
- * `<!-- commands: NAME -->` in the page marks each block. With --check, it only fails if the page is
+ * Writes the commands of the emergency pages from the actions that `omnikv why` prints. A line
+ * `<!-- commands: NAME -->` in a page marks each block. With --check, it only fails if a page is
  * out of date. `npm run docs:commands` builds the package and then runs this script.
  */
 
@@ -9,7 +9,7 @@ import { restoreOfSurvivor } from '../build/src/cli/views/lost-hosts.js';
 import { omnikv, renderLines } from '../build/src/core/base/advice/index.js';
 import { inRoot } from './build/files.js';
 
-const PAGE = 'docs/operate/emergency.md';
+const PAGES = ['docs/operate/emergency.md', 'docs/operate/kubernetes-emergency.md'];
 const BLOCK = /^(?:<!-- commands: (.*) -->\n\n)?```.*\n[^]*?^```$/gm;
 
 const HOME = '/var/lib/omnikv';
@@ -89,13 +89,16 @@ const BLOCKS = {
   rebuilding: on('db1', joinOf('db2')),
 };
 
-const written = readFileSync(inRoot(PAGE), 'utf8');
-const page = written.replaceAll(BLOCK, (block, name) => {
-  if (BLOCKS[name] === undefined) throw new Error(`${PAGE} has a block without actions:\n${block}`);
-  return [`<!-- commands: ${name} -->`, '', '```text', ...BLOCKS[name], '```'].join('\n');
-});
-if (!process.argv.includes('--check')) writeFileSync(inRoot(PAGE), page);
-else if (written !== page) {
-  process.stderr.write(`${PAGE} is out of date; run npm run docs:commands\n`);
-  process.exitCode = 1;
+for (const path of PAGES) {
+  const written = readFileSync(inRoot(path), 'utf8');
+  const page = written.replaceAll(BLOCK, (block, name) => {
+    if (BLOCKS[name] === undefined)
+      throw new Error(`${path} has a block without actions:\n${block}`);
+    return [`<!-- commands: ${name} -->`, '', '```text', ...BLOCKS[name], '```'].join('\n');
+  });
+  if (!process.argv.includes('--check')) writeFileSync(inRoot(path), page);
+  else if (written !== page) {
+    process.stderr.write(`${path} is out of date; run npm run docs:commands\n`);
+    process.exitCode = 1;
+  }
 }

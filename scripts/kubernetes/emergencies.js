@@ -15,7 +15,7 @@ const KEY_FILE = '--key-file=/etc/omnikv/backup.key';
 
 /** The lines of a block that scripts/emergency-guide.js has written. */
 function commandsOfPage(name) {
-  const page = readFileSync(inRoot('docs/operate/emergency.md'), 'utf8');
+  const page = readFileSync(inRoot('docs/operate/kubernetes-emergency.md'), 'utf8');
   const [, rest] = page.split(`<!-- commands: ${name} -->\n\n\`\`\`text\n`);
   return rest.split('\n```')[0].split('\n');
 }
