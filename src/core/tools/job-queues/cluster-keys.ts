@@ -1,0 +1,51 @@
+/** Reads the keys of queues from a cluster, with ordinary commands that every release executes. */
+
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
+import { DatabaseReader, RejectionError, type Exchange } from '../redis-transfer/index.js';
+import type { KeyReader } from './key-reader.js';
+
+const LENGTH_COMMANDS = { list: 'LLEN', zset: 'ZCARD', stream: 'XLEN' } as const;
+const MAX_MEMBERS = 1_000;
+
+/** The reads of one turn of the event loop share a round trip. They are not one atomic step. */
+export function clusterKeys(exchange: Exchange, db: number): KeyReader {
+  const reader = new DatabaseReader(exchange, db);
+  async function call<Result>(
+    command: string,
+    key: ByteString,
+    ...args: readonly (ByteString | number)[]
+  ): Promise<Result | undefined> {
+    // The name of a job's key is built from an element, which can have any length.
+    if (key.length > MAX_REDIS_KEY_BYTES) return undefined;
+    try {
+      return await reader.call<Result>(command, key, ...args.map(String));
+    } catch (error) {
+      if (error instanceof RejectionError && ['WRONGTYPE', 'NOPERM'].includes(error.code))
+        return undefined;
+      throw error;
+    }
+  }
+  return {
+    length: async (key, type) => (await call<number>(LENGTH_COMMANDS[type], key)) ?? 0,
+    async range(key, type, first, last) {
+      if (type === 'list') {
+        const values = await call<ByteString[]>('LRANGE', key, first, last);
+        return values?.map((value) => ({ value })) ?? [];
+      }
+      const words = (await call<ByteString[]>('ZRANGE', key, first, last, 'WITHSCORES')) ?? [];
+      return Array.from({ length: words.length / 2 }, (_, at) => ({
+        value: words[2 * at]!,
+        score: Number(words[2 * at + 1]!.replace('inf', 'Infinity')),
+      }));
+    },
+    countUpTo: async (key, maxScore) => (await call<number>('ZCOUNT', key, '-inf', maxScore)) ?? 0,
+    async fields(key, names) {
+      const values = await call<(ByteString | null)[]>('HMGET', key, ...names);
+      return names.map((_, at) => values?.[at] ?? undefined);
+    },
+    values: async (key) => (await call<ByteString[]>('HVALS', key)) ?? [],
+    members: async (key) => (await call<ByteString[]>('SRANDMEMBER', key, MAX_MEMBERS)) ?? [],
+    string: async (key) => (await call<ByteString | null>('GET', key)) ?? undefined,
+  };
+}

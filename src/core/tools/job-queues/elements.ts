@@ -1,0 +1,39 @@
+/** Samples and parses the elements of a queue's keys. Any application can have written them. */
+
+import { bytesOfText, textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
+import type { Candidate } from './declaration.js';
+import type { KeyReader } from './key-reader.js';
+
+export type Payload = Readonly<Record<string, unknown>>;
+
+/** Returns the first and the last element. On a busy queue, one of them may have gone a moment later. */
+export async function endsOf({ key, type }: Candidate, keys: KeyReader): Promise<ByteString[]> {
+  if (type === 'stream') return [];
+  const ends = await Promise.all([0, -1].map((at) => keys.range(key, type, at, at)));
+  return [...new Set(ends.flat().map(({ value }) => value))];
+}
+
+/** Returns an empty object for anything but a JSON object or array. */
+export function parsePayload(bytes: ByteString | undefined): Payload {
+  if (bytes === undefined || !/^[[{]/.test(bytes)) return {};
+  try {
+    return objectOf(JSON.parse(textOfBytes(bytes) ?? bytes));
+  } catch {
+    return {};
+  }
+}
+
+export function objectOf(value: unknown): Payload {
+  return typeof value === 'object' && value !== null ? (value as Payload) : {};
+}
+
+/** Converts a string of a payload, so that it can be compared with the name of a key. */
+export function bytesIn(value: unknown): ByteString | undefined {
+  return typeof value === 'string' ? bytesOfText(value) : undefined;
+}
+
+/** Accepts a positive number, also as a string. */
+export function numberIn(value: unknown): number | undefined {
+  const number = typeof value === 'string' || typeof value === 'number' ? Number(value) : 0;
+  return number > 0 && number < Infinity ? number : undefined;
+}

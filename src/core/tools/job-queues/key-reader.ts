@@ -1,0 +1,57 @@
+/** What the declarations of the job libraries read, from a live cluster or from any other state. */
+
+import type { ByteString } from '../../base/codec/byte-string.js';
+
+export interface StoredElement {
+  readonly value: ByteString;
+  /** Undefined in a list. */
+  readonly score?: number;
+}
+
+/**
+ * The keys of one database. A key that has another type, or that the caller may not read, counts as
+ * missing. The declarations call many functions at once, so a remote reader should batch them.
+ */
+export interface KeyReader {
+  readonly length: (key: ByteString, type: 'list' | 'zset' | 'stream') => Promise<number>;
+  /** As in LRANGE and ZRANGE, both positions are included, and a negative one counts from the end. */
+  readonly range: (
+    key: ByteString,
+    type: 'list' | 'zset',
+    first: number,
+    last: number,
+  ) => Promise<readonly StoredElement[]>;
+  /** Counts the members of a sorted set whose score is at most `maxScore`. */
+  readonly countUpTo: (key: ByteString, maxScore: number) => Promise<number>;
+  /** Returns the value of each named field of a hash. */
+  readonly fields: (
+    key: ByteString,
+    names: readonly ByteString[],
+  ) => Promise<(ByteString | undefined)[]>;
+  /** Returns the values of a hash. */
+  readonly values: (key: ByteString) => Promise<readonly ByteString[]>;
+  /** Returns the members of a set. A reader may omit those beyond the first thousand. */
+  readonly members: (key: ByteString) => Promise<readonly ByteString[]>;
+  readonly string: (key: ByteString) => Promise<ByteString | undefined>;
+}
+
+/** Reads each fact once. The keys of one queue lead to the same evidence, and several libraries sample one key. */
+export function remembering(keys: KeyReader): KeyReader {
+  const once = <Args extends unknown[], Result>(read: (...args: Args) => Result) => {
+    const results = new Map<string, Result>();
+    return (...args: Args): Result => {
+      const id = JSON.stringify(args);
+      if (!results.has(id)) results.set(id, read(...args));
+      return results.get(id)!;
+    };
+  };
+  return {
+    length: once(keys.length),
+    range: once(keys.range),
+    countUpTo: once(keys.countUpTo),
+    fields: once(keys.fields),
+    values: once(keys.values),
+    members: once(keys.members),
+    string: once(keys.string),
+  };
+}

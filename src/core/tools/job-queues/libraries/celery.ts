@@ -1,0 +1,109 @@
+/**
+ * Celery, through Kombu's Redis transport. A queue is a list of messages that is named after it, and
+ * a further list `NAME SEPARATOR STEP` for each step of priority. The messages that workers have
+ * fetched from any queue are in the one hash `unacked`. Celery records no times, failures or pauses here.
+ */
+
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Candidate, JobQueue, JobStore } from '../declaration.js';
+import { bytesIn, endsOf, objectOf, parsePayload, type Payload } from '../elements.js';
+import type { KeyReader } from '../key-reader.js';
+
+const DEFAULT_SEPARATOR = '\x06\x16';
+const STEPS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
+const BINDINGS = '_kombu.binding.';
+/** The exchanges of the workers' events, and of the replies to `celery inspect`. */
+const CONTROL_EXCHANGE = /^celeryev$|\.pidbox$/;
+/** The name of a list that may be a step of priority, with a separator of up to four bytes. */
+const WITH_STEP = /^(.+?)([^A-Za-z\d)\]}\x80-\xff]{1,4})([1-9])$/s;
+
+interface Message {
+  readonly id: ByteString;
+  readonly exchange: ByteString;
+  readonly routingKey: ByteString;
+  readonly priority: number;
+}
+
+export async function recogniseCelery(
+  found: Candidate,
+  keys: KeyReader,
+): Promise<JobQueue | 'bookkeeping' | undefined> {
+  const { key, type } = found;
+  if (type === 'zset' && key.endsWith('unacked_index')) return await unackedAt(found, keys);
+  if (type !== 'list') return undefined;
+  const message = (await endsOf(found, keys))
+    .map((element) => messageOf(parsePayload(element)))
+    .find((each) => each !== undefined);
+  if (message === undefined) return await boundQueue(key, keys);
+  if (CONTROL_EXCHANGE.test(message.exchange)) return 'bookkeeping';
+  // A queue can have a name such as `shard:1`. Only a message with a priority is in the list of a step.
+  const [, name, separator, step] = WITH_STEP.exec(key) ?? [];
+  if (name === undefined || message.priority < Number(step)) return celeryQueue(key);
+  if (key.endsWith(DEFAULT_SEPARATOR + step!))
+    return celeryQueue(key.slice(0, -3), DEFAULT_SEPARATOR);
+  if (message.exchange === '' && key.endsWith(message.routingKey)) return celeryQueue(key);
+  const bindings = await keys.members(BINDINGS + message.exchange);
+  if (bindings.some((binding) => binding.endsWith(DEFAULT_SEPARATOR + key)))
+    return celeryQueue(key);
+  return celeryQueue(name, separator);
+}
+
+/**
+ * Recognises a list without a readable message, as when a worker has just emptied it. By default, a
+ * queue is bound to an exchange of its own name. A binding is its routing key, a pattern and its queue.
+ */
+async function boundQueue(key: ByteString, keys: KeyReader): Promise<JobQueue | undefined> {
+  const [, name, separator] = WITH_STEP.exec(key) ?? [];
+  const [own, outer] = await Promise.all([
+    keys.members(BINDINGS + key),
+    name === undefined ? [] : keys.members(BINDINGS + name),
+  ]);
+  if (own.some((binding) => binding.endsWith(key))) return celeryQueue(key);
+  const isStep = outer.some((binding) => binding.endsWith(separator! + name!));
+  return isStep ? celeryQueue(name!, separator) : undefined;
+}
+
+/** Without a separator, the queue has only its main list. The lists of its steps add themselves. */
+function celeryQueue(name: ByteString, separator?: ByteString): JobQueue {
+  const list = (key: ByteString, part: ByteString): JobStore => {
+    return { key, type: 'list', name: part, state: 'waiting' };
+  };
+  const steps =
+    separator === undefined
+      ? []
+      : STEPS.map((step) => list(`${name}${separator}${step}`, `priority ${step}`));
+  return {
+    library: 'Celery',
+    name,
+    stores: [list(name, 'list'), ...steps],
+    bookkeeping: [],
+    idOf: (element) => messageOf(parsePayload(element))?.id,
+  };
+}
+
+/** The index has the tag of each message, and the hash has `[message, exchange, routing key]` under it. */
+async function unackedAt(index: Candidate, keys: KeyReader): Promise<JobQueue | undefined> {
+  const name = index.key.slice(0, -'_index'.length);
+  const idOf = async (tag: ByteString, reader: KeyReader) => {
+    const [entry] = await reader.fields(name, [tag]);
+    return messageOf(objectOf(parsePayload(entry)[0]))?.id;
+  };
+  const ids = await Promise.all((await endsOf(index, keys)).map((tag) => idOf(tag, keys)));
+  if (ids.every((id) => id === undefined)) return undefined;
+  const store: JobStore = { key: index.key, type: 'zset', name: 'reserved', state: 'running' };
+  return { library: 'Celery', name, stores: [store], bookkeeping: [], idOf };
+}
+
+function messageOf(payload: Payload): Message | undefined {
+  const properties = objectOf(payload.properties);
+  const delivery = objectOf(properties.delivery_info);
+  const tag = bytesIn(properties.delivery_tag);
+  if (tag === undefined || !('body' in payload) || !('routing_key' in delivery)) return undefined;
+  return {
+    // The first version of the task protocol has no headers.
+    id: bytesIn(objectOf(payload.headers).id ?? properties.correlation_id) ?? tag,
+    exchange: bytesIn(delivery.exchange) ?? '',
+    routingKey: bytesIn(delivery.routing_key) ?? '',
+    priority: Number(properties.priority) || 0,
+  };
+}

@@ -1,0 +1,91 @@
+/**
+ * RQ. A queue is the list `rq:queue:NAME` and the sorted sets `rq:REGISTRY:NAME`. They hold ids, and
+ * each job is the hash `rq:job:ID`. The prefix `rq` can be changed, and both it and a name can contain colons.
+ */
+
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Candidate, JobQueue, JobStore } from '../declaration.js';
+import { endsOf } from '../elements.js';
+import type { KeyReader } from '../key-reader.js';
+
+const EXPIRY = { of: 'expiry', scorePerMs: 0.001 } as const;
+const REGISTRIES: readonly Omit<JobStore, 'key' | 'type'>[] = [
+  { name: 'wip', state: 'running' },
+  { name: 'scheduled', state: 'delayed', time: { of: 'due', scorePerMs: 0.001 } },
+  { name: 'deferred', state: 'blocked' },
+  { name: 'ready', state: 'blocked' },
+  { name: 'failed', state: 'failed', time: EXPIRY },
+  { name: 'finished', state: 'completed', time: EXPIRY },
+  { name: 'canceled', state: 'canceled' },
+];
+const MIDDLE_WORDS = {
+  list: /:queue(?=:)/g,
+  zset: new RegExp(`:(?:${REGISTRIES.map(({ name }) => name).join('|')})(?=:)`, 'g'),
+};
+/** A worker moves a job into this list before it starts the job. */
+const INTERMEDIATE = ':intermediate';
+const MAX_READINGS = 4;
+const MAX_EXAMINED_FAILURES = 100;
+
+export async function recogniseRq(
+  found: Candidate,
+  keys: KeyReader,
+): Promise<JobQueue | undefined> {
+  const { key, type } = found;
+  if (type === 'stream') return undefined;
+  const readings = [...key.matchAll(MIDDLE_WORDS[type])].slice(0, MAX_READINGS);
+  for (const { index, 0: word } of readings) {
+    const [prefix, rest] = [key.slice(0, index), key.slice(index + word.length + 1)];
+    const isIntermediate = type === 'list' && rest.endsWith(INTERMEDIATE);
+    for (const name of isIntermediate ? [rest, rest.slice(0, -INTERMEDIATE.length)] : [rest])
+      if (await isQueue(prefix, name, found, keys)) return rqQueue(prefix, name);
+  }
+  return undefined;
+}
+
+/** Enqueueing a job registers its queue. A worker does not, but each job names its queue. */
+async function isQueue(prefix: ByteString, name: ByteString, found: Candidate, keys: KeyReader) {
+  if ((await keys.members(`${prefix}:queues`)).includes(`${prefix}:queue:${name}`)) return true;
+  const ids = (await endsOf(found, keys)).map(idOf);
+  const jobs = await Promise.all(ids.map((id) => keys.fields(`${prefix}:job:${id}`, ['origin'])));
+  return jobs.some(([origin]) => origin === name);
+}
+
+/** An element of `wip` is `JOB:EXECUTION`. The id of a job has no colon. */
+function idOf(element: ByteString): ByteString {
+  return element.split(':', 1)[0]!;
+}
+
+function rqQueue(prefix: ByteString, name: ByteString): JobQueue {
+  const key = `${prefix}:queue:${name}`;
+  const timeOf = async (id: ByteString, field: string, keys: KeyReader) => {
+    const [text = ''] = await keys.fields(`${prefix}:job:${id}`, [field]);
+    return Date.parse(text) || undefined;
+  };
+  return {
+    library: 'RQ',
+    name: key,
+    stores: [
+      { key, type: 'list', name: 'queue', state: 'waiting' },
+      { key: key + INTERMEDIATE, type: 'list', name: 'intermediate', state: 'running' },
+      ...REGISTRIES.map((registry): JobStore => {
+        return { ...registry, key: `${prefix}:${registry.name}:${name}`, type: 'zset' };
+      }),
+    ],
+    bookkeeping: [],
+    jobKeyPrefix: `${prefix}:job:`,
+    idOf,
+    // `rq suspend` stops the workers of all queues.
+    isPaused: async (keys) => (await keys.string(`${prefix}:suspended`)) !== undefined,
+    readyAtMs: (id, keys) => timeOf(id, 'enqueued_at', keys),
+    // The registry is ordered by expiry, which is the order of the failures if their TTLs are equal.
+    async countFailedSince(sinceMs, keys) {
+      const countAmongLast = async (count: number) => {
+        const last = await keys.range(`${prefix}:failed:${name}`, 'zset', -count, -1);
+        const times = await Promise.all(last.map(({ value }) => timeOf(value, 'ended_at', keys)));
+        return times.filter((atMs = 0) => atMs > sinceMs).length;
+      };
+      return (await countAmongLast(1)) && (await countAmongLast(MAX_EXAMINED_FAILURES));
+    },
+  };
+}

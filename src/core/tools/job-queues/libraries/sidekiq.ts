@@ -1,0 +1,62 @@
+/**
+ * Sidekiq. A queue is the list `queue:NAME` of JSON payloads, after an optional namespace. The sorted
+ * sets `schedule`, `retry` and `dead` hold jobs of all queues, so each counts as a queue of its own.
+ */
+
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Candidate, JobQueue, JobStore } from '../declaration.js';
+import { bytesIn, endsOf, numberIn, parsePayload } from '../elements.js';
+import type { KeyReader } from '../key-reader.js';
+
+const SHARED_SETS: readonly Omit<JobStore, 'key' | 'type'>[] = [
+  { name: 'schedule', state: 'delayed', time: { of: 'due', scorePerMs: 0.001 } },
+  { name: 'retry', state: 'delayed', time: { of: 'due', scorePerMs: 0.001 } },
+  { name: 'dead', state: 'failed', time: { of: 'end', scorePerMs: 0.001 } },
+];
+/** Sidekiq 8 writes milliseconds, and earlier versions seconds. As milliseconds, this is in 1973. */
+const MAX_SECONDS = 1e11;
+
+export async function recogniseSidekiq(
+  found: Candidate,
+  keys: KeyReader,
+): Promise<JobQueue | undefined> {
+  const { key, type } = found;
+  const shared = SHARED_SETS.find(({ name }) => key === name || key.endsWith(`:${name}`));
+  if (type === 'zset' ? shared === undefined : !key.includes('queue:')) return undefined;
+  const jobs = (await endsOf(found, keys)).map(jobOf).filter((job) => job !== undefined);
+  const common = { library: 'Sidekiq', name: key, bookkeeping: [], idOf } as const;
+  if (type === 'zset')
+    return jobs.length > 0 ? { ...common, stores: [{ ...shared!, key, type }] } : undefined;
+  const queue = jobs.find((job) => key.endsWith(`queue:${job.queue}`))?.queue;
+  if (queue === undefined) return undefined;
+  const namespace = key.slice(0, -`queue:${queue}`.length);
+  return {
+    ...common,
+    stores: [{ key, type: 'list', name: 'queue', state: 'waiting' }],
+    readyAtMs(element) {
+      const time = numberIn(parsePayload(element).enqueued_at);
+      return time && (time < MAX_SECONDS ? 1_000 * time : time);
+    },
+    countRunning: (reader) => countRunning(namespace, queue, reader),
+  };
+}
+
+/** Resque has the same keys, but its payloads have no `jid`. */
+function jobOf(element: ByteString): { id: ByteString; queue: ByteString } | undefined {
+  const payload = parsePayload(element);
+  const [id, queue] = [bytesIn(payload.jid), bytesIn(payload.queue)];
+  const isJob = 'class' in payload && Array.isArray(payload.args);
+  return isJob && id !== undefined && queue !== undefined ? { id, queue } : undefined;
+}
+
+function idOf(element: ByteString): ByteString | undefined {
+  return jobOf(element)?.id;
+}
+
+/** Each process lists its running jobs with its heartbeat, in a hash whose name depends on the version. */
+async function countRunning(namespace: ByteString, queue: ByteString, keys: KeyReader) {
+  const processes = await keys.members(`${namespace}processes`);
+  const hashes = processes.flatMap((id) => [`${id}:work`, `${id}:workers`]);
+  const work = await Promise.all(hashes.map((key) => keys.values(namespace + key)));
+  return work.flat().filter((entry) => bytesIn(parsePayload(entry).queue) === queue).length;
+}

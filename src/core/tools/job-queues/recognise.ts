@@ -1,0 +1,74 @@
+/** Finds the queues of the known job libraries among lists, sorted sets and streams. */
+
+import type { ByteString } from '../../base/codec/byte-string.js';
+import type { Candidate, JobQueue, Recogniser } from './declaration.js';
+import { remembering, type KeyReader } from './key-reader.js';
+import { recogniseBull } from './libraries/bull.js';
+import { recogniseCelery } from './libraries/celery.js';
+import { recogniseLaravel } from './libraries/laravel.js';
+import { recogniseRq } from './libraries/rq.js';
+import { recogniseSidekiq } from './libraries/sidekiq.js';
+
+/** Celery is last, because its lists can have any name, so it has to sample each one. */
+const RECOGNISERS: readonly Recogniser[] = [
+  recogniseBull,
+  recogniseSidekiq,
+  recogniseLaravel,
+  recogniseRq,
+  recogniseCelery,
+];
+/** The samples of this many keys are in memory at once. */
+const KEYS_PER_ROUND = 200;
+
+export interface Recognition<Key> {
+  readonly queues: readonly JobQueue[];
+  /** The keys that belong to no known library. */
+  readonly unrecognised: readonly Key[];
+}
+
+/** Takes keys of the database that `keys` reads. One key of a queue usually suffices to find all others. */
+export async function recogniseQueues<Key extends Candidate>(
+  candidates: readonly Key[],
+  keys: KeyReader,
+): Promise<Recognition<Key>> {
+  const queues = new Map<ByteString, JobQueue>();
+  const others: Key[] = [];
+  for (let from = 0; from < candidates.length; from += KEYS_PER_ROUND) {
+    const round = candidates.slice(from, from + KEYS_PER_ROUND);
+    const reader = remembering(keys);
+    const owners = await Promise.all(round.map((found) => ownerOf(found, reader)));
+    for (const [at, owner] of owners.entries()) {
+      if (owner === undefined) others.push(round[at]!);
+      else if (owner !== 'bookkeeping') addQueue(queues, owner);
+    }
+  }
+  const owned = new Set([...queues.values()].flatMap(keysOfQueue).map(idOfKey));
+  return {
+    queues: [...queues.values()],
+    unrecognised: others.filter((found) => !owned.has(idOfKey(found))),
+  };
+}
+
+/** Two keys of one queue can each prove different stores, so a queue keeps those that it had. */
+export function addQueue(queues: Map<ByteString, JobQueue>, queue: JobQueue): void {
+  const old = queues.get(queue.name);
+  const stores = old?.library === queue.library ? [...old.stores, ...queue.stores] : queue.stores;
+  const byKey = new Map(stores.map((store) => [store.key, store]));
+  queues.set(queue.name, { ...queue, stores: [...byKey.values()] });
+}
+
+export function keysOfQueue({ stores, bookkeeping }: JobQueue): Candidate[] {
+  return [...stores, ...bookkeeping];
+}
+
+async function ownerOf(found: Candidate, keys: KeyReader): ReturnType<Recogniser> {
+  for (const recognise of RECOGNISERS) {
+    const owner = await recognise(found, keys);
+    if (owner !== undefined) return owner;
+  }
+  return undefined;
+}
+
+function idOfKey({ key, type }: Candidate): string {
+  return `${type} ${key}`;
+}
