@@ -7,7 +7,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TempCluster } from '../support/temp-cluster.js';
-import { during } from '../support/until.js';
+import { during, untilListening } from '../support/until.js';
 import { endpointsOf } from '../support/endpoints.js';
 import { openHandle, type Client } from '../support/handle.js';
 
@@ -73,6 +73,8 @@ describe('the chained cut', () => {
     await cluster.ok('put', 'while-away', '7');
     const recovered = await cluster.run(['recover', String(cutOff), '--timeout', '3s']);
     expect(recovered.status).not.toBe(0);
+    // On a busy machine, the command gives up before the node listens.
+    await untilListening(cluster.path('run', `node${cutOff}.sock`));
     const status = await clientOf(cutOff).status(cutOff);
     for (const link of Object.values(status.links)) expect(link).toMatchObject({ state: 'down' });
     await cluster.ok('heal');

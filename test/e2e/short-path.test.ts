@@ -23,7 +23,7 @@ interface Seen {
 }
 
 /** The short path does not support `--timeout`, so this flag forces oclif. */
-const BY_OCLIF = ['--timeout', '5s'];
+const BY_OCLIF = ['--timeout', '60s'];
 
 async function seen(args: readonly string[], directory = '.'): Promise<Seen> {
   const { status, stdout, stderr } = await cluster.runAsTyped(args, {
