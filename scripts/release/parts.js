@@ -23,7 +23,7 @@ const SWEEPS = {
   simulator: { pattern: /^(tools\/simulator\/|long\/bugbank)/, programs: [] },
   backups: {
     pattern: /^(long\/.*(archive|s3|undo|drill|import|transfer)|tools\/archive|e2e\/backup)/,
-    programs: ['redis-server', 'weed', 'age', 'ip', 'nft', 'openssl'],
+    programs: ['redis-server', 'weed', 'aws', 'rclone', 'age', 'ip', 'nft', 'openssl'],
   },
   libraries: {
     pattern: /^(redis-clients\/|long\/redis-(events|tls))/,

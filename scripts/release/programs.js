@@ -15,6 +15,7 @@ const UNPRIVILEGED_CACHE = process.getuid?.() === 0 ? '/var/cache/omnikv-program
  */
 const PROGRAMS = {
   age: { debian: 'age' },
+  aws: { conda: 'awscli=2.36' },
   cc: { debian: 'build-essential' },
   chromium: { debian: 'chromium' },
   etcd: { conda: 'etcd=3.4' },
@@ -41,6 +42,7 @@ const PROGRAMS = {
   },
   promtool: { debian: 'prometheus' },
   'python3-redis': { debian: 'python3-redis', check: '/usr/bin/python3 -c "import redis"' },
+  rclone: { conda: 'rclone=1.73' },
   'redis-server': { debian: 'redis-server' },
   'redis-server-7.0': {
     debian: 'redis-server',

@@ -122,6 +122,23 @@ export const EXAMPLES: Readonly<Record<FindingId, ClusterStatus>> = {
   archiveBehind: allSay(archive({ ageMs: 90_000, reportAgeMs: 90_000 })),
   archiveFailing: allSay(archive({ error: 'the bucket is full' })),
   archiveUnknown: allSay({ ...archive({}), ...NO_QUORUM }, ALONE),
+  archiveOutdated: allSay(
+    archive({
+      archives: [
+        {
+          id: '0a1b',
+          ageMs: 1_000,
+          reportAgeMs: 1_000,
+          windowStartMs: 0,
+          gapCount: 0,
+          error: null,
+          isArchiverOlder: false,
+          location: { path: 's3://acme-backups/shop/5c0f', host: 'vault', isEncrypted: true },
+          outdatedPlaces: ['s3://acme-backups/shop'],
+        },
+      ],
+    }),
+  ),
   archiverAssertionFailed: allSay(archive({ assertionFailureCount: 1 })),
   gatewayNotReady: allSay({ redis: { id: 'g' } }),
   gatewayRejectsClients: withGateway({ clientCount: 100, rejectedConnectionCount: 1 }),

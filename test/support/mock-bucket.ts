@@ -23,6 +23,8 @@ export interface Behaviour {
   /** The objects that are listed as GLACIER, and those of them that can be read. */
   isCold?: (key: string) => boolean;
   isThawed?: (key: string) => boolean;
+  /** The class of the cold objects, if it is not GLACIER. */
+  coldClass?: string;
   pageLength?: number;
   /** ListObjectsV2 cuts its first page without a token. */
   pagesOnlyOldListing?: boolean;
@@ -182,7 +184,7 @@ export class MockBucket {
     const isCut = page.length < keys.length;
     const hasToken = isCut && isNew && !is.pagesOnlyOldListing;
     const rows = page.map((key) => {
-      const storageClass = `<StorageClass>${isCold?.(key) ? 'GLACIER' : 'STANDARD'}</StorageClass>`;
+      const storageClass = `<StorageClass>${isCold?.(key) ? (is.coldClass ?? 'GLACIER') : 'STANDARD'}</StorageClass>`;
       return `<Contents><Key>${key}</Key><Size>${this.objects.get(key)!.length}</Size>${storageClass}</Contents>`;
     });
     const next = hasToken ? `<NextContinuationToken>${page.at(-1)}</NextContinuationToken>` : '';

@@ -97,9 +97,11 @@ async function readArchive(
   // The latest state is read first, so that only one state is in memory at a time.
   const flag = keepsUsers ? '--keep-users' : '--keep-clients';
   const latest =
-    (keepsUsers || keepsClients) && !isLatest ? await latestUsers(catalog, flag) : undefined;
+    (keepsUsers || keepsClients) && !isLatest
+      ? await latestUsers(catalog, moment, flag)
+      : undefined;
   const later =
-    keepsAuthority && !isLatest ? (latest ?? (await latestAuthority(catalog))) : undefined;
+    keepsAuthority && !isLatest ? (latest ?? (await latestAuthority(catalog, moment))) : undefined;
   const source = await archiveSource(catalog, moment);
   const warnings = [...source.warnings, ...((latest ?? later)?.warnings ?? [])];
   const archived = { ...source, warnings };
@@ -109,9 +111,9 @@ async function readArchive(
 }
 
 /** An earlier moment may be selected because the end is damaged, which must not prevent the restore. */
-async function latestAuthority(catalog: Catalog) {
+async function latestAuthority(catalog: Catalog, selected: Moment) {
   try {
-    return { authority: (await latestUsers(catalog)).authority, warnings: [] };
+    return { authority: (await latestUsers(catalog, selected)).authority, warnings: [] };
   } catch (error) {
     if (errorIdOf(error) !== 'OMNIKV_CORRUPT_DATA') throw error;
     const doubt =

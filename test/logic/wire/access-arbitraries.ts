@@ -155,6 +155,11 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
       error: maybe(name),
     }),
   }),
+  fc.record({
+    kind: kind('outdatedPlaces'),
+    id: fc.constant('0a1b'),
+    places: fc.array(name, { maxLength: 3 }),
+  }),
   fc.record({ kind: kind('dropArchive'), id: maybe(fc.constant('0a1b')) }),
   fc.record({
     kind: kind('gatewayReport'),

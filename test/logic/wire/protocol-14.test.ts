@@ -9,11 +9,23 @@ import {
 } from '../../../src/core/logic/wire/login-claim-codec.js';
 import { readRoot } from '../../style/sources.js';
 import { bodyOf, valueOf } from './frames.js';
+import { request } from './protocol-samples.js';
+
+function recorded(name: string): string {
+  return new RegExp(`^${name} (.*)$`, 'm').exec(readRoot('test/fixtures/protocol-14.txt'))![1]!;
+}
 
 it('a login claim has the recorded bytes', () => {
-  const [, hex = ''] = readRoot('test/fixtures/protocol-14.txt').trim().split(' ');
+  const hex = recorded('loginClaim');
   expect(Buffer.from(encodeLoginClaim('zoë')).toString('hex')).toBe(hex);
   expect(valueOf(decodeLoginClaim(bodyOf(Uint8Array.from(Buffer.from(hex, 'hex')))))).toBe('zoë');
+});
+
+it('a report of outdated archives has the recorded bytes', () => {
+  const places = ['s3://backups/shop'];
+  const { value, bytes, decode } = request({ kind: 'outdatedPlaces', id: '0a1b', places });
+  expect(Buffer.from(bytes).toString('hex')).toBe(recorded('outdatedPlaces'));
+  expect(decode(bytes)).toEqual(value);
 });
 
 it('a long login is cut off between two characters', () => {

@@ -250,6 +250,7 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
       },
     ],
   ],
+  outdatedPlaces: ['admin', 'data', () => [{ kind: 'outdatedPlaces', id: 'a', places: ['/a'] }]],
   dropArchive: ['admin', 'data', () => [{ kind: 'dropArchive', id: 'a' }]],
   gatewayReport: [
     'reader',

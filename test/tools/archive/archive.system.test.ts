@@ -172,7 +172,9 @@ describe('an archive of three writers', () => {
     const { logs } = (await openCatalog(directory)).contents;
     rmSync(join(directory, logs.find(({ firstIdx, endIdx }) => endIdx > firstIdx)!.name));
     await expect(restored(directory)).rejects.toMatchObject({ code: 'OMNIKV_CORRUPT_DATA' });
-    await expect(latestUsers(await openCatalog(directory))).rejects.toMatchObject({
+    await expect(
+      latestUsers(await openCatalog(directory), { kind: 'latest' }),
+    ).rejects.toMatchObject({
       message: expect.stringMatching(/^--keep-users needs the latest state: .* are missing/),
       suggestions: expect.arrayContaining([expect.stringContaining('Omit --keep-users')]),
     });
@@ -246,7 +248,7 @@ describe('the archiver', () => {
       }
       change({ kind: 'access', change: { kind: 'revoke', name: 'old' } });
     });
-    const latest = await latestUsers(await openCatalog(cluster.directory));
+    const latest = await latestUsers(await openCatalog(cluster.directory), { kind: 'latest' });
     expect(latest).toMatchObject({ users: [{ name: 'new' }], warnings: [] });
   });
 
@@ -261,7 +263,7 @@ describe('the archiver', () => {
     const catalog = await openCatalog(cluster.directory);
     const warnings = [expect.stringContaining('no snapshot follows the gap')];
     expect(await restored(cluster.directory)).toMatchObject({ state: cluster.state, warnings });
-    expect(await latestUsers(catalog)).toMatchObject({ warnings });
+    expect(await latestUsers(catalog, { kind: 'latest' })).toMatchObject({ warnings });
     expect(await checkArchive(catalog, true)).toEqual(warnings);
   });
 });

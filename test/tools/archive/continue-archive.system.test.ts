@@ -9,7 +9,7 @@ import { type ArchiveEvent, PACE } from '../../../src/core/tools/archive/write/c
 import { MockBucket } from '../../support/mock-bucket.js';
 import { useS3Endpoint } from '../../support/s3-server.js';
 import { TempCluster } from '../../support/temp-cluster.js';
-import { until } from '../../support/until.js';
+import { until, wallClockMs } from '../../support/until.js';
 
 /** No other test uses this loopback address, so none can take the port during the restore. */
 const HOST = '127.0.0.137';
@@ -74,4 +74,28 @@ it('begins no second archive if it starts during an outage of the bucket', async
   await untilEvent(events, 'current');
   const outside = [...bucket.objects.keys()].filter((key) => !key.startsWith(`${place}/`));
   expect(outside).toEqual([pointer]);
+});
+
+it("names an earlier cluster's archive once it is older than --keep, until it is removed", async () => {
+  const { bucket } = await expiredBucket();
+  const snapshotAt = (timeMs: number) => `000001-0a1b2c3d-0000000000000007-${timeMs}.snapshot`;
+  const recent = 'b'.repeat(32);
+  const old = `shop/${snapshotAt(1_000)}`;
+  for (const key of [
+    old,
+    `shop/${recent}.successor`,
+    `shop/${recent}/${snapshotAt(wallClockMs())}`,
+  ])
+    bucket.objects.set(key, Buffer.from('bytes'));
+  startArchiver({ ...PACE, listMs: 100, reportMs: 100 });
+  const notes = async () => {
+    const findings = (await cluster.json('status')).findings as { id: string }[];
+    return findings.filter(({ id }) => id === 'archiveOutdated');
+  };
+  await until(async () => (await notes()).length > 0, 'the note');
+  expect(await notes()).toMatchObject([
+    { severity: 'note', sentence: expect.stringContaining(`${LOCATION} is older than --keep`) },
+  ]);
+  bucket.objects.delete(old);
+  await until(async () => (await notes()).length === 0, 'the note to end');
 });

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
 import { applyBucketFlags } from '../../../src/cli/base/bucket-flags.js';
 import type { FollowOptions } from '../../../src/core/tools/archive/follow-cluster.js';
-import { checkArchive, openCatalog } from '../../../src/core/tools/archive/index.js';
+import { archiveSource, checkArchive, openCatalog } from '../../../src/core/tools/archive/index.js';
 import { PACE } from '../../../src/core/tools/archive/write/context.js';
 import {
   checkNewFile,
@@ -81,6 +81,21 @@ async function saysOnceThatVersionsStay(bucket: MockBucket): Promise<void> {
   await works();
   await follow(() => writeUntil(() => bucket.count('DELETE') > 3, 'some deletions'));
   expect(problems()).toEqual([expect.stringMatching(/as versions.*lifecycle rule/)]);
+}
+
+async function restoresAfterOneThaw({ behaviour }: MockBucket): Promise<void> {
+  await follow(() => world.put('order', 'paid'));
+  await follow(() => world.put('order', 'sent'));
+  const { clusterId } = await openCatalog(ARCHIVE);
+  behaviour.isCold = () => true;
+  // A restore on a survivor names its cluster, which no cold object can confirm.
+  const catalog = await openCatalog(ARCHIVE, undefined, clusterId);
+  const failing = archiveSource(catalog, { kind: 'latest' });
+  const error = (await failing.catch((thrown: unknown) => thrown)) as StoreError;
+  expect(error.message).toContain('is in cold storage');
+  expect((await checkArchive(await openCatalog(ARCHIVE), true)).join()).toContain('cold storage');
+  behaviour.isThawed = (key) => error.suggestions.includes(`thaw s3://acme/${key}`);
+  expect((await restored(ARCHIVE)).state).toEqual(world.state);
 }
 
 function issue(keyId: string): void {
@@ -167,16 +182,20 @@ const BEHAVIOURS: Record<string, [Behaviour, (bucket: MockBucket) => Promise<voi
   ],
   'moves objects to cold storage: a restore works after thawing just those that it names': [
     {},
-    async ({ behaviour }) => {
+    restoresAfterOneThaw,
+  ],
+  'lists cold objects as INTELLIGENT_TIERING: one thaw is enough as well': [
+    { coldClass: 'INTELLIGENT_TIERING' },
+    restoresAfterOneThaw,
+  ],
+  'hides that every object is cold: an archiver does not adopt an unknown archive (Y29)': [
+    { coldClass: 'INTELLIGENT_TIERING' },
+    async ({ behaviour, objects }) => {
       await follow(() => world.put('order', 'paid'));
-      behaviour.isCold = () => true;
-      const error = (await restored(ARCHIVE).catch((thrown: unknown) => thrown)) as StoreError;
-      expect(error.message).toContain('is in cold storage');
-      expect((await checkArchive(await openCatalog(ARCHIVE), true)).join()).toContain(
-        'cold storage',
-      );
-      behaviour.isThawed = (key) => error.suggestions.includes(`thaw s3://acme/${key}`);
-      expect((await restored(ARCHIVE)).state).toEqual(world.state);
+      const names = [...objects.keys()];
+      behaviour.isCold = (key) => !key.endsWith('.lease');
+      await expect(follow()).rejects.toThrow('may be the archive of another cluster');
+      expect([...objects.keys()]).toEqual(names);
     },
   ],
   'lists readable objects as GLACIER: the archiver goes on as usual': [

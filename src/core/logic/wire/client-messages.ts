@@ -92,6 +92,8 @@ export type ClientRequestBody =
       readonly name: ArchiveName;
       readonly report: ArchiveReport;
     }
+  /** Names the archives of earlier clusters, beside the archive `id`, that end before `--keep` begins. */
+  | { readonly kind: 'outdatedPlaces'; readonly id: string; readonly places: readonly string[] }
   /** Makes the node forget the reports of one archive, or of all if there is no id. */
   | { readonly kind: 'dropArchive'; readonly id: string | undefined }
   /** Tells the node about a Redis gateway, for its status and metrics. */

@@ -343,6 +343,8 @@ export interface ReportedArchive {
   readonly isArchiverOlder: boolean;
   /** Absent for a credential with a prefix. */
   readonly location?: ArchiveLocation | undefined;
+  /** The archives of earlier clusters that end before `--keep` begins. Absent like `location`, or if there are none. */
+  readonly outdatedPlaces?: readonly string[] | undefined;
 }
 
 /** The state of the worst archive, with the gaps of all (Y38). What the node was never told is null. */

@@ -33,6 +33,7 @@ import {
   MAX_REPORTED_HISTORIES,
   MAX_KEY_BYTES,
   MAX_KEYS_PER_READ,
+  MAX_PREDECESSORS,
   MAX_SCAN_LIMIT,
 } from '../../base/limits.js';
 import type { FlexibleQuorum } from '../../base/membership.js';
@@ -59,6 +60,7 @@ import {
   LARGE_DATA_VERSION,
   MEMBERS_VERSION,
   NETWORK_VERSION,
+  LOGIN_CLAIM_VERSION,
   OPERATOR_VERSION,
   PROTOCOL_VERSIONS,
   RECOVERY_VERSION,
@@ -229,6 +231,7 @@ const archiveName = record<ArchiveName>({
   location: archiveLocation,
   histories: list(archiveId, MAX_REPORTED_HISTORIES),
 });
+const archivePlaces = list(text(MAX_ARCHIVE_LOCATION_BYTES, 'place'), MAX_PREDECESSORS);
 const prefix = bound('prefix');
 const rowRange = record<RowRange>({ fromRow: uint, limit, prefix });
 const keys = list(keyField, MAX_KEYS_PER_READ);
@@ -572,6 +575,26 @@ export const REQUESTS = {
       kind: 'namedArchiveReport',
       name: archiveName.read(reader),
       report: archiveReport.read(reader),
+    }),
+  },
+  outdatedPlaces: {
+    code: 90,
+    sinceVersion: LOGIN_CLAIM_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'admin',
+    audit: 'hourly',
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => {
+      archiveId.write(writer, body.id);
+      archivePlaces.write(writer, body.places);
+    },
+    read: (reader) => ({
+      kind: 'outdatedPlaces',
+      id: archiveId.read(reader),
+      places: archivePlaces.read(reader),
     }),
   },
   dropArchive: {

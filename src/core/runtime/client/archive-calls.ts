@@ -52,12 +52,17 @@ export async function* readLogPages(
   }
 }
 
+interface ReportExtras {
+  readonly hasFailedAssertion?: boolean;
+  readonly outdatedPlaces?: readonly string[] | undefined;
+}
+
 /** Never rejects: a node that is down only keeps more of its log, and shows an older report. */
 export async function reportArchive(
   client: Pick<Client, 'send'>,
   health: ArchiveReport,
   name: ArchiveName,
-  hasFailedAssertion = false,
+  { hasFailedAssertion = false, outdatedPlaces }: ReportExtras = {},
 ): Promise<void> {
   const report = {
     ...health,
@@ -87,8 +92,13 @@ export async function reportArchive(
   const count = async (node: number): Promise<void> => {
     if (hasFailedAssertion) await client.send({ kind: 'archiveAssertion' }, { deadlineMs, node });
   };
+  const tellOutdated = async (node: number): Promise<void> => {
+    if (outdatedPlaces === undefined) return;
+    const request = { kind: 'outdatedPlaces', id: name.id, places: outdatedPlaces } as const;
+    await client.send(request, { deadlineMs, node });
+  };
   const pids = (known?.members ?? []).map(({ pid }) => pid);
-  await Promise.allSettled(pids.flatMap((pid) => [tell(pid), count(pid)]));
+  await Promise.allSettled(pids.flatMap((pid) => [tell(pid), count(pid), tellOutdated(pid)]));
 }
 
 function wholeMs(ms: number | undefined): number | undefined {

@@ -77,7 +77,9 @@ export interface ClientServiceOptions {
   readonly describeEvents: () => string;
   readonly newDownload: () => SnapshotDownload;
   readonly reloadFaults: () => void;
-  readonly backups?: Pick<BackupWatch, 'receive' | 'recordAssertion'> | undefined;
+  readonly backups?:
+    | Pick<BackupWatch, 'receive' | 'recordAssertion' | 'recordOutdated'>
+    | undefined;
   readonly gateways?: ReportedGateways | undefined;
   readonly traffic?: TrafficReports | undefined;
   readonly requestDigest: (atIdx: number) => void;
@@ -114,6 +116,7 @@ type ReportKind =
   | 'backupStored'
   | 'archiveReport'
   | 'namedArchiveReport'
+  | 'outdatedPlaces'
   | 'dropArchive'
   | 'archiveAssertion'
   | 'gatewayReport'
@@ -308,6 +311,7 @@ export class ClientService {
     else if (body.kind === 'gatewayAssertions')
       gateways?.recordAssertions(holderOf(connection.caller), body.notice);
     else if (body.kind === 'archiveAssertion') backups?.recordAssertion();
+    else if (body.kind === 'outdatedPlaces') backups?.recordOutdated(body);
     else void backups?.receive(body, connection, holderOf(connection.caller));
   }
 

@@ -640,7 +640,11 @@ export class ServerNode {
   #describeArchive(seesAll: boolean): NodeStatus['archive'] {
     const { archive } = this.#backups;
     if (seesAll || archive === null) return archive;
-    const archives = archive.archives?.map((each) => ({ ...each, location: undefined }));
+    const archives = archive.archives?.map((each) => ({
+      ...each,
+      location: undefined,
+      outdatedPlaces: undefined,
+    }));
     return { ...archive, location: undefined, archives };
   }
 

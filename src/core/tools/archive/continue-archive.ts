@@ -9,6 +9,7 @@ import type { ClusterLocation } from '../../management/cluster/directory/find-cl
 import { failureOf } from '../object-store/store.js';
 import { followCluster } from './follow-cluster.js';
 import type { Pointer } from './model/names.js';
+import { OutdatedPlaces } from './outdated-places.js';
 import { hasArchive, placeBelow, storePointer } from './successor-places.js';
 import { ForeignArchiveError } from './write/archiver.js';
 import { PACE } from './write/context.js';
@@ -47,9 +48,14 @@ export async function continueArchive(cluster: ClusterLocation, options: Options
   if (signal.aborted) return;
   onEvent({ kind: 'continued', location: place });
   const ended = new AbortController();
-  const keeping = keepPointer(own, { ...options, signal: ended.signal });
-  await followCluster(cluster, { ...options, location: place }).finally(() => ended.abort());
-  await keeping;
+  const outdated = new OutdatedPlaces(location, own.clusterId);
+  const beside = { ...options, signal: ended.signal };
+  const loops = [keepPointer(own, beside), watchOutdated(outdated, beside)];
+  const outdatedPlaces = (): readonly string[] => outdated.locations;
+  await followCluster(cluster, { ...options, location: place, outdatedPlaces }).finally(() =>
+    ended.abort(),
+  );
+  await Promise.all(loops);
 }
 
 /** Resolves to undefined if the signal aborts. */
@@ -82,6 +88,19 @@ async function keepPointer(pointer: Pointer, options: Options): Promise<void> {
       if (!signal.aborted) onEvent({ kind: 'problem', message });
     });
   }
+}
+
+/** In an append-only archive, a lifecycle rule ends the predecessors' objects too. */
+async function watchOutdated(outdated: OutdatedPlaces, options: Options): Promise<void> {
+  const { signal, keepMs, isAppendOnly = false, pace = PACE } = options;
+  if (isAppendOnly) return;
+  do {
+    // The archiver reports a store that fails, and a policy may allow the listing of its place alone.
+    await outdated.refresh(Date.now() - keepMs, { signal }).catch((error: unknown) => {
+      if (failureOf(error) === undefined && !signal.aborted)
+        options.onEvent({ kind: 'problem', message: reasonOf(error) });
+    });
+  } while (await sleep(pace.listMs, true, { signal }).catch(() => false));
 }
 
 async function readPredecessors(

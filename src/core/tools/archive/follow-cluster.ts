@@ -25,6 +25,7 @@ export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
   readonly signal: AbortSignal;
   readonly pace?: typeof PACE;
   readonly onClusterError?: RealClusterOptions['onError'];
+  readonly outdatedPlaces?: RealClusterOptions['outdatedPlaces'];
   readonly clocks?: Pick<Host, 'wallMs' | 'uptimeMs'>;
 }
 
@@ -48,8 +49,9 @@ export async function followCluster(
         id: archiveIdOf(path),
         location: { path, host: hostname(), isEncrypted: options.key !== undefined },
       };
-      const { timeoutMs: snapshotTimeoutMs, onClusterError: onError } = options;
-      return (cluster = new RealCluster(location, { archive, snapshotTimeoutMs, signal, onError }));
+      const { timeoutMs: snapshotTimeoutMs, onClusterError: onError, outdatedPlaces } = options;
+      const settings = { archive, snapshotTimeoutMs, signal, onError, outdatedPlaces };
+      return (cluster = new RealCluster(location, settings));
     }, options);
   } finally {
     cluster?.close();

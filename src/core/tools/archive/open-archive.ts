@@ -11,11 +11,10 @@ import type { OpenBackup } from '../backup/open-backup.js';
 import { memorySource, type StateSource } from '../backup/state-source.js';
 import { adviceForDirectory, TemporaryFile } from '../files/index.js';
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
-import { failureOf, StoreError } from '../object-store/store.js';
+import { explainCold } from './explain-cold.js';
 import { formatTime, isAfter, lossesOf, type Contents } from './model/contents.js';
 import { isArchiveName, numberOf } from './model/names.js';
 import { damaged, inHistory, type Moment } from './model/plan-restore.js';
-import { adviseThaw } from './model/plan-thaw.js';
 import { Catalog } from './read/catalog.js';
 import { replayMoment } from './read/replay.js';
 import { findChanges, type Change, type Search } from './read/search.js';
@@ -78,12 +77,7 @@ export async function archiveSource(catalog: Catalog, moment: Moment): Promise<A
   const gapTime = timeOfOpenGap(inHistory(catalog.contents, moment.history));
   const { stateMachine, loggedBytes, timeMs, history, isTimeConfirmed } = await runTask(
     replayMoment(catalog, moment),
-  ).catch((error: unknown) => {
-    if (failureOf(error) !== 'cold') throw error;
-    const advice = 'aws s3api restore-object thaws an object, which can take hours.';
-    const suggestions = [...adviseThaw(catalog.contents, moment), advice];
-    throw new StoreError('cold', reasonOf(error), { suggestions });
-  });
+  ).catch((error: unknown) => explainCold(error, catalog, [moment]));
   const { warnings } = catalog;
   if (moment.kind === 'latest' && gapTime !== undefined) warnings.push(describeOpenGap(gapTime));
   const source = memorySource(stateMachine, { clusterId: catalog.clusterId!, loggedBytes });
@@ -120,14 +114,19 @@ export interface LatestUsers {
   readonly warnings: readonly string[];
 }
 
-/** The users and credentials of the archive's latest state, so that going back revives none (D40). */
+/**
+ * The users and credentials of the archive's latest state, so that going back revives none (D40).
+ * `selected` is the moment that the caller reads next, so that one thaw is enough for both.
+ */
 export async function latestUsers(
   catalog: Catalog,
+  selected: Moment,
   flag: '--keep-users' | '--keep-clients' = '--keep-users',
 ): Promise<LatestUsers> {
   const { stateMachine } = await runTask(replayMoment(catalog, { kind: 'latest' })).catch(
     (error: unknown) => {
-      if (errorIdOf(error) !== 'OMNIKV_CORRUPT_DATA') throw error;
+      if (errorIdOf(error) !== 'OMNIKV_CORRUPT_DATA')
+        return explainCold(error, catalog, [{ kind: 'latest' }, selected]);
       // The usual advice is to select an earlier state, which the user has already done.
       throw damaged(`${flag} needs the latest state: ${reasonOf(error)}`, [
         flag === '--keep-users'

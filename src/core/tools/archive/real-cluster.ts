@@ -35,6 +35,8 @@ export interface RealClusterOptions {
   readonly signal: AbortSignal;
   /** Called after a failed request. Rejects with the error that the archiver is to see. */
   readonly onError?: ((error: unknown) => Promise<never>) | undefined;
+  /** For a restored cluster, the archives of earlier clusters that end before `--keep` begins. */
+  readonly outdatedPlaces?: (() => readonly string[]) | undefined;
 }
 
 function rethrow(error: unknown): never {
@@ -48,6 +50,7 @@ export class RealCluster implements ArchivedCluster {
   readonly #snapshotTimeoutMs: number;
   readonly #signal: AbortSignal;
   readonly #onError: (error: unknown) => Promise<never>;
+  readonly #outdatedPlaces: RealClusterOptions['outdatedPlaces'];
   #client: Promise<Client> | undefined;
   /** Reports go to every node, whose connections say nothing about the log. */
   #reporter: Promise<Client> | undefined;
@@ -56,7 +59,7 @@ export class RealCluster implements ArchivedCluster {
 
   constructor(
     location: ClusterLocation,
-    { archive, snapshotTimeoutMs, signal, onError = rethrow }: RealClusterOptions,
+    { archive, snapshotTimeoutMs, signal, onError = rethrow, outdatedPlaces }: RealClusterOptions,
   ) {
     this.#archive = archive;
     this.clusterId = location.clusterId;
@@ -64,6 +67,7 @@ export class RealCluster implements ArchivedCluster {
     this.#snapshotTimeoutMs = snapshotTimeoutMs;
     this.#signal = signal;
     this.#onError = onError;
+    this.#outdatedPlaces = outdatedPlaces;
     // Only the leader serves the log, and no node relays the request.
     addressBookOf(location).allowForwarders('anyNode');
   }
@@ -121,10 +125,11 @@ export class RealCluster implements ArchivedCluster {
     histories: readonly string[] = [],
   ): Task {
     const name = { ...this.#archive, histories };
+    const extras = { hasFailedAssertion, outdatedPlaces: this.#outdatedPlaces?.() };
     this.#reporter ??= connectToCluster(this.#location, { signal: this.#signal });
     yield* awaited(
       this.#reporter.then(
-        (client) => reportArchive(client, report, name, hasFailedAssertion),
+        (client) => reportArchive(client, report, name, extras),
         () => undefined,
       ),
     );

@@ -80,12 +80,17 @@ export async function choosePlace(
     return undefined;
   const chosen = successors.find((place) => place.clusterId === clusterId);
   if (chosen !== undefined) return chosen.location;
+  if (clusterId !== undefined && catalog.clusterId === undefined && catalog.hasMetCold) {
+    // No object has told its cluster yet. Each later read checks that it is this one.
+    catalog.clusterId = clusterId;
+    return undefined;
+  }
   const own = catalog.clusterId === undefined ? [] : [{ clusterId: catalog.clusterId, location }];
   const places = await Promise.all([...own, ...successors].map(describePlace));
   const listed = places.toSorted((a, b) => b.endIdx - a.endIdx);
   const problem =
     clusterId === undefined
-      ? 'continues after a restore, so --cluster must select an archive'
+      ? 'has the archives of several clusters because of a restore, so --cluster must select one'
       : `has no archive of cluster ${clusterId}`;
   throw new OmnikvError('OMNIKV_USAGE', `${location} ${problem}`, {
     suggestions: listed.map(({ text }) => text),

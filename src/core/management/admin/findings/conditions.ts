@@ -10,6 +10,7 @@ import * as leadership from './readings/leadership.js';
 import * as links from './readings/links.js';
 import * as members from './readings/members.js';
 import * as reports from './readings/node-reports.js';
+import { outdatedArchives } from './readings/outdated-archives.js';
 import * as placement from './readings/placement.js';
 import type { Reading } from './readings/reading.js';
 import * as resources from './readings/resources.js';
@@ -99,6 +100,7 @@ export const CONDITIONS = {
   archiveBehind:         { severity: 'warning',  read: archives.problem('behind'),       alerts: ['OmnikvArchiveBehind'] },
   archiveFailing:        { severity: 'warning',  read: archives.problem('failing'),      alerts: ['OmnikvArchiveFailing'] },
   archiveUnknown:        { severity: 'warning',  read: archives.problem('unknown'),      alerts: ['OmnikvNoLeader'] },
+  archiveOutdated:       { severity: 'note',     read: outdatedArchives,                 alerts: { none: 'It only takes up space.' } },
   // Only a restart of the nodes resets this count, so a warning would outlast the archiver that failed.
   archiverAssertionFailed: { severity: 'note',   read: archives.assertionFailed,         alerts: ['OmnikvAssertionFailed'] },
 

@@ -64,6 +64,7 @@ export interface BackupWatchOptions {
 const SAVE_INTERVAL_MS = ARCHIVE_WARNING_MS / 2;
 /** An archiver that has been silent this long has gone, even if its connection seems open. */
 const SILENCE_MS = 15_000;
+const VALID_PATH = /^(?:s3:\/)?\/\P{Cc}*$/u;
 const NOTHING_RESTORABLE = 'it has no state to restore yet';
 const OLD_ARCHIVER =
   'its archiver runs an older omnikv, which still copies the log but cannot add snapshots; restart it with this version';
@@ -75,6 +76,8 @@ export class BackupWatch {
   #saving = Promise.resolve();
   /** The connection of each archive's last report. */
   readonly #reporters = new WeakMap<StoredArchive, Reporter>();
+  /** By the archive's id. The archiver repeats these with each report, so they are not saved. */
+  readonly #outdatedPlaces = new Map<string, readonly string[]>();
   #assertionFailureCount = 0;
 
   constructor(options: BackupWatchOptions) {
@@ -139,6 +142,13 @@ export class BackupWatch {
     const others = this.#withinBound(archives.filter((each) => !replaced.includes(each)));
     const isNews = replaced.length > 1 || known === undefined || newsOf(next) !== newsOf(known);
     return this.#updateArchives([...others, next], isNews);
+  }
+
+  recordOutdated({ id, places }: RequestOf<'outdatedPlaces'>): void {
+    const valid = places.filter((place) => VALID_PATH.test(place));
+    const isKnown = this.#reports.archives.some((each) => each.id === id);
+    if (isKnown && valid.length > 0) this.#outdatedPlaces.set(id, valid);
+    else this.#outdatedPlaces.delete(id);
   }
 
   /** The count stays when a restarted archiver reports that all is well again. */
@@ -225,6 +235,7 @@ export class BackupWatch {
       error: each.error ?? null,
       isArchiverOlder: (each.protocol ?? 0) < OPERATOR_VERSION,
       location: each.location,
+      outdatedPlaces: this.#outdatedPlaces.get(each.id),
     }));
   }
 
@@ -251,6 +262,8 @@ export class BackupWatch {
     // An archive that has named no index yet may need any entry (Y40).
     const [first, ...others] = archives.map(({ keepFromIdx = 0 }) => keepFromIdx);
     if (first !== undefined) this.#options.kept.keepFrom(first, ...others);
+    for (const id of this.#outdatedPlaces.keys())
+      if (!archives.some((each) => each.id === id)) this.#outdatedPlaces.delete(id);
     return this.#update({ archives }, isNews);
   }
 
@@ -285,7 +298,7 @@ async function replace(path: string, text: string): Promise<void> {
 
 /** A name appears in suggested commands, where it must not pose as a flag. */
 function isValid({ id, location }: ArchiveName): boolean {
-  return /^[\da-f]+$/.test(id) && /^(?:s3:\/)?\/\P{Cc}*$/u.test(location.path);
+  return /^[\da-f]+$/.test(id) && VALID_PATH.test(location.path);
 }
 
 /**

@@ -1,10 +1,10 @@
 /** Says which objects must come back from cold storage before a restore. */
 
-import { formatTime, lastTimeOf, objectsOf, type Contents } from './contents.js';
+import { formatTime, lastTimeOf, type Contents } from './contents.js';
 import type { ArchiveObject } from './names.js';
 import { inHistory, snapshotFor, type Moment } from './plan-restore.js';
 import { findReplaced, isBelow } from './plan-upkeep.js';
-import { countParts, runOf } from './runs.js';
+import { countParts, partsOf } from './runs.js';
 
 const MAX_NAMED_COUNT = 20;
 
@@ -21,16 +21,16 @@ export function describeCold(
 }
 
 /** Returns a line of advice for each object, or one for all of them if they are many. */
-export function adviseThaw(whole: Contents, moment: Moment): string[] {
-  const contents = inHistory(whole, moment.history);
-  const needed = new Set(neededFor(contents, moment));
-  const cold = objectsOf(contents).filter((object) => object.isCold === true && needed.has(object));
-  const names = cold.flatMap((each) => [each.name, runOf(each)?.lastName ?? each.name]).sort();
-  const { location } = contents;
-  if (countParts(cold) <= MAX_NAMED_COUNT)
-    return [...new Set(names)].map((name) => `thaw ${location}/${name}`);
-  const count = countParts(cold);
-  return [`thaw the ${count} objects in ${location} from ${names[0]} to ${names.at(-1)}`];
+export function adviseThaw(location: string, coldNames: readonly string[]): string[] {
+  const names = coldNames.toSorted();
+  if (names.length <= MAX_NAMED_COUNT) return names.map((name) => `thaw ${location}/${name}`);
+  return [`thaw the ${names.length} objects in ${location} from ${names[0]} to ${names.at(-1)}`];
+}
+
+/** The stored objects that a restore of the moment may read. */
+export function namesNeededFor(whole: Contents, moment: Moment): string[] {
+  const needed = neededFor(inHistory(whole, moment.history), moment);
+  return needed.flatMap((object) => partsOf(object).map(({ name }) => name));
 }
 
 /** Only their contents can place a time, so the objects on both sides of it are included. */

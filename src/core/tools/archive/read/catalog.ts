@@ -16,6 +16,8 @@ import { isDamage, withReader, type ObjectReader, type Origin } from './object-r
 
 /** A damaged header looks like a wrong key, so this many objects must reject the key. */
 const KEY_ATTEMPTS = 3;
+/** If this many of the newest objects are cold, the older ones are not tried one by one. */
+const COLD_ATTEMPTS = 10;
 
 export interface Loss {
   readonly problem: string;
@@ -35,6 +37,8 @@ export class Catalog implements Origin {
   mayFold = true;
   /** If set, a cold object counts as lost. Otherwise a read of one throws, so the user can thaw it. */
   givesUpCold = false;
+  /** Whether a read has met cold storage. The listing does not show every cold tier. */
+  hasMetCold = false;
   /** Called when objects turn out to be missing, damaged or cold. */
   onLoss: ((loss: Loss) => void) | undefined;
   readonly #objects = new Map<string, ArchiveObject>();
@@ -85,19 +89,19 @@ export class Catalog implements Origin {
     if (lossesOf(this.contents).length > 0) yield* this.refresh();
     yield* this.confirmCold();
     const keyErrors: unknown[] = [];
-    let hasMetCold = false;
+    let unlistedColdCount = 0;
     for (const object of [...this.contents.snapshots, ...this.contents.logs].reverse()) {
       if (this.clusterId !== undefined || keyErrors.length === KEY_ATTEMPTS) break;
-      if (hasMetCold && object.isCold === true) continue;
+      if (this.hasMetCold && object.isCold === true) continue;
       try {
         yield* this.read(object, function* (reader) {
           if (object.kind === 'log') yield* reader.logHead(object);
           else yield* reader.part(new SnapshotDecoder(object.idx));
         });
       } catch (error) {
-        if (failureOf(error) === 'cold') hasMetCold = true;
-        else if (errorIdOf(error) === 'OMNIKV_KEY_FILE') keyErrors.push(error);
-        else throw error;
+        if (errorIdOf(error) === 'OMNIKV_KEY_FILE') keyErrors.push(error);
+        else if (failureOf(error) !== 'cold') throw error;
+        else if (object.isCold !== true && (unlistedColdCount += 1) === COLD_ATTEMPTS) break;
       }
     }
     if (this.clusterId === undefined && keyErrors.length > 0) throw keyErrors[0];
@@ -158,6 +162,7 @@ export class Catalog implements Origin {
       yield* withReader(this, object.name, use);
       return true;
     } catch (error) {
+      if (failureOf(error) === 'cold') this.hasMetCold = true;
       if (isDamage(error)) this.#reject(object, reasonOf(error));
       else if (!this.givesUpCold || failureOf(error) !== 'cold') throw error;
       else if (object.isCold === true) this.#excludeCold();

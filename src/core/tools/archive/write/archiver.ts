@@ -206,7 +206,7 @@ export class Archiver {
     const owner = catalog.clusterId ?? pointers[0]?.clusterId;
     if (owner !== undefined)
       throw new ForeignArchiveError(location, { owner, pointers }, cluster.clusterId);
-    if (objectsOf(catalog.contents).some(({ isCold }) => isCold)) yield* this.#requireKnown();
+    if (catalog.hasMetCold) yield* this.#requireKnown();
   }
 
   /** Cold objects do not tell their cluster, and those of another one must not be pruned (Y29). */
