@@ -18,7 +18,6 @@ import {
   parseInvitation,
   readCredentials,
   readSavedAuthority,
-  RENEWAL_PROTOCOL,
   renewalRequestCodec,
 } from '../../src/core/io/certificates/index.js';
 import { realScheduler } from '../../src/core/io/platform/node/real-time.js';
@@ -26,10 +25,7 @@ import { dial } from '../../src/core/io/transport/dial.js';
 import type { FrameSocket } from '../../src/core/io/transport/frame-socket.js';
 import { callNode } from '../../src/core/io/transport/port/node-service.js';
 import { PROTOCOL_VERSIONS } from '../../src/core/logic/wire/index.js';
-import {
-  KEY_PROTOCOL,
-  keyRequestCodec,
-} from '../../src/core/runtime/server/authority/key-service.js';
+import { PORT_SERVICES } from '../../src/core/io/port-services/index.js';
 import { RotationDrill, trustOf } from '../support/rotation-drill.js';
 import type { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -161,8 +157,8 @@ it('gives a complete copy of the former node nothing, as a node or as a client',
     phase: { current: { id: string } };
   };
   const calls = [
-    [KEY_PROTOCOL, keyRequestCodec.encode(phase.current.id)],
-    [RENEWAL_PROTOCOL, renewalRequestCodec.encode({})],
+    [PORT_SERVICES.authorityKey.name, PORT_SERVICES.authorityKey.request.encode(phase.current.id)],
+    [PORT_SERVICES.renewal.name, renewalRequestCodec.encode({})],
   ] as const;
   for (const node of [db1, db2]) {
     for (const credentials of forged.map(credentialsOf)) {

@@ -6,7 +6,12 @@ import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_HANDSHAKE_BYTES,
   MAX_PEER_FRAME_BYTES,
+  MAX_PSK_FRAME_BYTES,
 } from '../../src/core/base/limits.js';
+import { protocolError } from '../../src/core/base/codec/decoded.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
+import type { MessageCodec } from '../../src/core/io/certificates/index.js';
+import { PORT_SERVICES } from '../../src/core/io/port-services/index.js';
 import type { Decoded } from '../../src/core/logic/wire/index.js';
 import {
   decodeClientRequest,
@@ -35,8 +40,11 @@ import { announcement } from '../logic/wire/access-arbitraries.js';
 import * as arbitrary from '../logic/wire/arbitraries.js';
 import { bodyOf } from '../logic/wire/frames.js';
 import { fieldsOf, type Field } from './field-spans.js';
+import { PORT_MESSAGES } from './port-services.js';
 
 const SAMPLES = 250;
+/** The port has many codecs, with few fields each. */
+const PORT_SAMPLES = 25;
 /** The rare long samples would take most of the time and add no coverage. */
 const MAX_SAMPLE_BYTES = 1_200;
 
@@ -61,12 +69,10 @@ interface Source<Value> extends Omit<Codec, 'encodeAgain'> {
   readonly encode: (value: Value) => Uint8Array;
 }
 
-function samplesOf<Value>(source: Source<Value>, seed: number): Sample[] {
+function samplesOf<Value>(source: Source<Value>, seed: number, numRuns = SAMPLES): Sample[] {
   const { values, encode, ...rest } = source;
   const codec: Codec = { ...rest, encodeAgain: encode };
-  const bodies = fc
-    .sample(values, { numRuns: SAMPLES, seed })
-    .map((value) => encode(value).slice());
+  const bodies = fc.sample(values, { numRuns, seed }).map((value) => encode(value).slice());
   return bodies
     .filter((body) => body.length <= MAX_SAMPLE_BYTES)
     .map((body) => ({ codec, body, fields: fieldsOf(body, codec.decode) }));
@@ -77,8 +83,36 @@ function inFrame<Value>(encode: (value: Value) => Uint8Array): (value: Value) =>
 }
 
 /** The corpus is deterministic for a given seed. */
+/** The requests and responses of every row in the table of the port's services. */
+function portSamples(seed: number): Sample[] {
+  const names = Object.keys(PORT_SERVICES) as (keyof typeof PORT_SERVICES)[];
+  return names.flatMap((name) =>
+    (['request', 'response'] as const).flatMap((side) => {
+      const codec: MessageCodec<unknown> = PORT_SERVICES[name][side];
+      const decode = (body: Uint8Array): Decoded<unknown> => {
+        try {
+          return { ok: true, value: codec.decode(body) };
+        } catch (error) {
+          if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_PROTOCOL') throw error;
+          return { ok: false, error: protocolError(error.message) };
+        }
+      };
+      const source: Source<unknown> = {
+        name: `${name} ${side}`,
+        frameKind: undefined,
+        maxBodyBytes: MAX_PSK_FRAME_BYTES,
+        decode,
+        values: PORT_MESSAGES[name][side],
+        encode: (value) => codec.encode(value),
+      };
+      return samplesOf(source, seed, PORT_SAMPLES);
+    }),
+  );
+}
+
 export function createCorpus(seed: number): readonly Sample[] {
   return [
+    ...portSamples(seed),
     ...samplesOf(
       {
         name: 'client request',

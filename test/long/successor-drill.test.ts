@@ -16,13 +16,11 @@ import {
   keyIdOf,
   readCredentials,
   readSavedAuthority,
-  RENEWAL_PROTOCOL,
   renewalRequestCodec,
-  SUCCESSOR_PROTOCOL,
   successorRequestCodec,
 } from '../../src/core/io/certificates/index.js';
 import { realScheduler } from '../../src/core/io/platform/node/real-time.js';
-import { callNode, NODE_SERVICE_PROTOCOL } from '../../src/core/io/transport/port/node-service.js';
+import { callNode } from '../../src/core/io/transport/port/node-service.js';
 import { connectTls, contextOf } from '../../src/core/io/transport/tls/tls-connect.js';
 import { FrameSocket } from '../../src/core/io/transport/frame-socket.js';
 import {
@@ -30,11 +28,7 @@ import {
   encodeHello,
   PROTOCOL_VERSIONS,
 } from '../../src/core/logic/wire/index.js';
-import {
-  KEY_PROTOCOL,
-  keyAnswerCodec,
-  keyRequestCodec,
-} from '../../src/core/runtime/server/authority/key-service.js';
+import { PORT_SERVICES } from '../../src/core/io/port-services/index.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { RotationDrill } from '../support/rotation-drill.js';
 import type { TempCluster } from '../support/temp-cluster.js';
@@ -136,14 +130,21 @@ async function rightsOf(credentials: Credentials) {
       );
     });
   const authorityId = keyIdOf(readSavedAuthority(db1.directory).privateKey);
-  const key = await ask(KEY_PROTOCOL, keyRequestCodec.encode(authorityId));
+  const key = await ask(
+    PORT_SERVICES.authorityKey.name,
+    PORT_SERVICES.authorityKey.request.encode(authorityId),
+  );
   const granted = {
     requests: await greet('client'),
     consensus: await greet('peer'),
-    key: key !== undefined && keyAnswerCodec.decode(key.response) !== undefined,
-    succession: await call(NODE_SERVICE_PROTOCOL, new Uint8Array(0)),
-    rotation: await call(RENEWAL_PROTOCOL, renewalRequestCodec.encode({})),
-    following: await call(SUCCESSOR_PROTOCOL, successorRequestCodec.encode({ clusterId: ids[0]! })),
+    key:
+      key !== undefined && PORT_SERVICES.authorityKey.response.decode(key.response) !== undefined,
+    succession: await call(PORT_SERVICES.succession.name, new Uint8Array(0)),
+    rotation: await call(PORT_SERVICES.renewal.name, renewalRequestCodec.encode({})),
+    following: await call(
+      PORT_SERVICES.successorRenewal.name,
+      successorRequestCodec.encode({ clusterId: ids[0]! }),
+    ),
   };
   return Object.entries(granted).flatMap(([right, isGranted]) => (isGranted ? right : []));
 }

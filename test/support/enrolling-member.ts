@@ -1,6 +1,5 @@
 /** The enrolment service of a member, on a state machine without a cluster. */
 
-import { enrolmentRequestCodec, enrolmentResponseCodec } from '../../src/core/io/founding/index.js';
 import { denialError } from '../../src/core/logic/kv/model/denials.js';
 import { EnrolmentService } from '../../src/core/runtime/server/access/enrolment-service.js';
 import { AccessLog } from './access-state.js';
@@ -8,8 +7,6 @@ import { AccessLog } from './access-state.js';
 export class EnrollingMember {
   readonly log = new AccessLog();
   readonly #service = new EnrolmentService({
-    key: new Uint8Array(32),
-    audit: { around: (_actor, _entry, work) => work() },
     random: { bytes: (length) => new Uint8Array(length) },
     requests: {
       // As on a follower, to which the leader sends the state without the users.
@@ -28,12 +25,7 @@ export class EnrollingMember {
 
   /** Returns the id of the invitation. */
   async ask(name: string): Promise<string> {
-    const response = await this.#service.handle(
-      '',
-      enrolmentRequestCodec.encode({ name }),
-      '10.0.0.1',
-    );
-    return enrolmentResponseCodec.decode(response).invitation;
+    return (await this.#service.handle({ name })).invitation;
   }
 
   addUser(name: string): void {

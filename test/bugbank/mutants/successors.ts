@@ -38,7 +38,7 @@ export const SUCCESSOR_MUTANTS: readonly Mutant[] = [
     },
   ),
   mutant(328, 'N47', 'a revoked certificate is renewed because its name was given out again', {
-    file: RENEWALS,
+    file: 'src/core/runtime/server/authority/client-renewal.ts',
     find: '({ serial }) => serial === identity.serial',
     replace: '({ name }) => name === identity.name',
     kill: checkCertificates,

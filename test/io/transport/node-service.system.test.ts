@@ -7,6 +7,7 @@ import type { Credentials, Identity } from '../../../src/core/base/identity.js';
 import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
 import { nodeClock } from '../../../src/core/io/platform/node/node-clock.js';
 import { nodeScheduler as scheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
+import { offerByCertificate, PORT_SERVICES } from '../../../src/core/io/port-services/index.js';
 import { callNode } from '../../../src/core/io/transport/port/node-service.js';
 import { TlsListener } from '../../../src/core/io/transport/port/tls-listener.js';
 import { issueAll, trusting } from './tls-fixtures.js';
@@ -29,13 +30,18 @@ beforeAll(async () => {
 
 /** The service responds with the first digit of the caller's cluster id. */
 async function call(from: Credentials, to: Credentials, hasService = true) {
-  const respond = ({ clusterId }: Identity) => Buffer.from(clusterId[0]!);
+  const row = PORT_SERVICES.succession;
+  const service = offerByCertificate(
+    row,
+    { handle: (_report, { identity }) => ({ address: `${identity.clusterId[0]}:1`, ageMs: 0 }) },
+    undefined,
+  );
   const listener = new TlsListener({
     endpoint: tcpEndpoint('127.0.0.1', 0),
     node: {
       credentials: to,
       onAuthenticated: (socket) => socket.destroy(),
-      service: hasService ? { respond } : undefined,
+      callServices: hasService ? [service] : [],
     },
     pskServices: [],
     handshakeLimit: 8,
@@ -49,11 +55,12 @@ async function call(from: Credentials, to: Credentials, hasService = true) {
   const answer = await callNode({
     endpoint,
     credentials: from,
+    protocol: row.name,
     requestFor,
     scheduler,
     timeoutMs: 30_000,
   });
-  return answer && [answer.node.clusterId[0], Buffer.from(answer.response).toString()];
+  return answer && [answer.node.clusterId[0], row.response.decode(answer.response)?.address[0]];
 }
 
 it('tells two nodes of different clusters who the other one is', async () => {

@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeAll } from '../../../src/core/base/codec/decoded.js';
 import * as renewal from '../../../src/core/io/certificates/renewal.js';
 import * as founding from '../../../src/core/io/founding/index.js';
-import { NODE_SERVICE_PROTOCOL } from '../../../src/core/io/transport/port/node-service.js';
+import { PORT_SERVICES } from '../../../src/core/io/port-services/index.js';
 import { accessStateField, type AccessState } from '../../../src/core/logic/kv/model/access.js';
 import type { AuthorityState } from '../../../src/core/logic/kv/model/authority.js';
 import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
@@ -21,15 +21,6 @@ import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
 import { flusherOf, flushNoteOf } from '../../../src/core/logic/kv/redis/flush-note.js';
 import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
 import { decodeZoneNotice, encodeZoneNotice } from '../../../src/core/logic/wire/zone-codec.js';
-import {
-  KEY_PROTOCOL,
-  keyAnswerCodec,
-  keyRequestCodec,
-} from '../../../src/core/runtime/server/authority/key-service.js';
-import {
-  claimCodec,
-  successorCodec,
-} from '../../../src/core/runtime/server/succession/messages.js';
 import { readRoot } from '../../style/sources.js';
 import { encodeEffects } from '../kv/redis/redis-state.js';
 import { LocalRedis } from '../redis-commands/local-redis.js';
@@ -153,12 +144,16 @@ const PROTOCOL_SAMPLES: Readonly<Record<string, Sample>> = {
   }),
   dropArchive: request({ kind: 'dropArchive', id: '0a1b2c3d' }),
   dropAllArchives: request({ kind: 'dropArchive', id: undefined }),
-  successorClaim: payload(claimCodec, { address: ADDRESS, ageMs: 250 }),
-  strangerClaim: payload(claimCodec, { address: ADDRESS, ageMs: undefined }),
-  successor: payload(successorCodec, { clusterId: CLUSTER_ID, address: ADDRESS, ageMs: 250 }),
-  keyRequest: payload(keyRequestCodec, NEXT.id),
-  keyAnswer: payload(keyAnswerCodec, 'text in place of a key'),
-  noKey: payload(keyAnswerCodec, undefined),
+  successorClaim: payload(PORT_SERVICES.succession.response, { address: ADDRESS, ageMs: 250 }),
+  strangerClaim: payload(PORT_SERVICES.succession.response, { address: ADDRESS, ageMs: undefined }),
+  successor: payload(PORT_SERVICES.succession.request, {
+    clusterId: CLUSTER_ID,
+    address: ADDRESS,
+    ageMs: 250,
+  }),
+  keyRequest: payload(PORT_SERVICES.authorityKey.request, NEXT.id),
+  keyAnswer: payload(PORT_SERVICES.authorityKey.response, 'text in place of a key'),
+  noKey: payload(PORT_SERVICES.authorityKey.response, undefined),
   renewalRequest: payload(renewal.renewalRequestCodec, {}),
   successorRenewalRequest: payload(renewal.successorRequestCodec, { clusterId: CLUSTER_ID }),
   renewalAnswer: payload(renewal.renewalAnswerCodec, {
@@ -220,12 +215,14 @@ describe.each([
 });
 
 it('the calls of protocol 13 keep the names by which a TLS handshake selects them', () => {
-  expect(NODE_SERVICE_PROTOCOL).toBe('omnikv-succession');
-  expect(KEY_PROTOCOL).toBe('omnikv-authority-key');
-  expect(renewal.RENEWAL_PROTOCOL).toBe('omnikv-renewal');
-  expect(renewal.SUCCESSOR_PROTOCOL).toBe('omnikv-successor-renewal');
-  expect(founding.ENROLMENT_PSK_NAME).toBe('enrolment');
-  expect(founding.DAMAGE_PSK_NAME).toBe('damaged');
+  expect(PORT_SERVICES).toMatchObject({
+    succession: { name: 'omnikv-succession' },
+    authorityKey: { name: 'omnikv-authority-key' },
+    renewal: { name: 'omnikv-renewal' },
+    successorRenewal: { name: 'omnikv-successor-renewal' },
+    enrolment: { name: 'enrolment' },
+    damage: { name: 'damaged' },
+  });
 });
 
 it('a user with several prefixes finds its library under the recorded name of its owner', () => {

@@ -9,8 +9,7 @@ import {
   renewalAnswerCodec,
   successorRequestCodec,
 } from '../../../src/core/io/certificates/index.js';
-import { AuditLog } from '../../../src/core/io/platform/audit-log.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { offerByCertificate, PORT_SERVICES } from '../../../src/core/io/port-services/index.js';
 import { NO_ACCESS, type AccessState } from '../../../src/core/logic/kv/model/access.js';
 import { NEVER_ROTATED, type Phase } from '../../../src/core/logic/kv/model/authority.js';
 import { SuccessorRenewals } from '../../../src/core/runtime/server/authority/successor-renewals.js';
@@ -58,9 +57,8 @@ export async function checkOldCertificate([, identity, expected, name]: Row): Pr
     signerFor: () => ({ ...current, privateKey: '' }),
     issue: (_signer, { identity: issued }) =>
       Promise.resolve(`${identityUri(issued)} ${issued.serial}`),
-    audit: new AuditLog(silentLogger, { nowMs: () => 0 }),
   });
-  const result = await service
+  const result = await offerByCertificate(PORT_SERVICES.successorRenewal, service, undefined)
     .handle(
       { identity, publicKey: createKey().publicKey, address: '127.0.0.1' },
       successorRequestCodec.encode({ clusterId: OLD_ID }),

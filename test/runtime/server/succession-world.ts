@@ -2,6 +2,7 @@
 
 import type { NodeIdentity } from '../../../src/core/base/identity.js';
 import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { PORT_SERVICES } from '../../../src/core/io/port-services/index.js';
 import type {
   Succession,
   SuccessionOptions,
@@ -66,9 +67,10 @@ export class SuccessionWorld {
       call: (to, requestFor) => {
         const host = this.cuts.has(`${pid}>${to.split(':')[0]}`) ? undefined : this.#hosts.get(to);
         const request = host && requestFor(host.node);
-        return Promise.resolve(
-          request && { node: host.node, response: host.service.respond(node, request) },
-        );
+        if (host === undefined || request === undefined) return Promise.resolve(undefined);
+        const codecs = PORT_SERVICES.succession;
+        const claim = host.service.handle(codecs.request.decode(request), { identity: node });
+        return Promise.resolve({ node: host.node, response: codecs.response.encode(claim) });
       },
       onRetiring: () => void this.retiring.push(pid),
       onRetired: () => void this.retired.push(pid),

@@ -21,16 +21,14 @@ export {
   parseInvitation,
   pskNameOf,
 } from './invitation.js';
-export { messageCodec } from './message-codec.js';
+export { messageCodec, optionalMessageCodec, type MessageCodec } from './message-codec.js';
 export type { RedeemRequest, Welcome } from './redemption.js';
 export { redeemRequestCodec, welcomeCodec } from './redemption.js';
 export type { RenewalAnswer } from './renewal.js';
 export {
-  RENEWAL_PROTOCOL,
   renewalAnswerCodec,
   renewalRequestCodec,
   renewedFile,
-  SUCCESSOR_PROTOCOL,
   successorRequestCodec,
 } from './renewal.js';
 export type { Authority, CertificateRequest, KeyPair } from './issue.js';

@@ -1,4 +1,4 @@
-/** Encodes the messages of hosts that have no certificate yet. Each begins with its format number. */
+/** Encodes the messages of the services at a node's port. Each begins with its format number. */
 
 import type { ByteReader } from '../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../base/codec/byte-writer.js';
@@ -9,8 +9,14 @@ import { OmnikvError } from '../../base/errors.js';
 
 const FORMAT = 1;
 
+export interface MessageCodec<T> {
+  encode(value: T): Uint8Array;
+  /** Throws `OMNIKV_PROTOCOL`. */
+  decode(bytes: Uint8Array): T;
+}
+
 /** `failure` begins the error message for bytes that cannot be decoded. */
-export function messageCodec<T>(field: Field<T>, failure: string) {
+export function messageCodec<T>(field: Field<T>, failure: string): MessageCodec<T> {
   const read = (reader: ByteReader): T => {
     const format = reader.uint();
     if (format !== FORMAT) throw notKnown(`format ${format}`);
@@ -23,7 +29,6 @@ export function messageCodec<T>(field: Field<T>, failure: string) {
       field.write(writer, value);
       return writer.finish();
     },
-    /** Throws `OMNIKV_PROTOCOL`. */
     decode(bytes: Uint8Array): T {
       const decoded = decodeAll(bytes, read);
       if (decoded.ok) return decoded.value;
@@ -32,5 +37,17 @@ export function messageCodec<T>(field: Field<T>, failure: string) {
         suggestions: ['Install the same version of omnikv on both hosts.'],
       });
     },
+  };
+}
+
+/** Like `messageCodec`, but no bytes at all stand for undefined. */
+export function optionalMessageCodec<T>(
+  field: Field<T>,
+  failure: string,
+): MessageCodec<T | undefined> {
+  const codec = messageCodec(field, failure);
+  return {
+    encode: (value) => (value === undefined ? new Uint8Array(0) : codec.encode(value)),
+    decode: (bytes) => (bytes.length === 0 ? undefined : codec.decode(bytes)),
   };
 }

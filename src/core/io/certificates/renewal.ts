@@ -1,15 +1,13 @@
 /**
- * The renewal of a client's certificate. The client calls a node's port with the ALPN protocol
- * below, and the TLS handshake proves its name and its key, so the request has no fields. The
- * connection carries nothing else, and so a node can offer it to a certificate that has no other right.
+ * The renewal of a client's certificate. The TLS handshake proves the client's name and its key, so
+ * the request has no fields. The connection carries nothing else, and so a node can offer it to a
+ * certificate that has no other right.
  */
 
 import { bool, list, optional, record, text } from '../../base/codec/fields.js';
 import { isOwnAuthority } from './authority-names.js';
 import { parseCredentials } from './credentials.js';
 import { messageCodec } from './message-codec.js';
-
-export const RENEWAL_PROTOCOL = 'omnikv-renewal';
 
 export interface RenewalAnswer {
   /** A new certificate for the caller's key. Undefined if the caller needs none. */
@@ -37,8 +35,6 @@ export const renewalAnswerCodec = messageCodec(
  * The renewal of a certificate at the restored cluster that has replaced its own (N47). The request
  * names the replaced cluster, and the response is a `RenewalAnswer`.
  */
-export const SUCCESSOR_PROTOCOL = 'omnikv-successor-renewal';
-
 export const successorRequestCodec = messageCodec(
   record<{ readonly clusterId: string }>({ clusterId: text(32, 'cluster id') }),
   FAILURE,

@@ -13,9 +13,6 @@ import { addressField, type Roster } from '../../logic/kv/model/access.js';
 import { wait } from './decisions.js';
 import type { Answer } from './messages.js';
 
-/** The name under which the TLS handshake presents the token's key. Release 0.5.0 rejects it. */
-export const DAMAGE_PSK_NAME = 'damaged';
-
 /** A second damage within this time suggests a failing disk. */
 export const REPEATED_DAMAGE_MS = 24 * 60 * 60 * 1_000;
 

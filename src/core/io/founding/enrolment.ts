@@ -6,9 +6,6 @@ import { messageCodec } from '../certificates/index.js';
 import { record, text } from '../../base/codec/fields.js';
 import { nameField, type ClientOffer } from '../../logic/kv/model/access.js';
 
-/** The name under which the TLS handshake presents the token's key. */
-export const ENROLMENT_PSK_NAME = 'enrolment';
-
 /** The credential of `helm test`, which can write only the keys below its prefix. */
 export const SMOKE_TEST_OFFER: ClientOffer = {
   role: 'writer',

@@ -3,7 +3,6 @@
 export {
   answerToDamaged,
   answerWhileDamaged,
-  DAMAGE_PSK_NAME,
   damageAnswerCodec,
   damagedNodeCodec,
   isRepeatedDamage,
@@ -26,7 +25,6 @@ export {
 } from './decisions.js';
 export {
   archiverName,
-  ENROLMENT_PSK_NAME,
   enrolmentOffer,
   enrolmentRequestCodec,
   enrolmentResponseCodec,
@@ -34,4 +32,4 @@ export {
 } from './enrolment.js';
 export { defaultListen, findOwnEntry, parseMemberList } from './member-list.js';
 export { answerCodec, questionCodec, type Answer, type Question } from './messages.js';
-export { createToken, FOUNDING_PSK_NAME, keyOfToken } from './token.js';
+export { createToken, keyOfToken } from './token.js';

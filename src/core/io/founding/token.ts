@@ -8,9 +8,6 @@ import { hkdfSync, randomBytes } from 'node:crypto';
 import { advice, omnikv } from '../../base/advice/index.js';
 import { OmnikvError } from '../../base/errors.js';
 
-/** The name under which the TLS handshake presents the key. */
-export const FOUNDING_PSK_NAME = 'founding';
-
 const SECRET_BYTES = 32;
 /** A short token could be guessed from a recorded handshake. */
 const TOKEN = /^[!-~]{32,1024}$/;

@@ -7,7 +7,6 @@
  */
 
 import type { Actor, AuditDetails, AuditEntry } from '../../base/audit.js';
-import { errorIdOf } from '../../base/errors.js';
 import {
   AUDIT_BURST_LINES,
   AUDIT_FAILURE_BURST_LINES,
@@ -89,24 +88,6 @@ export class AuditLog {
     this.#timer?.cancel();
     this.#repeats.release();
     this.#release();
-  }
-
-  /** Runs `work`, and records its outcome. `detailsOf` adds what only the result shows. */
-  async around<Result>(
-    actor: Actor,
-    entry: AuditEntry,
-    work: () => Promise<Result>,
-    detailsOf?: (result: Result) => AuditDetails,
-  ): Promise<Result> {
-    try {
-      const result = await work();
-      const details = detailsOf ? { ...entry.details, ...detailsOf(result) } : entry.details;
-      this.record(actor, { ...entry, details }, DONE);
-      return result;
-    } catch (error) {
-      this.record(actor, entry, outcomeOfError(errorIdOf(error) ?? 'OMNIKV_INTERNAL'));
-      throw error;
-    }
   }
 
   /** Writes one line for these attempts, if the caller's allowance for all its addresses permits. */

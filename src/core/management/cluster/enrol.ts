@@ -6,14 +6,10 @@ import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
 import { OmnikvError, type ErrorId } from '../../base/errors.js';
 import { readCredentials } from '../../io/certificates/credentials.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
-import {
-  ENROLMENT_PSK_NAME,
-  enrolmentOffer,
-  enrolmentRequestCodec,
-  enrolmentResponseCodec,
-} from '../../io/founding/index.js';
+import { enrolmentOffer } from '../../io/founding/index.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
 import { realScheduler, sleep } from '../../io/platform/node/real-time.js';
+import { PORT_SERVICES } from '../../io/port-services/index.js';
 import { callWithPsk } from '../../io/transport/port/psk-call.js';
 import { findRemains } from './init-cluster.js';
 import { joinCluster } from './join-cluster.js';
@@ -63,15 +59,16 @@ export function isEnrolled(directory: string): boolean {
  */
 export async function enrolOnce(enrolment: Enrolment, signal: AbortSignal): Promise<string> {
   const { directory, members, key, name } = enrolment;
-  const request = enrolmentRequestCodec.encode({ name });
-  const call = { name: ENROLMENT_PSK_NAME, key, request, scheduler: realScheduler };
+  const service = PORT_SERVICES.enrolment;
+  const request = service.request.encode({ name });
+  const call = { name: service.name, key, request, scheduler: realScheduler };
   const reasons: string[] = [];
   isEnrolled(directory);
   for (const endpoint of members) {
     if (signal.aborted) break;
     try {
       const response = await callWithPsk({ ...call, endpoint, timeoutMs: ASK_MS });
-      const { invitation } = enrolmentResponseCodec.decode(response);
+      const { invitation } = service.response.decode(response);
       const join = { directory, invitation, replacesExisting: true, timeoutMs: ASK_MS };
       return (await joinCluster(join)).clusterId;
     } catch (error) {

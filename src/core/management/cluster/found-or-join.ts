@@ -13,17 +13,18 @@ import { existsSync } from 'node:fs';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { formatEndpoint } from '../../base/endpoint.js';
 import { OmnikvError, reasonOf } from '../../base/errors.js';
+import { LastReason } from '../../base/last-reason.js';
 import {
-  answerCodec,
   answerWithoutData,
   FOUNDER,
-  FOUNDING_PSK_NAME,
   nextStep,
-  questionCodec,
+  type Answer,
   type Question,
   type Step,
 } from '../../io/founding/index.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import { PORT_SERVICES, withToken } from '../../io/port-services/index.js';
+import type { PskService } from '../../io/transport/port/psk-service.js';
 import { ensureDirectory, removeIfThere, writeFileAtomically } from './directory/cluster-files.js';
 import { listDamagedCopies } from './directory/damaged-copies.js';
 import { findCluster } from './directory/find-cluster.js';
@@ -74,44 +75,42 @@ function requireEmpty(layout: ClusterLayout): void {
 
 class EmptyNode implements WaitingNode {
   readonly isDamaged = false;
+  readonly services: readonly PskService[];
   readonly #options: FoundOrJoinOptions;
   readonly #layout: ClusterLayout;
   readonly #own: Question;
   #isInstalling = false;
-  #reason = 'the other nodes have not been asked yet';
+  readonly #reason = new LastReason();
 
   constructor(options: FoundOrJoinOptions, layout: ClusterLayout) {
     this.#options = options;
     this.#layout = layout;
     const address = formatEndpoint(options.network.advertise);
     this.#own = { address, members: options.members.map(formatEndpoint) };
+    const offer = withToken(options.key, undefined);
+    this.services = [
+      offer(PORT_SERVICES.founding, { handle: (question) => this.#answer(question) }),
+    ];
   }
 
   whyNotReady(): string {
-    return `the node has no data: ${this.#reason}`;
+    return `the node has no data: ${this.#reason.text ?? 'the other nodes have not been asked yet'}`;
   }
 
   isSuperseded(): boolean {
     return existsSync(this.#layout.clusterFile);
   }
 
-  keyOf(name: string): Uint8Array | undefined {
-    return name === FOUNDING_PSK_NAME ? this.#options.key : undefined;
-  }
-
-  handle(_name: string, request: Uint8Array): Promise<Uint8Array> {
+  #answer(question: Question): Answer {
     const isInstalling = this.#isInstalling || this.isSuperseded();
     const own = { ...this.#own, damagedCopy: this.#damagedCopy, isInstalling };
-    return Promise.resolve(
-      answerCodec.encode(answerWithoutData(own, questionCodec.decode(request))),
-    );
+    return answerWithoutData(own, question);
   }
 
   async poll(): Promise<boolean> {
     const answers = await askOthers(this.#options, {
-      name: FOUNDING_PSK_NAME,
-      request: questionCodec.encode(this.#own),
-      decode: (response) => answerCodec.decode(response),
+      service: PORT_SERVICES.founding,
+      question: this.#own,
       ifKeyRejected: 'it has another token, or runs without --members',
     });
     return await this.#perform(nextStep({ ...this.#own, damagedCopy: this.#damagedCopy }, answers));
@@ -157,8 +156,7 @@ class EmptyNode implements WaitingNode {
   }
 
   #wait(reason: string): false {
-    if (reason !== this.#reason) this.#options.logger.info('waiting', { reason });
-    this.#reason = reason;
+    if (this.#reason.changesTo(reason)) this.#options.logger.info('waiting', { reason });
     return false;
   }
 }

@@ -5,14 +5,13 @@
 
 import {
   pskNameOf,
-  redeemRequestCodec,
-  welcomeCodec,
   type InvitationToken,
   type RedeemRequest,
   type Welcome,
 } from '../../io/certificates/index.js';
 import { errorIdOf, OmnikvError, type ErrorId } from '../../base/errors.js';
 import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js';
+import { PORT_SERVICES } from '../../io/port-services/index.js';
 import type { callWithPsk } from '../../io/transport/port/psk-call.js';
 import { isTransient } from './renewal/transient-errors.js';
 import type { OnStep } from '../admin/nodes/managed-cluster.js';
@@ -43,14 +42,17 @@ export async function redeemInvitation(
   redemption: RedeemRequest,
   { timeoutMs, onDoubt, callNode, onStep }: RedeemOptions,
 ): Promise<Welcome> {
-  const call = { name: pskNameOf(id), key, request: redeemRequestCodec.encode(redemption) };
+  const service = PORT_SERVICES.redemption;
+  const call = { name: pskNameOf(id), key, request: service.request.encode(redemption) };
   const untilMs = nowMs() + timeoutMs;
   const notice = waitNotice(onStep);
   for (;;) {
     const errors: OmnikvError[] = [];
     for (const endpoint of seeds) {
       try {
-        return welcomeCodec.decode(await callNode({ ...call, endpoint, scheduler: realScheduler }));
+        return service.response.decode(
+          await callNode({ ...call, endpoint, scheduler: realScheduler }),
+        );
       } catch (error) {
         if (!REJECTIONS.has(errorIdOf(error))) onDoubt();
         if (!(error instanceof OmnikvError)) throw error;

@@ -15,6 +15,7 @@ import { existsSync } from 'node:fs';
 import { replaceLostData, type Advice } from '../../base/advice/index.js';
 import { formatEndpoint } from '../../base/endpoint.js';
 import { adviceOf, errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import { LastReason } from '../../base/last-reason.js';
 import { DISK_RESERVE_SEGMENTS } from '../../base/limits.js';
 import type { Welcome } from '../../io/certificates/index.js';
 import { readClusterConfig } from '../../io/config/cluster-config.js';
@@ -27,12 +28,7 @@ import {
 } from '../../io/config/run-file.js';
 import { readSuccessorsFile } from '../../io/config/successors-file.js';
 import {
-  answerCodec,
   answerWhileDamaged,
-  DAMAGE_PSK_NAME,
-  damageAnswerCodec,
-  damagedNodeCodec,
-  FOUNDING_PSK_NAME,
   isRepeatedDamage,
   nextStepWhileDamaged,
   planRelease,
@@ -41,6 +37,8 @@ import {
   type Release,
 } from '../../io/founding/index.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
+import { PORT_SERVICES, withToken } from '../../io/port-services/index.js';
+import type { PskService } from '../../io/transport/port/psk-service.js';
 import {
   reading,
   readIfThere,
@@ -159,19 +157,26 @@ interface Finding {
 
 class WaitingDamagedNode implements WaitingNode {
   readonly isDamaged = true;
+  readonly services: readonly PskService[];
   readonly #finding: Finding;
   readonly #options: MemberOptions;
-  #reason = 'the other nodes have not been asked yet';
+  readonly #reason = new LastReason();
 
   constructor(finding: Finding, options: MemberOptions) {
     this.#finding = finding;
     this.#options = options;
+    const offer = withToken(options.key, undefined);
+    const answer = answerWhileDamaged();
+    this.services = [
+      offer(PORT_SERVICES.founding, { handle: () => answer }),
+      offer(PORT_SERVICES.damage, { handle: () => ({ kind: 'wait' as const, text: answer.text }) }),
+    ];
     options.logger.error('data-damaged', { node: finding.own.pid, damage: finding.damage });
     this.#recordFailure(finding.damage, [WAITING_ADVICE]);
   }
 
   whyNotReady(): string {
-    return `the node's data is damaged, and it waits to replace itself: ${this.#reason}`;
+    return `the node's data is damaged, and it waits to replace itself: ${this.#reason.text ?? 'the other nodes have not been asked yet'}`;
   }
 
   isSuperseded(): boolean {
@@ -183,24 +188,10 @@ class WaitingDamagedNode implements WaitingNode {
     return clusterId !== own.clusterId || !layout.pids().includes(own.pid);
   }
 
-  keyOf(name: string): Uint8Array | undefined {
-    return name === FOUNDING_PSK_NAME || name === DAMAGE_PSK_NAME ? this.#options.key : undefined;
-  }
-
-  handle(name: string): Promise<Uint8Array> {
-    const answer = answerWhileDamaged();
-    return Promise.resolve(
-      name === FOUNDING_PSK_NAME
-        ? answerCodec.encode(answer)
-        : damageAnswerCodec.encode({ kind: 'wait', text: answer.text }),
-    );
-  }
-
   async poll(): Promise<boolean> {
     const answers = await askOthers(this.#options, {
-      name: DAMAGE_PSK_NAME,
-      request: damagedNodeCodec.encode(this.#finding.own),
-      decode: (response) => damageAnswerCodec.decode(response),
+      service: PORT_SERVICES.damage,
+      question: this.#finding.own,
       ifKeyRejected: 'it has no data, has another token, or runs an older release',
     });
     if (this.isSuperseded()) return true;
@@ -297,8 +288,7 @@ class WaitingDamagedNode implements WaitingNode {
   }
 
   #wait(reason: string): false {
-    if (reason !== this.#reason) this.#options.logger.info('waiting', { reason });
-    this.#reason = reason;
+    if (this.#reason.changesTo(reason)) this.#options.logger.info('waiting', { reason });
     return false;
   }
 }

@@ -8,6 +8,7 @@ import { MAX_PENDING_HANDSHAKES } from '../../base/limits.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { realScheduler, sleep } from '../../io/platform/node/real-time.js';
 import type { Logger } from '../../io/platform/ports/index.js';
+import type { ServiceRow } from '../../io/port-services/index.js';
 import { serveHealth } from '../../io/transport/port/health-server.js';
 import { callWithPsk } from '../../io/transport/port/psk-call.js';
 import type { PskService } from '../../io/transport/port/psk-service.js';
@@ -24,7 +25,8 @@ export interface MemberOptions {
   readonly logger: Logger;
 }
 
-export interface WaitingNode extends PskService {
+export interface WaitingNode {
+  readonly services: readonly PskService[];
   readonly isDamaged: boolean;
   whyNotReady(): string;
   /** Whether another command, such as `omnikv restore`, has given the directory a node. */
@@ -51,7 +53,7 @@ export async function waitForNode(node: WaitingNode, options: MemberOptions): Pr
   const { network, http, logger } = options;
   const listener = new TlsListener({
     endpoint: network.listen,
-    pskServices: [node],
+    pskServices: node.services,
     handshakeLimit: MAX_PENDING_HANDSHAKES,
     clock: nodeClock,
     scheduler: realScheduler,
@@ -84,23 +86,23 @@ function metricsOf({ isDamaged }: WaitingNode): string {
   return [...zeros, gauge('omnikv_is_damaged', help, Number(isDamaged))].join('');
 }
 
-export interface Inquiry<Answer> {
-  readonly name: string;
-  readonly request: Uint8Array;
-  readonly decode: (response: Uint8Array) => Answer;
+export interface Inquiry<Question, Answer> {
+  readonly service: ServiceRow<Question, Answer, 'token'>;
+  readonly question: Question;
   /** The reason to wait if a node rejects the key or its name. */
   readonly ifKeyRejected: string;
 }
 
 /** Asks every other node of the list. A node that gives no answer counts as one that says `wait`. */
-export async function askOthers<Answer>(
+export async function askOthers<Question, Answer>(
   { members, network, key }: MemberOptions,
-  { name, request, decode, ifKeyRejected }: Inquiry<Answer>,
+  { service, question, ifKeyRejected }: Inquiry<Question, Answer>,
 ): Promise<ReadonlyMap<string, Answer | { readonly kind: 'wait'; readonly text: string }>> {
-  const call = { name, key, request, scheduler: realScheduler, timeoutMs: ASK_MS };
+  const request = service.request.encode(question);
+  const call = { name: service.name, key, request, scheduler: realScheduler, timeoutMs: ASK_MS };
   const ask = async (endpoint: TcpEndpoint) => {
     try {
-      return decode(await callWithPsk({ ...call, endpoint }));
+      return service.response.decode(await callWithPsk({ ...call, endpoint }));
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       const text = error.code === 'OMNIKV_CERTIFICATE' ? ifKeyRejected : error.message;

@@ -15,6 +15,7 @@ import type { NetworkConfig } from '../../io/config/network-config.js';
 import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.js';
 import { reasonOf } from '../../base/errors.js';
 import type { Credentials } from '../../base/identity.js';
+import { LastReason } from '../../base/last-reason.js';
 import { CREDENTIALS_CHECK_MS, SUCCESSOR_CALL_TIMEOUT_MS } from '../../base/limits.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
@@ -26,7 +27,6 @@ import {
   type CallService,
   type NodeAnswer,
   type NodeCall,
-  type NodeService,
 } from '../../io/transport/port/node-service.js';
 import type { PskService } from '../../io/transport/port/psk-service.js';
 import { contextOf } from '../../io/transport/tls/tls-connect.js';
@@ -43,7 +43,6 @@ export interface NodeNetworkOptions {
   readonly handshakeLimit: number;
   readonly socketServer: Pick<SocketServer, 'acceptAuthenticated'>;
   readonly routeTo: ForwarderOptions['routeTo'];
-  readonly nodeService: NodeService;
   readonly callServices: readonly CallService[];
   readonly onLockedOut: (caller: string, problem: CertificateProblem) => void;
   readonly logger: Logger;
@@ -54,8 +53,7 @@ export class NodeNetwork {
   #credentials: Credentials | undefined;
   #listener: TlsListener | undefined;
   #timer: Timer | undefined;
-  /** The last problem that was logged, so that it is not repeated at every check. */
-  #lastProblem = '';
+  readonly #problem = new LastReason();
 
   constructor(options: NodeNetworkOptions) {
     this.#options = options;
@@ -94,7 +92,6 @@ export class NodeNetwork {
         credentials: this.#credentials!,
         onAuthenticated: (socket, identity) => socketServer.acceptAuthenticated(socket, identity),
         routeTo: this.#options.routeTo,
-        service: this.#options.nodeService,
         callServices: this.#options.callServices,
         onLockedOut: this.#options.onLockedOut,
       },
@@ -118,7 +115,7 @@ export class NodeNetwork {
     if (this.#listener === undefined) return undefined;
     try {
       const credentials = readNodeCredentials(layout, clusterId, pid);
-      this.#lastProblem = '';
+      this.#problem.clear();
       if (JSON.stringify(credentials.pem()) === JSON.stringify(this.#credentials?.pem()))
         return undefined;
       // This throws for a key that OpenSSL rejects, before the listener is changed.
@@ -129,8 +126,7 @@ export class NodeNetwork {
       return undefined;
     } catch (error) {
       const problem = reasonOf(error);
-      if (problem !== this.#lastProblem) logger.warn('certificates-not-reloaded', { problem });
-      this.#lastProblem = problem;
+      if (this.#problem.changesTo(problem)) logger.warn('certificates-not-reloaded', { problem });
       return problem;
     }
   }
@@ -139,7 +135,7 @@ export class NodeNetwork {
   async call(
     address: string,
     requestFor: NodeCall['requestFor'],
-    protocol?: string,
+    protocol: string,
   ): Promise<NodeAnswer | undefined> {
     return await callNode({
       endpoint: parseTcpEndpoint(address),

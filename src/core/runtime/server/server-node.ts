@@ -31,6 +31,12 @@ import { LoopDelay } from '../replica/loop-delay.js';
 import type { Replica } from '../replica/replica.js';
 import { readMembershipFile, type PersistentStorage } from '../../io/storage/index.js';
 import { tlsHandshakeLimit } from '../../io/transport/connection-limits.js';
+import {
+  offerByCertificate,
+  offerByKey,
+  PORT_SERVICES,
+  withToken,
+} from '../../io/port-services/index.js';
 import type { PskService } from '../../io/transport/port/psk-service.js';
 import type { NodeStatus, RecoveredStatus, StoreStatus } from '../../logic/wire/node-status.js';
 import { NodeAccess } from './access/node-access.js';
@@ -115,8 +121,6 @@ export class ServerNode {
   readonly #search: PeerSearch | undefined;
   readonly #succession: Succession | undefined;
   readonly #quorum: QuorumWatch;
-  /** The services that the port offers to callers without a certificate. */
-  readonly #pskServices: PskService[] = [];
   readonly #founding: FoundingService | undefined;
   readonly #damage: DamageService | undefined;
   readonly #watchdog: RunFileWatchdog;
@@ -192,9 +196,8 @@ export class ServerNode {
     if (!this.#replica.isMember && options.layout.pids().length > 1) this.#lowPriorityStart.begin();
     this.#authority = this.#buildAuthority();
     this.access = this.#buildAccess();
-    this.#pskServices.push(this.access.invitations);
     this.#founding = options.founding && this.#buildFounding(options.founding);
-    this.#damage = options.founding && this.#buildDamageService(options.founding);
+    this.#damage = options.founding && this.#buildDamageService();
     this.#faults = new FaultLoader({
       pid: config.omniPaxos.pid,
       path: options.layout.linksFile,
@@ -382,7 +385,6 @@ export class ServerNode {
   #buildAccess(): NodeAccess {
     const { layout, clusterId, config, founding, logger } = this.#options;
     return new NodeAccess({
-      audit: this.#host.audit,
       layout,
       clusterId,
       config,
@@ -427,10 +429,10 @@ export class ServerNode {
     });
   }
 
-  #buildFounding(settings: FoundingSettings): FoundingService {
+  #buildFounding({ members }: FoundingSettings): FoundingService {
     const { pid } = this.#options.config.omniPaxos;
-    const service = new FoundingService({
-      ...settings,
+    return new FoundingService({
+      members,
       pid,
       isFounder: nodeFileSystem.status(this.#options.layout.founderFile(pid)) !== undefined,
       replica: this.#replica,
@@ -440,16 +442,13 @@ export class ServerNode {
       wallMs: () => Date.now(),
       logger: this.#options.logger,
     });
-    this.#pskServices.push(service, this.access.enrolmentService(settings.key));
-    return service;
   }
 
-  #buildDamageService({ key }: FoundingSettings): DamageService {
+  #buildDamageService(): DamageService {
     const { clusterId, config, logger } = this.#options;
-    const service = new DamageService({
+    return new DamageService({
       clusterId,
       pid: config.omniPaxos.pid,
-      key,
       replica: this.#replica,
       readRoster: () => this.access.readState(),
       invite: (purpose, replaces) => this.#founding!.invite(purpose, replaces),
@@ -457,8 +456,6 @@ export class ServerNode {
       clock: nodeClock,
       logger,
     });
-    this.#pskServices.push(service);
-    return service;
   }
 
   #buildWatch(disk: DiskWatch): SymptomWatch {
@@ -529,16 +526,33 @@ export class ServerNode {
       clusterId,
       pid: config.omniPaxos.pid,
       config: config.network,
-      pskServices: this.#pskServices,
+      pskServices: this.#offerByKey(),
       handshakeLimit: tlsHandshakeLimit(machine.openFileLimit()),
       socketServer: this.#host.socketServer,
       routeTo: (pid, caller) => this.access.routeTo(pid, caller),
-      nodeService: this.#succession!,
-      callServices: this.#authority.services,
+      callServices: [
+        ...this.#authority.services,
+        offerByCertificate(PORT_SERVICES.succession, this.#succession!, this.#host.audit),
+      ],
       onLockedOut: (caller, { detail, claimed }) =>
         this.#lockouts.record(caller, detail, causeOfLockout(claimed, this.#stateMachine)),
       logger,
     });
+  }
+
+  /** The services that the port offers to callers without a certificate. */
+  #offerByKey(): PskService[] {
+    const { founding } = this.#options;
+    const { audit } = this.#host;
+    const redemption = offerByKey(PORT_SERVICES.redemption, this.access.invitations, audit);
+    if (founding === undefined) return [redemption];
+    const offer = withToken(founding.key, audit);
+    return [
+      redemption,
+      offer(PORT_SERVICES.founding, this.#founding!),
+      offer(PORT_SERVICES.enrolment, this.access.enrolmentService()),
+      offer(PORT_SERVICES.damage, this.#damage!),
+    ];
   }
 
   #buildQuorumWatch(): QuorumWatch {
@@ -566,7 +580,8 @@ export class ServerNode {
       predecessors: () => predecessorsOf(this.#stateMachine.store.redis),
       ignored: retirement.ignored,
       steadyForMs: () => this.#quorum.steadyForMs,
-      call: (address, requestFor) => this.#network!.call(address, requestFor),
+      call: (address, requestFor) =>
+        this.#network!.call(address, requestFor, PORT_SERVICES.succession.name),
       onRetiring: (successor) => {
         retirement.store(successor);
         links.close();

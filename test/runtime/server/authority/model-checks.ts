@@ -41,7 +41,7 @@ export class ModelChecks {
       for (const other of nodes) checkConnection(node, other);
       for (const { pid, laterId } of this.#former.slice(-2)) {
         const caller = { clusterId: CLUSTER_ID, role: 'node', pid, serial: 0 } as const;
-        const key = node.process?.keys.keyFor(caller, laterId);
+        const key = node.process?.keys.handle(laterId, { identity: caller });
         ok(key === undefined, `N44: former node ${pid} gets a new key`);
       }
     }

@@ -117,10 +117,9 @@ class ModelWorld implements Surroundings {
   keyFrom(pid: number, caller: ModelNode, id: string): string | undefined {
     const keys = this.#nodes.find((node) => node.pid === pid)?.process?.keys;
     const { issuer } = caller.stored;
-    return keys?.keyFor(
-      { clusterId: CLUSTER_ID, role: 'node', pid: caller.pid, serial: 0, issuer },
-      id,
-    );
+    return keys?.handle(id, {
+      identity: { clusterId: CLUSTER_ID, role: 'node', pid: caller.pid, serial: 0, issuer },
+    });
   }
 
   propose(step: AuthorityStep): boolean {

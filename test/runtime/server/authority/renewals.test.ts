@@ -9,6 +9,7 @@ import {
   renewalRequestCodec,
 } from '../../../../src/core/io/certificates/index.js';
 import { AuditLog } from '../../../../src/core/io/platform/audit-log.js';
+import { offerByCertificate, PORT_SERVICES } from '../../../../src/core/io/port-services/index.js';
 import { LogThrottle } from '../../../../src/core/io/transport/log-throttle.js';
 import { NO_ACCESS, type AccessState } from '../../../../src/core/logic/kv/model/access.js';
 import { NEVER_ROTATED } from '../../../../src/core/logic/kv/model/authority.js';
@@ -37,13 +38,13 @@ async function eventsOf(keyHash: string, attemptCount: number): Promise<string[]
   const events: string[] = [];
   const log = (event: string): void => void events.push(event);
   const [logger, clock] = [{ info: log, warn: log, error: log }, { nowMs: () => 0 }];
-  const renewals = new Renewals({
+  const handler = new Renewals({
     clusterId: 'c',
     requests: { readAuthority: async () => state, change: async () => ({ kind: 'accessChanged' }) },
     directory: { keyOf: () => undefined },
     warnings: new LogThrottle(logger, clock),
-    audit: new AuditLog(logger, clock),
   });
+  const renewals = offerByCertificate(PORT_SERVICES.renewal, handler, new AuditLog(logger, clock));
   const identity = { ...CLIENT, clusterId: 'c', issuer: 'new' };
   for (let attempt = 0; attempt < attemptCount; attempt++) {
     await renewals

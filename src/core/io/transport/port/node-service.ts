@@ -16,13 +16,6 @@ import { FrameSocket } from '../frame-socket.js';
 import { connectTls, contextOf } from '../tls/tls-connect.js';
 import { nodeOfAuthority } from '../tls/tls-context.js';
 
-export const NODE_SERVICE_PROTOCOL = 'omnikv-succession';
-
-export interface NodeService {
-  /** If this throws, the caller gets no response. */
-  respond(caller: NodeIdentity, request: Uint8Array): Uint8Array;
-}
-
 export interface ServiceCaller {
   /** The service must check the cluster and the role itself. */
   readonly identity: CertifiedIdentity;
@@ -35,15 +28,14 @@ export interface ServiceCaller {
 export interface CallService {
   /** The ALPN protocol that selects this service. */
   readonly protocol: string;
-  /** The certificate of an authority that this service accepts, although the node does not trust it. */
-  extraAuthority?(): string | undefined;
+  /** The certificates of authorities that this service accepts, although the node does not trust them. */
+  extraAuthorities?(): readonly string[];
   /** If this rejects with an `OmnikvError`, the caller gets its code and message. */
   handle(caller: ServiceCaller, request: Uint8Array): Promise<Uint8Array>;
 }
 
 export interface NodeCall {
-  /** Default: that of the `NodeService`. */
-  readonly protocol?: string | undefined;
+  readonly protocol: string;
   /** Called if the node answers with an error. */
   readonly onRejected?: (error: OmnikvError) => void;
   readonly endpoint: TcpEndpoint;
@@ -62,7 +54,7 @@ export interface NodeAnswer {
 
 /** Resolves to undefined unless a node with a certificate of the same authority has responded. */
 export function callNode(call: NodeCall): Promise<NodeAnswer | undefined> {
-  const { endpoint, credentials, scheduler, protocol = NODE_SERVICE_PROTOCOL } = call;
+  const { endpoint, credentials, scheduler, protocol } = call;
   return new Promise((resolve) => {
     const finish = (answer?: NodeAnswer): void => {
       resolve(answer);

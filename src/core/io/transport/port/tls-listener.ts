@@ -5,10 +5,9 @@
  *     the caller has                        what happens
  *     a valid certificate of this cluster   the connection goes to `onAuthenticated`, or is forwarded
  *     the key of a `PskService`             one request is answered, and nothing else
- *     a node's certificate, and asks by     one request is answered, even for another cluster of
- *     ALPN for the `NodeService`            this authority
- *     any certificate, and asks by ALPN     the same, and the service decides whom it serves
- *     for a `CallService`
+ *     a certificate of any cluster of this  the same, and the service decides whom it serves
+ *     authority, and asks by ALPN for a
+ *     `CallService`
  *     none of these                         its first frame is answered with a rejection
  */
 
@@ -27,7 +26,7 @@ import { LogThrottle } from '../log-throttle.js';
 import { AddressWait, bind } from './bind.js';
 import { Forwarder, type ForwarderOptions } from './forwarder.js';
 import { HandshakeQueue } from './handshake-queue.js';
-import { NODE_SERVICE_PROTOCOL, type CallService, type NodeService } from './node-service.js';
+import type { CallService } from './node-service.js';
 import { servePskRequest, type PskService } from './psk-service.js';
 import { TCP_OPTIONS } from '../tls/tcp-connect.js';
 import { describeTlsError } from '../tls/tls-connect.js';
@@ -38,7 +37,6 @@ import {
   holderOfAuthority,
   issuerOfPeer,
   loadTls,
-  nodeOfAuthority,
   type CertificateProblem,
 } from '../tls/tls-context.js';
 
@@ -53,7 +51,6 @@ export interface TlsListenerOptions {
     onAuthenticated(socket: TLSSocket, identity: CertifiedIdentity): void;
     /** Without this, the node forwards no connection to another node. */
     readonly routeTo?: ForwarderOptions['routeTo'];
-    readonly service?: NodeService | undefined;
     readonly callServices?: readonly CallService[] | undefined;
     /** Called for a caller whose certificate is one of omnikv, but is not valid in this cluster. */
     readonly onLockedOut?: (caller: string, problem: CertificateProblem) => void;
@@ -203,7 +200,6 @@ export class TlsListener {
       socket.destroy();
       return;
     }
-    if (node.service !== undefined && this.#servesNode(socket, node.service)) return;
     if (this.#servesCall(socket, node.callServices ?? [])) return;
     const result = authenticate(socket, node.credentials.identity.clusterId);
     if (!('problem' in result)) {
@@ -226,28 +222,11 @@ export class TlsListener {
     }
   }
 
-  /** Returns false unless a node has asked for the service. */
-  #servesNode(socket: TLSSocket, service: NodeService): boolean {
-    const { scheduler, logger } = this.#options;
-    const caller = socket.alpnProtocol === NODE_SERVICE_PROTOCOL && nodeOfAuthority(socket);
-    if (!caller) return false;
-    this.#queue.holdFor(socket, HANDSHAKE_TIMEOUT_MS);
-    const handle = (_name: string, request: Uint8Array) =>
-      Promise.resolve(service.respond(caller, request));
-    servePskRequest(socket, {
-      name: NODE_SERVICE_PROTOCOL,
-      service: { handle },
-      scheduler,
-      logger,
-    });
-    return true;
-  }
-
   /** Returns false unless a caller with a trusted certificate has asked for one of the services. */
   #servesCall(socket: TLSSocket, services: readonly CallService[]): boolean {
     const { scheduler, logger } = this.#options;
     const service = services.find(({ protocol }) => protocol === socket.alpnProtocol);
-    const holder = service && holderOfAuthority(socket, service.extraAuthority?.());
+    const holder = service && holderOfAuthority(socket, service.extraAuthorities?.());
     if (service === undefined || holder === undefined) return false;
     const identity = { ...holder, issuer: issuerOfPeer(socket) };
     const key = socket.getPeerX509Certificate()!.publicKey;

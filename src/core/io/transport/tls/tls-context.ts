@@ -87,11 +87,14 @@ export function nodeOfAuthority(socket: Tls.TLSSocket): NodeIdentity | undefined
   return identity?.role === 'node' ? identity : undefined;
 }
 
-/** Returns the other end if a trusted authority or `extra` has certified it, for whichever cluster. */
-export function holderOfAuthority(socket: Tls.TLSSocket, extra?: string): Identity | undefined {
+/** Returns the other end if a trusted authority or one of `extra` has certified it, for whichever cluster. */
+export function holderOfAuthority(
+  socket: Tls.TLSSocket,
+  extra: readonly string[] = [],
+): Identity | undefined {
   const certificate = socket.getPeerCertificate() as Partial<Tls.PeerCertificate> | null;
   if (certificate?.serialNumber === undefined) return undefined;
-  if (!socket.authorized && (extra === undefined || !isSignedBy(certificate.raw!, extra)))
+  if (!socket.authorized && !extra.some((each) => isSignedBy(certificate.raw!, each)))
     return undefined;
   return identityOfCertificate(certificate.subjectaltname, certificate.serialNumber);
 }

@@ -5,16 +5,11 @@ import { readFileSync } from 'node:fs';
 import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.js';
 import type { OmnikvError } from '../../../base/errors.js';
 import { RENEWAL_CALL_TIMEOUT_MS } from '../../../base/limits.js';
-import {
-  readCredentials,
-  renewalAnswerCodec,
-  renewedFile,
-  SUCCESSOR_PROTOCOL,
-  successorRequestCodec,
-} from '../../../io/certificates/index.js';
+import { readCredentials, renewedFile } from '../../../io/certificates/index.js';
 import { renderGuestFile } from '../../../io/config/templates.js';
 import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
 import { realScheduler } from '../../../io/platform/node/real-time.js';
+import { PORT_SERVICES } from '../../../io/port-services/index.js';
 import { callNode, type NodeAnswer } from '../../../io/transport/port/node-service.js';
 import { knownAddresses } from '../directory/cluster-addresses.js';
 import { reading } from '../directory/cluster-files.js';
@@ -37,7 +32,8 @@ export interface Successor {
  */
 export async function findSuccessor(cluster: RemoteCluster): Promise<Successor | undefined> {
   const credentials = readCredentials(cluster.credentialsPath);
-  const request = successorRequestCodec.encode({ clusterId: cluster.clusterId });
+  const service = PORT_SERVICES.successorRenewal;
+  const request = service.request.encode({ clusterId: cluster.clusterId });
   const addresses = new Set([...cluster.seeds.map(formatEndpoint), ...knownAddresses(cluster)]);
   const rejections: OmnikvError[] = [];
   const found = await new Promise<(NodeAnswer & { address: string }) | undefined>(
@@ -46,7 +42,7 @@ export async function findSuccessor(cluster: RemoteCluster): Promise<Successor |
         const answer = await callNode({
           endpoint: parseTcpEndpoint(address),
           credentials,
-          protocol: SUCCESSOR_PROTOCOL,
+          protocol: service.name,
           requestFor: ({ clusterId }) => (clusterId === cluster.clusterId ? undefined : request),
           onRejected: (error) => rejections.push(error),
           scheduler: realScheduler,
@@ -61,7 +57,7 @@ export async function findSuccessor(cluster: RemoteCluster): Promise<Successor |
   if (found === undefined && rejections[0] !== undefined) throw rejections[0];
   if (found === undefined) return undefined;
   const old = credentials.pem();
-  const renewed = renewedFile(old, renewalAnswerCodec.decode(found.response));
+  const renewed = renewedFile(old, service.response.decode(found.response));
   const content = renewed ?? [old.key, old.cert, ...old.ca].join('');
   return {
     clusterId: found.node.clusterId,

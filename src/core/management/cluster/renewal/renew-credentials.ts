@@ -27,15 +27,13 @@ import {
 import { systemError } from '../../../base/system-error.js';
 import {
   readCredentials,
-  RENEWAL_PROTOCOL,
-  renewalAnswerCodec,
-  renewalRequestCodec,
   renewedFile,
   type RenewalAnswer,
 } from '../../../io/certificates/index.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
+import { PORT_SERVICES } from '../../../io/port-services/index.js';
 import { callNode } from '../../../io/transport/port/node-service.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { fileVersionOf, knownAddresses } from '../directory/cluster-addresses.js';
@@ -92,7 +90,8 @@ async function askForRenewal(
   { timeoutMs, signal, onStep }: RenewOptions,
 ): Promise<RenewalAnswer> {
   const notice = waitNotice(onStep);
-  const request = renewalRequestCodec.encode({});
+  const service = PORT_SERVICES.renewal;
+  const request = service.request.encode({});
   const untilMs = nowMs() + timeoutMs;
   // A seed may be a forwarded port, and the client's only way to the cluster.
   const addresses = new Set([...cluster.seeds.map(formatEndpoint), ...knownAddresses(cluster)]);
@@ -106,13 +105,13 @@ async function askForRenewal(
       const answer = await callNode({
         endpoint: parseTcpEndpoint(address),
         credentials,
-        protocol: RENEWAL_PROTOCOL,
+        protocol: service.name,
         requestFor: ({ clusterId }) => (clusterId === cluster.clusterId ? request : undefined),
         onRejected: (error) => (failure = error),
         scheduler: realScheduler,
         timeoutMs: RENEWAL_CALL_TIMEOUT_MS,
       });
-      if (answer !== undefined) return renewalAnswerCodec.decode(answer.response);
+      if (answer !== undefined) return service.response.decode(answer.response);
       if (!isTransient(failure.code) && failure.code !== 'OMNIKV_ROTATION_PENDING') throw failure;
     }
     if (nowMs() >= untilMs) throw failure;

@@ -3,21 +3,17 @@
 import { OmnikvError } from '../../../base/errors.js';
 import {
   answerToDamaged,
-  DAMAGE_PSK_NAME,
-  damageAnswerCodec,
-  damagedNodeCodec,
   type DamageAnswer,
   type DamagedNode,
 } from '../../../io/founding/index.js';
 import type { Clock, Logger } from '../../../io/platform/ports/index.js';
-import type { PskService } from '../../../io/transport/port/psk-service.js';
+import type { Handler } from '../../../io/port-services/index.js';
 import type { Roster } from '../../../logic/kv/model/access.js';
 import type { Replica } from '../../replica/replica.js';
 
 export interface DamageServiceOptions {
   readonly clusterId: string;
   readonly pid: number;
-  readonly key: Uint8Array;
   readonly replica: Pick<Replica, 'isMember' | 'configuration'>;
   /** Reads linearizably, and rejects without a quorum. */
   readonly readRoster: () => Promise<Roster>;
@@ -31,7 +27,7 @@ export interface DamageServiceOptions {
 /** A damaged node asks again after each round, which two timeouts of 5 s bound. */
 const ASKER_KEPT_MS = 15_000;
 
-export class DamageService implements PskService {
+export class DamageService implements Handler<'damage'> {
   readonly #options: DamageServiceOptions;
   readonly #askedAtMs = new Map<number, number>();
 
@@ -48,15 +44,7 @@ export class DamageService implements PskService {
     });
   }
 
-  keyOf(name: string): Uint8Array | undefined {
-    return name === DAMAGE_PSK_NAME ? this.#options.key : undefined;
-  }
-
-  async handle(_name: string, request: Uint8Array): Promise<Uint8Array> {
-    return damageAnswerCodec.encode(await this.#answer(damagedNodeCodec.decode(request)));
-  }
-
-  async #answer(damaged: DamagedNode): Promise<DamageAnswer> {
+  async handle(damaged: DamagedNode): Promise<DamageAnswer> {
     const { clusterId, pid, replica, readRoster, invite, isConnected, clock, logger } =
       this.#options;
     const members = () => (replica.isMember ? (replica.configuration?.members ?? []) : []);

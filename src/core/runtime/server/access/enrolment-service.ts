@@ -6,50 +6,30 @@
 import { advice, omnikv } from '../../../base/advice/index.js';
 import { hexOf } from '../../../base/bytes.js';
 import { OmnikvError } from '../../../base/errors.js';
-import {
-  ENROLMENT_PSK_NAME,
-  enrolmentOffer,
-  enrolmentRequestCodec,
-  enrolmentResponseCodec,
-} from '../../../io/founding/index.js';
-import type { AuditLog } from '../../../io/platform/audit-log.js';
+import { enrolmentOffer } from '../../../io/founding/index.js';
 import type { Random } from '../../../io/platform/ports/index.js';
-import type { PskService } from '../../../io/transport/port/psk-service.js';
+import type { Handler } from '../../../io/port-services/index.js';
 import { INVITATION_ID_BYTES } from '../../../logic/kv/model/access.js';
 import type { Invitations } from './invitations.js';
 import type { OwnRequests } from './own-requests.js';
 
 export interface EnrolmentServiceOptions {
-  /** Derived from the token. */
-  readonly key: Uint8Array;
   readonly requests: Pick<OwnRequests, 'readState' | 'readUsers' | 'change'>;
   readonly invitations: Pick<Invitations, 'create'>;
   readonly random: Pick<Random, 'bytes'>;
-  readonly audit: Pick<AuditLog, 'around'>;
 }
 
 /** The caller redeems the invitation at once, so this only has to cover unequal clocks. */
 const VALID_FOR_MS = 60 * 60 * 1_000;
 
-export class EnrolmentService implements PskService {
+export class EnrolmentService implements Handler<'enrolment'> {
   readonly #options: EnrolmentServiceOptions;
 
   constructor(options: EnrolmentServiceOptions) {
     this.#options = options;
   }
 
-  keyOf(name: string): Uint8Array | undefined {
-    return name === ENROLMENT_PSK_NAME ? this.#options.key : undefined;
-  }
-
-  async handle(_name: string, request: Uint8Array, address: string): Promise<Uint8Array> {
-    const { name } = enrolmentRequestCodec.decode(request);
-    const entry = { action: 'enrol', details: { name } };
-    const actor = { credential: 'token', address };
-    return await this.#options.audit.around(actor, entry, () => this.#enrol(name));
-  }
-
-  async #enrol(name: string): Promise<Uint8Array> {
+  async handle({ name }: { readonly name: string }): Promise<{ readonly invitation: string }> {
     const { invitations, random } = this.#options;
     const offer = enrolmentOffer(name);
     if (offer === undefined) {
@@ -58,7 +38,7 @@ export class EnrolmentService implements PskService {
     await this.#release(name);
     const id = hexOf(random.bytes(INVITATION_ID_BYTES));
     const { invitation } = await invitations.create({ id, offer, validForMs: VALID_FOR_MS });
-    return enrolmentResponseCodec.encode({ invitation });
+    return { invitation };
   }
 
   /** Revokes the name's earlier credential and invitations, so that neither piles up. */

@@ -3,19 +3,12 @@
 import { createHash } from 'node:crypto';
 
 import { OmnikvError } from '../../../base/errors.js';
-import {
-  answerCodec,
-  answerWithData,
-  FOUNDING_PSK_NAME,
-  questionCodec,
-  wait,
-  type Answer,
-} from '../../../io/founding/index.js';
+import { answerWithData, wait, type Answer, type Question } from '../../../io/founding/index.js';
 import { INVITATION_ID_BYTES } from '../../../logic/kv/model/access.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import type { StateMachine } from '../../replica/ports/state-machine.js';
 import type { Replica } from '../../replica/replica.js';
-import type { PskService } from '../../../io/transport/port/psk-service.js';
+import type { Handler } from '../../../io/port-services/index.js';
 import { isFounding } from './founding-admission.js';
 import type { NodeAccess } from './node-access.js';
 
@@ -25,7 +18,7 @@ export interface FoundingSettings {
   readonly key: Uint8Array;
 }
 
-export interface FoundingServiceOptions extends FoundingSettings {
+export interface FoundingServiceOptions extends Pick<FoundingSettings, 'members'> {
   readonly pid: number;
   /** False if the cluster has served with one node, for example before its list grew. */
   readonly isFounder: boolean;
@@ -40,7 +33,7 @@ export interface FoundingServiceOptions extends FoundingSettings {
 /** A joining node keeps its invitation, and needs it again if a later node enters first (M5). */
 const VALID_FOR_MS = 24 * 60 * 60 * 1_000;
 
-export class FoundingService implements PskService {
+export class FoundingService implements Handler<'founding'> {
   readonly #options: FoundingServiceOptions;
 
   constructor(options: FoundingServiceOptions) {
@@ -54,14 +47,6 @@ export class FoundingService implements PskService {
     return `the cluster is being founded, and waits until all of ${members.join(', ')} have joined`;
   }
 
-  keyOf(name: string): Uint8Array | undefined {
-    return name === FOUNDING_PSK_NAME ? this.#options.key : undefined;
-  }
-
-  async handle(_name: string, request: Uint8Array): Promise<Uint8Array> {
-    return answerCodec.encode(await this.#answer(questionCodec.decode(request).address));
-  }
-
   /** Creates the invitation of a node. `purpose` tells the requests of different nodes apart. */
   async invite(purpose: string, replaces: number | undefined): Promise<string> {
     const id = this.#invitationId(purpose);
@@ -70,7 +55,7 @@ export class FoundingService implements PskService {
   }
 
   /** The address need not be in this node's list, so that a longer list can be rolled out. */
-  async #answer(address: string): Promise<Answer> {
+  async handle({ address }: Question): Promise<Answer> {
     const { pid, replica, access, isConnected, logger } = this.#options;
     const same = access
       .members()

@@ -15,8 +15,6 @@ import {
   isPublicKey,
   issueCertificate,
   keyIdOf,
-  redeemRequestCodec,
-  welcomeCodec,
   type Authority,
   type RedeemRequest,
   type Welcome,
@@ -31,12 +29,10 @@ import type { AccessState } from '../../../logic/kv/model/access.js';
 import { trustedIn } from '../../../logic/kv/model/authority.js';
 import { denialError } from '../../../logic/kv/model/denials.js';
 import { MAX_INVITATION_MS, MAX_INVITATION_SEEDS } from '../../../base/limits.js';
-import type { AuditLog } from '../../../io/platform/audit-log.js';
-import { detailsOfOffer } from '../../../logic/wire/audit-details.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import type { Replica } from '../../replica/replica.js';
 import type { LogThrottle } from '../../../io/transport/log-throttle.js';
-import type { PskService } from '../../../io/transport/port/psk-service.js';
+import type { Handler } from '../../../io/port-services/index.js';
 import type { NewInvitation } from '../../../logic/wire/client-messages.js';
 import type { AddressBook } from './address-book.js';
 import type { OwnRequests } from './own-requests.js';
@@ -58,7 +54,6 @@ export interface InvitationsOptions {
   readonly logger: Logger;
   /** The holder of a used or revoked invitation can fail as often as it likes (N56). */
   readonly warnings: Pick<LogThrottle, 'warn'>;
-  readonly audit: Pick<AuditLog, 'around'>;
 }
 
 export interface Invited {
@@ -67,7 +62,7 @@ export interface Invited {
   readonly expiresAtMs: number;
 }
 
-export class Invitations implements PskService {
+export class Invitations implements Handler<'redemption'> {
   readonly #options: InvitationsOptions;
   #authority: Authority | undefined;
 
@@ -113,16 +108,10 @@ export class Invitations implements PskService {
     }
   }
 
-  async handle(name: string, request: Uint8Array, address: string): Promise<Uint8Array> {
+  async handle(request: RedeemRequest, name: string): Promise<Welcome> {
     const id = idOfPskName(name)!;
     try {
-      const welcome = await this.#options.audit.around(
-        { credential: 'invitation', address },
-        { action: 'join', details: { id } },
-        () => this.#redeem(id, redeemRequestCodec.decode(request)),
-        ({ offer, node }) => ({ ...detailsOfOffer(offer), node: node?.pid }),
-      );
-      return welcomeCodec.encode(welcome);
+      return await this.#redeem(id, request);
     } catch (error) {
       const fields = { invitation: id, reason: reasonOf(error) };
       // The caller has proved this invitation's key, so it cannot hide another one's warning.

@@ -17,7 +17,6 @@ import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { ROSTER_POLL_MS } from '../../../base/limits.js';
 import { CacheWriter } from '../../../io/platform/cache-writer.js';
 import { nodeAsyncFiles } from '../../../io/platform/node/node-async-files.js';
-import type { AuditLog } from '../../../io/platform/audit-log.js';
 import { nodeClock } from '../../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { nodeRandom } from '../../../io/platform/node/node-random.js';
@@ -55,7 +54,6 @@ export interface NodeAccessOptions {
   readonly lacksKey: () => boolean;
   /** Called when `gate` may decide differently about a caller that is connected. */
   readonly onChange: () => void;
-  readonly audit: AuditLog;
   readonly logger: Logger;
 }
 
@@ -122,21 +120,13 @@ export class NodeAccess {
       wallMs: () => Date.now(),
       logger,
       warnings: new LogThrottle(logger, nodeClock),
-      audit: options.audit,
     });
   }
 
-  /** Creates the service at which a holder of the token, whose key this is, gets a credential. */
-  enrolmentService(key: Uint8Array): EnrolmentService {
+  /** Creates the service at which a holder of the token gets a credential. */
+  enrolmentService(): EnrolmentService {
     const { invitations } = this;
-    const { audit } = this.#options;
-    return new EnrolmentService({
-      key,
-      requests: this.#requests,
-      invitations,
-      random: nodeRandom,
-      audit,
-    });
+    return new EnrolmentService({ requests: this.#requests, invitations, random: nodeRandom });
   }
 
   /** Reads the leader's access state, linearizably. */

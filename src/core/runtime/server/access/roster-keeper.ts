@@ -7,6 +7,7 @@
  * have left (N18).
  */
 
+import { LastReason } from '../../../base/last-reason.js';
 import { errorIdOf } from '../../../base/errors.js';
 import { invitationOf, type AccessState } from '../../../logic/kv/model/access.js';
 import type { AccessChange } from '../../../logic/kv/operations/access.js';
@@ -44,7 +45,7 @@ export class RosterKeeper {
   /** The decided index at the previous announcement. */
   #earlierDecidedIdx = Infinity;
   #isChanging = false;
-  #lastProblem = '';
+  readonly #problem = new LastReason();
 
   constructor(options: RosterKeeperOptions) {
     this.#options = options;
@@ -145,7 +146,6 @@ export class RosterKeeper {
   }
 
   #logOnce(event: string, reason: string): void {
-    if (reason !== this.#lastProblem) this.#options.logger.info(event, { reason });
-    this.#lastProblem = reason;
+    if (this.#problem.changesTo(reason)) this.#options.logger.info(event, { reason });
   }
 }

@@ -27,6 +27,7 @@ import { nodeRandom } from '../../../io/platform/node/node-random.js';
 import { nodeScheduler } from '../../../io/platform/node/node-scheduler.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
+import { offerByCertificate, PORT_SERVICES } from '../../../io/port-services/index.js';
 import type { GateDecision } from '../../../io/transport/access-gate.js';
 import { LogThrottle } from '../../../io/transport/log-throttle.js';
 import type { CallService, NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
@@ -46,7 +47,7 @@ import type { Replica } from '../../replica/replica.js';
 import { OwnRequests } from '../access/own-requests.js';
 import { AuthorityKeeper } from './authority-keeper.js';
 import { IssuerGate, type Sighting } from './issuer-gate.js';
-import { KEY_PROTOCOL, keyAnswerCodec, keyRequestCodec, KeyService } from './key-service.js';
+import { KeyService } from './key-service.js';
 import { Renewals } from './renewals.js';
 import { SuccessorRenewals } from './successor-renewals.js';
 
@@ -135,9 +136,17 @@ export class NodeAuthority {
     const warnings = new LogThrottle(logger, nodeClock);
     const configuration = () => replica.configuration;
     this.services = [
-      new KeyService({ clusterId, state, configuration, directory, audit }),
-      new Renewals({ clusterId, requests, directory, warnings, audit }),
-      this.#buildSuccessorRenewals(audit),
+      offerByCertificate(
+        PORT_SERVICES.authorityKey,
+        new KeyService({ clusterId, state, configuration, directory }),
+        audit,
+      ),
+      offerByCertificate(
+        PORT_SERVICES.renewal,
+        new Renewals({ clusterId, requests, directory, warnings }),
+        audit,
+      ),
+      offerByCertificate(PORT_SERVICES.successorRenewal, this.#buildSuccessorRenewals(), audit),
     ];
   }
 
@@ -178,7 +187,7 @@ export class NodeAuthority {
     };
   }
 
-  #buildSuccessorRenewals(audit: AuditLog): SuccessorRenewals {
+  #buildSuccessorRenewals(): SuccessorRenewals {
     const { layout, clusterId, stateMachine } = this.#options;
     return new SuccessorRenewals({
       clusterId,
@@ -197,7 +206,6 @@ export class NodeAuthority {
         );
       },
       issue: issueCertificate,
-      audit,
     });
   }
 
@@ -267,8 +275,9 @@ export class NodeAuthority {
     const address = this.#options.addressOf(from);
     const network = this.#options.network();
     if (address === undefined || network === undefined) return undefined;
-    const answer = await network.call(address, () => keyRequestCodec.encode(id), KEY_PROTOCOL);
-    return answer && keyAnswerCodec.decode(answer.response);
+    const { name, request, response } = PORT_SERVICES.authorityKey;
+    const answer = await network.call(address, () => request.encode(id), name);
+    return answer && response.decode(answer.response);
   }
 
   #activate(): void {

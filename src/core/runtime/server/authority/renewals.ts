@@ -11,18 +11,16 @@ import { describeIdentity } from '../../../base/identity.js';
 import {
   issueCertificate,
   keyIdOf,
-  RENEWAL_PROTOCOL,
-  renewalAnswerCodec,
-  renewalRequestCodec,
   type AuthorityDirectory,
   type RenewalAnswer,
 } from '../../../io/certificates/index.js';
-import type { AuditLog } from '../../../io/platform/audit-log.js';
 import type { LogThrottle } from '../../../io/transport/log-throttle.js';
-import type { CallService, ServiceCaller } from '../../../io/transport/port/node-service.js';
+import type { Handler } from '../../../io/port-services/index.js';
+import type { ServiceCaller } from '../../../io/transport/port/node-service.js';
 import { renewalOf, trustedIn, type PublicAuthority } from '../../../logic/kv/model/authority.js';
 import { denialError } from '../../../logic/kv/model/denials.js';
 import type { OwnRequests } from '../access/own-requests.js';
+import { isGranted, IssuedCertificates } from './client-renewal.js';
 import { isRetired } from './issuer-gate.js';
 
 export interface RenewalsOptions {
@@ -31,42 +29,27 @@ export interface RenewalsOptions {
   readonly directory: Pick<AuthorityDirectory, 'keyOf'>;
   /** Any client can repeat a renewal, and must not push the audit lines out of the log with it (N56). */
   readonly warnings: Pick<LogThrottle, 'warn'>;
-  readonly audit: Pick<AuditLog, 'around'>;
 }
 
-export class Renewals implements CallService {
-  readonly protocol = RENEWAL_PROTOCOL;
+export class Renewals implements Handler<'renewal'> {
   readonly #options: RenewalsOptions;
-  /** The certificates of one authority by serial, so that a client cannot keep the signer busy. */
-  #issued = { authorityId: '', certificates: new Map<number, Promise<string>>() };
+  readonly #issued = new IssuedCertificates(issueCertificate);
 
   constructor(options: RenewalsOptions) {
     this.#options = options;
   }
 
-  async handle(caller: ServiceCaller, request: Uint8Array): Promise<Uint8Array> {
-    renewalRequestCodec.decode(request);
-    const answer = await this.#options.audit.around(
-      { credential: describeIdentity(caller.identity), address: caller.address },
-      { action: 'authority.renew' },
-      () => this.#renew(caller),
-      ({ certificate }) => ({ isIssued: certificate !== undefined }),
-    );
-    return renewalAnswerCodec.encode(answer);
-  }
-
-  async #renew(caller: ServiceCaller): Promise<RenewalAnswer> {
+  async handle(_request: object, caller: ServiceCaller): Promise<RenewalAnswer> {
     const { clusterId, requests, warnings } = this.#options;
     const { identity } = caller;
     const { serial } = identity;
     const who = describeIdentity(identity);
-    if (identity.clusterId !== clusterId || identity.role === 'node')
+    if (identity.clusterId !== clusterId)
       throw new OmnikvError('OMNIKV_CERTIFICATE', `${who} is not a client of this cluster`);
-    const { grants, authority } = await requests.readAuthority();
-    const grant = grants.find((each) => each.serial === serial);
-    if (grant?.name !== identity.name || grant.role !== identity.role)
+    const state = await requests.readAuthority();
+    if (!isGranted(state, identity))
       throw new OmnikvError('OMNIKV_NOT_ALLOWED', `the access of ${who} was revoked`);
-    const { phase, rotation } = authority ?? {};
+    const { phase, rotation } = state.authority ?? {};
     if (phase === undefined) return { certificate: undefined, authorities: [], isRotating: false };
     if (isRetired(identity, phase)) {
       const message = `${who} has a certificate of an authority that the cluster no longer uses`;
@@ -94,17 +77,9 @@ export class Renewals implements CallService {
   }
 
   #issue({ identity, publicKey }: ServiceCaller, next: PublicAuthority): Promise<string> {
-    if (this.#issued.authorityId !== next.id)
-      this.#issued = { authorityId: next.id, certificates: new Map() };
-    const { certificates } = this.#issued;
-    const earlier = certificates.get(identity.serial);
-    if (earlier !== undefined) return earlier;
     const privateKey = this.#options.directory.keyOf(next.id);
     if (privateKey === undefined)
       throw new OmnikvError('OMNIKV_OVERLOADED', 'this node does not have the new key yet');
-    const issued = issueCertificate({ ...next, privateKey }, { identity, publicKey });
-    certificates.set(identity.serial, issued);
-    issued.catch(() => certificates.delete(identity.serial));
-    return issued;
+    return this.#issued.issue({ ...next, privateKey }, { identity, publicKey });
   }
 }

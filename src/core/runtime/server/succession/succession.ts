@@ -9,14 +9,19 @@
 import { errorIdOf } from '../../../base/errors.js';
 import type { NodeIdentity } from '../../../base/identity.js';
 import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import type { NodeAnswer, NodeCall, NodeService } from '../../../io/transport/port/node-service.js';
+import {
+  PORT_SERVICES,
+  type Handler,
+  type Successor,
+  type SuccessorClaim,
+} from '../../../io/port-services/index.js';
+import type { NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
 import type { Predecessor } from '../../../logic/kv/predecessors.js';
-import { claimCodec, successorCodec, type Successor } from './messages.js';
 
 const POLL_MS = 1_000;
 /** A successor that has not been met for this long counts as stopped. */
 const RIVAL_KEPT_MS = 15_000;
-const EMPTY = new Uint8Array(0);
+const SERVICE = PORT_SERVICES.succession;
 
 export interface SuccessionOptions {
   readonly clusterId: string;
@@ -48,7 +53,7 @@ export interface SuccessionOptions {
   readonly logger: Logger;
 }
 
-export class Succession implements NodeService {
+export class Succession implements Handler<'succession'> {
   readonly #options: SuccessionOptions;
   /** The addresses with a call in flight. */
   readonly #asking = new Set<string>();
@@ -81,16 +86,19 @@ export class Succession implements NodeService {
     return [...this.#rivals.values()].filter(({ metAtMs }) => nowMs - metAtMs < RIVAL_KEPT_MS);
   }
 
-  respond(caller: NodeIdentity, request: Uint8Array): Uint8Array {
+  handle(
+    report: Successor | undefined,
+    { identity: caller }: { readonly identity: NodeIdentity },
+  ): SuccessorClaim | undefined {
     const { clusterId, address, members, predecessors, wallMs } = this.#options;
     if (caller.clusterId === clusterId) {
-      const successor = successorCodec.decode(request);
-      if (members().some(({ pid }) => pid === caller.pid)) this.#meet(successor);
-      return EMPTY;
+      if (report !== undefined && members().some(({ pid }) => pid === caller.pid))
+        this.#meet(report);
+      return undefined;
     }
     const replaced = predecessors().find((each) => each.clusterId === caller.clusterId);
     const ageMs = replaced && Math.max(0, Math.round(wallMs() - replaced.replacedAtMs));
-    return claimCodec.encode({ address, ageMs });
+    return { address, ageMs };
   }
 
   #pollLater(): void {
@@ -108,7 +116,7 @@ export class Succession implements NodeService {
     const { clusterId, call } = this.#options;
     // A peer gets no request, which an older release would take for a malformed handshake.
     const answer = await call(address, (node) =>
-      node.clusterId === clusterId ? undefined : EMPTY,
+      node.clusterId === clusterId ? undefined : SERVICE.request.encode(undefined),
     );
     this.#asking.delete(address);
     const claim = answer && decodeClaim(answer.response);
@@ -141,7 +149,7 @@ export class Succession implements NodeService {
     const { clusterId, members, call, onRetiring, onRetired } = this.#options;
     this.stop();
     onRetiring(successor);
-    const report = successorCodec.encode(successor);
+    const report = SERVICE.request.encode(successor);
     const requestFor = (node: NodeIdentity) => (node.clusterId === clusterId ? report : undefined);
     await Promise.all(members().map(({ address }) => call(address, requestFor)));
     onRetired(successor);
@@ -151,7 +159,7 @@ export class Succession implements NodeService {
 /** Undefined if the response comes from a later release, in a format that this one does not know. */
 function decodeClaim(response: Uint8Array) {
   try {
-    return claimCodec.decode(response);
+    return SERVICE.response.decode(response);
   } catch (error) {
     if (errorIdOf(error) !== 'OMNIKV_PROTOCOL') throw error;
     return undefined;

@@ -7,9 +7,9 @@
  *     a peer                      `Successor` empty
  */
 
-import { optional, record, text, uint } from '../../../base/codec/fields.js';
-import { messageCodec } from '../../../io/certificates/index.js';
-import { addressField } from '../../../logic/kv/model/access.js';
+import { optional, record, text, uint } from '../../base/codec/fields.js';
+import { optionalMessageCodec } from '../certificates/index.js';
+import { addressField } from '../../logic/kv/model/access.js';
 
 export interface SuccessorClaim {
   /** The address that the responding node advertises. */
@@ -27,12 +27,12 @@ export interface Successor {
   readonly ageMs: number;
 }
 
-export const claimCodec = messageCodec(
+export const claimCodec = optionalMessageCodec(
   record<SuccessorClaim>({ address: addressField, ageMs: optional(uint) }),
   'the claim of a successor cannot be decoded',
 );
 
-export const successorCodec = messageCodec(
+export const successorCodec = optionalMessageCodec(
   record<Successor>({ clusterId: text(32, 'cluster id'), address: addressField, ageMs: uint }),
   'the report of a successor cannot be decoded',
 );
