@@ -1,5 +1,5 @@
 # An application with a Redis gateway in each of its pods. It needs Kubernetes 1.29 or newer. Set the
-# two images below, and create the Secret as docs/operate/one-url.md says.
+# two images below, and create the Secret as docs/operate/kubernetes.md says.
 
 apiVersion: apps/v1
 kind: Deployment
@@ -14,6 +14,8 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: shop
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: omnikv-tmp
     spec:
       enableServiceLinks: false
       securityContext:
@@ -30,10 +32,15 @@ spec:
           restartPolicy: Always
           args:
             - redis
-            - --url=omnikv://omnikv-0.omnikv,omnikv-1.omnikv,omnikv-2.omnikv?credentials=/etc/omnikv/client.pem
+            - --url=omnikv://$(NODES)-0.$(NODES),$(NODES)-1.$(NODES),$(NODES)-2.$(NODES)?credentials=/etc/omnikv/client.pem
             - --port=6379
             - --password-file=/etc/omnikv/password
-            - --socket=/tmp/redis.sock
+            # Every user may write to an emptyDir, so the gateway creates a private directory in it.
+            - --socket=/tmp/omnikv/redis.sock
+          env:
+            # The name of the Helm release, or omnikv for the plain manifests.
+            - name: NODES
+              value: jobs
           # The port is on loopback, where the kubelet cannot reach it.
           startupProbe:
             exec:

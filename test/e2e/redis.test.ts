@@ -3,8 +3,10 @@
 import { once } from 'node:events';
 import {
   appendFileSync,
+  chmodSync,
   cpSync,
   existsSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -17,6 +19,7 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { readRoot } from '../style/sources.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until, untilListening } from '../support/until.js';
@@ -193,6 +196,20 @@ describe('in a cluster from init --redis', () => {
     expect((await cluster.json('stop')).redis).toBeUndefined();
     child.kill('SIGTERM');
     expect((await child).exitCode).toBe(0);
+  });
+
+  it("the sidecar's socket works in a directory that all may write to, as an emptyDir is", async () => {
+    const manifest = readRoot('deploy/kubernetes-sidecar.yaml');
+    const socket = cluster.path(/--socket=\/(.*)/.exec(manifest)![1]!);
+    mkdirSync(cluster.path('tmp'));
+    chmodSync(cluster.path('tmp'), 0o2777);
+    await cluster.ok('start');
+    const { child } = await runInForeground(cluster, ['redis', '--socket', socket]);
+    expect(await ask({ path: socket }, 'PING')).toBe('+PONG\r\n');
+    child.kill('SIGTERM');
+    await child;
+    rmSync(cluster.path('tmp'), { recursive: true });
+    await cluster.ok('stop');
   });
 
   it('the gateway of start --foreground does not outlive the command', async () => {

@@ -102,7 +102,7 @@ async function throughSidecar(hosts: Hosts): Promise<Counter> {
   const secret = join(host.directory, 'secret/tls');
   writeFileSync(join(host.disk, 'secret/tls/password'), 'secret');
   const manifest = deployed('kubernetes-sidecar.yaml')
-    .replaceAll(/omnikv-(\d)\.omnikv/g, (_, ordinal: string) => NODES[Number(ordinal)]!)
+    .replaceAll(/\$\(NODES\)-(\d)\.\$\(NODES\)/g, (_, ordinal: string) => NODES[Number(ordinal)]!)
     .replaceAll(/\/etc\/omnikv\/|\/tmp\//g, `${secret}/`);
   host.spawn([process.execPath, RUN_JS, 'redis', ...(manifest.match(/(?<=- )--\S+/g) ?? [])]);
   const probe = [process.execPath, '-e', /-e, "(.*)"/.exec(manifest)![1]!];

@@ -80,7 +80,8 @@ export async function runGateway(
 async function serveSocket(server: GatewayServer, options: RunGatewayOptions): Promise<void> {
   const { signal, socket = join(workingDirectory(), 'run', REDIS_SOCKET_NAME) } = options;
   try {
-    if (options.socket === undefined) ensureDirectory(fileSystem, dirname(socket));
+    // A new directory is private, also below one that all may write to, such as a pod's emptyDir.
+    ensureDirectory(fileSystem, dirname(socket));
     await server.listen(socket);
     options.onReady({ socket, port: server.port, url: server.url, noPassword: server.noPassword });
     await server.report(signal);
