@@ -105,6 +105,7 @@ function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
     launch: [launch(omnikv`run --members db1 --token-file ${value}`)],
     stopAsRoot: [{ kind: 'stopAsRoot', directory: value }],
     startNewNode: [{ kind: 'startNewNode' }],
+    startArchiver: [{ kind: 'startArchiver' }],
     upgrade: [{ kind: 'upgrade' }],
     raiseHeap: [{ kind: 'raiseHeap' }],
     raiseLimits: [{ kind: 'raiseLimits' }],
@@ -154,6 +155,12 @@ describe.each(Object.keys(audiencesOf('')))('for the audience %s', (name) => {
       AWKWARD_VALUES.flatMap((value) => [[value], [value]]),
     );
   });
+});
+
+it("moves the archiver's pod off a lost machine, which Kubernetes does not do by itself", () => {
+  expect(commandsOf([{ kind: 'startArchiver' }], audiencesOf('/kv').pod!)).toEqual([
+    'kubectl -n shop delete pod kv-backup-0 --force',
+  ]);
 });
 
 it('gives a login shell no word that sudo -i would change', () => {

@@ -214,7 +214,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind. Check omnikv backup --follow.
+          summary: The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind. Run omnikv status. If the archiver's pod is on a lost machine, keep that off, and run kubectl delete pod RELEASE-backup-0 --force.
 
       - alert: OmnikvArchiveMissing
         expr: max by (job) (omnikv_archive_expected) == 1 unless on (job) omnikv_backup_age_seconds{kind="archive"}

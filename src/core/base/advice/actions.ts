@@ -40,6 +40,7 @@ export interface NodeAction {
 /** The remedies that need no argument. Most are rendered as a sentence instead of a command. */
 export const PLAIN_ACTIONS = [
   'startNewNode',
+  'startArchiver',
   'upgrade',
   'raiseHeap',
   'raiseLimits',
@@ -232,6 +233,8 @@ export const locateDamage = (...pids: readonly number[]): Action => ({ kind: 've
 
 /** Starts the node of a directory that has just been created, and makes a supervisor keep it running. */
 export const START_NEW_NODE: Action = { kind: 'startNewNode' };
+/** Starts an archiver in place of one that no longer reports. */
+export const START_ARCHIVER: Action = { kind: 'startArchiver' };
 /** Restarts all nodes with the installed version, one after another. */
 export const UPGRADE_NODES: Action = { kind: 'upgrade' };
 /** The setting that gives a node a larger heap. */

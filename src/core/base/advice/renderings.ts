@@ -76,6 +76,17 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
     ...everyone((): Action => ({ kind: 'start', pids: [] })),
     systemd: (_, audience) => systemctl(audience, 'enable', '--now'),
   },
+  startArchiver: {
+    ...everyone((): Action => omnikv`backup ARCHIVE --follow`),
+    // Kubernetes replaces no pod of a StatefulSet while it cannot confirm that the old one has stopped.
+    kubernetes: (_, audience) => {
+      const pod = `${statefulSetOf(audience)}-backup-0`;
+      return {
+        text: kubectl(audience, 'delete', 'pod', pod, '--force'),
+        place: `if its machine is lost and stays off; otherwise see ${kubectl(audience, 'logs', pod)}`,
+      };
+    },
+  },
   stop: {
     shell: inOwnShell,
     program: () => prose('await node.close()'),

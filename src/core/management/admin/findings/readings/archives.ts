@@ -1,6 +1,6 @@
 /** Readings of the archives. */
 
-import { advice, omnikv, type Advice } from '../../../../base/advice/index.js';
+import { advice, omnikv, START_ARCHIVER, type Advice } from '../../../../base/advice/index.js';
 import type { ArchiveStatus } from '../../../../logic/wire/node-status.js';
 import { archiveProblemOf, isSilent, type ArchiveProblem } from '../../status/archive-health.js';
 import type { Reading } from './reading.js';
@@ -22,7 +22,7 @@ function adviceOnSilence(archive: ArchiveStatus): Advice[] {
   }
   if (!isSilent(archive)) return [];
   return [
-    advice`no archiver reports. Start one with ${omnikv`backup ARCHIVE --follow`}, or give the archive up with ${omnikv`backup --no-archive`}`,
+    advice`no archiver reports. Start one with ${START_ARCHIVER}, or give the archive up with ${omnikv`backup --no-archive`}`,
   ];
 }
 
