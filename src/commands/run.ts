@@ -36,6 +36,7 @@ import {
   parseMemberList,
 } from '../core/io/founding/index.js';
 import type { RestartAfterDamage } from '../core/base/gateway-companion.js';
+import { warnOfLittleMemory } from '../core/io/platform/memory/memory-limits.js';
 import { streamLogger } from '../core/io/platform/node/file-logger.js';
 import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
 import type { Logger } from '../core/io/platform/ports/index.js';
@@ -111,6 +112,7 @@ export default class Run extends ClusterCommand {
     const http = flags.http === undefined ? undefined : requireHttpAddress(flags.http);
     const placement = placementFlagsOf(flags);
     const logger = streamLogger(process.stderr);
+    warnOfLittleMemory(logger);
     const gateway = gatewayConfigOf(flags, 'redis-');
     const redis =
       (gateway.listen ?? gateway.port) === undefined ? undefined : { flags: gateway, logger };

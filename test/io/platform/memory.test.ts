@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
 import { readMemoryLimit } from '../../../src/core/io/platform/linux/control-group.js';
+import { warnOfLittleMemory } from '../../../src/core/io/platform/memory/memory-limits.js';
 import { flagsFor, MALLOC_ENVIRONMENT } from '../../../src/core/io/platform/memory/start-flags.js';
 import { ROOT } from '../../style/sources.js';
 
@@ -15,6 +16,13 @@ it.each<[string, Record<string, string>, number]>([
   const read = (path: string) =>
     path === '/proc/self/cgroup' ? own : (files[path.replace('/sys/fs/cgroup/', '')] ?? '');
   expect(readMemoryLimit(read)).toBe(limit);
+});
+
+it('a node warns of a limit below 512 MiB, and names it', () => {
+  const lines: unknown[] = [];
+  for (const limitMiB of [128, 512, Infinity])
+    warnOfLittleMemory({ warn: (...line) => void lines.push(line) }, limitMiB * 2 ** 20);
+  expect(lines).toMatchObject([['memory-too-small', { limitMiB: 128 }]]);
 });
 
 it("the heap may take the whole machine, unless the user's option says otherwise", () => {

@@ -4,6 +4,7 @@ import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 
 import { machine } from '../machine.js';
+import type { Logger } from '../ports/index.js';
 
 const MiB = 1_024 * 1_024;
 /** V8's heap limit includes three semi-spaces, which hold no lasting data. */
@@ -14,6 +15,9 @@ const DEFAULT_SEMI_SPACE_BYTES = 16 * MiB;
 export const CEILING_SHARE = 0.9;
 /** More memory would not raise any limit on a single command. */
 const MAX_GATEWAY_BYTES = 4_096 * MiB;
+
+/** Below this, a node, its gateway and one command in the same container can exhaust the memory. */
+const MIN_MACHINE_BYTES = 512 * MiB;
 
 export interface ProcessMemory {
   /** V8's old generation. */
@@ -41,4 +45,16 @@ function givenBytesOf(space: 'semi' | 'old'): number | undefined {
 /** The memory to which a Redis gateway limits itself, and which the nodes beside it leave to it. */
 export function gatewayShareOf(machineBytes: number): number {
   return Math.min(machineBytes / 4, MAX_GATEWAY_BYTES);
+}
+
+/** The kernel kills a process without a word, so a node says at its start that this may happen. */
+export function warnOfLittleMemory(
+  logger: Pick<Logger, 'warn'>,
+  machineBytes = readProcessMemory().machineBytes,
+): void {
+  if (machineBytes >= MIN_MACHINE_BYTES) return;
+  logger.warn('memory-too-small', {
+    limitMiB: Math.round(machineBytes / MiB),
+    remedy: 'give the machine or container 1 GiB or more, or the kernel may kill the node',
+  });
 }
