@@ -1,6 +1,6 @@
 # Build from the root of the repository: docker build -f deploy/Dockerfile -t omnikv .
 
-FROM node:24-slim AS build
+FROM node:24.16.0-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
@@ -11,7 +11,7 @@ COPY src src
 RUN npm run build
 
 # The dependencies are bundled into dist/, so the image needs no node_modules.
-FROM node:24-slim
+FROM node:24.16.0-slim
 WORKDIR /opt/omnikv
 COPY LICENSE package.json ./
 COPY bin bin

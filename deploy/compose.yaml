@@ -1,6 +1,6 @@
 # Three nodes on one Docker host. See docs/operate/deploy.md.
 #
-#   export OMNIKV_TOKEN=$(omnikv token)
+#   (umask 077; set -C; echo "OMNIKV_TOKEN=$(openssl rand -hex 32)" > deploy/.env)
 #   docker compose -f deploy/compose.yaml up --detach --wait
 
 name: omnikv
@@ -17,7 +17,8 @@ x-node: &node
     - --http=[::]:16680
     - --redis=[::]:6379
   environment:
-    OMNIKV_TOKEN: ${OMNIKV_TOKEN:?set it to the output of omnikv token}
+    # Compose reads the file .env beside this one. Another token would restart all nodes at once.
+    OMNIKV_TOKEN: ${OMNIKV_TOKEN:?keep it in the file .env beside compose.yaml, as docs/operate/deploy.md says}
   restart: unless-stopped
   read_only: true
   healthcheck:

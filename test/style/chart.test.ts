@@ -35,3 +35,17 @@ it('only the budget of a single node lets its unready pod be evicted at any time
   );
   expect(readRoot('deploy/kubernetes.yaml')).not.toContain('AlwaysAllow');
 });
+
+it('the image names an exact version of Node.js, of the series that the release check runs', () => {
+  const versions = readRoot('deploy/Dockerfile').match(/(?<=^FROM node:)\S+/gm);
+  const [, series] = /'node-24': { conda: 'nodejs=([\d.]+)'/.exec(
+    readRoot('scripts/release/programs.js'),
+  )!;
+  expect(versions).toEqual(Array(2).fill(expect.stringMatching(`^${series}\\.\\d+-slim$`)));
+});
+
+it('the token that Compose keeps in deploy/.env is neither committed nor packed', () => {
+  expect(readRoot('deploy/compose.yaml')).toContain('> deploy/.env');
+  expect(readRoot('.gitignore')).toContain('/deploy/.env');
+  expect(readRoot('package.json')).toContain('"!deploy/.env"');
+});
