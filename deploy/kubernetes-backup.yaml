@@ -26,6 +26,8 @@ spec:
         app.kubernetes.io/name: "omnikv-backup"
         app.kubernetes.io/instance: "omnikv"
         app.kubernetes.io/part-of: omnikv
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30

@@ -69,7 +69,7 @@ metadata:
     app.kubernetes.io/instance: "omnikv"
     app.kubernetes.io/part-of: omnikv
   annotations:
-    omnikv/template: "08e197a93cec3235"
+    omnikv/template: "466a970d86946a25"
 spec:
   serviceName: "omnikv"
   # --members must list exactly this many pods.
@@ -89,6 +89,8 @@ spec:
         app.kubernetes.io/name: "omnikv"
         app.kubernetes.io/instance: "omnikv"
         app.kubernetes.io/part-of: omnikv
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 15
@@ -171,6 +173,8 @@ spec:
               port: http
             periodSeconds: 2
             timeoutSeconds: 2
+          # kubectl describe then shows the last lines of a node that has exited or was killed.
+          terminationMessagePolicy: FallbackToLogsOnError
           resources:
             requests:
               cpu: "500m"

@@ -20,7 +20,7 @@ replicas: 3
 membersRemoved: false
 
 cpu: 500m
-# A node derives from this how much data it accepts.
+# A node derives from this how much data it accepts. With less than 512Mi, the kernel may kill it.
 memory: 1Gi
 # Kubernetes cannot change these two in an existing StatefulSet.
 storage: 10Gi
@@ -33,6 +33,9 @@ tls:
   enabled: true
   # A Secret with tls.crt and tls.key. Default: a certificate from the cluster's own authority.
   secret: ''
+
+# Admits the clients of a Redis Cluster.
+clusterMode: false
 
 # machines: each node needs a machine of its own, and different zones are preferred.
 # zones: the nodes must also be spread evenly over at least three zones.
@@ -62,8 +65,9 @@ archive:
   keep: 7d
   # Further flags of `omnikv backup`, for example [--append-only].
   extraArgs: []
-  # With Parallel, a corrected value also replaces a pod that cannot start. The plain manifests have
-  # OrderedReady, which Kubernetes cannot change in an existing StatefulSet.
+  # With Parallel, a corrected value also replaces a pod that cannot start, unless Kubernetes has the
+  # feature MaxUnavailableStatefulSet on; delete the pod then. The plain manifests have OrderedReady,
+  # which Kubernetes cannot change in an existing StatefulSet.
   podManagementPolicy: Parallel
 
 # A PodMonitor and a PrometheusRule, for the Prometheus Operator.

@@ -67,13 +67,12 @@ app.kubernetes.io/part-of: omnikv
 {{- end }}
 {{- end }}
 
+{{/* The list's third element has annotations that take precedence over those of the values. */}}
 {{- define "omnikv.podMetadata" -}}
 labels:
   {{- include "omnikv.podLabels" . | nindent 2 }}
-{{- with (index . 0).Values.pod.annotations }}
 annotations:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
+  {{- merge (index . 2) ((index . 0).Values.pod.annotations | default dict) | toYaml | nindent 2 }}
 {{- end }}
 
 {{/* The fields that all pods share. */}}

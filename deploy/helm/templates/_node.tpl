@@ -5,7 +5,7 @@
 {{- fail "tls.secret is set, but tls.enabled is false" -}}
 {{- end -}}
 metadata:
-  {{- include "omnikv.podMetadata" (list . $name) | nindent 2 }}
+  {{- include "omnikv.podMetadata" (list . $name (dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "tmp")) | nindent 2 }}
 spec:
   automountServiceAccountToken: false
   terminationGracePeriodSeconds: 15
@@ -55,6 +55,9 @@ spec:
         {{- else }}
         - --redis-names={{ $name }}-redis,{{ $name }}-redis.$(NAMESPACE),{{ $name }}-redis.$(NAMESPACE).svc,{{ $name }}-redis.$(NAMESPACE).svc.cluster.local
         {{- end }}
+        {{- if .Values.clusterMode }}
+        - --cluster-mode
+        {{- end }}
         {{- with .Values.leaderZone }}
         - --leader-zone={{ . }}
         {{- end }}
@@ -98,6 +101,8 @@ spec:
           port: http
         periodSeconds: 2
         timeoutSeconds: 2
+      # kubectl describe then shows the last lines of a node that has exited or was killed.
+      terminationMessagePolicy: FallbackToLogsOnError
       resources:
         requests:
           cpu: {{ quote .Values.cpu }}

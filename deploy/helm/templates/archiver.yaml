@@ -4,6 +4,7 @@
 {{- else if or $archive.url $archive.storage -}}
 {{- $nodes := include "omnikv.name" . -}}
 {{- $name := print $nodes "-backup" -}}
+{{- include "omnikv.checkImmutable" (dict "root" . "name" $name "prefix" "archive." "values" $archive) -}}
 # The archiver has a pod of its own, so that a wrong bucket cannot make the nodes unready.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -21,7 +22,8 @@ spec:
       app.kubernetes.io/name: {{ $name }}
   template:
     metadata:
-      {{- include "omnikv.podMetadata" (list . $name) | nindent 6 }}
+      {{- $disposable := ternary "tmp" "tmp,archive" (empty $archive.url) }}
+      {{- include "omnikv.podMetadata" (list . $name (dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" $disposable)) | nindent 6 }}
     spec:
       {{- with $archive.serviceAccount }}
       serviceAccountName: {{ quote . }}

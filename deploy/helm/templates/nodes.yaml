@@ -3,6 +3,7 @@
 {{- if and (gt $running (int .Values.replicas)) (not .Values.membersRemoved) -}}
 {{- fail (printf "%s has %d nodes, and replicas=%d would stop members without removing them. First run omnikv member remove for the last pods, and then set membersRemoved=true" $name $running (int .Values.replicas)) -}}
 {{- end -}}
+{{- include "omnikv.checkImmutable" (dict "root" . "name" $name "prefix" "" "values" .Values) -}}
 apiVersion: v1
 kind: Service
 metadata:

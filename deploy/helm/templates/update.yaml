@@ -20,7 +20,11 @@ podFailurePolicy:
           status: 'True'
 template:
   metadata:
-    {{- include "omnikv.podMetadata" (list . (print $name "-update")) | nindent 4 }}
+    {{- /* A mesh's proxy would keep the Job from ending, and the Job calls only the API server. */}}
+    {{- $annotations := dict "linkerd.io/inject" "disabled" "consul.hashicorp.com/connect-inject" "false" }}
+    {{- $metadata := include "omnikv.podMetadata" (list . (print $name "-update") $annotations) | fromYaml }}
+    {{- $labels := dict "sidecar.istio.io/inject" "false" "kuma.io/sidecar-injection" "disabled" }}
+    {{- merge (dict "labels" $labels) $metadata | toYaml | nindent 4 }}
   spec:
     restartPolicy: Never
     serviceAccountName: {{ $name }}-update
@@ -87,12 +91,27 @@ subjects:
   - kind: ServiceAccount
     name: {{ $name }}-update
     namespace: {{ quote .Release.Namespace }}
+{{- $hash := print .Release.Revision $spec | sha256sum | trunc 8 }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-update-{{ print .Release.Revision $spec | sha256sum | trunc 8 }}
+  name: {{ $name }}-update-{{ $hash }}
   labels:
     {{- $labels | nindent 4 }}
+spec:
+  {{- $spec | nindent 2 }}
+---
+# A failed upgrade leaves the finished Job above in place, and a rollback adopts that instead of running
+# it again. Helm always runs a hook. Two Jobs at once are safe, because each eviction names a pod's uid.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-rollback-{{ $hash }}
+  labels:
+    {{- $labels | nindent 4 }}
+  annotations:
+    helm.sh/hook: post-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   {{- $spec | nindent 2 }}

@@ -2,7 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { KubernetesApi } from '../../../src/core/tools/kubernetes/update-pods.js';
+import {
+  findOutdated,
+  type KubernetesApi,
+} from '../../../src/core/tools/kubernetes/update-pods.js';
 import { FakeKubernetes, TIMEOUT_MS } from '../../support/fake-kubernetes.js';
 
 /** The update must be safe by itself, so the budget does not protect the pods here. */
@@ -162,5 +165,20 @@ describe('an update', () => {
     };
     expect((await cluster.update()).message).toContain('the API server: forbidden');
     expect(cluster.nowMs).toBe(TIMEOUT_MS);
+  });
+});
+
+describe('helm test', () => {
+  it('names each outdated pod, and finds none after the update', async () => {
+    const api = new FakeKubernetes();
+    const check = () => findOutdated({ api, name: 'kv', template: 'new' });
+    expect(await check()).toBe('kv-0 and kv-1 and kv-2 have an outdated template');
+    await api.update();
+    expect(await check()).toBeUndefined();
+  });
+
+  it('fails if the StatefulSet has the template of another revision', async () => {
+    const api = new FakeKubernetes({ from: 'new' });
+    expect(await findOutdated({ api, name: 'kv', template: 'old' })).toContain('lacks');
   });
 });

@@ -14,7 +14,8 @@ metadata:
     {{- end }}
 spec:
   restartPolicy: Never
-  automountServiceAccountToken: false
+  # This account may read the StatefulSet and its pods.
+  serviceAccountName: {{ $name }}-update
   {{- include "omnikv.podSpec" . | nindent 2 }}
   containers:
     - name: test
@@ -25,6 +26,9 @@ spec:
         - /etc/omnikv/token
         - {{ $name }}-redis.$(NAMESPACE).svc
         - {{ if not .Values.tls.enabled }}none{{ else if .Values.tls.secret }}/etc/omnikv/tls.crt{{ else }}authority{{ end }}
+        - $(NAMESPACE)
+        - {{ quote $name }}
+        - {{ include "omnikv.templateHash" . | quote }}
       env:
         {{- include "omnikv.namespaceVariable" . | nindent 8 }}
         {{- include "omnikv.passwordVariable" . | nindent 8 }}

@@ -12,8 +12,11 @@ import type { KubernetesApi, Pod } from './update-pods.js';
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 const TEMPLATE_ANNOTATION = 'omnikv/template';
 const TIMEOUT_MS = 15_000;
-/** The pod is gone, has another uid, or is protected by the disruption budget. */
-const NOT_EVICTED = [404, 409, 429];
+const NOT_FOUND = 404;
+/** The pod has another uid than the eviction names. */
+const CONFLICT = 409;
+/** The disruption budget and the API server's rate limit both answer with this status. */
+const TOO_MANY_REQUESTS = 429;
 
 const STRINGS = z.optional(z.record(z.string(), z.string()));
 
@@ -38,11 +41,27 @@ const POD = z.object({
   }),
 });
 
-export function inClusterApi(namespace: string): KubernetesApi {
+const BUDGET_FAILURE = z.object({
+  details: z.object({ causes: z.array(z.object({ reason: z.optional(z.string()) })) }),
+});
+
+interface Response {
+  readonly status: number;
+  readonly content: string;
+}
+
+/** Sends a POST if there is a body, and otherwise a GET. */
+type Send = (path: string, body?: object) => Promise<Response>;
+
+export function inClusterApi(namespace: string, send: Send = sendToServer): KubernetesApi {
+  const read = async (path: string): Promise<unknown> => {
+    const response = await send(path);
+    return response.status === NOT_FOUND ? undefined : bodyOf(path, response);
+  };
   const pods = `/api/v1/namespaces/${namespace}/pods`;
   return {
     async readStatefulSet(name) {
-      const body = await call(`/apis/apps/v1/namespaces/${namespace}/statefulsets/${name}`, [404]);
+      const body = await read(`/apis/apps/v1/namespaces/${namespace}/statefulsets/${name}`);
       if (body === undefined) return undefined;
       const { metadata, spec, status } = STATEFUL_SET.parse(body);
       const isObserved = status.observedGeneration === metadata.generation;
@@ -53,7 +72,7 @@ export function inClusterApi(namespace: string): KubernetesApi {
       };
     },
     async readPod(name) {
-      const body = await call(`${pods}/${name}`, [404]);
+      const body = await read(`${pods}/${name}`);
       if (body === undefined) return undefined;
       const pod = POD.parse(body);
       const { uid, labels } = pod.metadata;
@@ -66,7 +85,11 @@ export function inClusterApi(namespace: string): KubernetesApi {
         metadata: { name, namespace },
         deleteOptions: { preconditions: { uid } },
       };
-      return (await call(`${pods}/${name}/eviction`, NOT_EVICTED, eviction)) !== undefined;
+      const path = `${pods}/${name}/eviction`;
+      const response = await send(path, eviction);
+      if ([NOT_FOUND, CONFLICT].includes(response.status) || isHeldByBudget(response)) return false;
+      bodyOf(path, response);
+      return true;
     },
   };
 }
@@ -78,8 +101,21 @@ function stateOf({ metadata, status }: z.infer<typeof POD>): Pod['state'] {
   return ready?.status === 'True' ? 'ready' : 'unready';
 }
 
-/** Returns undefined for an `expected` HTTP status, and throws for any other failure. */
-async function call(path: string, expected: readonly number[], body?: object): Promise<unknown> {
+function isHeldByBudget({ status, content }: Response): boolean {
+  // The rate limit answers in plain text.
+  if (status !== TOO_MANY_REQUESTS || !content.startsWith('{')) return false;
+  const { data } = BUDGET_FAILURE.safeParse(JSON.parse(content));
+  return data?.details.causes.some(({ reason }) => reason === 'DisruptionBudget') ?? false;
+}
+
+/** Throws for a failure. */
+function bodyOf(path: string, { status, content }: Response): unknown {
+  if (status < 300) return JSON.parse(content);
+  const what = status === TOO_MANY_REQUESTS ? 'is throttled' : `has the status ${status}`;
+  throw new Error(`${path} ${what}: ${content.trim()}`);
+}
+
+async function sendToServer(path: string, body?: object): Promise<Response> {
   // The kubelet replaces the token before it expires, so it is read for each call.
   const token = readFileSync(`${ACCOUNT}/token`, 'utf8');
   const sent = request({
@@ -94,8 +130,5 @@ async function call(path: string, expected: readonly number[], body?: object): P
   // An error after the response has begun also fails the reading of its body.
   sent.on('error', () => undefined).end(body && JSON.stringify(body));
   const [response] = (await once(sent, 'response')) as [IncomingMessage];
-  const [status, content] = [response.statusCode ?? 0, await text(response)];
-  if (expected.includes(status)) return undefined;
-  if (status >= 300) throw new Error(`${path} has the status ${status}: ${content.trim()}`);
-  return JSON.parse(content);
+  return { status: response.statusCode ?? 0, content: await text(response) };
 }

@@ -1,8 +1,9 @@
 /**
- * The program of `helm test`. It writes and reads a key on the nodes, and then through the Service
- * of the Redis gateways, as far as the release's Secret has a password for that.
+ * The program of `helm test`. It checks that all pods have the release's template. It then writes and
+ * reads a key on the nodes, and through the Service of the Redis gateways, as far as the release's
+ * Secret has a password for that.
  *
- * node smoke-test.js MEMBERS TOKEN_FILE SERVICE TLS
+ * node smoke-test.js MEMBERS TOKEN_FILE SERVICE TLS [NAMESPACE STATEFULSET TEMPLATE]
  *
  * TLS is `none`, `authority`, or the file of the certificate that the gateways were given.
  */
@@ -21,16 +22,27 @@ import { keyOfToken, parseMemberList, SMOKE_TEST_OFFER } from '../../io/founding
 import { enrol } from '../../management/cluster/enrol.js';
 import { connectToCluster, locateCluster } from '../../management/cluster/index.js';
 import { KvHandle } from '../../runtime/client/kv/kv-handle.js';
+import { inClusterApi } from './in-cluster-api.js';
+import { findOutdated } from './update-pods.js';
 
 const TIMEOUT_MS = 90_000;
 
-const [members = '', tokenFile = '', service = '', tls = ''] = process.argv.slice(2);
+const [members = '', tokenFile = '', service = '', tls = '', ...release] = process.argv.slice(2);
 const [key, value] = [`${SMOKE_TEST_OFFER.prefix}${randomUUID()}`, randomUUID()];
 const log = (line: string): void => void process.stdout.write(`${line}\n`);
 
 function fail(reason: string): never {
   log(`failed: ${reason}`);
   process.exit(EXIT.failed);
+}
+
+async function checkPods([namespace, name, template]: readonly string[]): Promise<void> {
+  // The chart of 0.6.0 passes none of these.
+  if (namespace === undefined || name === undefined || template === undefined) return;
+  const problem = await findOutdated({ api: inClusterApi(namespace), name, template });
+  if (problem !== undefined)
+    fail(`${problem}. Unless an update Job is still running, repeat the helm upgrade`);
+  log("all pods have the release's template");
 }
 
 async function checkNodes(directory: string): Promise<void> {
@@ -95,6 +107,7 @@ async function checkService(password: string): Promise<void> {
 
 setTimeout(() => fail(`no result within ${TIMEOUT_MS / 1_000} s`), TIMEOUT_MS);
 try {
+  await checkPods(release);
   await checkNodes(process.cwd());
   await checkService(process.env.OMNIKV_REDIS_PASSWORD ?? '');
 } catch (error) {

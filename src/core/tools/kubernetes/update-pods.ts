@@ -60,7 +60,10 @@ interface NamedPod extends Partial<Pod> {
 }
 
 const POLL_MS = 1_000;
-/** A pod that fails just after its start must stop the update, and the Service must list it again. */
+/**
+ * How long all pods must stay ready before the next eviction. This exposes a pod that crashes soon
+ * after its start, and gives the Service time to list a new pod.
+ */
 const SETTLING_MS = 5_000;
 
 export async function updatePods(options: UpdateOptions): Promise<UpdateResult> {
@@ -108,9 +111,7 @@ class Update {
     }
     this.#hasSeenTemplate = true;
     if (set.revision === undefined) return { kind: 'waiting', reason: 'the controller' };
-    const names = Array.from({ length: set.replicas }, (_, ordinal) => `${name}-${ordinal}`);
-    const read = async (pod: string) => ({ name: pod, ...(await api.readPod(pod)) });
-    const pods: NamedPod[] = await Promise.all(names.map(read));
+    const pods = await readPods(api, name, set);
     const down = pods.filter(({ state }) => state !== 'ready');
     const outdated = pods.filter(({ revision }) => revision !== set.revision);
     if (down.length > 0) return await this.#stepWithout(down, outdated);
@@ -123,7 +124,8 @@ class Update {
 
   /**
    * The update may be what heals a pod that is down. An unready pod may still vote, so it is evicted
-   * only if all others are ready. Pending pods all go, because one new pod alone has no quorum.
+   * only if all others are ready. Every outdated pending pod is evicted without waiting, because none
+   * can become ready until a quorum runs.
    */
   async #stepWithout(down: readonly NamedPod[], outdated: readonly NamedPod[]): Promise<Step> {
     this.unsettle();
@@ -147,6 +149,27 @@ class Update {
     this.unsettle();
     return { kind: 'evicted', pod: name };
   }
+}
+
+/** Says why the pods do not run this template, or returns undefined if all do. */
+export async function findOutdated(
+  options: Pick<UpdateOptions, 'api' | 'name' | 'template'>,
+): Promise<string | undefined> {
+  const { api, name, template } = options;
+  const set = await api.readStatefulSet(name);
+  if (set?.template !== template) return `the StatefulSet ${name} lacks this release's template`;
+  if (set.revision === undefined) return `the controller has not yet seen the template of ${name}`;
+  // A pod that is missing will be created from the current template.
+  const outdated = (await readPods(api, name, set)).filter(
+    ({ uid, revision }) => uid !== undefined && revision !== set.revision,
+  );
+  if (outdated.length === 0) return undefined;
+  return `${namesOf(outdated, ' and ')} ${outdated.length === 1 ? 'has' : 'have'} an outdated template`;
+}
+
+function readPods(api: KubernetesApi, name: string, set: StatefulSet): Promise<NamedPod[]> {
+  const names = Array.from({ length: set.replicas }, (_, ordinal) => `${name}-${ordinal}`);
+  return Promise.all(names.map(async (pod) => ({ name: pod, ...(await api.readPod(pod)) })));
 }
 
 function namesOf(pods: readonly NamedPod[], separator: string): string {
