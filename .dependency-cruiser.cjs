@@ -70,7 +70,7 @@ const MODULES = {
   kubernetes: { imports: ['certificates/credentials', 'client/kv/kv-handle', 'cluster', 'config/redis-config', 'founding', REAL_TIME], node: ['crypto', 'events', 'fs', 'http', 'https', 'net', 'stream/consumers', 'tls'], packages: ['zod'] },
   'redis-gateway': { imports: ['server/monitor/(exposition|gateway-health)', 'kv/digest', 'certificates', 'redis-commands', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations', 'wire/client-traffic'], types: ['wire'], node: ANY },
   'gateway-simulator': { imports: ['client', 'kv', 'redis-commands/batch', 'redis-gateway/(gateway|model)', 'simulator'], types: ['redis-commands/model', 'redis-gateway', 'wire'], node: ['stream', 'timers'] },
-  dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'redis-commands/model/glob', 'redis-transfer', 'survey'], node: ANY, packages: ['execa', 'zod'] },
+  dashboard: { imports: ['admin', 'client', 'cluster', 'job-queues', 'kv/model', 'platform', 'redis-commands/model/glob', 'redis-transfer', 'survey'], node: ANY, packages: ['execa', 'zod'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME, WITHOUT_EXECA], node: ANY },
 
   cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'gateway-simulator', 'import', 'kv', 'load', 'object-store', 'platform', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },

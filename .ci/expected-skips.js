@@ -19,6 +19,11 @@ export const EXPECTED_SKIPS = [
   { file: 'test/e2e/faults.test.ts', name: 'under load loses nothing', ...slowIn('e2e') },
   { file: 'test/e2e/node-deaths.test.ts', name: 'does not fit its heap', ...slowIn('e2e') },
   { file: 'test/redis-clients/other-languages.test.js', ...slowIn('redis-clients') },
+  {
+    file: 'test/redis-clients/queue-counts.test.js',
+    name: 'with a toolchain',
+    ...slowIn('redis-clients'),
+  },
   { file: 'test/redis-clients/outage.test.js', ...slowIn('redis-clients') },
   {
     file: 'test/management/cluster/nodes.system.test.ts',

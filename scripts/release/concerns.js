@@ -46,7 +46,7 @@ export const RULES = [
     [COMMAND_LINE, PROCESSES],
   ],
   [['src/page/', 'src/core/services/dashboard/'], [DASHBOARD]],
-  [['src/core/tools/survey/'], [COMMAND_LINE, DASHBOARD, named(/usage|job-queues/)]],
+  [['src/core/tools/survey/'], [COMMAND_LINE, DASHBOARD, named(/usage|job-queues|queue-counts/)]],
   [['src/core/tools/kubernetes/'], []],
   [
     ['src/core/tools/archive/', 'src/core/tools/object-store/'],

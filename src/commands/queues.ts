@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { string } from '@oclif/core/args';
+import { boolean } from '@oclif/core/flags';
 import { countFlag, databaseFlag, longTimeoutFlag } from '../cli/base/flags.js';
 import { withExchange } from '../cli/operations/database-reads.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
@@ -16,11 +17,13 @@ const TREND_MS = 1_000;
 
 export default class Queues extends StoreCommand {
   static override readonly effect = 'reads';
-  static override summary = 'List the job queues, those with the most waiting work first.';
+  static override summary = 'List the job queues, those that need attention first.';
   static override description =
-    'A queue is found by the names and types of its keys. Its waiting work is the length of its lists ' +
-    'and the lag of its consumer groups, without jobs that are running, delayed or finished. The ' +
-    'trends are measured over one second. A restricted credential sees only its own queues.';
+    'The queues of BullMQ, Bull, Celery, Sidekiq, RQ and Laravel are recognised by what the library ' +
+    'has written. They are ranked by the jobs that wait, are overdue or have failed in the last ' +
+    'minute. A stream shows the lag of its consumer groups. Any other list is ' +
+    'marked as unrecognised, and shows its length. The trends are measured over one second. A ' +
+    'restricted credential sees only its own queues.';
   static override examples = [
     '<%= config.bin %> queues',
     '<%= config.bin %> queues jobs: --db 0 --top 50',
@@ -37,6 +40,7 @@ export default class Queues extends StoreCommand {
       typical: 20,
       max: 500,
     }),
+    all: boolean({ description: "also show a library's bookkeeping, such as its events" }),
     timeout: longTimeoutFlag(),
   };
 
@@ -47,14 +51,14 @@ export default class Queues extends StoreCommand {
     const options = {
       databases: flags.db === undefined ? ALL_DATABASES : [flags.db],
       prefix: bytesOfText(args.prefix ?? ''),
-      nowMs: () => performance.now(),
+      nowMs: () => Date.now(),
     };
     const report = await withExchange(await this.openClient(flags), flags, (exchange) =>
       runStep(this.output, 'looking for queues', () =>
         observe(new QueueFinder(exchange, options), flags.top),
       ),
     );
-    for (const line of renderQueues(report)) this.output.line(line);
+    for (const line of renderQueues(report, flags.all)) this.output.line(line);
     const { queues, queueCount, skippedKeyCount } = report;
     if (queueCount > queues.length)
       this.output.note(`${queues.length} of ${queueCount} queues are listed; --top N lists more`);

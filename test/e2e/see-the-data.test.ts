@@ -99,8 +99,8 @@ it('usage sums by database and prefix, and names the largest key', async () => {
 
 it('queues lists the lists, but no other sorted set or stream', async () => {
   expect(await linesOf('queues')).toEqual([
-    'QUEUE    DB  WAITING  TREND   PARTS',
-    'million  0   1000000  steady  list 1000000',
+    'QUEUE    DB  KIND          WAITING  OVERDUE  RUNNING  FAILED  OLDEST  TREND   PARTS',
+    'million  0   unrecognised  1000000  -        -        -       -       steady  list 1000000',
   ]);
   expect(await cluster.json('queues', '--db', '3')).toMatchObject({ queues: [], queueCount: 0 });
 });
@@ -149,10 +149,11 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
 
   it('shows a new queue with its trend, and links to its keys', async () => {
     const [wait, failed] = ['wait', 'failed'].map((state) => `${ODD_QUEUE}:${state}`);
+    await redis.hset(`${ODD_QUEUE}:meta`, 'opts.maxLenEvents', 10_000);
     await redis.multi().rpush(wait!, 'a', 'b').zadd(failed!, 1, 'c').exec();
-    await textOf('.queues li:nth-child(2)').toContain(`${ODD_QUEUE} database 32 waiting`);
+    await textOf('.queues li').toContain(`${ODD_QUEUE} BullMQ, database 32 waiting`);
     await redis.rpush(wait!, 'd', 'e');
-    await textOf('.queues li:nth-child(2) .parts').toBe('wait 4 ▲ 2failed 1');
+    await textOf('.queues li .parts').toBe('wait 4 ▲ 2failed 1');
     await follow('failed 1');
     await textOf('.pane h2').toContain(failed);
     await textOf('.keys tbody th').toBe(failed);
@@ -160,6 +161,17 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
     await textOf('.queues').toContain(ODD_QUEUE);
     await page.goForward();
     await textOf('.pane h2').toContain(failed);
+  });
+
+  it("a job's id opens the job, with its times and the lines of its stack trace", async () => {
+    const stacktrace = JSON.stringify(['Error: broken\n    at run (a.js:1)']);
+    const timestamp = new Date(2030, 0, 2, 3, 4, 5).getTime();
+    await redis.hset(`${ODD_QUEUE}:c`, { name: 'a', opts: '{}', delay: 0, timestamp, stacktrace });
+    await page.locator('.pane').getByRole('link', { name: 'c', exact: true }).click();
+    await textOf('.pane ol').toContain('2030-01-02 03:04:05');
+    await textOf('.pane ol').toContain('broken\n      at run');
+    await page.goBack();
+    await textOf('.pane h2').toContain(`${ODD_QUEUE}:failed`);
   });
 
   it('a link has no token, and opens in a new tab, or elsewhere after the printed address', async () => {

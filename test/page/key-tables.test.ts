@@ -30,6 +30,18 @@ it('indents JSON without changing a number, a string or the order of the keys', 
   expect(jsonLines('{"cut":')).toEqual(['{"cut":']);
 });
 
+it('breaks the lines of a stack trace, but of no other text', () => {
+  const trace = 'Error: C:\\new\n    at run (a.js:1)';
+  expect(jsonLines(JSON.stringify([trace]))).toEqual([
+    '[',
+    '  "Error: C:\\\\new',
+    '      at run (a.js:1)"',
+    ']',
+  ]);
+  expect(jsonLines(trace)).toEqual(trace.split('\n'));
+  expect([jsonLines('a\nb'), jsonLines('["a\\nb"]')[1]]).toEqual([['a\nb'], '  "a\\nb"']);
+});
+
 it('subtracts the age of the listing from every TTL', () => {
   const text = textOf(h(KeyTable, PROPS)).join(' | ');
   expect(text).toContain('counter | 5 | string | version 12 | never');

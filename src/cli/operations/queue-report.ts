@@ -1,5 +1,6 @@
 /** The table and the JSON of `omnikv queues`. */
 
+import { formatDuration } from '../../core/base/text.js';
 import type { Queue, QueuePart, QueueReading } from '../../core/tools/survey/index.js';
 import { bytesToJson, keyToLine } from './database-reads.js';
 import { renderTable, type JsonObject } from '../terminal/output.js';
@@ -11,20 +12,32 @@ export interface QueueReport extends QueueReading {
 }
 
 const SHOWN_PARTS = 12;
+const HEADINGS = 'QUEUE DB KIND WAITING OVERDUE RUNNING FAILED OLDEST TREND PARTS'.split(' ');
 
-export function renderQueues(report: QueueReport): string[] {
+export function renderQueues(report: QueueReport, showsBookkeeping = false): string[] {
   if (report.queues.length === 0) return ['no queues found'];
   const rows = report.queues.map((queue) => {
-    const { db, name, waitingCount, parts } = queue;
+    const { recentFailureCount, oldestAgeMs } = queue;
+    const parts = queue.parts.filter(({ state }) => showsBookkeeping || state !== 'bookkeeping');
     const shown = parts.slice(0, SHOWN_PARTS).map((part) => {
       const rate = rateOf(report, queue, part);
       return `${keyToLine({ key: part.name })} ${part.count}${rate ? ` (${rateText(rate)})` : ''}`;
     });
     if (parts.length > shown.length) shown.push(`and ${parts.length - shown.length} more`);
-    const trend = rateText(rateOf(report, queue));
-    return [keyToLine({ key: name }), String(db), String(waitingCount), trend, shown.join(', ')];
+    return [
+      keyToLine({ key: queue.name }),
+      String(queue.db),
+      queue.isPaused === true ? `${queue.kind}, paused` : queue.kind,
+      String(queue.waitingCount),
+      String(queue.overdueCount ?? '-'),
+      String(queue.runningCount ?? '-'),
+      `${queue.failedCount ?? '-'}${recentFailureCount ? ` (+${recentFailureCount}/min)` : ''}`,
+      oldestAgeMs === null ? '-' : formatDuration(oldestAgeMs),
+      rateText(rateOf(report, queue)),
+      shown.join(', '),
+    ];
   });
-  return renderTable([['QUEUE', 'DB', 'WAITING', 'TREND', 'PARTS'], ...rows]);
+  return renderTable([HEADINGS, ...rows]);
 }
 
 export function queuesToJson(report: QueueReport): JsonObject {

@@ -17,6 +17,15 @@ export function timeText(atMs: number): string {
     .join(':');
 }
 
+/** Formats a Unix time as local date and time, such as `2025-03-09 16:04:23`. */
+export function dateTimeText(atMs: number): string {
+  const at = new Date(atMs);
+  const [month, day] = [at.getMonth() + 1, at.getDate()].map((part) =>
+    String(part).padStart(2, '0'),
+  );
+  return `${at.getFullYear()}-${month!}-${day!} ${timeText(atMs)}`;
+}
+
 /** Turns a CLI message into a sentence, with a capital letter and a full stop. */
 export function asSentence(text: string): string {
   const whole = /[.!?]$/.test(text) ? text : `${text}.`;

@@ -8,8 +8,9 @@ import type {
   KeyPageQuery,
   ValuePreview,
 } from '../../core/services/dashboard/key-listing.js';
-import { bytesText, countdownText } from '../draw/format.js';
+import { bytesText, countdownText, dateTimeText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
+import { linkTo, parseAddress } from '../state/address.js';
 import type { Server } from '../state/server.js';
 import { useElapsedMs, usePolled, type Polled } from '../state/use-polled.js';
 import { jsonLines } from './json-lines.js';
@@ -72,14 +73,26 @@ function Facts({ page, polled }: { page: KeyPage; polled: Polled<'key'> }): JSX.
 }
 
 /** The label of a row is its index, field, score or id. */
-function rowsOf({ type, elements }: KeyPage, firstIndex: number): JSX.Element[] {
+function rowsOf({ db, type, elements, jobNotes }: KeyPage, firstIndex: number): JSX.Element[] {
+  const listing = parseAddress(location.hash);
   return elements.map((element, at) => {
+    const { jobKey, time } = jobNotes?.[at] ?? {};
     const values = (type === 'zset' ? element.toReversed() : element).map(valueOf);
     const label = type === 'list' ? firstIndex + at : values.length > 1 && values.shift();
+    const opened = jobKey === undefined ? undefined : { db, key: jobKey };
     return (
       <li key={at}>
         {label !== false && <div class="label">{label}</div>}
-        <div class={type}>{values}</div>
+        <div class={type}>
+          {opened ? (
+            <a class="opener" href={linkTo({ ...listing, view: 'Keys', opened })}>
+              {values}
+            </a>
+          ) : (
+            values
+          )}
+          {time && <small>{`${time.label} ${dateTimeText(time.atMs)}`.trim()}</small>}
+        </div>
       </li>
     );
   });

@@ -37,14 +37,14 @@ function noteOf({ rows, queueCount, skippedKeyCount, isSearching }: QueueListing
   const notes = [
     isSearching && 'searching…',
     queueCount > rows.length && `${rows.length} of ${countText(queueCount)}`,
-    'most waiting work first',
+    'most waiting, overdue and newly failed jobs first',
     skippedKeyCount > 0 && `${countText(skippedKeyCount)} shorter keys with similar names skipped`,
   ];
   return notes.filter((note) => note !== false).join(' · ');
 }
 
 function rowOf(row: QueueRow): JSX.Element {
-  const { db, name, waitingCount, trend, change, parts, partCount } = row;
+  const { db, name, kind, waitingCount, trend, change, parts } = row;
   const listing = { view: 'Keys', filter: filterOf(row), listedDb: db } as const;
   return (
     <li key={`${db} ${name.text} ${name.isTruncated ? parts[0]?.key : ''}`}>
@@ -52,16 +52,22 @@ function rowOf(row: QueueRow): JSX.Element {
         <a class="opener" href={linkTo(listing)}>
           <Preview value={name} isQuoted={false} />
         </a>
-        {db > 0 && <small>{` database ${db}`}</small>}
+        <small>{` ${kind}${db > 0 ? `, database ${db}` : ''}`}</small>
       </span>
       <span class="waiting">
-        <b>{countText(waitingCount)}</b> <small>waiting</small>
+        <b>{countText(waitingCount)}</b>{' '}
+        <small>{kind === 'unrecognised' ? 'elements' : 'waiting'}</small>
       </span>
       <Chart points={trend} />
       <small class={change.by > PASSING_JOBS ? 'change growing' : 'change'}>
         {changeText(change)}
       </small>
       <p class="parts">
+        {warningsOf(row).map((warning) => (
+          <span key={warning} class="tag attention">
+            {warning}
+          </span>
+        ))}
         {parts.map((part, at) => (
           <a
             key={at}
@@ -73,12 +79,29 @@ function rowOf(row: QueueRow): JSX.Element {
             {Math.abs(part.change.by) > PASSING_JOBS && <small> {arrowText(part.change)}</small>}
           </a>
         ))}
-        {partCount > parts.length && (
-          <small>{`and ${countText(partCount - parts.length)} more`}</small>
-        )}
+        <small>{remarksOf(row).join(' · ')}</small>
       </p>
     </li>
   );
+}
+
+function warningsOf({ isPaused, overdueCount, recentFailureCount }: QueueRow): string[] {
+  const warnings = [
+    isPaused && 'paused',
+    overdueCount && `${countText(overdueCount)} overdue`,
+    recentFailureCount && `${countText(recentFailureCount)} failed in the last minute`,
+  ];
+  return warnings.filter((warning) => typeof warning === 'string');
+}
+
+function remarksOf({ parts, partCount, runningCount, oldestAgeMs }: QueueRow): string[] {
+  const hasRunningPart = parts.some(({ state }) => state === 'running');
+  const remarks = [
+    partCount > parts.length && `and ${countText(partCount - parts.length)} more`,
+    !hasRunningPart && runningCount && `${countText(runningCount)} running`,
+    oldestAgeMs !== null && `oldest ${countdownText(oldestAgeMs)}`,
+  ];
+  return remarks.filter((remark) => typeof remark === 'string');
 }
 
 /** The name of a queue is a prefix of its keys, or else a pattern that matches them. */

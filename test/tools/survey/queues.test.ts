@@ -1,4 +1,4 @@
-/** Queues are found by the shapes of their keys. The keys here are those that each library writes. */
+/** How queues are found, ranked and shown. test/redis-clients/queue-counts.test.js runs the real libraries. */
 
 import { expect, it } from 'vitest';
 import { queuesToJson, renderQueues } from '../../../src/cli/operations/queue-report.js';
@@ -7,6 +7,7 @@ import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-comm
 import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';
 import { unknownCommand } from '../../../src/core/logic/redis-commands/model/signature.js';
 import { QueueTrends } from '../../../src/core/services/dashboard/queue-trends.js';
+import { openKey } from '../../../src/core/services/dashboard/redis-keys.js';
 import { ALL_DATABASES, clusterExchange } from '../../../src/core/tools/redis-transfer/index.js';
 import { QueueFinder } from '../../../src/core/tools/survey/index.js';
 import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
@@ -14,10 +15,15 @@ import { localClient } from '../redis-transfer/local-client.js';
 
 const ids = (length: number) => Array.from({ length }, (_, n) => String(n + 1));
 
+const NOW_MS = 1_800_000_000_000;
+const HOUR_MS = 3_600_000;
+const sidekiqJob = (queue: string, more = {}) =>
+  JSON.stringify({ class: 'Work', args: [], jid: 'a1', queue, ...more });
+
 function setUp() {
   const redis = new LocalRedis();
   const state = { nowMs: 0, requestCount: 0 };
-  const nowMs = () => state.nowMs;
+  const nowMs = () => NOW_MS + state.nowMs;
   const exchange = clusterExchange(
     localClient(redis, () => (state.requestCount += 1)),
     {},
@@ -28,6 +34,9 @@ function setUp() {
   const stream = (key: string, length: number) => {
     for (const id of ids(length)) redis.run('XADD', key, `${id}-0`, 'a', 'b');
   };
+  const bullmq = (name: string) => redis.run('HSET', `${name}:meta`, 'opts.maxLenEvents', '10000');
+  const addJob = (key: string, addedAtMs: number, opts = '{}') =>
+    redis.run('HSET', key, 'name', 'a', 'timestamp', `${addedAtMs}`, 'delay', '0', 'opts', opts);
   const find = async (prefix = '') => {
     const finder = new QueueFinder(exchange, { databases: ALL_DATABASES, prefix, nowMs });
     while (!(await finder.step()));
@@ -37,70 +46,108 @@ function setUp() {
     (await find(prefix)).queues.map(({ name, waitingCount, parts }) => {
       return `${name} = ${waitingCount}: ${parts.map((part) => `${part.name} ${part.count}`).join(', ')}`;
     });
-  return { redis, state, list, zset, stream, find, rows, trends: new QueueTrends(exchange, nowMs) };
+  const trends = new QueueTrends(exchange, nowMs);
+  return { redis, state, exchange, list, zset, stream, bullmq, addJob, find, rows, trends };
 }
 
-it('a BullMQ queue is one row, ranked by its waiting jobs and not by its history', async () => {
-  const { redis, list, zset, stream, rows } = setUp();
-  for (const name of ['mail', 'invoices', 'queue', 'scheduled']) stream(`bull:${name}:events`, 3);
-  zset('bull:mail:completed', 1_000);
-  list('bull:mail:active', 300);
-  list('bull:invoices:wait', 250);
-  zset('bull:invoices:failed', 12);
-  list('bull:queue:wait', 2);
-  list('bull:scheduled:paused', 4);
-  zset('bull:scheduled:marker', 1);
-  zset('{app}:a:b:prioritized', 7);
-  for (const owner of ['bull:mail:order-x', 'bull:mail:metrics:completed'])
-    redis.run('HSET', owner, 'a', 'b');
-  list('bull:mail:order-x:logs', 900);
-  list('bull:mail:metrics:completed:data', 900);
-  expect(await rows()).toEqual([
-    'bull:invoices = 250: wait 250, events 3, failed 12',
-    '{app}:a:b = 7: prioritized 7',
-    'bull:scheduled = 4: paused 4, events 3, marker 1',
-    'bull:queue = 2: wait 2, events 3',
-    'bull:mail = 0: active 300, completed 1000, events 3',
-  ]);
-});
-
-it('each Sidekiq queue is a row, whatever its name, and so is each of its shared sets', async () => {
-  const { list, zset, rows } = setUp();
-  list('queue:default', 5);
-  list('queue:events', 3);
-  list('queue:failed', 2);
-  zset('retry', 9);
-  zset('leaderboard', 100);
-  expect(await rows()).toEqual([
-    'queue:default = 5: queue 5',
-    'queue:events = 3: queue 3',
-    'queue:failed = 2: queue 2',
-    'retry = 0: zset 9',
-  ]);
-});
-
-it('the priorities of a Celery queue add up', async () => {
-  const { list, zset, rows } = setUp();
-  list('celery', 5);
-  list('celery\x06\x163', 7);
-  list('mail\x06\x169', 1);
-  zset('unacked_index', 4);
-  expect(await rows()).toEqual(['celery = 12: priority 3 7, list 5', 'mail = 1: priority 9 1']);
-});
-
-it('the registries of RQ join their queue, and stay together while it is empty', async () => {
-  const { list, zset, stream, rows } = setUp();
-  list('rq:queue:high', 6);
-  list('rq:queue:high:intermediate', 1);
-  for (const name of ['high', 'low']) {
-    zset(`rq:failed:${name}`, 2);
-    zset(`rq:wip:${name}`, 1);
+it('waiting, overdue and newly failed jobs rank a queue, and its history does not', async () => {
+  const { redis, list, zset, stream, bullmq, find } = setUp();
+  for (const name of ['mail', 'reminders', 'broken', 'old']) bullmq(`bull:${name}`);
+  list('bull:mail:wait', 1);
+  for (const id of ids(5)) {
+    redis.run('ZADD', 'bull:reminders:delayed', `${(NOW_MS + (+id - 3.5) * HOUR_MS) * 4096}`, id);
+    redis.run('ZADD', 'bull:broken:failed', `${NOW_MS - +id * 25_000}`, id);
   }
-  stream('rq:results:4f2a', 1);
-  zset('rq:executions:4f2a', 1);
-  expect(await rows()).toEqual([
-    'rq:queue:high = 6: queue 6, failed 2, intermediate 1, wip 1',
-    'rq:*:low = 0: failed 2, wip 1',
+  zset('bull:old:failed', 900);
+  list('bull:old:active', 900);
+  stream('bull:old:events', 3);
+  list('log', 500);
+  expect((await find()).queues).toMatchObject([
+    { name: 'bull:reminders', delayedCount: 5, overdueCount: 3, oldestAgeMs: 2.5 * HOUR_MS },
+    { name: 'bull:broken', failedCount: 5, recentFailureCount: 2 },
+    { name: 'bull:mail', waitingCount: 1 },
+    { name: 'log', kind: 'unrecognised', waitingCount: 500, failedCount: null },
+    { name: 'bull:old', waitingCount: 0, runningCount: 900, oldestAgeMs: null },
+  ]);
+});
+
+it("a library's name for a key proves nothing, and neither does another library's payload", async () => {
+  const { redis, list, zset, stream, find } = setUp();
+  const lists = ['app:mail:wait', 'celery', 'celery:1', 'queues:default', 'rq:queue:high'];
+  for (const key of lists) list(key, 2);
+  redis.run('RPUSH', 'queue:broken', '{"jid":', '\xff');
+  redis.run('RPUSH', 'queue:huge:wait', 'x'.repeat(70_000), '[]');
+  redis.run('SADD', 'resque:queues', 'mail');
+  redis.run('RPUSH', 'resque:queue:mail', '{"class":"Work","args":[]}', 'null');
+  for (const key of ['app:mail:delayed', 'retry', 'unacked_index']) zset(key, 2);
+  for (const key of ['app:mail:meta', 'rq:queues', 'unacked']) redis.run('SET', key, 'a');
+  stream('rq:results:import-task-1', 1);
+  const { queues } = await find();
+  expect(queues.map(({ kind, waitingCount }) => `${kind} ${waitingCount}`)).toEqual(
+    Array<string>(8).fill('unrecognised 2'),
+  );
+});
+
+it("the oldest job is found among BullMQ's priorities, and its delay does not count", async () => {
+  const { redis, bullmq, addJob, find } = setUp();
+  bullmq('bull:mail');
+  for (const [id, priority] of [1, 5, 5, 9].entries()) {
+    redis.run('ZADD', 'bull:mail:prioritized', `${priority * 2 ** 32 + id}`, `${id}`);
+    addJob(`bull:mail:${id}`, NOW_MS - (id === 1 ? 7_000 : 10));
+  }
+  // The last element is the marker of a BullMQ before version 5.
+  redis.run('RPUSH', 'bull:mail:wait', 'late', '0:0');
+  addJob('bull:mail:late', NOW_MS - HOUR_MS - 50, `{"delay":${HOUR_MS}}`);
+  expect((await find()).queues).toMatchObject([{ waitingCount: 5, oldestAgeMs: 7_000 }]);
+});
+
+it.each([
+  ['seconds', NOW_MS / 1_000 - 4.5, 4_500],
+  ['milliseconds', NOW_MS - 4_500, 4_500],
+  ['a string', String(NOW_MS / 1_000 - 4.5), 4_500],
+  ['a later time', NOW_MS + 9_000, 0],
+  ['no time', undefined, null],
+])("a Sidekiq job's age is right with %s", async (_what, enqueuedAt, oldestAgeMs) => {
+  const { redis, find } = setUp();
+  redis.run('LPUSH', 'shop:queue:mail', sidekiqJob('mail', { enqueued_at: enqueuedAt }));
+  expect((await find()).queues).toMatchObject([{ kind: 'Sidekiq', oldestAgeMs }]);
+});
+
+it('RQ is recognised by a job alone, and its expired failures do not count', async () => {
+  const { redis, find } = setUp();
+  const endedAt = new Date(NOW_MS - 1_000).toISOString();
+  redis.run('HSET', 'rq:job:c', 'origin', 'low', 'ended_at', endedAt);
+  redis.run('ZADD', 'rq:failed:low', '-1', 'a', '5', 'b', '+inf', 'c');
+  expect((await find()).queues).toMatchObject([
+    { name: 'rq:queue:low', kind: 'RQ', failedCount: 2, recentFailureCount: 1 },
+  ]);
+});
+
+it('a key that another application takes over loses its library', async () => {
+  const { redis, state, list, trends } = setUp();
+  redis.run('LPUSH', 'queue:mail', sidekiqJob('mail'));
+  expect((await trends.read())!.rows).toMatchObject([{ kind: 'Sidekiq' }]);
+  redis.run('DEL', 'queue:mail');
+  list('queue:mail', 2);
+  state.nowMs = 61_000;
+  expect((await trends.read())!.rows).toMatchObject([{ kind: 'unrecognised', waitingCount: 2 }]);
+});
+
+it('an opened key of a queue names its jobs and their times', async () => {
+  const { redis, exchange, list, bullmq, addJob } = setUp();
+  const notesOf = async (key: string) => (await openKey(exchange, { db: 0, key }))!.jobNotes;
+  bullmq('bull:mail');
+  addJob('bull:mail:7', NOW_MS);
+  redis.run('ZADD', 'bull:mail:delayed', `${NOW_MS * 4096}`, '7', '+inf', '8');
+  list('app:wait', 1);
+  expect(await notesOf('bull:mail:delayed')).toEqual([
+    { jobKey: 'bull:mail:7', time: { atMs: NOW_MS, label: 'due' } },
+    { jobKey: 'bull:mail:8' },
+  ]);
+  expect(await notesOf('bull:mail:7')).toEqual([{}, { time: { atMs: NOW_MS, label: '' } }, {}, {}]);
+  expect([await notesOf('app:wait'), await notesOf('bull:mail:meta')]).toEqual([
+    undefined,
+    undefined,
   ]);
 });
 
@@ -116,15 +163,17 @@ it('the lag of a consumer group is exact after XDEL and XTRIM, where XINFO has n
 });
 
 it('a restricted user finds only its own queues, and cannot measure another (G94)', async () => {
-  const { redis, list, rows } = setUp();
+  const { redis, list, find, rows } = setUp();
   for (const db of [0, 3]) {
     redis.db = db;
     list('shop:mail', 1 + db);
     list('bank:mail', 9);
   }
   redis.run('HSET', 'shop', 'a', 'b');
+  redis.run('SADD', '_kombu.binding.shop:mail', 'shop:mail');
   redis.rights = { ...ALL_RIGHTS, prefixes: ['other:', 'shop:'], db: 3 };
   expect(await rows()).toEqual(['shop:mail = 4: list 4']);
+  expect((await find()).queues).toMatchObject([{ kind: 'unrecognised' }]);
   expect(await rows('bank:')).toEqual([]);
   expect(redis.run(...HIDDEN.measureQueues.encode(['bank:mail']))).toContain('NOPERM');
 });
@@ -138,21 +187,23 @@ it('a search makes no key look recently used', async () => {
 });
 
 it('many other keys need few steps, and many longer lists hide no queue', async () => {
-  const { redis, state, list, find } = setUp();
+  const { redis, state, list, bullmq, find } = setUp();
   const fill = (count: string, call: string) =>
     redis.run('EVAL', `for i = 1, ${count} do redis.call(${call}) end`, '0');
   fill('30000', `'HSET', 'job:' .. i, 'a', 'b'`);
   fill('3000', `'RPUSH', 'chat:' .. i, 1, 2, 3`);
   list('app:mail:wait', 1);
+  bullmq('app:mail');
   const { queues, skippedKeyCount } = await find();
-  expect(queues.map(({ name }) => name)).toEqual(['chat:*', 'app:mail']);
-  expect(queues[0]!.parts.length + skippedKeyCount).toBe(3_000);
-  // The first database takes two steps, each other one step, and the measurement one.
-  expect(state.requestCount).toBe(2 + 15 + 1);
+  expect(queues.map(({ name }) => name)).toEqual(['app:mail', 'chat:*']);
+  expect(queues[1]!.parts.length + skippedKeyCount).toBe(3_000);
+  // Each database takes one step. The other requests sample the hundred lists that are kept.
+  expect(state.requestCount).toBeLessThan(16 + 20);
 });
 
 it('the overview finds a new queue, follows it down to 0, and forgets it later', async () => {
-  const { redis, state, list, trends } = setUp();
+  const { redis, state, list, bullmq, trends } = setUp();
+  bullmq('app:mail');
   const readAt = async (nowMs: number) => {
     state.nowMs = nowMs;
     return (await trends.read())!.rows;
@@ -177,19 +228,23 @@ it('the overview does not take an older leader for one without queues', async ()
   expect(await trends.read()).toBeUndefined();
 });
 
-it('the command shows the change per second, and escapes names', async () => {
-  const { list, zset, find } = setUp();
+it('the command shows the change per second, escapes names, and hides bookkeeping', async () => {
+  const { redis, list, zset, stream, bullmq, find } = setUp();
+  bullmq('a\x1b[2J');
+  redis.run('HSET', 'a\x1b[2J:meta', 'paused', '1');
+  stream('a\x1b[2J:events', 2);
   list('a\x1b[2J:wait', 10);
   zset('a\x1b[2J:failed', 12);
   const { queues: earlier } = await find();
   list('a\x1b[2J:wait', 6);
   list('\xff', 1);
   const report = { ...(await find()), earlier, durationMs: 2_000 };
-  expect(renderQueues(report).map((line) => line.split(/ {2,}/))).toEqual([
-    ['QUEUE', 'DB', 'WAITING', 'TREND', 'PARTS'],
-    ['a\\x1b[2J', '0', '16', '+3/s', 'wait 16 (+3/s), failed 12'],
-    ['base64:/w==', '0', '1', '-', 'list 1'],
+  expect(renderQueues(report).map((line) => line.replaceAll(/ {2,}/g, '|'))).toEqual([
+    'QUEUE|DB|KIND|WAITING|OVERDUE|RUNNING|FAILED|OLDEST|TREND|PARTS',
+    'a\\x1b[2J|0|BullMQ, paused|16|0|0|12|-|+3/s|wait 16 (+3/s), failed 12',
+    'base64:/w==|0|unrecognised|1|-|-|-|-|-|list 1',
   ]);
+  expect(renderQueues(report, true)[1]).toContain('events 2');
   expect(queuesToJson(report)).toMatchObject({
     queues: [{ changePerSecond: 3 }, { changePerSecond: null }],
   });

@@ -3,7 +3,7 @@
  * A ticket is one client's place in a lock, as a holder or a waiter.
  */
 
-import type { MeasuredKey, PrefixUsage, QueuePart } from '../../tools/survey/index.js';
+import type { MeasuredKey, PrefixUsage, Queue, QueuePart } from '../../tools/survey/index.js';
 
 /** The request of `POST /api/keys`. */
 export interface KeyQuery {
@@ -113,6 +113,15 @@ export interface KeyPageQuery {
 export interface KeyPage extends MeasuredKey, Pick<RedisRow, 'elements' | 'ttlMs'> {
   readonly name: ValuePreview;
   readonly next: string | undefined;
+  /** One for each element, if the key belongs to a known job library. */
+  readonly jobNotes?: readonly JobNote[] | undefined;
+}
+
+export interface JobNote {
+  /** The exact name of the hash of the job that the element stands for. */
+  readonly jobKey?: string;
+  /** The label is empty if the element's own field names the time. */
+  readonly time?: { readonly atMs: number; readonly label: string };
 }
 
 export interface SurveyState {
@@ -140,13 +149,12 @@ export interface Change {
   readonly durationMs: number;
 }
 
-export interface QueueRow {
-  readonly db: number;
+export interface QueueRow extends Omit<Queue, 'name' | 'parts'> {
   readonly name: ValuePreview;
-  readonly waitingCount: number;
+  /** The trend and its change are those of the waiting and the overdue jobs together. */
   readonly trend: readonly Point[];
   readonly change: Change;
-  /** The first of `partCount` parts. */
+  /** The first of `partCount` parts, which exclude a library's bookkeeping. */
   readonly parts: readonly (Omit<QueuePart, 'name'> & { name: ValuePreview; change: Change })[];
   readonly partCount: number;
 }

@@ -2,7 +2,7 @@
 
 import { errorIdOf } from '../../base/errors.js';
 import { ALL_DATABASES, type Exchange } from '../../tools/redis-transfer/index.js';
-import { QueueFinder, type Queue } from '../../tools/survey/index.js';
+import { backlogOf, QueueFinder, type Queue } from '../../tools/survey/index.js';
 import type { Point, QueueListing, QueueRow } from './key-listing.js';
 import { previewOf } from './redis-keys.js';
 
@@ -12,7 +12,7 @@ const SHOWN_PARTS = 12;
 const SEARCH_MS = 700;
 const MAX_STEPS = 250;
 /** A longer search is repeated less often, but a new queue must appear within ten seconds. */
-const PERIOD_MS = { perStep: 100, max: 5_000 } as const;
+const PERIOD_MS = { perStep: 100, perKey: 5, max: 5_000 } as const;
 const HISTORY_MS = 600_000;
 /** A change is measured over this time, or as much of it as has been recorded. */
 const CHANGE_MS = 60_000;
@@ -55,8 +55,9 @@ export class QueueTrends {
     for (let count = 0; count < MAX_STEPS && this.#nowMs() - startMs < SEARCH_MS; count++) {
       running.stepCount += 1;
       if (!(await this.#finder.step())) continue;
-      this.#dueMs =
-        running.startMs + Math.min(running.stepCount * PERIOD_MS.perStep, PERIOD_MS.max);
+      const { perStep, perKey, max } = PERIOD_MS;
+      const periodMs = running.stepCount * perStep + this.#finder.knownKeyCount * perKey;
+      this.#dueMs = running.startMs + Math.min(periodMs, max);
       this.#running = undefined;
       return;
     }
@@ -74,17 +75,20 @@ export class QueueTrends {
       const [thenMs, before] = trend.find(([atMs]) => atMs >= nowMs - CHANGE_MS)!;
       return { trend, change: { by: count - before, durationMs: nowMs - thenMs } };
     };
-    return queues.map(({ db, name, waitingCount, parts }) => ({
-      db,
-      name: previewOf(name),
-      waitingCount,
-      ...extend([db, name], waitingCount, HISTORY_MS),
-      partCount: parts.length,
-      parts: parts.slice(0, SHOWN_PARTS).map((part) => ({
-        ...part,
-        name: previewOf(part.name),
-        change: extend([db, part.key, part.name], part.count, CHANGE_MS).change,
-      })),
-    }));
+    return queues.map((queue) => {
+      const { db, name } = queue;
+      const parts = queue.parts.filter(({ state }) => state !== 'bookkeeping');
+      return {
+        ...queue,
+        name: previewOf(name),
+        ...extend([db, name], backlogOf(queue), HISTORY_MS),
+        partCount: parts.length,
+        parts: parts.slice(0, SHOWN_PARTS).map((part) => ({
+          ...part,
+          name: previewOf(part.name),
+          change: extend([db, part.key, part.name], part.count, CHANGE_MS).change,
+        })),
+      };
+    });
   }
 }

@@ -18,6 +18,7 @@ import {
   type KeyType,
 } from '../../tools/redis-transfer/index.js';
 import { measureKeys, readElements, readPage, type Element } from '../../tools/survey/index.js';
+import { jobNotesOf } from './job-notes.js';
 import type {
   KeyPage,
   KeyPageQuery,
@@ -128,6 +129,7 @@ export async function openKey(
     ttlMs: ttlMs < 0 ? undefined : ttlMs,
     elements: shown,
     next,
+    jobNotes: await jobNotesOf(exchange, found, elements),
   };
 }
 

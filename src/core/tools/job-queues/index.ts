@@ -1,6 +1,22 @@
 /** Knows how BullMQ, Bull, Celery, Sidekiq, RQ and Laravel store their jobs. */
 
 export { clusterKeys } from './cluster-keys.js';
+export {
+  countJobs,
+  detailsOf,
+  type CountedQueue,
+  type JobCounts,
+  type QueueDetails,
+} from './count-jobs.js';
 export type { Candidate, JobQueue, JobState, JobStore, LibraryName } from './declaration.js';
 export type { KeyReader, StoredElement } from './key-reader.js';
-export { addQueue, keysOfQueue, recogniseQueues } from './recognise.js';
+export { timeFieldsOfJob } from './libraries/bull.js';
+export {
+  addQueue,
+  groupByOwner,
+  keysOfQueue,
+  ownersOf,
+  recogniseQueues,
+  type Owner,
+  type Recognition,
+} from './recognise.js';

@@ -26,26 +26,43 @@ export interface Recognition<Key> {
   readonly unrecognised: readonly Key[];
 }
 
+/** The queue of a key, or undefined if no known library has written it. */
+export type Owner = Awaited<ReturnType<Recogniser>>;
+
 /** Takes keys of the database that `keys` reads. One key of a queue usually suffices to find all others. */
 export async function recogniseQueues<Key extends Candidate>(
   candidates: readonly Key[],
   keys: KeyReader,
 ): Promise<Recognition<Key>> {
-  const queues = new Map<ByteString, JobQueue>();
-  const others: Key[] = [];
-  for (let from = 0; from < candidates.length; from += KEYS_PER_ROUND) {
-    const round = candidates.slice(from, from + KEYS_PER_ROUND);
+  return groupByOwner(candidates, await ownersOf(candidates, keys));
+}
+
+export async function ownersOf(
+  candidates: readonly Candidate[],
+  keys: KeyReader,
+): Promise<Owner[]> {
+  const owners: Owner[] = [];
+  while (owners.length < candidates.length) {
+    const round = candidates.slice(owners.length, owners.length + KEYS_PER_ROUND);
     const reader = remembering(keys);
-    const owners = await Promise.all(round.map((found) => ownerOf(found, reader)));
-    for (const [at, owner] of owners.entries()) {
-      if (owner === undefined) others.push(round[at]!);
-      else if (owner !== 'bookkeeping') addQueue(queues, owner);
-    }
+    owners.push(...(await Promise.all(round.map((found) => ownerOf(found, reader)))));
   }
+  return owners;
+}
+
+/** `owners` has the owner of each candidate. */
+export function groupByOwner<Key extends Candidate>(
+  candidates: readonly Key[],
+  owners: readonly Owner[],
+): Recognition<Key> {
+  const queues = new Map<ByteString, JobQueue>();
+  for (const owner of owners) if (typeof owner === 'object') addQueue(queues, owner);
   const owned = new Set([...queues.values()].flatMap(keysOfQueue).map(idOfKey));
   return {
     queues: [...queues.values()],
-    unrecognised: others.filter((found) => !owned.has(idOfKey(found))),
+    unrecognised: candidates.filter(
+      (found, at) => owners[at] === undefined && !owned.has(idOfKey(found)),
+    ),
   };
 }
 
@@ -61,7 +78,7 @@ export function keysOfQueue({ stores, bookkeeping }: JobQueue): Candidate[] {
   return [...stores, ...bookkeeping];
 }
 
-async function ownerOf(found: Candidate, keys: KeyReader): ReturnType<Recogniser> {
+async function ownerOf(found: Candidate, keys: KeyReader): Promise<Owner> {
   for (const recognise of RECOGNISERS) {
     const owner = await recognise(found, keys);
     if (owner !== undefined) return owner;

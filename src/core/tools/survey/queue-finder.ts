@@ -6,12 +6,23 @@
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import { thinOut, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
+import {
+  clusterKeys,
+  countJobs,
+  detailsOf,
+  keysOfQueue,
+  type Candidate,
+  type CountedQueue,
+  type JobQueue,
+  type KeyReader,
+} from '../job-queues/index.js';
 import type { Exchange } from '../redis-transfer/index.js';
 import { copyOf } from './key-survey.js';
-import { compareQueues, queuesOf, type Queue } from './queue-rows.js';
+import { QueueOwners } from './queue-owners.js';
+import { compareQueues, rowOfQueue, rowsOfOthers, type Queue } from './queue-rows.js';
 
 export interface QueueReading {
-  /** The queues with the most waiting work, in that order. */
+  /** The queues that need attention most, in that order. */
   readonly queues: readonly Queue[];
   /** The number of all queues that have been found. */
   readonly queueCount: number;
@@ -26,6 +37,12 @@ interface KnownKey extends QueueKey {
   readonly seenAtMs: number;
 }
 
+/** A row, and the declared queue that it shows. */
+interface Ranked {
+  readonly row: Queue;
+  readonly queue?: JobQueue;
+}
+
 const FEATURE = 'finding queues';
 const MAX_KNOWN_KEYS = 5_000;
 const MAX_MEASURED_PARTS = 40;
@@ -37,10 +54,14 @@ export class QueueFinder {
   readonly #databases: readonly number[];
   readonly #prefix: ByteString;
   readonly #nowMs: () => number;
+  readonly #sources: ReadonlyMap<number, { keys: KeyReader; owners: QueueOwners }>;
+  /** The counts of the recognised queues, since the end of the last search. */
+  readonly #counts = new Map<string, CountedQueue>();
   #known = new Map<string, KnownKey>();
   #search = { number: 0, at: 0, cursor: 0, skippedKeyCount: 0 };
   #skippedKeyCount = 0;
 
+  /** `nowMs` returns the Unix time. */
   constructor(
     exchange: Exchange,
     options: { databases: readonly number[]; prefix: ByteString; nowMs: () => number },
@@ -49,6 +70,16 @@ export class QueueFinder {
     this.#databases = options.databases;
     this.#prefix = options.prefix;
     this.#nowMs = options.nowMs;
+    this.#sources = new Map(
+      options.databases.map((db) => {
+        const keys = clusterKeys(exchange, db);
+        return [db, { keys, owners: new QueueOwners(keys) }];
+      }),
+    );
+  }
+
+  get knownKeyCount(): number {
+    return this.#known.size;
   }
 
   /** Returns true if this step has completed a search. A step that fails can be repeated. */
@@ -65,22 +96,67 @@ export class QueueFinder {
     for (const [id, { searchNumber }] of this.#known)
       if (searchNumber < search.number) this.#known.delete(id);
     this.#skippedKeyCount = search.skippedKeyCount;
+    this.#counts.clear();
     this.#search = { number: search.number + 1, at: 0, cursor: 0, skippedKeyCount: 0 };
     return true;
   }
 
-  /** Measures the first `count` queues again. The figures of the others are those of the search. */
+  /** Measures the first `count` queues again. The lengths that the search has found choose them. */
   async read(count: number): Promise<QueueReading> {
-    const first = this.#queues().slice(0, count);
-    for (const db of new Set(first.map((queue) => queue.db))) {
-      const parts = first.flatMap((queue) =>
-        queue.db === db ? queue.parts.slice(0, MAX_MEASURED_PARTS) : [],
-      );
-      await this.#measure(db, [...new Set(parts.map(({ key }) => key))]);
+    const first = (await this.#rank()).slice(0, count);
+    for (const db of new Set(first.map(({ row }) => row.db))) {
+      const keys = first.flatMap(({ row, queue }) => {
+        if (row.db !== db) return [];
+        return queue ? keysOfQueue(queue) : row.parts.slice(0, MAX_MEASURED_PARTS);
+      });
+      const known = keys.map(({ key }) => key).filter((key) => this.#known.has(idOf(db, key)));
+      if (known.length > 0) await this.#measure(db, [...new Set(known)]);
     }
-    const queues = this.#queues();
+    const ranked = await this.#rank();
+    const rows = await Promise.all(ranked.slice(0, count).map((each) => this.#describe(each)));
     const skippedKeyCount = this.#skippedKeyCount;
-    return { queues: queues.slice(0, count), queueCount: queues.length, skippedKeyCount };
+    return { queues: rows.sort(compareQueues), queueCount: ranked.length, skippedKeyCount };
+  }
+
+  async #rank(): Promise<Ranked[]> {
+    const all = [...this.#known.values()];
+    const ranked: Ranked[] = [];
+    for (const [db, { keys, owners }] of this.#sources) {
+      const found = all.filter((each) => each.db === db);
+      const { queues, unrecognised } = await owners.recognise(found, this.#nowMs());
+      const lengthOf = (key: Candidate) => this.#lengthOf(db, key);
+      const asFound: KeyReader = {
+        ...keys,
+        length: (key, type) => Promise.resolve(lengthOf({ key, type }) ?? 0),
+      };
+      const rows = queues.map(async (queue) => {
+        const id = idOf(db, queue.name);
+        const counted = this.#counts.get(id) ?? (await countJobs(queue, asFound, this.#nowMs()));
+        this.#counts.set(id, counted);
+        return { queue, row: rowOfQueue(db, queue, counted, lengthOf) };
+      });
+      ranked.push(...(await Promise.all(rows)));
+      for (const row of rowsOfOthers(db, unrecognised)) ranked.push({ row });
+    }
+    return ranked.sort((a, b) => compareQueues(a.row, b.row));
+  }
+
+  /** Reads every key of a recognised queue, also one that the search has not found. */
+  async #describe({ row, queue }: Ranked): Promise<Queue> {
+    if (queue === undefined) return row;
+    const { db } = row;
+    const { keys } = this.#sources.get(db)!;
+    const counted = await countJobs(queue, keys, this.#nowMs());
+    this.#counts.set(idOf(db, queue.name), counted);
+    return {
+      ...rowOfQueue(db, queue, counted, (key) => this.#lengthOf(db, key)),
+      ...(await detailsOf(queue, counted, keys, this.#nowMs())),
+    };
+  }
+
+  #lengthOf(db: number, { key, type }: Candidate): number | undefined {
+    const found = this.#known.get(idOf(db, key));
+    return found?.type === type ? found.length : undefined;
   }
 
   async #measure(db: number, keys: readonly ByteString[]): Promise<void> {
@@ -117,12 +193,6 @@ export class QueueFinder {
     const countCurrent = (keys: readonly KnownKey[]) =>
       keys.filter(({ searchNumber }) => searchNumber === this.#search.number).length;
     return countCurrent(all) - countCurrent(kept);
-  }
-
-  #queues(): Queue[] {
-    const all = [...this.#known.values()];
-    const keysOf = (db: number) => all.filter((found) => found.db === db);
-    return this.#databases.flatMap((db) => queuesOf(db, keysOf(db))).sort(compareQueues);
   }
 }
 

@@ -1,83 +1,112 @@
-/**
- * Groups lists, sorted sets and streams into queues, by their names and types alone.
- *
- * | Keys                                    | Queue            | Parts                   |
- * |-----------------------------------------|------------------|-------------------------|
- * | `app:mail:wait`, `app:mail:failed`      | `app:mail`       | `wait`, `failed`        |
- * | `app:queue:mail`, `app:failed:mail`     | `app:queue:mail` | `queue`, `failed`       |
- * | `mail`, and `mail` + control bytes + `3`| `mail`           | `list`, `priority 3`    |
- * | The stream `orders`, with a group       | `orders`         | Its lag and its pending |
- */
+/** The rows of `omnikv queues` and of the dashboard, and their order. */
 
 import { compareBytes, type ByteString } from '../../base/codec/byte-string.js';
 import { shapeOf, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
+import type {
+  CountedQueue,
+  JobCounts,
+  JobQueue,
+  JobState,
+  LibraryName,
+  QueueDetails,
+} from '../job-queues/index.js';
 
 export interface QueuePart extends Pick<QueueKey, 'key' | 'type'> {
   readonly name: ByteString;
   readonly count: number;
-  /** Whether the count is of jobs that wait for a worker. */
+  /** Whether the count belongs to the row's `waitingCount`. */
   readonly isWaiting: boolean;
+  /** Null outside the queue of a library. */
+  readonly state: JobState | 'bookkeeping' | null;
 }
 
-export interface Queue {
+/** The `waitingCount` of a stream is the lag of its groups, and that of an unrecognised list its length. */
+export interface Queue extends JobCounts, QueueDetails {
   readonly db: number;
   /** A key, a prefix without its colon, or a pattern. */
   readonly name: ByteString;
-  readonly waitingCount: number;
+  readonly kind: LibraryName | 'stream' | 'unrecognised';
   /** The waiting parts come first. */
   readonly parts: readonly QueuePart[];
 }
 
-/** The jobs in such a key wait for a worker, even if it is a sorted set. */
-const READY = /^(?:wait|waiting|ready|queued|paused|priority|prioriti[sz]ed)$/;
-/** The jobs in such a key wait for no worker, even if it is a list. */
-const NOT_READY = new RegExp(
-  '^(?:active|processing|running|started|working|wip|reserved|intermediate|' +
-    'delayed|deferred|scheduled?|retry|retries|waiting-children|' +
-    'completed|finished|succeeded|done|failed|dead|dlq|archived|cancell?ed)$',
-);
-/** Libraries disagree on whether a pending job has started, so the type of its key decides. */
-const OTHER_STATES = /^(?:pending|events)$/;
-const CONTAINER = /^queues?$/;
-const MENTIONS_JOBS = /queue|job|task/i;
-const PRIORITY_SUFFIX = /[\0-\x1f]{1,4}(\d+)$/;
 /** More lists than this with one shape, such as `chat:17`, share a row, and leave the others to the queues. */
 const MAX_ROWS_PER_SHAPE = 20;
+const UNKNOWN = {
+  delayedCount: null,
+  overdueCount: null,
+  runningCount: null,
+  failedCount: null,
+  recentFailureCount: null,
+  isPaused: null,
+  oldestAgeMs: null,
+} as const;
 
-/** Where a key belongs. `isPlain` marks a list whose name does not suggest a queue. */
-interface Place {
-  readonly queue: ByteString;
-  readonly part: ByteString;
-  readonly isPlain?: boolean;
-}
-
-/** Takes the keys of one database. Keys that belong to no queue, such as a leaderboard, are omitted. */
-export function queuesOf(db: number, keys: readonly QueueKey[]): Queue[] {
-  const names = new Set(keys.map(({ key }) => key));
-  const withStates = new Set(
-    keys
-      .filter(({ key, type, groups }) => type !== 'list' && !groups[0] && isState(split(key).last))
-      .map(({ key }) => split(key).parent),
-  );
-  const places = new Map(keys.map((found) => [found, placeOf(found, names, withStates)]));
-  foldFamilies(places);
-  const rows = new Map<ByteString, QueuePart[]>();
-  for (const place of places.values()) if (place !== undefined) rows.set(place.queue, []);
-  for (const [found, place] of places) {
-    const { parent, last } = split(found.key);
-    if (place !== undefined) rows.get(place.queue)!.push(...partsOf(found, place.part));
-    else if (parent !== '' && found.type !== 'list')
-      rows.get(parent)?.push(...partsOf(found, last));
+/** `lengthOf` returns undefined for a key that has not existed lately. Such a key is no part. */
+export function rowOfQueue(
+  db: number,
+  { library, name, bookkeeping }: JobQueue,
+  { counts, stores }: CountedQueue,
+  lengthOf: (key: Pick<QueueKey, 'key' | 'type'>) => number | undefined,
+): Queue {
+  const parts: QueuePart[] = [];
+  for (const store of stores) {
+    const { key, type, count, state } = store;
+    if (count > 0 || lengthOf(store) !== undefined)
+      parts.push({ key, type, name: store.name, count, isWaiting: state === 'waiting', state });
   }
-  return Array.from(rows, ([name, parts]) => {
-    const waitingCount = parts.reduce((sum, part) => sum + (part.isWaiting ? part.count : 0), 0);
-    return { db, name, waitingCount, parts: parts.sort(compareParts) };
-  });
+  for (const part of bookkeeping) {
+    const count = lengthOf(part);
+    if (count !== undefined) parts.push({ ...part, count, isWaiting: false, state: 'bookkeeping' });
+  }
+  return { db, name, kind: library, ...UNKNOWN, ...counts, parts: parts.sort(compareParts) };
 }
 
-/** Ranks by waiting work. Ties keep the order of the names, so that idle rows do not move. */
+/** Takes the keys of no library. Only lists and streams with consumer groups get rows. */
+export function rowsOfOthers(db: number, keys: readonly QueueKey[]): Queue[] {
+  const row = (name: ByteString, kind: Queue['kind'], parts: QueuePart[]): Queue => {
+    const waitingCount = parts.reduce((sum, part) => sum + (part.isWaiting ? part.count : 0), 0);
+    return { db, name, kind, waitingCount, ...UNKNOWN, parts: parts.sort(compareParts) };
+  };
+  const rows: Queue[] = [];
+  const families = new Map<ByteString, QueueKey[]>();
+  for (const found of keys) {
+    if (found.groups.length > 0) rows.push(row(found.key, 'stream', partsOf(found, 'stream')));
+    if (found.type !== 'list') continue;
+    const shape = shapeOf(found.key);
+    if (!families.get(shape)?.push(found)) families.set(shape, [found]);
+  }
+  for (const [shape, lists] of families) {
+    if (lists.length > MAX_ROWS_PER_SHAPE) {
+      const parts = lists.flatMap((list) => partsOf(list, list.key));
+      rows.push(row(shape, 'unrecognised', parts));
+    } else rows.push(...lists.map((list) => row(list.key, 'unrecognised', partsOf(list, 'list'))));
+  }
+  return rows;
+}
+
+/**
+ * Ranks by the jobs that wait, are overdue or have just failed. An unrecognised list may hold no jobs
+ * at all, so it precedes only the idle queues. Ties keep the order of the names, so that idle rows do not move.
+ */
 export function compareQueues(a: Queue, b: Queue): number {
-  return b.waitingCount - a.waitingCount || a.db - b.db || compareBytes(a.name, b.name);
+  const hasKnownWork = (queue: Queue) =>
+    Number(queue.kind !== 'unrecognised' && urgencyOf(queue) > 0);
+  return (
+    hasKnownWork(b) - hasKnownWork(a) ||
+    urgencyOf(b) - urgencyOf(a) ||
+    a.db - b.db ||
+    compareBytes(a.name, b.name)
+  );
+}
+
+/** The jobs that a worker could run now. */
+export function backlogOf({ waitingCount, overdueCount }: JobCounts): number {
+  return waitingCount + (overdueCount ?? 0);
+}
+
+function urgencyOf(queue: Queue): number {
+  return backlogOf(queue) + (queue.recentFailureCount ?? 0);
 }
 
 function compareParts(a: QueuePart, b: QueuePart): number {
@@ -85,64 +114,15 @@ function compareParts(a: QueuePart, b: QueuePart): number {
   return (a.isWaiting ? b.count - a.count : 0) || compareBytes(a.name, b.name);
 }
 
-/** `withStates` has the prefixes below which a sorted set or a stream is named after a state. */
-function placeOf(
-  { key, type, groups, isBelowHash }: QueueKey,
-  names: ReadonlySet<ByteString>,
-  withStates: ReadonlySet<ByteString>,
-): Place | undefined {
-  if (groups.length > 0) return { queue: key, part: type };
-  const priority = type === 'list' ? PRIORITY_SUFFIX.exec(key) : null;
-  if (priority?.index)
-    return { queue: key.slice(0, priority.index), part: `priority ${priority[1]}` };
-  const { parent, last } = split(key);
-  const outer = split(parent);
-  // In `queue:events`, the last word names a queue, although it could name a state.
-  if (type === 'list' && CONTAINER.test(outer.last) && !withStates.has(parent))
-    return { queue: key, part: outer.last };
-  const withMiddle = (word: string) => `${outer.parent}:${word}:${last}`;
-  if (outer.parent !== '' && type !== 'stream' && isState(outer.last)) {
-    const main = ['queue', 'queues'].map(withMiddle).find((name) => names.has(name));
-    if (main !== undefined || (type === 'zset' && !isState(last) && !withStates.has(parent)))
-      return { queue: main ?? withMiddle('*'), part: outer.last };
-  }
-  if (isState(last)) return { queue: parent || key, part: parent === '' ? type : last };
-  if (MENTIONS_JOBS.test(last) && !withStates.has(parent)) return { queue: key, part: type };
-  if (type !== 'list' || (isBelowHash && outer.parent !== '')) return undefined;
-  return { queue: key, part: type, isPlain: !MENTIONS_JOBS.test(key) };
-}
-
-function foldFamilies(places: Map<QueueKey, Place | undefined>): void {
-  const families = new Map<ByteString, QueueKey[]>();
-  for (const [found, place] of places) {
-    if (place?.isPlain !== true) continue;
-    const shape = shapeOf(found.key);
-    if (!families.get(shape)?.push(found)) families.set(shape, [found]);
-  }
-  for (const [shape, members] of families) {
-    if (members.length <= MAX_ROWS_PER_SHAPE) continue;
-    for (const found of members) places.set(found, { queue: shape, part: found.key });
-  }
-}
-
 function partsOf({ key, type, length, groups }: QueueKey, name: ByteString): QueuePart[] {
-  const state = name === type ? split(key).last : name;
-  const isList = type === 'list' && !NOT_READY.test(state);
-  const isWaiting = isList || (type === 'zset' && READY.test(state));
+  const part = (label: ByteString, count: number, isWaiting: boolean): QueuePart => {
+    return { key, type, name: label, count, isWaiting, state: null };
+  };
   return [
-    { key, type, name, count: length, isWaiting },
+    part(name, length, type === 'list'),
     ...groups.flatMap((group) => [
-      { key, type, name: `${group.name} lag`, count: group.lag, isWaiting: true },
-      { key, type, name: `${group.name} pending`, count: group.pendingCount, isWaiting: false },
+      part(`${group.name} lag`, group.lag, true),
+      part(`${group.name} pending`, group.pendingCount, false),
     ]),
   ];
-}
-
-function isState(word: ByteString): boolean {
-  return READY.test(word) || NOT_READY.test(word) || OTHER_STATES.test(word);
-}
-
-function split(key: ByteString): { readonly parent: ByteString; readonly last: ByteString } {
-  const at = key.lastIndexOf(':');
-  return { parent: key.slice(0, Math.max(0, at)), last: key.slice(at + 1) };
 }

@@ -11,6 +11,7 @@ import {
   keyOfRecord,
   type StoredEntry,
 } from '../../../../src/core/logic/kv/redis/directory/record.js';
+import { createCollection } from '../../../../src/core/logic/kv/redis/model/values.js';
 import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
 import { sweep } from '../../../support/sweep.js';
 
@@ -118,3 +119,47 @@ it('a view saves a key once, and nothing after it is thawed', () => {
   put('b');
   expect(view.keptBytes).toBe(100);
 });
+
+it.each(SEEDS)(
+  'the pages of queues have each list and stream once, and no other key (seed %i)',
+  (seed) => {
+    const prng = new Prng(seed);
+    const hashCount = [3, 500, 2 ** 30][seed % 3]!;
+    const list = createCollection('list');
+    list.apply({ kind: 'listInsert', at: 0, value: 'job' });
+    // The short string and the list are records, and the others are objects.
+    const values = ['short', 'long'.repeat(4_000), list, createCollection('stream')];
+    const directory = new KeyDirectory();
+    const model = new Map<string, StoredEntry>();
+    const queuesIn = (keys: KeyDirectory) => {
+      const names: string[] = [];
+      let cursor = 0;
+      do {
+        const page = keys.queuePage(cursor, 50);
+        names.push(...page.items.map(({ key }) => key));
+        ({ cursor } = page);
+      } while (cursor !== 0);
+      return names;
+    };
+    for (const putChance of [1, 0.7, 0.1, 0.9]) {
+      for (let step = 0; step < 3_000; step++) {
+        const id = prng.int(0, 1_500);
+        const key = { name: `key ${id}`, hash: (id * 2_654_435_761) % hashCount };
+        if (prng.chance(putChance)) {
+          model.set(key.name, { ...key, value: prng.pick(values), expiry: 0, epoch: 0 });
+          directory.put(model.get(key.name)!);
+        } else if (model.delete(key.name)) directory.remove(key);
+      }
+      const entries = [...model.values()].sort(compareNamed);
+      // A snapshot is loaded in this way.
+      const loaded = new KeyDirectory();
+      for (const [at, stored] of [...directory.storedKeys()].entries())
+        if (!(stored instanceof Uint8Array && loaded.append(entries[at]!.hash, stored)))
+          loaded.add(entries[at]!, stored);
+      const expected = entries
+        .filter(({ value }) => typeof value !== 'string')
+        .map(({ name }) => name);
+      expect([queuesIn(directory), queuesIn(loaded)]).toEqual([expected, expected]);
+    }
+  },
+);

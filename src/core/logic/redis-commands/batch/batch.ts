@@ -24,7 +24,7 @@ export interface Unit {
   /** The serial number of the user's credential, or 0 for the gateway's own. */
   readonly user: number;
   readonly watches: readonly Watch[];
-  /** The gateway has made up the commands, so SLOWLOG and INFO omit them. */
+  /** No application has sent the commands, so SLOWLOG and INFO omit them, and eviction ignores their reads. */
   readonly isUnlisted?: boolean;
   /** The client sent its scripts with EVAL, whatever form they have here. */
   readonly hadBodies?: boolean;

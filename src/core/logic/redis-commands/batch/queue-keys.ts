@@ -8,7 +8,7 @@ export interface QueueKey {
   readonly key: ByteString;
   readonly type: QueueType;
   readonly length: number;
-  /** The name up to the last colon is that of a hash, as a job's is for the list of its log lines. */
+  /** The name up to the last colon is that of a hash. Only the programs of 0.6.0 use this. */
   readonly isBelowHash: boolean;
   /** The consumer groups of a stream that lag most, in that order. */
   readonly groups: readonly GroupFigures[];

@@ -76,6 +76,7 @@ const LOOKUP_WORK = 20;
 /** A page costs less for a key that it passes than for one that has the prefix. */
 const EXAMINED_KEY_WORK = 5;
 const LISTED_KEY_WORK = 10;
+const QUEUE_KEY_WORK = 50;
 /** The expiry of a field changes two further trees. */
 const FIELD_EXPIRY_WORK = 200;
 const BYTES_PER_WORK = 32;
@@ -84,8 +85,8 @@ const SWAPPED_KEY_WORK = 200;
 /** The memory of a string that SWAPDB moves, besides its key and value. */
 const MOVED_KEY_BYTES = 64;
 const MAX_PAGE_KEYS = 10_000;
-/** A page of queues passes this many other keys, which takes a few milliseconds. */
-const QUEUE_PAGE_COST = 25_000;
+/** A page of queues has this many keys and consumer groups, which takes a few milliseconds. */
+const QUEUE_PAGE_COST = 5_000;
 const RANDOM_KEY_ATTEMPTS = 16;
 /** A sample favours a native key that follows many free rows, so a small database is listed instead. */
 const MAX_LISTED_RANDOM_KEYS = 64;
@@ -263,7 +264,7 @@ export class DatabaseView implements Database {
     const isOpen = mayUseDatabase(this.#rights, index);
     const page = isOpen ? this.#owner.overlay.queuePage(index, cursor, QUEUE_PAGE_COST) : undefined;
     if (page === undefined) return { items: [], cursor: 0 };
-    this.#owner.charge(LOOKUP_WORK + page.cost * LISTED_KEY_WORK);
+    this.#owner.charge(LOOKUP_WORK + page.cost * QUEUE_KEY_WORK);
     const items = page.items.filter(
       ({ key }) => key.startsWith(prefix) && mayUse(this.#rights, index, key),
     );

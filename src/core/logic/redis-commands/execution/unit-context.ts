@@ -210,7 +210,7 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   noteUse(db: number, key: ByteString): void {
-    this.#scope.noteUse?.(db, key);
+    if (this.#unit.isUnlisted !== true) this.#scope.noteUse?.(db, key);
   }
 
   database(index: number): DatabaseView {

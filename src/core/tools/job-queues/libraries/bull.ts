@@ -61,6 +61,12 @@ export async function recogniseBull(
   return (await isBull(name, found, keys)) ? bullQueue(name) : undefined;
 }
 
+/** Returns the fields of a hash that hold Unix times in milliseconds, or none if the hash is no job. */
+export async function timeFieldsOfJob(key: ByteString, keys: KeyReader): Promise<string[]> {
+  const job = await keys.fields(key, ['name', 'timestamp', 'delay', 'opts']);
+  return job.includes(undefined) ? [] : ['timestamp', 'processedOn', 'finishedOn'];
+}
+
 /** Adding a job writes the limit of the events again. Early versions only write the events. */
 async function isBullMq(name: ByteString, keys: KeyReader): Promise<boolean> {
   const [[maxEvents, version], eventCount, isCounted] = await Promise.all([

@@ -3,10 +3,12 @@
  * other an object on the heap. Both are stored under a row: a number that is local to this node.
  */
 
+import { assert } from '../../../../base/assert.js';
 import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import { RowBlock } from '../../table/row-block.js';
 import { RowValues } from '../../table/row-values.js';
 import type { Named, Page } from '../collections/name-index.js';
+import type { CollectionOf, RedisValue } from '../model/effect.js';
 import { isCollection } from '../model/values.js';
 import type { Stream } from '../stream/stream.js';
 import { END, HashOrder } from './hash-order.js';
@@ -42,17 +44,18 @@ export interface QueueCandidate {
 }
 
 export interface QueuePage extends Page<QueueCandidate> {
-  /** What the page has cost. Passing a key of another type counts 1. */
+  /** The number of the page's keys and of their consumer groups. */
   readonly cost: number;
 }
 
-const CANDIDATE_COST = 5;
 const LARGE_ROW_COUNT = 1_024;
 const PAGE_BITS = 8;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
 
 export class KeyDirectory {
   readonly order = new HashOrder((row, name) => this.#compare(row, name));
+  /** The same order for the lists, sorted sets and streams alone, so that a search for queues skips all other keys. */
+  readonly #queueOrder = new HashOrder((row, name) => this.#compare(row, name));
   readonly #records = new RowValues();
   /** The keys that have no record, in pages by row. A `Map` would be too small, and pause to grow. */
   readonly #objects: ((StoredEntry | undefined)[] | undefined)[] = [];
@@ -124,9 +127,9 @@ export class KeyDirectory {
     }
   }
 
-  /** Like a page of a scan, but reads only the type of a key in which no job can wait. */
+  /** Like a page of a scan, but only of the keys in which jobs can wait. */
   queuePage(fromHash: number, maxCost: number): QueuePage {
-    const { order } = this;
+    const order = this.#queueOrder;
     const items: QueueCandidate[] = [];
     const found = order.find(fromHash, '');
     let cost = 0;
@@ -136,11 +139,8 @@ export class KeyDirectory {
       if (cost >= maxCost && hash !== lastHash) return { items, cursor: hash, cost };
       lastHash = hash;
       const candidate = this.#candidateOf(order.rowAt(at));
-      if (candidate === undefined) cost += 1;
-      else {
-        items.push(candidate);
-        cost += CANDIDATE_COST * (1 + (candidate.stream?.groups.all().size ?? 0));
-      }
+      items.push(candidate);
+      cost += 1 + (candidate.stream?.groups.all().size ?? 0);
     }
     return { items, cursor: 0, cost };
   }
@@ -151,7 +151,7 @@ export class KeyDirectory {
   }
 
   put(entry: StoredEntry): void {
-    const row = this.#rowFor(entry);
+    const row = this.#rowFor(entry, isQueueValue(entry.value));
     const content = smallContentOf(entry.name, entry.value);
     const records = this.#records;
     if (content === undefined) {
@@ -167,7 +167,8 @@ export class KeyDirectory {
 
   /** Copies a key from another directory. This one must not have the key. */
   add(key: Named, stored: StoredKey): void {
-    if (stored instanceof Uint8Array) this.#setRecord(this.#rowFor(key), stored);
+    if (stored instanceof Uint8Array)
+      this.#setRecord(this.#rowFor(key, isQueueType(typeOfRecord(stored, 0))), stored);
     else this.put(stored);
   }
 
@@ -176,6 +177,7 @@ export class KeyDirectory {
     if (hash <= this.order.lastHash) return false;
     const row = this.#takeRow();
     this.order.append(hash, row, this.#generation);
+    if (isQueueType(typeOfRecord(record, 0))) this.#queueOrder.append(hash, row, 0);
     this.#setRecord(row, record);
     return true;
   }
@@ -185,6 +187,7 @@ export class KeyDirectory {
     if (position < 0) return;
     for (const watcher of this.#watchers) watcher.beforeChange(key, position);
     const row = this.order.rowAt(position);
+    if (this.#isQueue(row)) this.#setQueue(key, row, false);
     this.order.remove(position);
     if (this.#records.sizeOf(row) === 0) this.#setObject(row, undefined);
     else this.#records.remove(row);
@@ -192,32 +195,49 @@ export class KeyDirectory {
     this.#freeRows.at(-1)!.push(row);
   }
 
-  #candidateOf(row: number): QueueCandidate | undefined {
+  #isQueue(row: number): boolean {
+    const records = this.#records;
+    if (records.sizeOf(row) === 0) return isQueueValue(this.#objectOf(row).value);
+    return isQueueType(typeOfRecord(records.slabOf(row), records.offsetOf(row)));
+  }
+
+  /** Adds a key that `#queueOrder` lacks, or removes one that it has. */
+  #setQueue({ hash, name }: Named, row: number, isQueue: boolean): void {
+    const position = this.#queueOrder.find(hash, name);
+    if (isQueue) this.#queueOrder.insert(~position, hash, row, 0);
+    else this.#queueOrder.remove(position);
+  }
+
+  /** The row must be in `#queueOrder`. */
+  #candidateOf(row: number): QueueCandidate {
     const records = this.#records;
     if (records.sizeOf(row) === 0) {
       const { name, value } = this.#objectOf(row);
-      if (!isCollection(value) || !isQueueType(value.type)) return undefined;
+      assert(isQueueValue(value), 'the order of the queues has a key of another type');
       const stream = value.type === 'stream' ? value : undefined;
       return { key: name, type: value.type, length: value.size, stream };
     }
     const slab = records.slabOf(row);
     const at = records.offsetOf(row);
     const type = typeOfRecord(slab, at);
-    if (!isQueueType(type)) return undefined;
+    assert(isQueueType(type), 'the order of the queues has a record of another type');
     return { key: keyOfRecord(slab, at), type, length: readHead(slab, at).size, stream: undefined };
   }
 
-  /** Returns the row of a key that is about to be stored. */
-  #rowFor(key: Named): number {
+  /** Returns the row of a key that is about to be stored, with a type that `isQueue` describes. */
+  #rowFor(key: Named, isQueue: boolean): number {
     const { order } = this;
     const position = order.find(key.hash, key.name);
     for (const watcher of this.#watchers) watcher.beforeChange(key, position);
     if (position >= 0) {
       order.setGeneration(position, this.#generation);
-      return order.rowAt(position);
+      const row = order.rowAt(position);
+      if (isQueue !== this.#isQueue(row)) this.#setQueue(key, row, isQueue);
+      return row;
     }
     const row = this.#takeRow();
     order.insert(~position, key.hash, row, this.#generation);
+    if (isQueue) this.#setQueue(key, row, true);
     return row;
   }
 
@@ -253,4 +273,8 @@ export class KeyDirectory {
     if (records.sizeOf(row) === 0) return compareBytes(this.#objectOf(row).name, name);
     return compareKey(records.slabOf(row), records.offsetOf(row), name);
   }
+}
+
+function isQueueValue(value: RedisValue): value is CollectionOf<QueueType> {
+  return isCollection(value) && isQueueType(value.type);
 }

@@ -1,7 +1,4 @@
-/**
- * The hidden commands that find and measure the keys of queues. A search reads only the type of any
- * other key, so it is fast enough without an index, which every write would have to maintain.
- */
+/** The hidden commands that find and measure the keys in which jobs can wait. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { MAX_KEY_BYTES } from '../../../../base/limits.js';

@@ -1,0 +1,130 @@
+/** Counts the jobs of a recognised queue as its library's own API does. */
+
+import type { JobQueue, JobState, JobStore } from './declaration.js';
+import { endsOf } from './elements.js';
+import type { KeyReader } from './key-reader.js';
+
+/** A figure is null if the library does not record it for a single queue. */
+export interface JobCounts {
+  readonly waitingCount: number;
+  readonly delayedCount: number | null;
+  /** The delayed jobs that are due. Only a worker or a scheduler makes them waiting. */
+  readonly overdueCount: number | null;
+  readonly runningCount: number | null;
+  readonly failedCount: number | null;
+  /** The failed jobs that have failed within the last minute. */
+  readonly recentFailureCount: number | null;
+}
+
+export interface QueueDetails extends Pick<JobCounts, 'runningCount'> {
+  readonly isPaused: boolean | null;
+  /** How long the oldest waiting or overdue job has been ready to run. Null if there is none. */
+  readonly oldestAgeMs: number | null;
+}
+
+export interface CountedStore extends JobStore {
+  readonly count: number;
+}
+
+export interface CountedQueue {
+  readonly counts: JobCounts;
+  readonly stores: readonly CountedStore[];
+}
+
+const RECENT_MS = 60_000;
+
+/** `nowMs` is the Unix time. Beyond its length, nothing is read of an empty key. */
+export async function countJobs(
+  queue: JobQueue,
+  keys: KeyReader,
+  nowMs: number,
+): Promise<CountedQueue> {
+  const stores = await Promise.all(
+    queue.stores.map(async (store) => {
+      return { ...store, count: await countIn(queue, store, keys, nowMs) };
+    }),
+  );
+  const sumOf = async (state: JobState, read?: (store: CountedStore) => Promise<number>) => {
+    const ofState = stores.filter((store) => store.state === state);
+    const counts = await Promise.all(
+      ofState.map(async (store) => (read && store.count > 0 ? await read(store) : store.count)),
+    );
+    return counts.length === 0 ? null : counts.reduce((sum, count) => sum + count);
+  };
+  const sinceMs = nowMs - RECENT_MS;
+  const [overdueCount, recentFailureCount] = await Promise.all([
+    sumOf('delayed', (store) => countUntil(store, nowMs, keys)),
+    sumOf(
+      'failed',
+      async (store) =>
+        (await queue.countFailedSince?.(sinceMs, keys)) ??
+        Math.max(0, store.count - (await countUntil(store, sinceMs, keys))),
+    ),
+  ]);
+  const counts = {
+    waitingCount: (await sumOf('waiting')) ?? 0,
+    delayedCount: await sumOf('delayed'),
+    overdueCount,
+    runningCount: await sumOf('running'),
+    failedCount: await sumOf('failed'),
+    recentFailureCount,
+  };
+  return { counts, stores };
+}
+
+/** Reads the facts that cost more than the counts, and that do not decide a queue's rank. */
+export async function detailsOf(
+  queue: JobQueue,
+  { counts, stores }: CountedQueue,
+  keys: KeyReader,
+  nowMs: number,
+): Promise<QueueDetails> {
+  const [isPaused, runningCount, times] = await Promise.all([
+    queue.isPaused?.(keys) ?? null,
+    queue.countRunning?.(keys) ?? counts.runningCount,
+    Promise.all(stores.map((store) => readyTimesIn(queue, store, keys, nowMs))),
+  ]);
+  const oldestAtMs = Math.min(...times.flat());
+  // The producer's clock may be ahead.
+  const oldestAgeMs = oldestAtMs === Infinity ? null : Math.max(0, Math.round(nowMs - oldestAtMs));
+  return { isPaused, runningCount, oldestAgeMs };
+}
+
+async function countIn(queue: JobQueue, store: JobStore, keys: KeyReader, nowMs: number) {
+  const { key, type, time } = store;
+  const length = await keys.length(key, type);
+  if (length === 0) return 0;
+  if (time?.of === 'expiry') {
+    // The library removes these before it counts. A negative score never expires.
+    const [ended, endless] = await Promise.all([
+      countUntil(store, nowMs, keys),
+      keys.countUpTo(key, -1),
+    ]);
+    return Math.max(0, length - ended + endless);
+  }
+  if (queue.hasMarkers !== true || type !== 'list' || store.state !== 'waiting') return length;
+  const [last] = await keys.range(key, type, -1, -1);
+  return last && (await queue.idOf(last.value, keys)) === undefined ? length - 1 : length;
+}
+
+function countUntil({ key, time }: JobStore, atMs: number, keys: KeyReader): Promise<number> {
+  return keys.countUpTo(key, atMs * (time?.scorePerMs ?? 1));
+}
+
+async function readyTimesIn(
+  { readyAtMs, oldestIn = endsOf }: JobQueue,
+  store: CountedStore,
+  keys: KeyReader,
+  nowMs: number,
+): Promise<number[]> {
+  const { key, state, time, count } = store;
+  if (count === 0) return [];
+  if (time?.of === 'due') {
+    const first = await keys.range(key, 'zset', 0, 0);
+    return first.map(({ score }) => score! / time.scorePerMs).filter((atMs) => atMs <= nowMs);
+  }
+  if (state !== 'waiting' || readyAtMs === undefined) return [];
+  const elements = await oldestIn(store, keys);
+  const times = await Promise.all(elements.map(async (element) => await readyAtMs(element, keys)));
+  return times.filter((atMs) => atMs !== undefined);
+}
