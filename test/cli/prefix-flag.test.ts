@@ -9,7 +9,7 @@ function parse(given: string[] | undefined) {
   return { ...prefixLimitOf('invite', given, output), warnings };
 }
 
-it('keeps the order of the prefixes, and needs no list for one', () => {
+it('keeps repeated --prefix values in order, and stores a single one without a list', () => {
   expect(parse(undefined)).toEqual({ prefix: '', warnings: [] });
   expect(parse(['a', 'a'])).toEqual({ prefix: 'a', warnings: [] });
   expect(parse(['b', 'a'])).toEqual({ prefix: 'b', prefixes: ['b', 'a'], warnings: [] });

@@ -77,7 +77,7 @@ it('waits for the cluster, and keeps one credential and a whole archive through 
   expect(await archiver.stop('SIGTERM')).toBe(0);
 });
 
-it('says that the token may be wrong, stores nothing, and can be stopped', async () => {
+it('an archiver with a wrong token names that cause, writes no file, and exits on SIGTERM', async () => {
   const archiver = follow('stranger', 'wrong-token');
   await printed(archiver, 'has another token');
   expect(await archiver.stop('SIGTERM')).toBe(0);

@@ -14,9 +14,9 @@ import {
 export default class UpgradeFinish extends StoreCommand {
   static override summary = 'Raise the feature level, which rules out a rollback.';
   static override description =
-    'The features of this release that need the new level work from then on, and no earlier ' +
-    'release can read the data. The command needs an admin. It fails while a node or the ' +
-    'archiver runs an earlier release, or a node does not answer. Older gateways and clients ' +
+    'The features that need the new level work from then on, and a release without that level ' +
+    'can no longer read the data. The command needs an admin. It fails while a node or the ' +
+    'archiver runs such a release, or a node does not answer. Older gateways and clients ' +
     'keep working.';
   static override examples = [
     '<%= config.bin %> upgrade finish',

@@ -49,7 +49,7 @@ it('does not take another error for an older leader', () => {
   expect(HIDDEN.setSetting.tryDecode(rejected)).toBeUndefined();
 });
 
-it('does not take the OK of a leader of 0.3.0 for a prefix', () => {
+it('tells the status OK, which a leader of 0.3.0 sends, from a prefix that is named OK', () => {
   expect(HIDDEN.checkTopics.decode(answer('+OK\r\n'))).toBeNull();
   expect(HIDDEN.checkTopics.decode(answer('$2\r\nOK\r\n'))).toBe('OK');
 });

@@ -6,10 +6,10 @@ import { checkPointers, checkPointersInDirectory } from './pointer-scenarios.js'
 
 afterEach(() => void vi.unstubAllEnvs());
 
-it("makes a reader choose between a directory's archives", checkPointersInDirectory);
+it("a reader must select a cluster if a directory has the archives of several", checkPointersInDirectory);
 
 it.each(['s3://acme/shop', 's3://acme'])(
-  'makes a reader choose between those of %s',
+  'a reader must select a cluster if %s has the archives of several',
   async (root) => {
     useS3Endpoint(await new MockBucket({}).start());
     await checkPointers(root);

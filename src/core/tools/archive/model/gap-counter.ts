@@ -28,7 +28,8 @@ export class GapCounter {
   noteLoss(before: Contents, after: Contents, sinceMs: number): boolean {
     const untilMs = Math.max(...before.ranges.map((range) => lostUntil(range, after.ranges)));
     if (untilMs <= sinceMs) return false;
-    // The alert needs the count to rise, even if earlier gaps have vanished with their ranges.
+    // The alert fires when the count rises. A loss can also remove earlier gaps from the listing,
+    // so those are added back here.
     const vanished = countBetween(before.ranges, sinceMs) - countBetween(after.ranges, sinceMs);
     this.#losses.push({ untilMs, count: 1 + Math.max(0, vanished) });
     return true;

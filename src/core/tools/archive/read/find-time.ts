@@ -190,7 +190,7 @@ export function* findReadings(
   return undefined;
 }
 
-/** Returns the recorded steps of the archiver's clock. Several eras may repeat one. */
+/** Returns each recorded jump of the archiver's clock once, although several eras may record the same one. */
 export function* findClockSteps(catalog: Catalog, timeMs: number): Task<ClockStep[]> {
   const steps = new Map<string, ClockStep>();
   for (const era of erasOf(catalog.contents)) {
