@@ -10,7 +10,7 @@
  * An upgrade from the last release also runs under BullMQ, which `node scripts/redis-clients.js` installs.
  * Every job must run exactly once.
  *
- * node scripts/upgrade.js --from da5c3d9a --concurrency 16 --pause-ms 0
+ * node scripts/upgrade.js --from 22742a1d --concurrency 16 --pause-ms 0
  */
 
 import { existsSync } from 'node:fs';
@@ -29,9 +29,9 @@ const FIRST = '35b0596';
 const SECOND = '220eb36';
 /** Release 0.2.0. Its gateway has only strings, and needs feature level 3. */
 const THIRD = '18c3494f';
-const PREVIOUS = 'da5c3d9a';
-/** The feature levels of releases 0.3.0, 0.4.0 and 0.5.0. */
-const LEVELS = { '38d8db21': 4, '7d7b0918': 5, [PREVIOUS]: 6 };
+const PREVIOUS = '22742a1d';
+/** The feature levels of the releases from 0.3.0 on. */
+const LEVELS = { '38d8db21': 4, '7d7b0918': 5, da5c3d9a: 6, [PREVIOUS]: 7 };
 /** `restart redis` raises the level this far, and only `upgrade finish` goes further. */
 const AUTOMATIC_LEVEL = 6;
 const HIGHEST_LEVEL = 7;
@@ -218,14 +218,7 @@ async function upgradeAndRollBack(lab, earlier) {
   await expectOutput(lab, ['upgrade'], /A rollback is possible/);
   await expectCluster(lab, level);
 
-  // These are the manual's steps. `restart redis` of 0.4.0 would make an upgraded leader raise the level.
-  await lab.ok(['stop', 'redis'], earlier);
-  await lab.ok(['start', 'redis'], earlier);
-  await lab.ok(['restart', '--rolling'], earlier);
-  await expectGatewayToServe(lab);
-  await lab.ok(['export', 'upgraded.backup', '--output', 'upgraded.ndjson'], earlier);
-  await lab.ok(['verify'], earlier);
-  await expectCluster(lab, level, earlier);
+  await rollBack(lab, earlier);
 
   await lab.ok(['restart', '--rolling']);
   const warning = level < AUTOMATIC_LEVEL ? `[^]*this raises the feature level from ${level}` : '';
@@ -234,6 +227,35 @@ async function upgradeAndRollBack(lab, earlier) {
   await finishUpgrade(lab, earlier);
   await writeLargeData(lab, '+OK');
   await lab.ok(['leader', 'move']);
+}
+
+/** These are the manual's steps. `restart redis` of 0.4.0 would make an upgraded leader raise the level. */
+async function rollBack(lab, earlier) {
+  await lab.ok(['stop', 'redis'], earlier);
+  await lab.ok(['start', 'redis'], earlier);
+  await lab.ok(['restart', '--rolling'], earlier);
+  await expectGatewayToServe(lab);
+  await lab.ok(['export', 'upgraded.backup', '--output', 'upgraded.ndjson'], earlier);
+  await lab.ok(['verify'], earlier);
+  await expectCluster(lab, LEVELS[options.from], earlier);
+}
+
+/** A release with the highest feature level can run the cluster again at any time. */
+async function upgradeAtSameLevel(lab, earlier) {
+  await lab.ok(['restart', '1']);
+  for (const leader of ['1', '2']) {
+    await lab.ok(['leader', 'move', leader]);
+    await restartGateway(lab, new RegExp(`at feature level ${HIGHEST_LEVEL}`));
+    await writeLargeData(lab, '+OK');
+  }
+  await lab.ok(['restart', '--rolling']);
+  await useNewOperations(lab);
+  await lab.ok(['backup', 'upgraded.backup']);
+  await expectCluster(lab, HIGHEST_LEVEL);
+  await rollBack(lab, earlier);
+  await lab.ok(['restart', '--rolling']);
+  await restartGateway(lab, new RegExp(`at feature level ${HIGHEST_LEVEL}`));
+  await expectCluster(lab, HIGHEST_LEVEL);
 }
 
 /** Runs `work` while clients use the earlier release's gateway at `path`. */
@@ -274,7 +296,8 @@ async function replaceNodes(lab, earlier) {
   const isRecent = options.from in LEVELS;
   const work = async () => {
     await sleep(1_000);
-    await (isRecent ? upgradeAndRollBack(lab, earlier) : upgradeOlderRelease(lab));
+    if (LEVELS[options.from] === HIGHEST_LEVEL) await upgradeAtSameLevel(lab, earlier);
+    else await (isRecent ? upgradeAndRollBack(lab, earlier) : upgradeOlderRelease(lab));
     await lab.ok(['member', 'replace', '3']);
     await sleep(1_000);
   };

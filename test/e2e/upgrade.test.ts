@@ -8,8 +8,8 @@ import { LOAD_PAUSE_MS } from '../support/until.js';
 
 const UNAVAILABLE = 69;
 const TIMEOUT_MS = 1_200_000;
-const OLDER = IS_WHOLE_SWEEP ? ['35b0596', '220eb36', '18c3494f', '38d8db21'] : [];
-const RELEASES = [...OLDER, '7d7b0918', 'da5c3d9a'];
+const OLDER = IS_WHOLE_SWEEP ? ['35b0596', '220eb36', '18c3494f', '38d8db21', '7d7b0918'] : [];
+const RELEASES = [...OLDER, 'da5c3d9a', '22742a1d'];
 const WORKERS = sweep({ part: 4, whole: 16 });
 const LOAD = ['--concurrency', String(WORKERS), '--pause-ms', String(LOAD_PAUSE_MS)];
 
