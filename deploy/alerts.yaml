@@ -14,7 +14,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No node of {{ $labels.job }} leads, so writes fail. Run omnikv why.
+          summary: No node of {{ $labels.job }} leads, so writes fail. Run omnikv why. If half or more of the hosts are lost for good, run omnikv rescue on a survivor.
 
       - alert: OmnikvClusterDown
         # With service discovery, the targets of pods that are gone disappear, and so does their up.

@@ -5,7 +5,7 @@
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
-import { restoreOfSurvivor } from '../build/src/cli/views/lost-hosts.js';
+import { kubectl, scale, waitForPod } from '../build/src/core/base/advice/command-lines.js';
 import { omnikv, renderLines } from '../build/src/core/base/advice/index.js';
 import { inRoot } from './build/files.js';
 
@@ -22,17 +22,6 @@ const hostOf = (host) => ({ host, addressFlags: addressOf(host) });
 const podHostOf = (ordinal) => hostOf(`jobs-${ordinal}.jobs.shop.svc:16664`);
 const joinOf = (host, replaces) => ({ kind: 'joinHost', ...hostOf(host), replaces });
 
-function ofSurvivor({ addressFlags }, otherHosts, path, isEncrypted) {
-  const archive = path && { location: { path, isEncrypted }, isAccessible: true };
-  return restoreOfSurvivor({ directory: '.', addressFlags, archive, copiedPids: [], otherHosts });
-}
-
-function ofBackup({ addressFlags }, otherHosts, source, needsVariables = false) {
-  const authority = ['--keep-authority', { saved: 'tls' }, '--replace-cluster', '--keep-clients'];
-  const words = [...source, '--nodes', '1', ...addressFlags, '--keep-users', ...authority];
-  return { kind: 'restore', survivor: 'none', words, needsVariables, otherHosts };
-}
-
 /** Each line has the name of its host as its prompt. */
 function on(host, ...actions) {
   return renderLines(actions, ADMIN).map((line) => `${line.host ?? host}$ ${line.text}`);
@@ -42,7 +31,32 @@ function inPod(name, action) {
   return renderLines([action], pod(name)).map(({ text }) => text);
 }
 
-const [DB1, BACKUP_FILE] = [hostOf('db1'), [{ saved: 'monday.omnikv.gz' }]];
+/** Pipes files into a command on db1, so that they are never stored there. */
+function throughSsh(files, action) {
+  return `admin$ cat ${files} | ssh db1 ${renderLines([action], ADMIN)[0].text}`;
+}
+
+function intoPod(name, files, action) {
+  return `cat ${files} | ${inPod(name, action)[0]}`;
+}
+
+/** A single pod without data waits for the others, so it founds no cluster before the rescue. */
+function lostPods() {
+  const [first, pods] = [pod('jobs-0'), ['jobs-0', 'jobs-1', 'jobs-2']];
+  const isRunning = waitForPod(first, 'jobs-0', 'jsonpath={.status.phase}=Running', '5m');
+  const rescue = omnikv`rescue ${JOBS} --advertise ${podHostOf(0).host} --stdin --yes`;
+  return [
+    scale(first, 0),
+    kubectl(first, 'delete', 'pod', ...pods, '--force', '--ignore-not-found'),
+    kubectl(first, 'delete', 'pvc', ...pods.map((name) => `data-${name}`)),
+    scale(first, 1),
+    `${waitForPod(first, 'jobs-0', 'create')} && ${isRunning}`,
+    intoPod('jobs-0', `${AUTHORITY} ${SECRETS}`, rescue),
+    scale(first, pods.length),
+  ];
+}
+
+const [AUTHORITY, SECRETS] = ['tls/ca.pem tls/ca.key', 'backup.key bucket.env'];
 const [SHOP, JOBS] = ['s3://acme-backups/shop', 's3://acme-backups/jobs'];
 const ARCHIVER = '/var/lib/omnikv-backup';
 
@@ -53,22 +67,18 @@ const BLOCKS = {
     omnikv`undo ${JOBS} --key-file /etc/omnikv/backup.key --save /tmp`,
   ),
   'one lost host': on('db1', joinOf('db4', 2)),
-  'lost half': on('db3', omnikv`member abandon 1 2`),
-  'lost majority': on('db1', ofSurvivor(DB1, [])),
-  'lost majority with an archive': on('db1', ofSurvivor(DB1, [], SHOP, true)),
-  'lost cluster': on('db1', ofBackup(DB1, [], BACKUP_FILE)),
-  'lost cluster with an archive': on(
-    'db1',
-    ofBackup(DB1, [], [SHOP, '--key-file', { saved: 'backup.key' }], true),
-  ),
-  'lost majority of pods': inPod(
-    'jobs-1',
-    ofSurvivor(podHostOf(1), [0, 2].map(podHostOf), JOBS, true),
-  ),
-  'lost cluster of pods': inPod(
-    'jobs-0',
-    ofBackup(podHostOf(0), [1, 2].map(podHostOf), BACKUP_FILE),
-  ),
+  rescue: on('db1', omnikv`rescue`),
+  'rescue through ssh': [throughSsh(SECRETS, omnikv`rescue --stdin --yes`)],
+  'lost cluster': [
+    throughSsh(`${AUTHORITY} ${SECRETS}`, omnikv`rescue ${SHOP} --advertise db1 --stdin --yes`),
+    ...on('db1', { kind: 'startNewNode' }),
+  ],
+  'lost majority of pods': [
+    ...inPod('jobs-1', omnikv`rescue`),
+    ...inPod('jobs-1', { kind: 'joinAgain', hosts: [0, 2].map(podHostOf) }),
+  ],
+  'rescue of pods with secrets': [intoPod('jobs-1', SECRETS, omnikv`rescue --stdin --yes`)],
+  'lost cluster of pods': lostPods(),
   theft: [
     ...on('db1', omnikv`member remove db3`, omnikv`authority rotate`),
     // A client's host has no unit, and its credential belongs to the application's user.
@@ -79,13 +89,11 @@ const BLOCKS = {
     ...on('db1', omnikv`access password shop --second`, omnikv`access revoke shop --password old`),
     ...on('db1', joinOf('db4')),
   ],
-  intrusion: on('db1', {
-    kind: 'restore',
-    survivor: 'thisHost',
-    words: [...BACKUP_FILE, '--force', '--nodes', '1', ...DB1.addressFlags],
-    needsVariables: false,
-    otherHosts: [],
-  }),
+  intrusion: [
+    ...on('db1', { kind: 'stop', pids: [] }),
+    `${on('db1', omnikv`restore - --force --nodes 1 ${addressOf('db1')}`)[0]} < monday.omnikv.gz`,
+    ...on('db1', { kind: 'start', pids: [] }),
+  ],
   rebuilding: on('db1', joinOf('db2')),
 };
 

@@ -27,9 +27,10 @@ export async function main(argv: readonly string[], rootPath: string): Promise<v
   }
   try {
     const words = prepareArguments(argv);
-    if ((words[0] === 'run' || words[0] === 'redis') && !words.includes('--print-command')) {
+    // A rescue holds as much data as a node, so it needs the same heap.
+    if (['run', 'rescue', 'redis'].includes(words[0] ?? '') && !words.includes('--print-command')) {
       const { restartWithFlags } = await import('./base/own-start.js');
-      restartWithFlags(words[0] === 'run' ? 'node' : 'gateway', argv);
+      restartWithFlags(words[0] === 'redis' ? 'gateway' : 'node', argv);
     }
     // Otherwise oclif loads TypeScript, or warns that it is missing, if NODE_ENV is test or
     // development.

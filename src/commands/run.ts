@@ -7,15 +7,12 @@ import { boolean, string } from '@oclif/core/flags';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import { ignoreSuccessorFlag } from '../cli/base/flags.js';
 import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
-import {
-  prepareRestartAfterDamage,
-  startCommand,
-  takeReportedDamage,
-} from '../cli/base/own-start.js';
+import { prepareRestart, startCommand, takeReportedDamage } from '../cli/base/own-start.js';
 import { placementFlags, placementFlagsOf } from '../cli/base/placement-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readToken } from '../cli/operations/read-token.js';
 import {
+  awaitRescue,
   findCluster,
   foundOrJoin,
   initCluster,
@@ -35,7 +32,6 @@ import {
   keyOfToken,
   parseMemberList,
 } from '../core/io/founding/index.js';
-import type { RestartAfterDamage } from '../core/base/gateway-companion.js';
 import { warnOfLittleMemory } from '../core/io/platform/memory/memory-limits.js';
 import { streamLogger } from '../core/io/platform/node/file-logger.js';
 import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
@@ -102,7 +98,7 @@ export default class Run extends ClusterCommand {
     process.on('SIGTERM', () => this.interrupt());
     process.on('SIGHUP', () => undefined);
     // Reading the token and the password removes them from the environment, which a restart needs.
-    const restart = prepareRestartAfterDamage();
+    const restart = prepareRestart();
     const { args, flags } = await this.parse(Run);
     checkDirectoryFlag(flags);
     if (flags['print-command']) {
@@ -120,6 +116,7 @@ export default class Run extends ClusterCommand {
       http: flags.http,
       placement,
       redis,
+      restart,
       ignoredSuccessor: flags['ignore-successor'],
     };
     const fitAdvice = (pid?: number): void => {
@@ -133,10 +130,13 @@ export default class Run extends ClusterCommand {
     };
     // With --init and --members the parents are not searched, because this directory is to become a node.
     const directory = resolve(workingDirectory(), flags.dir ?? '');
+    const isRescued = await awaitRescue(directory, { http, logger });
     if (flags.members === undefined) {
       if (flags.init) await initIfAbsent(directory, redis?.flags, logger);
       const cluster = this.findCluster(flags);
-      const pid = args.node === undefined ? undefined : await this.nodeId(cluster, args.node);
+      // A rescue gives the directory's only node another id.
+      const named = isRescued && cluster.pids.length === 1 ? undefined : args.node;
+      const pid = named === undefined ? undefined : await this.nodeId(cluster, named);
       fitAdvice(pid ?? cluster.pids[0]);
       makePrivate(cluster.layout.directory);
       return await runHere(cluster, { ...shared, pid });
@@ -153,7 +153,7 @@ export default class Run extends ClusterCommand {
     makePrivate(directory);
     const [key, isListenGiven] = [keyOfToken(token), flags.listen !== undefined];
     const options = { directory, members, network, isListenGiven, key, http, logger };
-    await runMember(options, { token, restart }, shared);
+    await runMember(options, token, shared);
   }
 
   #printCommand(): void {
@@ -170,22 +170,23 @@ export default class Run extends ClusterCommand {
 
 async function runMember(
   options: Parameters<typeof foundOrJoin>[0],
-  own: { readonly token: string; readonly restart: RestartAfterDamage | undefined },
+  token: string,
   shared: Omit<Parameters<typeof runHere>[1], 'pid'>,
 ): Promise<never> {
   const { directory, members, network } = options;
   const reportedDamage = takeReportedDamage();
-  const restart = members.length > 1 ? own.restart : undefined;
   await foundOrJoin(options);
-  const canRestart = restart !== undefined;
+  const canRestart = members.length > 1 && shared.restart !== undefined;
   await replaceIfDamaged({ ...options, reportedDamage, canRestart, verify: describeDamage });
+  // A process without a usable node sees a rescued one before the command has let go of it.
+  await awaitRescue(directory, options);
   const cluster = findCluster({ directory });
   const founding = {
     members: members.map(formatEndpoint),
     address: formatEndpoint(network.advertise),
-    token: own.token,
+    token,
     replacedAtMs: lastReplacementMs(cluster),
-    restart,
+    restartsOnDamage: canRestart,
   };
   return await runHere(cluster, { ...shared, pid: undefined, founding });
 }

@@ -19,6 +19,7 @@ import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import {
+  completeRescue,
   ignoreSuccessor,
   initIfEmpty,
   rejoinIfPassedOver,
@@ -64,6 +65,7 @@ export default class Start extends ClusterCommand {
     if (flags.foreground && !flags.wait) {
       throw usageError('start', '--foreground and --no-wait exclude each other');
     }
+    await completeRescue(flags.dir ?? workingDirectory());
     const wanted = flags.redis === undefined ? undefined : wantedPortOf(flags);
     const named = flags.foreground
       ? args.nodes

@@ -23,19 +23,17 @@ const root = mkdtempSync(join(tmpdir(), 'omnikv-advice-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
 /**
- * The stand-ins are functions, and no program is on the PATH, so an unknown word fails. Like the real
- * ones, they drop the reader's variables. The login shell of `sudo -i` is left to the test at the end.
+ * The stand-ins are functions, and no program is on the PATH, so an unknown word fails.
+ * The login shell of `sudo -i` is left to the test at the end.
  */
 const STAND_INS = String.raw`
-omnikv() { printf '%s\0' "${'$'}{AWS_REGION-}" "$@" END >>calls; }
-sh() { [ "$1" = -ac ] && (set -a; eval "$2"); }
+omnikv() { printf '%s\0' "$@" END >>calls; }
 env() { shift 2; "$@"; }
-sudo() { case $1 in -u | -iu) shift 2 ;; esac; (unset AWS_REGION; "$@"); }
-after() { while [ "$2" != "$1" ]; do set -- "$1" "${'$'}{@:3}"; done; (unset AWS_REGION; "${'$'}{@:3}"); }
+sudo() { case $1 in -u | -iu) shift 2 ;; esac; "$@"; }
+after() { while [ "$2" != "$1" ]; do set -- "$1" "${'$'}{@:3}"; done; "${'$'}{@:3}"; }
 kubectl() { [ "$1 $2" = '-n shop' ] || return; [ "$3" != exec ] || after -- "$@"; }
 docker() { case $1 in inspect) echo IMAGE ;; run) after IMAGE "$@" ;; exec) after c0ffee "$@" ;; esac; }
-.() { [[ $1 = */bucket.env ]] && AWS_REGION=saved; }
-for name in systemctl helm tar cp chown chmod rm; do eval "$name() { :; }"; done
+for name in systemctl helm ssh sh tar chmod; do eval "$name() { :; }"; done
 `;
 
 /** Runs the lines, and returns what each call of omnikv has received. */
@@ -46,10 +44,7 @@ function callsOf(lines: readonly string[]) {
   writeFileSync(join(cwd, 'script'), ['PATH=', STAND_INS, ...checked].join('\n'));
   execFileSync('bash', ['script'], { cwd, env: { PATH: process.env.PATH }, stdio: 'pipe' });
   const calls = readFileSync(join(cwd, 'calls'), 'utf8').split('END\0').slice(0, -1);
-  return calls.map((call) => {
-    const [region, ...words] = call.split('\0').slice(0, -1);
-    return { region, words };
-  });
+  return calls.map((call) => call.split('\0').slice(0, -1));
 }
 
 function audiencesOf(directory: string): Record<string, Audience> {
@@ -81,13 +76,6 @@ function audiencesOf(directory: string): Record<string, Audience> {
 
 const ADDRESS = ['--listen', '[::]:16664', '--advertise', 'db2'];
 
-function restoreOf(value: string, survivor: 'thisHost' | 'none', needsVariables: boolean): Action {
-  const key = needsVariables ? ['--key-file', { saved: 'backup.key' }] : [];
-  const words = ['s3://acme/shop', ...key, '--from', value, ...ADDRESS];
-  const otherHosts = [{ host: 'kv-2.kv', addressFlags: ADDRESS }];
-  return { kind: 'restore', survivor, words, needsVariables, otherHosts };
-}
-
 /** The compiler reports a kind of action that has no example. */
 function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
   const forNodes = (kind: Extract<Action, { pids: unknown }>['kind']): Action[] =>
@@ -116,7 +104,9 @@ function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
     ignoreSuccessor: [{ kind: 'ignoreSuccessor', clusterId: 'abc' }],
     makePrivate: [{ kind: 'makePrivate', path: value }],
     joinHost: [{ kind: 'joinHost', host: 'kv-2.kv', addressFlags: ADDRESS, replaces: 3 }],
-    restore: [restoreOf(value, 'thisHost', false), restoreOf(value, 'none', false)],
+    joinAgain: [{ kind: 'joinAgain', hosts: [{ host: 'kv-2.kv', addressFlags: ADDRESS }] }],
+    rescueOn: [{ kind: 'rescueOn', host: 'kv-2.kv' }],
+    copyArchive: [{ kind: 'copyArchive', host: 'backup', path: value, copy: value }],
   };
 }
 
@@ -129,11 +119,11 @@ describe.each(Object.keys(audiencesOf('')))('for the audience %s', (name) => {
     for (const value of AWKWARD_VALUES) {
       const audience = audiencesOf(value)[name]!;
       const calls = callsOf(commandsOf(Object.values(examplesOf(value)).flat(), audience));
-      const parsed = await Promise.all(calls.map(({ words }) => parseCommand(words)));
+      const parsed = await Promise.all(calls.map((words) => parseCommand(words)));
       const of = (command: string) => parsed.filter((each) => each.name === command);
       expect(of('put')).toMatchObject([{ args: { key: value, value } }]);
       expect(of('import').map(({ args }) => Object.values(args))).toEqual([[value]]);
-      expect(of('restore').map(({ flags }) => flags.from)).toEqual([[value], [value]]);
+      expect(of('rescue')).toHaveLength(1);
       for (const { flags } of parsed) {
         expect([undefined, value]).toContain(flags.dir);
         expect([undefined, audience.cluster?.[1]]).toContain(flags.url);
@@ -141,19 +131,6 @@ describe.each(Object.keys(audiencesOf('')))('for the audience %s', (name) => {
       const isNamed = of('put').some(({ flags }) => (flags.dir ?? flags.url) !== undefined);
       expect(isNamed).toBe(audience.cluster !== undefined && !('home' in audience));
     }
-  });
-
-  it("a restore from a bucket gets the bucket's variables, and no other command does", async () => {
-    const actions = AWKWARD_VALUES.flatMap((value) => [
-      restoreOf(value, 'thisHost', true),
-      restoreOf(value, 'none', true),
-    ]);
-    const calls = callsOf(commandsOf(actions, audiencesOf('/kv')[name]!));
-    const restores = calls.filter(({ region }) => region === 'saved');
-    const parsed = await Promise.all(restores.map(({ words }) => parseCommand(words)));
-    expect(parsed.map(({ flags }) => flags.from)).toEqual(
-      AWKWARD_VALUES.flatMap((value) => [[value], [value]]),
-    );
   });
 });
 

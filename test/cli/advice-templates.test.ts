@@ -42,6 +42,8 @@ const SAMPLES: Readonly<Record<string, readonly Value[]>> = {
   'undo-source.ts words': [[]],
   'undo-source.ts flags.cluster': ['0'.repeat(32)],
   "undo-source.ts argv.filter((word) => word !== '--json')": [['ARCHIVE']],
+  'rescue.ts this.argv': [['--stdin']],
+  'refusals.ts plan.successorId': ['0'.repeat(32)],
   'verb.ts verb': ['get'],
   'verb.ts flags': [['--meta']],
   'simulate.ts `${flags.for}ms`': ['5ms'],

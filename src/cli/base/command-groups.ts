@@ -44,8 +44,8 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   },
   {
     title: 'Backups',
-    about: 'Back up the data, undo a flush, and move keys in and out.',
-    commands: ['backup', 'undo', 'restore', 'export', 'import', 'replaced'],
+    about: 'Back up the data, undo a flush, go on after a disaster, and move keys in and out.',
+    commands: ['backup', 'undo', 'rescue', 'restore', 'export', 'import', 'replaced'],
   },
   {
     title: 'Members',

@@ -1,12 +1,12 @@
 /**
  * Gives `omnikv run` and `omnikv redis` the flags of a spawned node or gateway. V8 and malloc read most
  * of them only when a program starts, so the program starts again in the same process. `omnikv run`
- * also does that to replace a damaged node, so that it needs no help from a supervisor.
+ * also does that to replace a damaged or rescued node, so that it needs no help from a supervisor.
  */
 
 import { existsSync } from 'node:fs';
 
-import type { RestartAfterDamage } from '../../core/base/gateway-companion.js';
+import type { Restart } from '../../core/base/gateway-companion.js';
 import { commandLine } from '../../core/base/text.js';
 import {
   flagsFor,
@@ -43,7 +43,7 @@ export function takeReportedDamage(): string | undefined {
  * Returns a function that starts the program again with its present arguments, environment and
  * directory, all of which a node changes. Returns undefined if the program cannot start again.
  */
-export function prepareRestartAfterDamage(): RestartAfterDamage | undefined {
+export function prepareRestart(): Restart | undefined {
   const argv = process.argv.slice(1);
   const execve = execveFor(argv);
   // A secret on standard input cannot be read twice.
@@ -52,7 +52,10 @@ export function prepareRestartAfterDamage(): RestartAfterDamage | undefined {
   return (damage, gatewayPid) => {
     process.chdir(directory);
     const words = afterReaping(gatewayPid, [process.execPath, ...process.execArgv, ...argv]);
-    return execve(words[0]!, words, { ...environment, [DAMAGE_VARIABLE]: damage });
+    return execve(words[0]!, words, {
+      ...environment,
+      ...(damage === undefined ? {} : { [DAMAGE_VARIABLE]: damage }),
+    });
   };
 }
 

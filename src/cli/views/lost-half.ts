@@ -38,10 +38,16 @@ export function stepsInsteadOfRestore({
   }
   if (lostHalf === undefined) return undefined;
   const { lost, survivors, stopped, older, waitMs } = lostHalf;
+  // `rescue` needs a survivor's host, where it would start the nodes that a rehearsal has stopped.
+  const mayRescue =
+    members.some(({ pid, isRemote }) => isRemote === true && lost.includes(pid)) &&
+    members.some(({ pid, isRemote }) => isRemote !== true && survivors.includes(pid));
   const first = [
     ...(stopped.length > 0 ? [`Bring back ${nodeList(stopped)} first.`] : []),
     ...(older.length > 0 ? [`Restart ${nodeList(older)} with this version of omnikv first.`] : []),
-    ...(waitMs > 0 ? [`The command is accepted in ${Math.ceil(waitMs / 1_000)} s.`] : []),
+    ...(waitMs > 0 && !mayRescue
+      ? [`The command is accepted in ${Math.ceil(waitMs / 1_000)} s.`]
+      : []),
   ];
   return [
     {
@@ -52,7 +58,7 @@ export function stepsInsteadOfRestore({
         `Keep ${nodeList(lost)} off for good, and make sure that nobody abandons members on that side, or two clusters would accept writes.`,
         ...first,
       ].join(' '),
-      actions: [omnikv`member abandon ${lost}`],
+      actions: [mayRescue ? omnikv`rescue` : omnikv`member abandon ${lost}`],
     },
   ];
 }

@@ -3,74 +3,26 @@
  * partition, so the steps always begin with that warning. This module is pure.
  */
 
-import { join } from 'node:path';
-
 import {
   advice,
   elsewhere,
   omnikv,
-  SAVED,
-  VARIABLES_FILE,
-  type RestoreAction,
+  type Action,
+  type HostAddress,
 } from '../../core/base/advice/index.js';
-import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../core/base/endpoint.js';
-import type { ArchiveLocation, ReportedArchive } from '../../core/logic/wire/node-status.js';
+import { formatEndpoint, readTcpEndpoint } from '../../core/base/endpoint.js';
+import { defaultListen } from '../../core/io/founding/index.js';
 import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
 import type { RecoveryStep } from './recovery-steps.js';
 
-export interface KnownArchive {
-  /** Undefined if no archiver has reported it, which those of older releases do not. */
-  readonly location: ArchiveLocation | undefined;
-  /** Whether a restore on this host can open the location as it is. */
-  readonly isAccessible: boolean;
-  /** The locations of the cluster's other archives. */
-  readonly others?: readonly ArchiveLocation[];
-}
-
-/** What is known about the host on which `why` runs. */
-export interface Surroundings {
-  /** The cluster directory, if a node is on this host. */
-  readonly directory: string | undefined;
-  /** Where a node with this address listens. */
-  readonly listenOf: (pid: number, address: TcpEndpoint) => TcpEndpoint;
-  /** Set if the cluster has an archive. */
-  readonly archive?: KnownArchive | undefined;
-}
-
-interface Host {
+interface Host extends HostAddress {
   readonly pid: number;
   readonly name: string;
-  readonly host: string;
   readonly isHere: boolean;
-  readonly addressFlags: readonly string[];
 }
 
 const PAGE = 'docs/operate/emergency.md';
-
-/** The names of the files that the reader saves for a restore. */
-const ARCHIVE_COPY = 'archive';
-const KEY_FILE = 'backup.key';
-
-/** The ages of two archives that both follow the log differ by less than this. */
-const SAME_AGE_MS = 15_000;
-
-/** Chooses the archive with the latest writes, and among equals one that this host can open. */
-export function chooseArchive(
-  reports: readonly Pick<ReportedArchive, 'id' | 'ageMs' | 'location'>[],
-  isAccessible: (location: ArchiveLocation) => boolean,
-): KnownArchive {
-  const sorted = reports
-    .map((report) => ({ ...report, ageMs: report.ageMs ?? Number.MAX_VALUE }))
-    .sort((a, b) => a.ageMs - b.ageMs)
-    .filter(({ id }, at, all) => all.findIndex((other) => other.id === id) === at);
-  const newest = sorted.filter(({ ageMs }) => ageMs - sorted[0]!.ageMs < SAME_AGE_MS);
-  const located = newest.flatMap(({ location }) => location ?? []);
-  const accessible = located.find((each) => isAccessible(each));
-  const location = accessible ?? located.at(0);
-  const others = sorted.flatMap((each) => each.location ?? []).filter((each) => each !== location);
-  return { location, isAccessible: accessible !== undefined, others };
-}
 
 type Explanation = Pick<ClusterExplanation, 'stuck' | 'members' | 'damaged' | 'deadNodes'>;
 
@@ -85,10 +37,12 @@ export function stepsForDamagedNodes({ stuck, damaged = [] }: Explanation): Reco
   return [{ text }];
 }
 
-export function stepsForLostHosts(
-  { stuck, members = [], damaged = [], deadNodes = [] }: Explanation,
-  here: Surroundings,
-): readonly RecoveryStep[] {
+export function stepsForLostHosts({
+  stuck,
+  members = [],
+  damaged = [],
+  deadNodes = [],
+}: Explanation): readonly RecoveryStep[] {
   const silent = members.filter(({ pid, state, isRemote }) => {
     return (
       isRemote === true &&
@@ -96,7 +50,7 @@ export function stepsForLostHosts(
       !members.some(({ reaches }) => reaches.includes(pid))
     );
   });
-  const lost = hostsOf(silent, here);
+  const lost = hostsOf(silent);
   if (lost.length === 0 || stuck.kind === 'willMove') return [];
   if (stuck.kind === 'moves') {
     const gone = lost.filter(({ pid }) => !damaged.includes(pid));
@@ -110,25 +64,27 @@ export function stepsForLostHosts(
   if (left.length >= stuck.needed) return [];
   const warning = `${namesOf(lost)} may only be cut off from this host, and may still be serving. If enough hosts return, nothing is lost. Otherwise stop them for good first, or two clusters could accept writes.`;
   const mayServe = lost.some(({ pid }) => !damaged.includes(pid));
-  const restore = restoreSteps(hostsOf(left, here), hostsOf(members, here), here);
-  return mayServe ? [{ text: warning }, ...restore] : restore;
+  return [...(mayServe ? [{ text: warning }] : []), rescueStep(hostsOf(left))];
 }
 
-function hostsOf(members: NonNullable<ClusterExplanation['members']>, here: Surroundings): Host[] {
+function hostsOf(members: NonNullable<ClusterExplanation['members']>): Host[] {
   return members.flatMap(({ pid, address = '', isRemote }) => {
-    const endpoint = readTcpEndpoint(address);
-    if (typeof endpoint === 'string') return [];
-    const isHere = isRemote !== true;
-    const listen = formatEndpoint(here.listenOf(pid, endpoint));
-    const addressFlags = ['--listen', listen, '--advertise', address];
-    return {
-      pid,
-      name: `${address} (node ${pid})`,
-      host: endpoint.host,
-      isHere,
-      addressFlags,
-    };
+    const name = `${address} (node ${pid})`;
+    return hostAt(address).map((host) => ({ ...host, pid, name, isHere: isRemote !== true }));
   });
+}
+
+/** Empty unless the text is an address. */
+function hostAt(address: string): HostAddress[] {
+  const endpoint = readTcpEndpoint(address);
+  if (typeof endpoint === 'string') return [];
+  const listen = formatEndpoint(defaultListen(endpoint));
+  return [{ host: endpoint.host, addressFlags: ['--listen', listen, '--advertise', address] }];
+}
+
+/** Lets new hosts join at the addresses of former members. */
+export function joinAgain(addresses: readonly string[]): Action {
+  return { kind: 'joinAgain', hosts: addresses.flatMap(hostAt) };
 }
 
 function namesOf(hosts: readonly Host[]): string {
@@ -150,105 +106,12 @@ function replaceSteps(lost: readonly Host[]): RecoveryStep[] {
   ];
 }
 
-function restoreSteps(
-  left: readonly Host[],
-  all: readonly Host[],
-  here: Surroundings,
-): RecoveryStep[] {
-  const survivor = left.find(({ isHere }) => isHere);
-  const { directory } = here;
-  if (survivor === undefined || directory === undefined) {
-    const place = left.length > 0 ? namesOf(left) : 'a host that still has its data';
-    return [
-      {
-        text: advice`On ${place}, ${elsewhere(omnikv`why`)} prints the commands that restore the cluster. If no such host is left, restore a backup as in ${PAGE}.`,
-      },
-    ];
-  }
-  const others = left.filter(({ isHere }) => !isHere);
-  const replaced = all.filter(({ pid }) => pid !== survivor.pid);
-  const action = restoreOfSurvivor({
-    directory,
-    addressFlags: survivor.addressFlags,
-    archive: here.archive,
-    copiedPids: others.map(({ pid }) => pid),
-    otherHosts: replaced.map(({ host, addressFlags }) => ({ host, addressFlags })),
-  });
-  const files = [
-    ...others.map(({ pid, name }) => ({
-      text: `Stop ${name}, which may have later writes, and copy its data/ to ${SAVED}/${copyOf(pid)}.`,
-    })),
-    ...(here.archive === undefined ? [] : [archiveStep(here.archive)]),
-  ];
-  const needsFiles = action.needsVariables || action.words.some((word) => typeof word !== 'string');
-  const create = `Create a private directory named ${SAVED} where you will type the commands below.`;
-  return [
-    {
-      text: 'A restore loses the acknowledged writes that only the lost hosts had, and can apply writes that were never acknowledged. After a theft, omit --keep-clients, the other --keep- flags and --replace-cluster, or the thief can enter the new cluster.',
-    },
-    ...(needsFiles ? [{ text: create }] : []),
-    ...files,
-    {
-      text: "Run these one at a time, and stop if one fails. The restore moves this node's old data and settings aside.",
-      actions: [action],
-    },
-    {
-      text: advice`Gateways beside applications and the archiver follow by themselves. Other clients with certificates need ${elsewhere(omnikv`authority renew`)} and a restart. See ${PAGE}.`,
-    },
-  ];
-}
-
-export interface Survivor {
-  /** The cluster directory, or `.` if the restore runs in it. */
-  readonly directory: string;
-  readonly addressFlags: readonly string[];
-  readonly archive?: KnownArchive | undefined;
-  /** The other surviving nodes, whose data the reader has saved. */
-  readonly copiedPids: readonly number[];
-  readonly otherHosts: RestoreAction['otherHosts'];
-}
-
-/** The emergency page shows this action too. */
-export function restoreOfSurvivor(survivor: Survivor): RestoreAction {
-  const { directory, addressFlags, archive, copiedPids, otherHosts } = survivor;
-  const location = archive?.location;
-  const source = location && archive.isAccessible ? location.path : { saved: ARCHIVE_COPY };
-  const words = [
-    ...(archive === undefined ? [] : [source]),
-    ...(location?.isEncrypted === true ? ['--key-file', { saved: KEY_FILE }] : []),
-    ...['--from', join(directory, 'data')],
-    ...copiedPids.flatMap((pid) => ['--from', { saved: copyOf(pid) }]),
-    ...(directory === '.' ? [] : ['--dir', directory]),
-    ...['--force', '--nodes', '1', ...addressFlags],
-    ...['--keep-users', '--keep-authority', join(directory, 'tls')],
-    ...['--replace-cluster', '--keep-clients'],
-  ];
-  const needsVariables = isBucket(location);
-  return { kind: 'restore', survivor: 'thisHost', words, needsVariables, otherHosts };
-}
-
-function copyOf(pid: number): string {
-  return `data-of-node${pid}`;
-}
-
-function isBucket(location: ArchiveLocation | undefined): boolean {
-  return location?.path.startsWith('s3://') === true;
-}
-
-/** Says which files make the archive readable here. */
-function archiveStep({ location, isAccessible, others = [] }: KnownArchive): RecoveryStep {
-  const copy = `${SAVED}/${ARCHIVE_COPY}`;
-  const sentences = [
-    `The archive${location ? ` ${location.path}` : ''} may have later writes than this host, and the restore takes the newer of the two.`,
-    location === undefined &&
-      `No archiver has reported its location, so copy it to ${copy}. If it is in a bucket or encrypted, restore as in ${PAGE} instead.`,
-    location && !isAccessible && `Copy it from the host ${location.host} to ${copy}.`,
-    isBucket(location) &&
-      `Write the bucket's AWS_ variables to ${SAVED}/${VARIABLES_FILE}, as NAME='VALUE' lines. The file can be empty if the node's own role may read the bucket.`,
-    location?.isEncrypted === true && `Copy its key file to ${SAVED}/${KEY_FILE}.`,
-    others.length > 0 &&
-      `If that archive is lost, use ${others.map(({ path }) => path).join(' or ')} instead.`,
-    'Omit the archive only if it is lost too.',
-  ];
-  return { text: sentences.filter(Boolean).join(' ') };
+function rescueStep(left: readonly Host[]): RecoveryStep {
+  const text = `A rescue goes on with the newest of the survivors and the archive. It says what is lost, and asks. After an intrusion, follow ${PAGE} instead.`;
+  if (left.some(({ isHere }) => isHere)) return { text, actions: [omnikv`rescue`] };
+  const [survivor] = left;
+  if (survivor !== undefined) return { text, actions: [{ kind: 'rescueOn', host: survivor.host }] };
+  return {
+    text: advice`Run ${elsewhere(omnikv`rescue`)} on a host that still has its data. If no such host is left, follow "A lost cluster" in ${PAGE}.`,
+  };
 }

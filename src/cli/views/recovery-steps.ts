@@ -1,4 +1,4 @@
-/** Words the steps of a recovery, which `why` prints and lists in its JSON. This module is pure. */
+/** Words the steps of a recovery, which `why` and `rescue` print and list in their JSON. */
 
 import {
   renderAdvice,
@@ -8,6 +8,8 @@ import {
   type Audience,
   type Line,
 } from '../../core/base/advice/index.js';
+import { printable } from '../../core/base/text.js';
+import type { Output } from '../terminal/output.js';
 
 export interface RecoveryStep {
   readonly text: Advice;
@@ -36,6 +38,15 @@ export function renderSteps(steps: readonly RecoveryStep[], audience: Audience):
     }
     return parts;
   });
+}
+
+export function printSteps(output: Output, steps: readonly RenderedStep[]): void {
+  for (const { text, commands = [] } of steps) {
+    output.line('');
+    output.prose(printable(text));
+    // A wrapped command could not be pasted.
+    for (const command of commands) output.line(`  ${command}`);
+  }
 }
 
 function placeOf({ place }: Line, { supervisor }: Audience): string {

@@ -326,6 +326,12 @@ const registry = {
       'Abandoning these members would be unsafe or is not needed, or a survivor cannot take part yet.',
     next: advice`${omnikv`why`} prints the command that applies.`,
   },
+  OMNIKV_NOT_RESCUED: {
+    exit: EXIT.unavailable,
+    meaning:
+      'A rescue would be unsafe, belongs on another host or lacks a source, or a node cannot start while one is in progress.',
+    next: advice`Follow the advice of the error, or run ${omnikv`why`}.`,
+  },
   OMNIKV_MEMBERS_BEHIND: {
     exit: EXIT.unavailable,
     meaning:

@@ -12,7 +12,7 @@ export interface GatewayCompanion {
 }
 
 /**
- * Starts `omnikv run` again in this process, so that it replaces its damaged node. `gatewayPid` names
- * a child process that has yet to be reaped.
+ * Starts `omnikv run` again in this process, so that it replaces its damaged node or waits for a
+ * rescue. `gatewayPid` names a child process that has yet to be reaped.
  */
-export type RestartAfterDamage = (damage: string, gatewayPid: number | undefined) => never;
+export type Restart = (damage?: string, gatewayPid?: number) => never;

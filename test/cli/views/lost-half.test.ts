@@ -1,4 +1,4 @@
-/** When `why` advises `member abandon`, and when it advises neither that nor a restore. */
+/** When `why` advises that a half goes on, and when it advises no rescue at all. */
 
 import { expect, it } from 'vitest';
 
@@ -22,7 +22,8 @@ function adviceFor(states: string, link: Partial<LinkStatus> = { absentForMs: 30
   );
   const nodes = all.map((state, at) => {
     const status = state === 'running' ? ({ links } as NodeStatus) : undefined;
-    return { pid: at + 1, standing: 'member', state, hasData: true, status, isAnswering: !!status };
+    const reach = { isAnswering: !!status, isRemote: state === 'unreachable' };
+    return { pid: at + 1, standing: 'member', state, hasData: true, status, ...reach };
   });
   const configuration = configurationOf(nodes.map(({ pid }) => pid));
   const status = { configuration, nodes } as unknown as ClusterStatus;
@@ -44,13 +45,10 @@ function adviceFor(states: string, link: Partial<LinkStatus> = { absentForMs: 30
 const HALF = 'unreachable unreachable running running';
 
 it.each([
-  [HALF, /accept writes\. On this host, as the node's user:\nomnikv member abandon 1 2$/],
-  ['running unreachable', /node 1 can go on.*\nomnikv member abandon 2$/s],
+  [HALF, /accept writes\. On this host, as the node's user:\nomnikv rescue$/],
+  ['running unreachable', /node 1 can go on.*\nomnikv rescue$/s],
   ['down down running running', /\nomnikv member abandon 1 2$/],
-  [
-    'unreachable unreachable running down',
-    /Bring back node 4 first\..*\nomnikv member abandon 1 2$/,
-  ],
+  ['unreachable unreachable running down', /Bring back node 4 first\..*\nomnikv rescue$/],
 ])('prints the command for %s', (states, advice) => {
   expect(adviceFor(states)).toMatch(advice);
 });

@@ -193,6 +193,12 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({ kind: kind('renewalStatus') }),
   fc.record({ kind: kind('forgetArchive') }),
   fc.record({
+    kind: kind('agreeToRescue'),
+    by: fc.integer({ min: 1, max: 1_000 }),
+    takesOver: fc.boolean(),
+    isCheck: fc.boolean(),
+  }),
+  fc.record({
     kind: kind('abandon'),
     ends: fc.nat(),
     survivors: fc.array(fc.integer({ min: 1, max: 1_000 })),

@@ -28,6 +28,13 @@ it('a report of outdated archives has the recorded bytes', () => {
   expect(decode(bytes)).toEqual(value);
 });
 
+it('the agreement to a rescue has the recorded bytes', () => {
+  const body = { kind: 'agreeToRescue', by: 3, takesOver: true, isCheck: false } as const;
+  const { value, bytes, decode } = request(body);
+  expect(Buffer.from(bytes).toString('hex')).toBe(recorded('agreeToRescue'));
+  expect(decode(bytes)).toEqual(value);
+});
+
 it('a long login is cut off between two characters', () => {
   const login = valueOf(decodeLoginClaim(bodyOf(encodeLoginClaim(`a${'😀'.repeat(500)}`))));
   expect(login).toBe(`a${'😀'.repeat(MAX_CLAIMED_LOGIN_BYTES / 4 - 1)}`);

@@ -141,6 +141,7 @@ function serviceOf({ replica }: ReplicaNode): ClientService {
     requestDigest: () => undefined,
     reconfigure: () => undefined,
     abandon: () => undefined,
+    agreeToRescue: () => undefined,
   });
 }
 
@@ -256,6 +257,11 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
     'reader',
     'no data',
     () => [{ kind: 'gatewayReport', notice: { host: 'app', place: '1', report: undefined } }],
+  ],
+  agreeToRescue: [
+    'admin',
+    'data',
+    () => [{ kind: 'agreeToRescue', by: 1, takesOver: false, isCheck: true }],
   ],
   abandon: ['admin', 'data', () => [{ kind: 'abandon', ends: 1, survivors: [1], isCheck: true }]],
   finishUpgrade: ['admin', 'data', () => [{ kind: 'finishUpgrade', level: 7 }]],

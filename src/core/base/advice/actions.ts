@@ -79,22 +79,24 @@ export interface JoinHostAction extends HostAddress {
   readonly replaces?: number | undefined;
 }
 
-/** A file or directory that the reader has put into the directory `saved`. */
-export interface SavedFile {
-  readonly saved: string;
+/** Lets these hosts join a cluster that has gone on without them. Their data is given up. */
+export interface JoinAgainAction {
+  readonly kind: 'joinAgain';
+  readonly hosts: readonly HostAddress[];
 }
 
-/** Restores a cluster of one node on this host, starts it, and lets the others join anew. */
-export interface RestoreAction {
-  readonly kind: 'restore';
-  /** Whether this host still has a node, which is stopped first. */
-  readonly survivor: 'thisHost' | 'none';
-  /** The arguments after `restore`. */
-  readonly words: readonly (string | SavedFile)[];
-  /** Set if the reader has saved the variables of a bucket. */
-  readonly needsVariables: boolean;
-  /** All other members, whose data is given up. */
-  readonly otherHosts: readonly HostAddress[];
+/** Runs `omnikv rescue` on another survivor. */
+export interface RescueOnAction {
+  readonly kind: 'rescueOn';
+  readonly host: string;
+}
+
+/** Copies the directory of an archive from its host to the path `copy`, where the node can read it. */
+export interface CopyArchiveAction {
+  readonly kind: 'copyArchive';
+  readonly host: string;
+  readonly path: string;
+  readonly copy: string;
 }
 
 export type Action =
@@ -107,7 +109,9 @@ export type Action =
   | IgnoreSuccessorAction
   | MakePrivateAction
   | JoinHostAction
-  | RestoreAction;
+  | JoinAgainAction
+  | RescueOnAction
+  | CopyArchiveAction;
 
 /** Prose with actions in it. */
 export interface Sentence {

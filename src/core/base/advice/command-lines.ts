@@ -1,7 +1,7 @@
 /** Builds the quoted command lines from which the renderings of actions are composed. */
 
 import { COMMAND_PLACES } from './command-places.js';
-import { commandLine, printable, shellQuote } from '../text/escape.js';
+import { commandLine, shellQuote } from '../text/escape.js';
 import type { Audience, SupervisedAudience } from './audience.js';
 
 /** A command that can be pasted, or a step in words. */
@@ -18,7 +18,7 @@ export interface Line {
 }
 
 /** The pod in which commands use the volume of a node that does not run. */
-export const RESCUE_POD = 'rescue';
+const RESCUE_POD = 'rescue';
 
 const { anyHost, nodeHost, oneHost } = COMMAND_PLACES;
 const NEEDS_DIRECTORY = [...nodeHost, ...oneHost, 'init', 'join', 'restore'];
@@ -27,6 +27,7 @@ const CLIENT_COMMANDS = ['authority renew', 'backup', 'undo'];
 const INTERACTIVE = [
   'authority switch',
   'member abandon',
+  'rescue',
   'upgrade finish',
   'undo',
   'shell',
@@ -60,42 +61,18 @@ function omnikvLine(words: readonly string[], { cluster }: Audience): string {
   return commandLine(['omnikv', ...(isUsed && !isNamed ? (cluster ?? []) : []), ...words]);
 }
 
-/** Quotes commands as one word. Double quotes are easier to read if the commands have single ones. */
-function script(commands: readonly string[]): string {
-  const text = commands.join(' && ');
-  const isLiteral = !/["$`\\!]/.test(text) && printable(text) === text;
-  return isLiteral && text.includes("'") ? `"${text}"` : shellQuote(text);
-}
-
-/**
- * Sudo, Docker and kubectl pass none of the reader's variables on. A command that needs some gets a
- * shell of its own, which first runs `setUp` and exports whatever that sets.
- */
-function afterSetUp(setUp: readonly string[], line: string): string {
-  return setUp.length === 0 ? line : `sh -ac ${script([...setUp, line])}`;
-}
-
 /** A command as the reader's own account runs it. A URL reaches no process or file of a node. */
-export function inShell(
-  words: readonly string[],
-  audience: Audience,
-  setUp: readonly string[] = [],
-): Line {
+export function inShell(words: readonly string[], audience: Audience): Line {
   const isRemote = audience.cluster?.[0] === '--url' && isOneOf([...nodeHost, ...oneHost], words);
-  const line = omnikvLine(words, audience);
-  const text = setUp.length === 0 ? line : `(${['set -a', ...setUp, line].join(' && ')})`;
+  const text = omnikvLine(words, audience);
   return isRemote ? { text, place: "on a node's host" } : { text };
 }
 
-export function asOwner(
-  words: readonly string[],
-  audience: SupervisedAudience,
-  setUp: readonly string[] = [],
-): Line {
+export function asOwner(words: readonly string[], audience: SupervisedAudience): Line {
   const { user, home } = audience;
-  if (user === undefined) return inShell(words, audience, setUp);
+  if (user === undefined) return inShell(words, audience);
   const known = home === undefined ? audience : withoutFlag(audience);
-  const line = afterSetUp(setUp, omnikvLine(words, known));
+  const line = omnikvLine(words, known);
   // The login shell of `sudo -i` would expand a dollar sign, and lose a newline or an empty word.
   const fitsLogin = !/[$\n]/.test(line) && !words.includes('');
   const sudo =
@@ -110,20 +87,15 @@ export function containerOf({ containerId }: SupervisedAudience): string {
 }
 
 /** A container ends with its node. A second one, of the same image, can then use its volume. */
-export function inContainer(
-  words: readonly string[],
-  audience: SupervisedAudience,
-  setUp: readonly string[] = [],
-): Line {
+function inContainer(words: readonly string[], audience: SupervisedAudience): Line {
   const container = shellQuote(containerOf(audience));
   const line = omnikvLine(words, audience);
-  const input = setUp.length > 0 ? ['-i'] : inputFlags(words);
-  if (!audience.hasExited)
-    return { text: ['docker exec', ...input, container, afterSetUp(setUp, line)].join(' ') };
+  const input = inputFlags(words);
+  if (!audience.hasExited) return { text: ['docker exec', ...input, container, line].join(' ') };
   const image = `"$(docker inspect --format '{{.Image}}' ${container})"`;
   // `env` replaces the image's entry point, so that the line can name its own program.
   const flags = ['--rm', ...input, '--volumes-from', container, '--entrypoint env', image];
-  return { text: `docker run ${flags.join(' ')} ${afterSetUp(setUp, line)}` };
+  return { text: `docker run ${flags.join(' ')} ${line}` };
 }
 
 /** Another namespace may have pods and claims of the same names, so commands name the pod's own. */
@@ -136,7 +108,7 @@ export function kubectl({ namespace }: SupervisedAudience, ...words: readonly st
  * Creates the rescue pod with the node's volume. Without the profile, it would keep the probes. It
  * only sleeps, because Kubernetes would run any other command again each time that it has ended.
  */
-export function copyPod(audience: SupervisedAudience): string {
+function copyPod(audience: SupervisedAudience): string {
   const copy = [`--copy-to=${RESCUE_POD}`, '--same-node', '--profile=restricted'];
   const sleep = ['--container=omnikv', '--', 'sleep', 'infinity'];
   return kubectl(audience, 'debug', audience.name, ...copy, ...sleep);
@@ -151,14 +123,10 @@ export function waitForPod(
   return kubectl(audience, 'wait', `--for=${condition}`, `pod/${pod}`, `--timeout=${timeout}`);
 }
 
-export function inPod(
-  words: readonly string[],
-  audience: SupervisedAudience,
-  setUp: readonly string[] = [],
-): Line {
+function inPod(words: readonly string[], audience: SupervisedAudience): Line {
   const pod = audience.hasExited ? RESCUE_POD : audience.name;
   const exec = kubectl(audience, 'exec', ...inputFlags(words), pod, '--');
-  const text = `${exec} ${afterSetUp(setUp, omnikvLine(words, audience))}`;
+  const text = `${exec} ${omnikvLine(words, audience)}`;
   if (!audience.hasExited) return { text };
   const ready = waitForPod(audience, pod, 'condition=Ready');
   const cleanUp = kubectl(audience, 'delete', 'pod', pod);
@@ -167,23 +135,19 @@ export function inPod(
 }
 
 /** A command that runs where the node does, and as its user. */
-export function command(
-  words: readonly string[],
-  audience: Audience,
-  setUp: readonly string[] = [],
-): Line {
+export function command(words: readonly string[], audience: Audience): Line {
   switch (audience.supervisor) {
     case 'shell':
     case 'program':
     case 'test':
     case 'other':
-      return inShell(words, audience, setUp);
+      return inShell(words, audience);
     case 'systemd':
-      return asOwner(words, audience, setUp);
+      return asOwner(words, audience);
     case 'container':
-      return inContainer(words, audience, setUp);
+      return inContainer(words, audience);
     case 'kubernetes':
-      return inPod(words, audience, setUp);
+      return inPod(words, audience);
   }
 }
 
@@ -220,9 +184,13 @@ export function scale(audience: SupervisedAudience, count: number): string {
   return kubectl(audience, 'scale', 'statefulset', statefulSetOf(audience), `--replicas=${count}`);
 }
 
-export function emptyPod(pod: string, audience: SupervisedAudience, ...flags: readonly string[]) {
+export function emptyPods(
+  pods: readonly string[],
+  audience: SupervisedAudience,
+  ...flags: readonly string[]
+) {
   return [
-    kubectl(audience, 'delete', 'pvc', `data-${pod}`, '--wait=false'),
-    kubectl(audience, 'delete', 'pod', pod, ...flags),
+    kubectl(audience, 'delete', 'pvc', ...pods.map((pod) => `data-${pod}`), '--wait=false'),
+    kubectl(audience, 'delete', 'pod', ...pods, ...flags),
   ];
 }

@@ -28,11 +28,11 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
   ],
   /**
    * These act on the processes and files of the nodes in the cluster directory. When they act only
-   * on the Redis gateway, a guest directory is enough. `run --members` can create its directory.
+   * on the Redis gateway, a guest directory is enough. `run --members` and `rescue` can create the directory.
    */
   nodeHost: [
     'config', 'crash', 'destroy', 'entries', 'heal', 'logs', 'member add', 'pause', 'recover',
-    'restart', 'resume', 'run', 'start', 'stop',
+    'rescue', 'restart', 'resume', 'run', 'start', 'stop',
   ],
   /**
    * These need all nodes on one host: `chaos` signals their processes, and the others inject

@@ -2,4 +2,3 @@ export * from './actions.js';
 export * from './audience.js';
 export { renderAdvice, renderAll, renderLines } from './render.js';
 export type { Line } from './command-lines.js';
-export { SAVED, VARIABLES_FILE } from './procedures.js';

@@ -1,39 +1,27 @@
-/** The renderings that take several steps: letting a host join, and restoring a cluster. */
+/** The renderings that involve another host: letting it join, rescuing there, and copying from it. */
 
 import { commandLine } from '../text/escape.js';
-import type { Action, JoinHostAction, RestoreAction } from './actions.js';
-import type { Audience, SupervisedAudience } from './audience.js';
+import type {
+  Action,
+  CopyArchiveAction,
+  JoinAgainAction,
+  JoinHostAction,
+  RescueOnAction,
+} from './actions.js';
+import type { Audience } from './audience.js';
 import {
-  asOwner,
   command,
-  copyPod,
-  emptyPod,
-  inContainer,
-  inPod,
-  inShell,
+  containerOf,
+  emptyPods,
   kubectl,
   onAnotherHost,
   prose,
-  RESCUE_POD,
-  scale,
-  statefulSetOf,
-  waitForPod,
   withoutFlag,
   type Line,
 } from './command-lines.js';
 
 /** A string is a command for the reader's shell. An action is rendered for the same audience. */
 export type Step = string | Line | Action;
-
-/** The reader's directory with the files that a restore needs. */
-export const SAVED = 'saved';
-/** The file in that directory that sets a bucket's variables. */
-export const VARIABLES_FILE = 'bucket.env';
-
-/** A pod or a container gets its copy of the saved files here. */
-const SAVED_IN_TMP = `/tmp/${SAVED}`;
-const PACK = `tar -ch ${SAVED}`;
-const UNPACK = ['tar', '-C', '/tmp', '-x'];
 
 /** `linesOf` renders the start, whose audience is the other host. */
 export function joinHost(
@@ -43,7 +31,7 @@ export function joinHost(
 ): readonly Step[] {
   const there = { place: `on ${host}`, host };
   if ('hasMembers' in audience && audience.hasMembers) {
-    if (audience.supervisor === 'kubernetes') return emptyPod(podOf(host), audience, '--force');
+    if (audience.supervisor === 'kubernetes') return emptyPods([podOf(host)], audience, '--force');
     const text = 'start the node with its usual command line and an empty directory';
     return [{ ...prose(text), ...there }];
   }
@@ -69,102 +57,41 @@ function podOf(host: string): string {
   return host.split('.')[0]!;
 }
 
-/** Returns the restore's words and set-up for a copy of the saved files in `directory`. */
-function restoreFrom({ words, needsVariables }: RestoreAction, directory: string) {
-  const paths = words.map((word) =>
-    typeof word === 'string' ? word : `${directory}/${word.saved}`,
-  );
-  const setUp = needsVariables ? [commandLine(['.', `${directory}/${VARIABLES_FILE}`])] : [];
-  return { words: ['restore', ...paths], setUp };
-}
-
-function usesSavedFiles({ words, needsVariables }: RestoreAction): boolean {
-  return needsVariables || words.some((word) => typeof word !== 'string');
-}
-
-/** Puts the restore between the stop and the start of the node, and then lets the others join. */
-function around({ survivor, otherHosts }: RestoreAction, ...restore: readonly Step[]): Step[] {
-  return [
-    ...(survivor === 'thisHost' ? [{ kind: 'stop', pids: [] } as const] : []),
-    ...restore,
-    survivor === 'thisHost' ? { kind: 'start', pids: [] } : { kind: 'startNewNode' },
-    ...otherHosts.map((host) => ({ kind: 'joinHost', ...host }) as const),
-  ];
-}
-
-export function restoreInShell(action: RestoreAction, audience: Audience): readonly Step[] {
-  const { words, setUp } = restoreFrom(action, SAVED);
-  return around(action, inShell(words, audience, setUp));
-}
-
-/** The unit's user cannot read the administrator's files, so it gets a copy for the restore. */
-export function restoreAsOwner(action: RestoreAction, audience: SupervisedAudience) {
-  const { user, cluster, home } = audience;
-  if (user === undefined || cluster === undefined) return restoreInShell(action, audience);
-  const copy = `${cluster[1]}/restoring`;
-  const { words, setUp } = restoreFrom(action, home === undefined ? copy : 'restoring');
-  const restore = asOwner(words, audience, setUp);
-  if (!usesSavedFiles(action)) return around(action, restore);
-  const sudo = (...commands: readonly (readonly string[])[]): Line => ({
-    text: commands.map((each) => commandLine(['sudo', ...each])).join(' && '),
-    needsSudo: true,
-  });
-  return [
-    sudo(['cp', '-rLT', SAVED, copy], ['chown', '-R', user, copy]),
-    ...around(action, restore, sudo(['rm', '-r', copy])),
-  ];
-}
-
-export function restoreInContainer(action: RestoreAction, audience: SupervisedAudience) {
-  const stopped = { ...audience, hasExited: true };
-  const { words, setUp } = restoreFrom(action, SAVED_IN_TMP);
-  if (!usesSavedFiles(action)) return around(action, inContainer(words, stopped));
-  const { text } = inContainer(words, stopped, [commandLine(UNPACK), ...setUp]);
-  return around(action, `${PACK} | ${text}`);
-}
-
 /**
- * Kubernetes cannot confirm that the pods of lost machines have stopped, so their claims are freed
- * only by a forced deletion.
+ * Kubernetes cannot confirm that the pods of lost machines have stopped, so only a forced deletion
+ * frees their claims. The StatefulSet then creates both again.
  */
-export function restoreInPod(action: RestoreAction, audience: SupervisedAudience): readonly Step[] {
-  const others = action.otherHosts.map(({ host }) => podOf(host)).sort();
-  const deletePods = (pods: readonly string[]) =>
-    kubectl(audience, 'delete', 'pod', ...pods, '--force', '--ignore-not-found');
-  const deleteClaims = (pods: readonly string[]) =>
-    kubectl(audience, 'delete', 'pvc', ...pods.map((pod) => `data-${pod}`));
-  if (action.survivor === 'thisHost') {
-    // The restore runs in a copy of the pod, which keeps the volume mounted.
-    const isGone = waitForPod(audience, audience.name, 'delete');
-    return [
-      copyPod(audience),
-      scale(audience, 0),
-      deletePods(others),
-      `${isGone} && ${waitForPod(audience, RESCUE_POD, 'condition=Ready')}`,
-      ...restoreThroughExec(action, { ...audience, name: RESCUE_POD }),
-      kubectl(audience, 'delete', 'pod', RESCUE_POD),
-      deleteClaims(others),
-      scale(audience, others.length + 1),
-    ];
-  }
-  // A single pod without data waits for the others, so it founds no cluster before the restore.
-  const first = `${statefulSetOf(audience)}-0`;
-  const isRunning = waitForPod(audience, first, 'jsonpath={.status.phase}=Running', '5m');
-  return [
-    scale(audience, 0),
-    deletePods([first, ...others]),
-    deleteClaims([first, ...others]),
-    scale(audience, 1),
-    `${waitForPod(audience, first, 'create')} && ${isRunning}`,
-    ...restoreThroughExec(action, { ...audience, name: first }),
-    kubectl(audience, 'exec', first, '--', 'rm', '-rf', SAVED_IN_TMP),
-    scale(audience, others.length + 1),
-  ];
+export function joinAgain({ hosts }: JoinAgainAction, audience: Audience): readonly Step[] {
+  if (audience.supervisor !== 'kubernetes' || !audience.hasMembers)
+    return hosts.map((host) => ({ kind: 'joinHost', ...host }));
+  return emptyPods(hosts.map(({ host }) => podOf(host)).sort(), audience, '--force');
 }
 
-function restoreThroughExec(action: RestoreAction, pod: SupervisedAudience): readonly Step[] {
-  const { words, setUp } = restoreFrom(action, SAVED_IN_TMP);
-  const restore = inPod(words, { ...pod, hasExited: false }, setUp);
-  if (!usesSavedFiles(action)) return [restore];
-  return [`${PACK} | ${kubectl(pod, 'exec', '-i', pod.name, '--', ...UNPACK)}`, restore];
+export function rescueOn({ host }: RescueOnAction, audience: Audience): Line {
+  if (audience.supervisor === 'kubernetes')
+    return command(['rescue'], { ...audience, name: podOf(host), hasExited: false });
+  const line =
+    audience.supervisor === 'container'
+      ? command(['rescue'], { ...audience, containerId: undefined, hasExited: false })
+      : onAnotherHost(['rescue'], audience);
+  return { ...line, place: `on ${host}`, host };
+}
+
+/** The files are piped, so that the copy belongs to the node's user. They stay encrypted. */
+export function copyArchive({ host, path, copy }: CopyArchiveAction, audience: Audience): Line {
+  const pack = ['tar', '-C', path, '-c', '.'];
+  const unpack = ['sh', '-c', 'mkdir -p "$0" && tar -C "$0" -x', copy];
+  if (audience.supervisor === 'kubernetes') {
+    const from = kubectl(audience, 'exec', podOf(host), '--', ...pack);
+    return { text: `${from} | ${kubectl(audience, 'exec', '-i', audience.name, '--', ...unpack)}` };
+  }
+  const user = 'user' in audience ? audience.user : undefined;
+  const sudo = user === undefined ? [] : ['sudo', '-u', user];
+  const prefix =
+    audience.supervisor === 'container' ? ['docker', 'exec', '-i', containerOf(audience)] : sudo;
+  const from = commandLine(['ssh', '--', host, commandLine([...sudo, ...pack])]);
+  return {
+    text: `${from} | ${commandLine([...prefix, ...unpack])}`,
+    needsSudo: user !== undefined,
+  };
 }

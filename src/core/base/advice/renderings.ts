@@ -22,7 +22,7 @@ import {
   asOwner,
   command,
   containerOf,
-  emptyPod,
+  emptyPods,
   hasMembers,
   inShell,
   kubectl,
@@ -34,14 +34,7 @@ import {
   withoutFlag,
   type Line,
 } from './command-lines.js';
-import {
-  joinHost,
-  restoreAsOwner,
-  restoreInContainer,
-  restoreInPod,
-  restoreInShell,
-  type Step,
-} from './procedures.js';
+import { copyArchive, joinAgain, joinHost, rescueOn, type Step } from './procedures.js';
 
 type Kind = Action['kind'];
 type Reader = Audience['supervisor'];
@@ -168,7 +161,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
   replaceLostData: {
     ...everyone(({ pids }: NodeAction, audience) =>
       prose(
-        `If a majority of the others runs, replace the node: ${inline({ kind: 'replaceNode', pids }, audience)}. Otherwise the cluster needs omnikv restore.`,
+        `If a majority of the others runs, replace the node: ${inline({ kind: 'replaceNode', pids }, audience)}. Otherwise the cluster needs omnikv rescue.`,
       ),
     ),
     program: () =>
@@ -177,7 +170,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
       ),
   },
   rejoin: {
-    ...everyone((_: Action, audience) => prose(joinAgain(audience))),
+    ...everyone((_: Action, audience) => prose(rejoin(audience))),
     program: () =>
       prose('start a node with a new id and an empty directory, and add it with reconfigure()'),
   },
@@ -248,12 +241,9 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
       prose('Give the claims a storage class with block volumes, instead of NFS or SMB.'),
   },
   joinHost: everyone((action: JoinHostAction, audience) => joinHost(action, audience, linesOf)),
-  restore: {
-    ...everyone(restoreInShell),
-    systemd: restoreAsOwner,
-    container: restoreInContainer,
-    kubernetes: restoreInPod,
-  },
+  joinAgain: everyone(joinAgain),
+  rescueOn: everyone(rescueOn),
+  copyArchive: everyone(copyArchive),
 };
 
 /** Returns the lines of an action, in the order in which they are run. */
@@ -356,7 +346,7 @@ function emptyOwnNode(audience: SupervisedAudience): string {
     case 'container':
       return 'remove its container and its volume, and create them again';
     case 'kubernetes':
-      return `run ${emptyPod(audience.name, audience).join(', and then ')}`;
+      return `run ${emptyPods([audience.name], audience).join(', and then ')}`;
   }
 }
 
@@ -373,7 +363,7 @@ function replaceSupervised(action: NodeAction, audience: SupervisedAudience): Li
   );
 }
 
-function joinAgain(audience: Audience): string {
+function rejoin(audience: Audience): string {
   if (hasMembers(audience)) return emptyOwnNode(audience);
   const invite = onAnotherHost(omnikv`invite node`.words, audience).text;
   return `run ${invite} on a member, and the printed omnikv join with --force here`;

@@ -60,3 +60,5 @@ export const RENEWAL_POLL_MS = 2_000;
 export const RENEWAL_REPEAT_MS = 60_000;
 /** How long a client waits for one node to renew its certificate. */
 export const RENEWAL_CALL_TIMEOUT_MS = 5_000;
+/** How long `rescue` waits by default until the cluster serves, which includes loading its data. */
+export const RESCUE_TIMEOUT_MS = 300_000;

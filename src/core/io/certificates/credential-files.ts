@@ -56,6 +56,17 @@ export function readAuthority(layout: AuthorityPaths): Authority {
   return { certificate: certificate.toString(), privateKey };
 }
 
+/** Finds an authority in the text of `ca.pem` and `ca.key`. Throws `OMNIKV_NO_CREDENTIALS`. */
+export function parseAuthority(source: string, pem: string): Authority {
+  const certificates = authoritiesIn(source, pem);
+  for (const block of pemBlocks(pem, 'PRIVATE KEY')) {
+    const key = decode(source, 'a private key', () => createPrivateKey(block));
+    const certificate = certificates.find((own) => own.ca && own.checkPrivateKey(key));
+    if (certificate) return { certificate: certificate.toString(), privateKey: `${block}\n` };
+  }
+  throw unusable(source, 'it must have both ca.pem and ca.key of one saved tls/');
+}
+
 /** Reads a copy of `tls/`, or a directory that contains one. Throws `OMNIKV_NO_CREDENTIALS`. */
 export function readSavedAuthority(directory: string): Authority {
   const inner = join(directory, 'tls');
@@ -98,8 +109,12 @@ export function authorityFiles(layout: ClusterLayout): readonly string[] {
 }
 
 function ownAuthorities({ authorityFile }: AuthorityPaths): readonly X509Certificate[] {
-  return pemBlocks(readPemFile(authorityFile), 'CERTIFICATE')
-    .map((block) => decode(authorityFile, 'a certificate', () => new X509Certificate(block)))
+  return authoritiesIn(authorityFile, readPemFile(authorityFile));
+}
+
+function authoritiesIn(source: string, pem: string): readonly X509Certificate[] {
+  return pemBlocks(pem, 'CERTIFICATE')
+    .map((block) => decode(source, 'a certificate', () => new X509Certificate(block)))
     .filter(({ subjectAltName }) => subjectAltName?.startsWith('URI:omnikv://'));
 }
 

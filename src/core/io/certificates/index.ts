@@ -8,6 +8,7 @@ export {
   ensureAuthority,
   ensureNodeCredentials,
   installAuthority,
+  parseAuthority,
   readAuthority,
   readNodeCredentials,
   readSavedAuthority,

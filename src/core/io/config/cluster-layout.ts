@@ -146,6 +146,21 @@ export class ClusterLayout {
     return join(this.nodeDataDirectory(pid), 'successors.json');
   }
 
+  /** Exists if the node has agreed to a rescue on another host. See `rescuer-file.ts`. */
+  rescuerFile(pid: number): string {
+    return join(this.nodeDataDirectory(pid), 'rescuer');
+  }
+
+  /** `omnikv rescue` locks this directory, and creates the new cluster in it. */
+  get rescueDirectory(): string {
+    return join(this.dataDirectory, 'rescue');
+  }
+
+  /** Exists from a rescue's point of no return until the new node's files are in place. */
+  get rescueMarkerFile(): string {
+    return join(this.rescueDirectory, 'committed.json');
+  }
+
   /** Exists if the node founded its cluster for a list of several nodes, which must all enter (M14). */
   founderFile(pid: number): string {
     return join(this.nodeDataDirectory(pid), 'founder');

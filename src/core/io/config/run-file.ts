@@ -54,6 +54,9 @@ const RUN_FILE = z.extend(SPAWN_FILE, {
   configDigest: TEXT,
   /** A node without this field looks for the gateway's report only in `legacyRedisReportFile`. */
   readsReportFile: z.catch(z.optional(z.boolean()), undefined),
+  /** Whether the node stops for `omnikv rescue`, and whether its process then outlives it. */
+  stopsForRescue: z.catch(z.optional(z.boolean()), undefined),
+  restartsInPlace: z.catch(z.optional(z.boolean()), undefined),
 });
 
 const FAILURE_FILE = z.object({

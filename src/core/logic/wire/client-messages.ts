@@ -177,6 +177,16 @@ export type ClientRequestBody =
       readonly survivors: readonly number[];
       readonly isCheck: boolean;
     }
+  /**
+   * Has the node promise that it agrees to no rescue but the one on the host of node `by`. `takesOver`
+   * replaces an earlier promise. With `isCheck`, the node only says whether it would.
+   */
+  | {
+      readonly kind: 'agreeToRescue';
+      readonly by: number;
+      readonly takesOver: boolean;
+      readonly isCheck: boolean;
+    }
   /** Proposes a membership change (M6). */
   | ({ readonly kind: 'reconfigure' } & Reconfiguration);
 

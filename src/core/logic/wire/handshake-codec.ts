@@ -66,6 +66,7 @@ export const LARGE_DATA_VERSION = 11;
 export const RECOVERY_VERSION = 12;
 export const OPERATOR_VERSION = 13;
 export const LOGIN_CLAIM_VERSION = 14;
+export const RESCUE_VERSION = 14;
 
 /**
  * The first protocol version whose nodes can apply the entries of a feature level, which is the

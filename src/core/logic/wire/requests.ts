@@ -66,6 +66,7 @@ import {
   RECOVERY_VERSION,
   REDIS_VERSION,
   RELAY_VERSION,
+  RESCUE_VERSION,
   SNAPSHOT_VERSION,
   versionOfLevel,
 } from './handshake-codec.js';
@@ -186,6 +187,12 @@ const reconfiguration = record<Reconfiguration>({
 const abandonment = record<Omit<RequestOf<'abandon'>, 'kind'>>({
   ends: uint,
   survivors: members,
+  isCheck: bool,
+});
+
+const rescue = record<Omit<RequestOf<'agreeToRescue'>, 'kind'>>({
+  by: pid,
+  takesOver: bool,
   isCheck: bool,
 });
 
@@ -383,6 +390,20 @@ export const REQUESTS = {
     reachOf: () => NO_DATA,
     write: (writer, body) => abandonment.write(writer, body),
     read: (reader) => ({ kind: 'abandon', ...abandonment.read(reader) }),
+  },
+  agreeToRescue: {
+    code: 80,
+    sinceVersion: RESCUE_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'admin',
+    audit: 'always',
+    detailsOf: ({ by, takesOver, isCheck }) => ({ by, takesOver, isCheck }),
+    reachOf: () => NO_DATA,
+    write: (writer, body) => rescue.write(writer, body),
+    read: (reader) => ({ kind: 'agreeToRescue', ...rescue.read(reader) }),
   },
   reconfigure: {
     code: 13,

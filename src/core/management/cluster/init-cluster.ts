@@ -286,10 +286,12 @@ export function findRemains(
     ...data.map((name) => `data/${name}`),
     ...config.map((name) => `config/${name}`),
     ...keys,
+    // The next start would complete that rescue, and replace whatever has been created here.
+    ...(statusOf(fileSystem, layout.rescueMarkerFile) ? ['data/rescue'] : []),
   ];
 }
 
-function isConfigName(name: string): boolean {
+export function isConfigName(name: string): boolean {
   return name === 'cluster.toml' || /^node\d+\.toml$/.test(name);
 }
 

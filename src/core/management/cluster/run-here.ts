@@ -15,7 +15,7 @@ import { formatEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 import type { Logger } from '../../io/platform/ports/index.js';
-import type { GatewayCompanion, RestartAfterDamage } from '../../base/gateway-companion.js';
+import type { GatewayCompanion, Restart } from '../../base/gateway-companion.js';
 import { ensureDirectory } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
@@ -33,6 +33,8 @@ export interface RunHereOptions {
   readonly http: string | undefined;
   readonly placement?: PlacementFlags | undefined;
   readonly founding?: Founding | undefined;
+  /** Undefined if this process cannot start again. */
+  readonly restart?: Restart | undefined;
   /** The value of `--ignore-successor`. */
   readonly ignoredSuccessor?: string | undefined;
   /** The flags of the gateway, if `--redis` was given. */
@@ -42,7 +44,7 @@ export interface RunHereOptions {
 /** The exports of `server/main.ts`. */
 interface NodeProgram {
   attachGateway(gateway: GatewayCompanion): void;
-  restartOnDamage(restart: RestartAfterDamage): void;
+  allowRestart(restart: Restart, options: { readonly onDamage: boolean }): void;
 }
 
 /** What `--members` tells the node. */
@@ -53,7 +55,8 @@ interface Founding {
   readonly token: string;
   /** The Unix time at which a damaged node of this directory last replaced itself. */
   readonly replacedAtMs: number | undefined;
-  readonly restart: RestartAfterDamage | undefined;
+  /** Whether the node may replace itself after a restart of this process. */
+  readonly restartsOnDamage: boolean;
 }
 
 /** The node handles these itself. */
@@ -84,7 +87,8 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   const earlier = NODE_SIGNALS.map((signal) => [signal, process.listeners(signal)] as const);
   const program = createRequire(entry)(entry) as NodeProgram;
   if (gateway !== undefined) program.attachGateway(gateway);
-  if (founding?.restart !== undefined) program.restartOnDamage(founding.restart);
+  if (options.restart !== undefined)
+    program.allowRestart(options.restart, { onDamage: founding?.restartsOnDamage === true });
   for (const [signal, listeners] of earlier) {
     for (const listener of listeners) process.removeListener(signal, listener);
   }

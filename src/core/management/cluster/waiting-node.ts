@@ -60,7 +60,7 @@ export async function waitForNode(node: WaitingNode, options: MemberOptions): Pr
     logger,
   });
   const source = {
-    metrics: () => metricsOf(node),
+    metrics: () => metricsWithoutNode(node.isDamaged),
     whyNotReady: () => listener.whyWaiting ?? node.whyNotReady(),
   };
   const health = http && (await serveHealth(http, source, logger));
@@ -76,7 +76,7 @@ export async function waitForNode(node: WaitingNode, options: MemberOptions): Pr
 }
 
 /** The alerts for a cluster without a leader and for a node that is not ready need these series. */
-function metricsOf({ isDamaged }: WaitingNode): string {
+export function metricsWithoutNode(isDamaged: boolean): string {
   const gauge = (name: string, help: string, value: number): string =>
     `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} ${value}\n`;
   const zeros = ['omnikv_is_ready', 'omnikv_is_leader', 'omnikv_has_quorum'].map((name) => {

@@ -87,6 +87,8 @@ export interface ClientServiceOptions {
   readonly reconfigure: (change: Reconfiguration) => Refusal | undefined;
   /** Checks or begins the abandonment of members. Returns why not, or undefined. */
   readonly abandon: (request: RequestOf<'abandon'>) => Refusal | undefined;
+  /** Undefined for an embedded node. Returns why the node does not agree, or undefined. */
+  readonly agreeToRescue?: (request: RequestOf<'agreeToRescue'>) => Refusal | undefined;
 }
 
 type AnswerOfRead = Extract<
@@ -285,6 +287,9 @@ export class ClientService {
       case 'abandon':
         reply(unlessRefused(options.abandon(body), { kind: 'pong' }));
         return;
+      case 'agreeToRescue':
+        reply(unlessRefused((options.agreeToRescue ?? noRescue)(body), { kind: 'pong' }));
+        return;
       default:
         this.#noteReport(connection, body);
     }
@@ -354,6 +359,10 @@ export class ClientService {
     // Consecutive responses usually go to the same connection, so this avoids most duplicates.
     if (this.#answered.at(-1) !== connection) this.#answered.push(connection);
   }
+}
+
+function noRescue(): Refusal {
+  return { code: 'OMNIKV_USAGE', message: 'an embedded node takes no part in a rescue', leader: 0 };
 }
 
 function asRefused(error: unknown): ServerReplyBody {

@@ -7,7 +7,7 @@
  * parent's channel closing, or an error, which stops the process immediately (D17).
  */
 
-import { advice, SHELL, startNodes } from '../../base/advice/index.js';
+import { advice, SHELL, startNodes, type Supervision } from '../../base/advice/index.js';
 import { parseSeeds, readClusterConfig } from '../../io/config/cluster-config.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { loadNodeConfig } from '../../io/config/node-config.js';
@@ -22,13 +22,14 @@ import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
 import { detectSupervision, nodeAudience } from '../../io/platform/supervisor.js';
-import type { GatewayCompanion, RestartAfterDamage } from '../../base/gateway-companion.js';
+import type { GatewayCompanion, Restart } from '../../base/gateway-companion.js';
 import { parseServerArguments } from './arguments.js';
 import { describeExit, FatalHandler, type ExitingNode } from './fatal.js';
 import { serveHealth } from '../../io/transport/port/health-server.js';
 import type { FoundingSettings } from './access/founding-service.js';
 import { notifyWhenReady } from './monitor/systemd.js';
 import { RecentEvents } from './recent-events.js';
+import { awaitEndOfRescue, isRescueUnderWay, watchForRescue } from './rescue-watch.js';
 import { RunDirectory } from './run-directory.js';
 import { ServerNode } from './server-node.js';
 import { readVersion } from '../../base/package-path.js';
@@ -43,7 +44,8 @@ let runDirectory: RunDirectory | undefined;
 let gateway: GatewayCompanion | undefined;
 /** Whether `--members` names other nodes, which can replace this one. */
 let hasOtherHosts = false;
-let restart: RestartAfterDamage | undefined;
+let restart: Restart | undefined;
+let restartsOnDamage = false;
 /** The message of the fatal error, if the process starts again instead of exiting. */
 let damage: string | undefined;
 
@@ -53,14 +55,15 @@ export function attachGateway(companion: GatewayCompanion): void {
   process.on('SIGHUP', () => companion.reload());
 }
 
-/** `omnikv run --members` calls this if it can replace a node whose data is damaged. */
-export function restartOnDamage(action: RestartAfterDamage): void {
+/** `omnikv run` calls this if it can start again. With `--members`, it then replaces damaged data. */
+export function allowRestart(action: Restart, { onDamage }: { readonly onDamage: boolean }): void {
   restart = action;
+  restartsOnDamage = onDamage;
 }
 
 const fatal = new FatalHandler({
   report(reported, error) {
-    if (reported.code === 'OMNIKV_CORRUPT_DATA' && restart !== undefined && !isStopping)
+    if (reported.code === 'OMNIKV_CORRUPT_DATA' && restartsOnDamage && !isStopping)
       damage = reported.message;
     const isReplaceable = reported.code === 'OMNIKV_CORRUPT_DATA' && hasOtherHosts;
     const given = isReplaceable ? [START_AGAIN] : (reported.advice ?? []);
@@ -134,12 +137,14 @@ async function run(): Promise<void> {
     onFatal: fatal.end,
     founding,
     replacedAtMs: args.replacedAtMs,
+    restartsInPlace: restart !== undefined,
     audience: supervision ? nodeAudience(supervision, directory) : SHELL,
     seeds: [
       ...(args.members ?? []).map((member) => parseTcpEndpoint(member)),
       ...parseSeeds(seeds, layout.clusterFile),
     ],
   });
+  if (await isRescueUnderWay(layout)) return leaveForRescue(layout);
   if (gateway !== undefined) node.gateway.attach(gateway);
   const http = args.http ?? config.http;
   if (http !== undefined) await serveHealth(http, node.monitor, logger);
@@ -147,8 +152,36 @@ async function run(): Promise<void> {
   process.on('SIGHUP', () => node.reloadCertificates());
   process.on('SIGCONT', () => node.continued());
   if (!(await node.start())) return;
+  stopForRescue(node, layout, supervision);
   events.info('started', { socket: layout.socketPath(pid) });
   if (isSupervised) notifyWhenReady({ source: node.monitor, scheduler: nodeScheduler, logger });
+}
+
+/** The node has opened its data during a rescue, and has sent nothing yet. */
+function leaveForRescue({ directory }: ClusterLayout): never {
+  restart?.(undefined, gateway?.osPid);
+  const message = `a rescue of ${directory} is in progress or was interrupted`;
+  // A supervisor restarts a node after this status, and `omnikv run` then waits for the rescue.
+  throw new OmnikvError('OMNIKV_NOT_RESCUED', message, { suggestions: [startNodes()] });
+}
+
+function stopForRescue(node: ServerNode, layout: ClusterLayout, supervision?: Supervision): void {
+  const onAsked = (): void => {
+    if (!isStopping) stop('rescue', () => endForRescue(layout, supervision));
+  };
+  watchForRescue(layout, () => node.hasQuorum, onAsked);
+}
+
+/** A new program has freed the node's memory, which the rescue needs for the same data. */
+async function endForRescue(layout: ClusterLayout, supervision?: Supervision): Promise<never> {
+  if (supervision === undefined) return process.exit(EXIT.done);
+  restart?.();
+  // The command runs in this container, and would end with it.
+  if (supervision.supervisor === 'container' || supervision.supervisor === 'kubernetes') {
+    stop = () => process.exit(EXIT.done);
+    await awaitEndOfRescue(layout);
+  }
+  return process.exit(EXIT.unavailable);
 }
 
 /** `omnikv run` lacks flags if Node.js could not start it again with them. */
@@ -188,27 +221,30 @@ function checkOpenFileLimit(): void {
  * Until the node is open, a signal exits at once, which is safe because a kill loses nothing (S1,
  * S2).
  */
-let stop = (_reason: string): void => process.exit(EXIT.done);
+let stop = (_reason: string, _end?: () => Promise<never>): void => process.exit(EXIT.done);
 let isStopping = false;
 
 /** Makes the first signal stop the node gracefully, and the second exit immediately (S1). */
 function stopInGoodOrder(node: ServerNode, log: FileLogger): void {
-  stop = (reason) => {
+  stop = (reason, end = () => process.exit(EXIT.done)) => {
     stop = () => process.exit(EXIT.failed);
     isStopping = true;
     log.info('stopping', { reason });
-    setTimeout(() => {
+    const timer = setTimeout(() => {
       log.error('stop-timed-out', { graceMs: SHUTDOWN_GRACE_MS });
       log.flushNow();
       process.exit(EXIT.failed);
     }, SHUTDOWN_GRACE_MS).unref();
     // The gateway stops first, because it may need this node to answer its last commands.
     const stopped = gateway === undefined ? node.stop() : gateway.stop().then(() => node.stop());
-    stopped.then(() => {
-      log.info('stopped');
-      log.flushNow();
-      process.exit(EXIT.done);
-    }, fatal.end);
+    stopped
+      .then(() => {
+        clearTimeout(timer);
+        log.info('stopped');
+        log.flushNow();
+        return end();
+      })
+      .catch(fatal.end);
   };
 }
 

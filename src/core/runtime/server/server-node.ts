@@ -68,6 +68,7 @@ import { NodeHost, type NodeHostHandlers } from './node-host.js';
 import { NodeNetwork } from './node-network.js';
 import { openNodeStorage } from './node-storage.js';
 import type { RecentEvents } from './recent-events.js';
+import { RescueAgreement } from './rescue-agreement.js';
 import { RunFileWatchdog } from './run-file-watchdog.js';
 import type { RunDirectory } from './run-directory.js';
 import { SnapshotDownload } from './snapshot-download.js';
@@ -88,6 +89,8 @@ export interface ServerNodeOptions {
   readonly founding: FoundingSettings | undefined;
   /** The Unix time at which this node replaced a damaged one in its directory. */
   readonly replacedAtMs?: number | undefined;
+  /** Whether the process can start its program again. */
+  readonly restartsInPlace?: boolean | undefined;
   /** Set if the node was started with `omnikv run`. */
   readonly audience: Audience;
   /** Where to look for peers that do not answer at their known addresses. */
@@ -121,6 +124,7 @@ export class ServerNode {
   readonly #search: PeerSearch | undefined;
   readonly #succession: Succession | undefined;
   readonly #quorum: QuorumWatch;
+  readonly #agreement: RescueAgreement;
   readonly #founding: FoundingService | undefined;
   readonly #damage: DamageService | undefined;
   readonly #watchdog: RunFileWatchdog;
@@ -190,6 +194,7 @@ export class ServerNode {
       compactedIdx: () => storage.state().compactedIdx,
       wallMs: () => Date.now(),
     });
+    this.#agreement = this.#buildAgreement();
     this.#host = this.#buildHost();
     this.#replica = this.#host.replica;
     // A node that is alone in its directory has no serving node to yield to.
@@ -247,6 +252,10 @@ export class ServerNode {
     return true;
   }
 
+  get hasQuorum(): boolean {
+    return this.#quorum.withoutQuorum === undefined;
+  }
+
   /** Reads the certificate files again, for new connections. */
   reloadCertificates(): void {
     this.#network?.reload();
@@ -297,6 +306,18 @@ export class ServerNode {
       isHere: (member) => nodeFileSystem.status(layout.nodeDataDirectory(member)) !== undefined,
       hasGateway: () => this.gateway.isExpected,
       dataBytes: () => this.#stateMachine.memoryUse.totalBytes,
+    });
+  }
+
+  #buildAgreement(): RescueAgreement {
+    const { layout, config } = this.#options;
+    const { pid } = config.omniPaxos;
+    return new RescueAgreement({
+      pid,
+      fileSystem: nodeFileSystem,
+      path: layout.rescuerFile(pid),
+      members: () => this.#replica.configuration?.members ?? [],
+      hasQuorum: () => this.hasQuorum,
     });
   }
 
@@ -352,6 +373,7 @@ export class ServerNode {
         newDownload: () => new SnapshotDownload(dataPath, nodeScheduler),
         reloadFaults: () => this.#faults.reload(),
         backups: this.#backups,
+        agreeToRescue: (request) => this.#agreement.agree(request),
       },
       checkNextMembers: (members) => this.access.checkNextMembers(members),
       handlers: this.#hostHandlers(),
@@ -371,6 +393,7 @@ export class ServerNode {
       onPeerUp: (peer) => {
         this.access.linkUp(peer);
         this.#zones.linkUp(peer);
+        this.#agreement.onPeerUp(peer);
       },
       onZoneNotice: (from, body) => this.#zones.receive(from, body),
       onAnnouncement: (from, body) => this.access.receiveAnnouncement(from, body),
@@ -540,7 +563,6 @@ export class ServerNode {
     });
   }
 
-  /** The services that the port offers to callers without a certificate. */
   #offerByKey(): PskService[] {
     const { founding } = this.#options;
     const { audit } = this.#host;
@@ -621,6 +643,8 @@ export class ServerNode {
       version,
       configDigest: config.digest,
       readsReportFile: true,
+      stopsForRescue: true,
+      restartsInPlace: this.#options.restartsInPlace,
     });
   }
 

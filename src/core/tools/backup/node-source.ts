@@ -125,18 +125,24 @@ export async function readNodes(given: readonly string[]): Promise<readonly Stop
   const nodes: StoppedNode[] = [];
   for (const path of given.flatMap(nodePathsIn)) {
     await refuseRunning(path);
-    const { clusterId, pid } = identityOf(path);
-    const other = nodes.find((node) => node.clusterId !== clusterId);
+    const node = await readNode(path);
+    const other = nodes.find(({ clusterId }) => clusterId !== node.clusterId);
     if (other !== undefined) {
       throw new OmnikvError('OMNIKV_USAGE', `${other.path} and ${path} are of different clusters`, {
         suggestions: ['Name only the data of the cluster to restore.'],
       });
     }
-    let state = EMPTY_STATE;
-    for await (const record of recordsOf(path)) ({ state } = record);
-    nodes.push({ path, clusterId, pid, state });
+    nodes.push(node);
   }
   return nodes;
+}
+
+/** If the node runs, its log may be longer by the time that this resolves. */
+export async function readNode(path: string): Promise<StoppedNode> {
+  const { clusterId, pid } = identityOf(path);
+  let state = EMPTY_STATE;
+  for await (const record of recordsOf(path)) ({ state } = record);
+  return { path, clusterId, pid, state };
 }
 
 function nodePathsIn(given: string): readonly string[] {

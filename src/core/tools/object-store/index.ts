@@ -2,7 +2,7 @@
 
 export { isBucketUrl } from './bucket-url.js';
 export { readersOf, withKey } from './encryption.js';
-export { createKeyFile, readKeyFile, type EncryptionKey } from './key-file.js';
+export { createKeyFile, parseKey, readKeyFile, type EncryptionKey } from './key-file.js';
 export {
   checkNewFile,
   isArchiveLocation,

@@ -59,8 +59,17 @@ export async function readKeyFile(path: string): Promise<EncryptionKey> {
   return new EncryptionKey(path, await readIdentities(path));
 }
 
+/** Like `readKeyFile`, for the lines of one. Errors call them `name`. */
+export async function parseKey(name: string, text: string): Promise<EncryptionKey> {
+  return new EncryptionKey(name, await parseIdentities(name, text));
+}
+
 async function readIdentities(path: string): Promise<Identities> {
-  const lines = (await readText(path)).split('\n').map((line) => line.trim());
+  return await parseIdentities(path, await readText(path));
+}
+
+async function parseIdentities(path: string, text: string): Promise<Identities> {
+  const lines = text.split('\n').map((line) => line.trim());
   const isIdentity = (line: string): boolean => line !== '' && !line.startsWith('#');
   if (!lines.some(isIdentity)) throw unusable(`the key file ${path} has no key`);
   const age = await import('age-encryption');

@@ -43,7 +43,14 @@ const LOG_DIRECTORY = 'log';
 const SNAPSHOT_DIRECTORY = 'snap';
 export const MEMBERSHIP_FILE = 'members.json';
 /** The files that a node of a cluster on several hosts keeps beside its log. */
-const NETWORK_FILES = ['node.pem', 'addresses.json', 'invitation', 'founder', 'successors.json'];
+const NETWORK_FILES = [
+  'node.pem',
+  'addresses.json',
+  'invitation',
+  'founder',
+  'successors.json',
+  'rescuer',
+];
 const KNOWN_NAMES: ReadonlySet<string> = new Set([
   ...NETWORK_FILES,
   IDENTITY_FILE,

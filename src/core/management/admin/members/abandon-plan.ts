@@ -86,7 +86,7 @@ function rejectionByCount(
   }
   if (meetsEveryQuorum(survivors.length, configuration)) return undefined;
   return rejected(`only ${share} would be left, and they may lack acknowledged writes`, [
-    advice`If the others are lost for good, only ${omnikv`restore --from DIR`} helps. ${omnikv`why`} prints that command.`,
+    advice`If the others are lost for good, ${omnikv`rescue`} goes on with what is left.`,
   ]);
 }
 

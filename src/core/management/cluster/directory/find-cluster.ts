@@ -185,6 +185,13 @@ function findDirectory(options: FindClusterOptions, fileSystem: FileSystem): str
 function notACluster(directory: string, message: string): OmnikvError {
   const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
   if (existsSync(layout.destroyedFile)) return interruptedDestroy(layout, 'OMNIKV_NOT_A_CLUSTER');
+  if (existsSync(layout.rescueMarkerFile)) {
+    return new OmnikvError('OMNIKV_NOT_A_CLUSTER', `${message}; a rescue is not complete yet`, {
+      suggestions: [
+        advice`If it was interrupted, the next start or ${omnikv`rescue`} completes it.`,
+      ],
+    });
+  }
   if (existsSync(layout.foundingFile)) {
     const waits = 'omnikv run --members has not founded or joined a cluster here yet';
     return new OmnikvError('OMNIKV_NOT_A_CLUSTER', `${message}; ${waits}`, {

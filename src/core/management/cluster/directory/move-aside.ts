@@ -149,7 +149,7 @@ function placeOf(path: string): string {
  * Returns an unused path on the data's file system: next to `data/`, or inside it if it is a mount
  * point.
  */
-function freeName({ layout, fileSystem }: Cluster): string {
+export function freeName({ layout, fileSystem }: Cluster): string {
   const { dataDirectory } = layout;
   const time = new Date().toISOString().replaceAll(/[-:]|\..*/g, '');
   const base = reading(dataDirectory, () => {

@@ -1,6 +1,6 @@
 /** Readings for a cluster in which no node leads with a quorum. At most one of them applies. */
 
-import { omnikv, startNodes } from '../../../../base/advice/index.js';
+import { advice, omnikv, startNodes } from '../../../../base/advice/index.js';
 import { describeDiagnosis } from '../../diagnosis/describe-diagnosis.js';
 import type { Diagnosis } from '../../diagnosis/diagnosis.js';
 import type { Reading } from './reading.js';
@@ -25,5 +25,10 @@ export const electing: Reading = ({ diagnosis }) => {
 export const noQuorum: Reading = ({ diagnosis, leader }) => {
   if (leader !== undefined || diagnosis.kind === 'stopped' || successorsIn(diagnosis).length > 0)
     return [];
-  return [{ sentence: describeDiagnosis(diagnosis), actions: [omnikv`why`] }];
+  const isTooFew =
+    diagnosis.kind === 'tooFewReached' &&
+    diagnosis.of - diagnosis.unreachable.length < diagnosis.needed;
+  const rescue = advice`If the missing hosts are lost for good, keep them off, and run ${omnikv`rescue`} on a survivor.`;
+  const actions = [omnikv`why`, ...(isTooFew ? [rescue] : [])];
+  return [{ sentence: describeDiagnosis(diagnosis), actions }];
 };

@@ -1,0 +1,34 @@
+/** Reads secrets, which must appear neither on the screen nor in a file. */
+
+import { createInterface } from 'node:readline';
+import { Writable } from 'node:stream';
+
+import { OmnikvError } from '../../core/base/errors.js';
+
+const MAX_BYTES = 1024 * 1024;
+
+/** Reads standard input to its end. A terminal shows nothing of it, and Ctrl-D ends it there. */
+export async function readSecretText(): Promise<string> {
+  if (process.stdin.isTTY) return await readHidden();
+  let bytes = Buffer.alloc(0);
+  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+    bytes = Buffer.concat([bytes, chunk]);
+    if (bytes.length > MAX_BYTES)
+      throw new OmnikvError('OMNIKV_USAGE', 'standard input is too large for keys and variables');
+  }
+  return bytes.toString();
+}
+
+function readHidden(): Promise<string> {
+  const output = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const input = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 });
+  const lines: string[] = [];
+  return new Promise((resolve, reject) => {
+    input.on('line', (line) => lines.push(line));
+    input.once('SIGINT', () => {
+      reject(new OmnikvError('OMNIKV_INTERRUPTED', 'nothing was changed'));
+      input.close();
+    });
+    input.once('close', () => resolve(lines.join('\n')));
+  });
+}

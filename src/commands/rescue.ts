@@ -1,0 +1,255 @@
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+
+import { string as stringArgument } from '@oclif/core/args';
+import { boolean, string } from '@oclif/core/flags';
+import { advice, omnikv } from '../core/base/advice/index.js';
+import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { byDefault, durationFlag } from '../cli/base/flags.js';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
+import { clusterFlag } from '../cli/base/moment-flags.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
+import { askAtTerminal, canAsk } from '../cli/terminal/ask.js';
+import { readSecretText } from '../cli/terminal/secret-input.js';
+import { describeProposal, renderRebuilding, renderRestored } from '../cli/views/render-rescue.js';
+import { formatEndpoint, parseTcpEndpoint } from '../core/base/endpoint.js';
+import { errorIdOf, OmnikvError } from '../core/base/errors.js';
+import { ABANDON_SILENCE_MS, RESCUE_TIMEOUT_MS } from '../core/base/limits.js';
+import { printable } from '../core/base/text.js';
+import { ClusterLayout } from '../core/io/config/cluster-layout.js';
+import { parseNetwork } from '../core/io/config/network-config.js';
+import { defaultListen } from '../core/io/founding/index.js';
+import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
+import { detectSupervision, installedUnitAudience } from '../core/io/platform/supervisor.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
+import { hostsOf, nodesWithHosts } from '../core/management/admin/index.js';
+import { completeRescue, type LocalCluster } from '../core/management/cluster/index.js';
+import { readSavedAuthority } from '../core/tools/backup/index.js';
+import {
+  awaitLeader,
+  crowdsOutNode,
+  parseSecrets,
+  rescueEmpty,
+  setVariables,
+  startHere,
+  SurvivorRescue,
+  type Operator,
+  type Proposal,
+  type RescueOutcome,
+  type Secrets,
+} from '../core/tools/rescue/index.js';
+
+export default class Rescue extends ClusterCommand {
+  static override summary = 'Go on after half or more of the hosts are lost for good.';
+  static override description =
+    'Run it on a surviving host. It finds out what is lost, says what it will do and what that ' +
+    'can cost, and asks. If the survivors have every acknowledged write, they abandon the other ' +
+    'members. Otherwise this node founds a new cluster from the newest of its own data, --from and ' +
+    'the archives, and keeps its address, users, clients and certificate authority. The node stops ' +
+    'and starts by itself, and its old files are moved aside. Nothing changes beside a quorum, or ' +
+    'while a missing host or an archive shows a sign of life. A directory without a node needs ' +
+    'ARCHIVE, --advertise and the saved tls/. Never use this command after an intrusion.';
+  static override examples = [
+    '<%= config.bin %> rescue',
+    '<%= config.bin %> rescue --skip-unreadable --yes',
+  ];
+  static override args = {
+    archive: stringArgument({
+      description: 'an archive or a copy of one; in a directory without a node, also a backup file',
+      ignoreStdin: true,
+    }),
+  };
+  static override flags = {
+    yes: boolean({ description: 'do not ask: the missing hosts are lost, and stay off' }),
+    stdin: boolean({
+      description: "read the archive's key, AWS_ variables, ca.pem and ca.key from standard input",
+    }),
+    ...keyFileFlag(),
+    from: string({
+      description: 'a copy of the data directory of another, stopped node',
+      helpValue: 'DIR',
+      multiple: true,
+      multipleNonGreedy: true,
+    }),
+    'skip-unreadable': boolean({
+      description: 'go on without an archive or a node that cannot be read',
+    }),
+    'take-over': boolean({ description: 'go on although a host that is now lost began a rescue' }),
+    advertise: string({
+      description: 'the address that other hosts dial (that of the node)',
+      helpValue: 'HOST:PORT',
+    }),
+    listen: string({
+      description: 'where the node listens (--advertise if an IP address or localhost, else [::])',
+      helpValue: 'HOST:PORT',
+      dependsOn: ['advertise'],
+    }),
+    'keep-authority': string({
+      description: "a saved copy of tls/ (the node's own)",
+      helpValue: 'DIR',
+    }),
+    cluster: clusterFlag(),
+    timeout: durationFlag({
+      description: 'how long the cluster may take to serve again',
+      ...byDefault(RESCUE_TIMEOUT_MS),
+    }),
+  };
+
+  /** Each takes back variables that were read from standard input. */
+  readonly #undo: (() => void)[] = [];
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(Rescue);
+    checkDirectoryFlag(flags);
+    const { archive } = args;
+    if ([archive, flags['keep-authority'], ...(flags.from ?? [])].includes('') || archive === '-')
+      throw usageError('rescue', 'a name is empty or -, but must be that of a file or a directory');
+    await completeRescue(pathOf(flags.dir ?? ''));
+    const cluster = this.#findNode(flags);
+    if (cluster !== undefined && flags.cluster !== undefined)
+      throw usageError('rescue', '--cluster is only for a directory without a node');
+    const directory = cluster?.layout.directory ?? pathOf(flags.dir ?? '');
+    const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
+    if (cluster === undefined) this.#fitAdviceToEmpty(layout);
+    const secrets = flags.stdin ? await this.#readSecrets() : {};
+    const saved = flags['keep-authority'];
+    const hosts = cluster === undefined ? new Map<number, string>() : hostsOf(cluster);
+    const options = {
+      archive,
+      from: flags.from?.map(pathOf) ?? [],
+      key: (await keyOf(flags, this.output)) ?? secrets.key,
+      authority: saved === undefined ? secrets.authority : readSavedAuthority(pathOf(saved)),
+      network: networkOf(flags),
+      clusterId: flags.cluster,
+      skipsUnreadable: flags['skip-unreadable'],
+      takesOver: flags['take-over'],
+      operator: this.#operator(flags, () => (cluster ? hostsOf(cluster) : hosts)),
+      silenceMs: ABANDON_SILENCE_MS,
+      timeoutMs: flags.timeout,
+      signal: this.interruption.signal,
+    };
+    this.interruption.begin();
+    const outcome = await (
+      cluster === undefined
+        ? rescueEmpty(layout, options)
+        : new SurvivorRescue(cluster, options).run()
+    ).finally(() => {
+      this.interruption.end();
+      for (const undo of this.#undo.toReversed()) undo();
+    });
+    await this.#conclude(outcome, { directory, hosts, timeoutMs: flags.timeout });
+  }
+
+  #findNode(flags: { readonly dir?: string | undefined }): LocalCluster | undefined {
+    try {
+      return this.findCluster(flags);
+    } catch (error) {
+      if (errorIdOf(error) !== 'OMNIKV_NOT_A_CLUSTER') throw error;
+      return undefined;
+    }
+  }
+
+  /** No node has recorded its supervisor here. A waiting `run --members` has this command's own. */
+  #fitAdviceToEmpty({ directory, foundingFile }: ClusterLayout): void {
+    const hasMembers = existsSync(foundingFile);
+    const unit = installedUnitAudience(directory);
+    const audience = unit ? { ...unit, hasMembers } : hasMembers && detectSupervision(true);
+    this.output.findSupervised = () => audience || undefined;
+  }
+
+  async #readSecrets(): Promise<Secrets> {
+    if (process.stdin.isTTY)
+      this.output.note('Paste them now. Nothing is shown or stored. End with Enter and Ctrl-D.');
+    const secrets = await parseSecrets(await readSecretText(), 'standard input');
+    this.#undo.push(setVariables(secrets.variables));
+    return secrets;
+  }
+
+  #operator(
+    flags: { readonly yes: boolean; readonly stdin: boolean },
+    hosts: () => ReadonlyMap<number, string>,
+  ): Operator {
+    let lastKind = '';
+    return {
+      askForAccess: async (locations) => {
+        if (flags.stdin || !canAsk(this.output)) return undefined;
+        this.output.note(
+          `Reading ${locations.join(' and ')} needs the lines of the key file if it is encrypted, and a bucket's AWS_ variables unless this host has a role for it.`,
+        );
+        return (await this.#readSecrets()).key;
+      },
+      confirm: (proposal) => this.#confirm(proposal, hosts(), flags.yes),
+      // A progress line would overwrite the questions, so each kind of step is printed once.
+      onStep: (step) => {
+        const kind = step.replaceAll(/\d+/g, '');
+        if (kind !== lastKind && !this.output.isJson) this.output.note(step);
+        lastKind = kind;
+      },
+    };
+  }
+
+  async #confirm(proposal: Proposal, hosts: ReadonlyMap<number, string>, isConfirmed: boolean) {
+    const { output } = this;
+    const { facts, question } = describeProposal(proposal, hosts);
+    for (const fact of facts) {
+      if (output.isJson) output.note(fact);
+      else output.prose(printable(fact));
+    }
+    if (isConfirmed) return;
+    const isYes = await askAtTerminal(output, `${question} [y/N] `, this.interruption.signal);
+    if (isYes === true) return;
+    if (isYes === false) throw new OmnikvError('OMNIKV_INTERRUPTED', 'nothing was changed');
+    throw new OmnikvError('OMNIKV_USAGE', 'nothing was changed: without a terminal, say --yes', {
+      suggestions: [omnikv`rescue ${this.argv} --yes`],
+    });
+  }
+
+  async #conclude(outcome: RescueOutcome, { directory, hosts, timeoutMs }: Place): Promise<void> {
+    const { output } = this;
+    if (outcome.kind === 'unneeded' || outcome.kind === 'started') {
+      const done =
+        outcome.kind === 'started' ? 'starting this node was enough' : 'nothing was changed';
+      output.line(`the cluster has a leader, so ${done}`);
+      output.success({ outcome: outcome.kind });
+      return;
+    }
+    if (outcome.kind === 'abandoned') {
+      const { members } = outcome.report.configuration;
+      output.line(`the cluster serves again, with ${nodesWithHosts(members, hosts)}`);
+      const recovery = renderRebuilding(output, outcome.others);
+      output.success({ outcome: outcome.kind, members, recovery });
+      return;
+    }
+    const fields = { outcome: outcome.kind, ...renderRestored(output, outcome) };
+    const isStarting = outcome.restart === 'byCommand' || outcome.restart === 'byItself';
+    const isAwaited = isStarting && !crowdsOutNode();
+    if (outcome.restart === 'byCommand')
+      await startHere(directory, timeoutMs, isAwaited ? 'leader' : 'none');
+    if (isStarting && !isAwaited)
+      output.note(advice`the node is loading its data; ${omnikv`status`} says when it serves`);
+    const isServing =
+      isAwaited && (await this.step('starting the node', () => awaitLeader(directory, timeoutMs)));
+    if (isServing) output.line('the cluster serves again, without a spare node');
+    const answer = { ...fields, isServing, recovery: renderRebuilding(output, outcome.others) };
+    const late = new OmnikvError('OMNIKV_WAIT_TIMEOUT', 'the rescued node does not serve yet', {
+      suggestions: [advice`The rescue is complete. ${omnikv`why`} says what the node is doing.`],
+    });
+    this.conclude(answer, isAwaited && !isServing ? late : undefined);
+  }
+}
+
+interface Place {
+  readonly directory: string;
+  readonly hosts: ReadonlyMap<number, string>;
+  readonly timeoutMs: number;
+}
+
+function pathOf(path: string): string {
+  return resolve(workingDirectory(), path);
+}
+
+function networkOf({ listen, advertise }: Record<'listen' | 'advertise', string | undefined>) {
+  if (advertise === undefined) return undefined;
+  const usual = formatEndpoint(defaultListen(parseTcpEndpoint(advertise)));
+  return parseNetwork(listen ?? usual, advertise);
+}

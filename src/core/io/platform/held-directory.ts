@@ -1,0 +1,11 @@
+import { dirname } from 'node:path';
+
+import { machine } from './machine.js';
+import { nodeFileSystem } from './node/node-file-system.js';
+
+/** Whether a living process has locked the directory with `machine.guard`, in any container. */
+export async function isDirectoryHeld(path: string): Promise<boolean> {
+  const status = nodeFileSystem.status(path);
+  if (status === undefined) return false;
+  return (await machine.readHeldDirectories(dirname(path))).isHeld(status.identity);
+}

@@ -1,0 +1,261 @@
+/**
+ * The lock on `data/rescue/`. While a process holds it, a node of this directory that has no quorum
+ * stops, no node starts, and no second rescue begins. The kernel frees the lock if its holder dies.
+ */
+
+import {
+  accessSync,
+  constants,
+  existsSync,
+  lstatSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
+import { dirname, isAbsolute, join } from 'node:path';
+
+import { advice, omnikv } from '../../../base/advice/index.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.js';
+import { authorityFiles } from '../../../io/certificates/index.js';
+import { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import type { HttpAddress } from '../../../io/config/http-address.js';
+import { encodeRunDirectoryFile, parseSupervisorFile } from '../../../io/config/run-file.js';
+import { machine } from '../../../io/platform/machine.js';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
+import { requireOwner } from '../../../io/platform/node/ownership.js';
+import { sleep } from '../../../io/platform/node/real-time.js';
+import { GUARD_FILE, type HeldGuard, type Logger } from '../../../io/platform/ports/index.js';
+import { socketSurroundings } from '../../../io/platform/surroundings.js';
+import { serveHealth, type HealthServer } from '../../../io/transport/port/health-server.js';
+import { withCliLock } from '../directory/cli-lock.js';
+import {
+  ensureDirectory,
+  listIfThere,
+  readIfThere,
+  removeIfThere,
+  writeFileAtomically,
+  writing,
+} from '../directory/cluster-files.js';
+import { findCluster, type Cluster } from '../directory/find-cluster.js';
+import { hideFromGit } from '../directory/git-ignore.js';
+import { freeName } from '../directory/move-aside.js';
+import { isConfigName, requireNoneRunning } from '../init-cluster.js';
+import { forgetNode } from '../processes/node-process.js';
+import { metricsWithoutNode } from '../waiting-node.js';
+import { commitSwap, completeSwap, isSwapCommitted, nodeDataNames, stagedLayout } from './swap.js';
+
+/** The id of the only node of a rescued cluster. */
+export const RESCUED_PID = 1;
+
+const POLL_MS = 100;
+
+export class RescueHold {
+  /** The directory in which the holder creates the new cluster. */
+  readonly staged: ClusterLayout;
+  readonly #place: Cluster;
+  readonly #guard: HeldGuard;
+
+  private constructor(place: Cluster, guard: HeldGuard) {
+    this.#place = place;
+    this.#guard = guard;
+    this.staged = stagedLayout(place);
+  }
+
+  /** Throws `OMNIKV_CLUSTER_BUSY` if another process holds the directory. */
+  static async take(directory: string): Promise<RescueHold> {
+    const place = placeAt(directory);
+    const path = place.layout.rescueDirectory;
+    if (existsSync(place.layout.configDirectory)) requireOwner(place.layout, place.layout.pids());
+    ensureDirectory(fileSystem, path);
+    const identity = fileSystem.status(path)?.identity ?? '';
+    const guard = await machine.guard.acquire(identity, path).catch((error: unknown) => {
+      if (errorIdOf(error) !== 'OMNIKV_DATA_IN_USE' && existsSync(path)) throw error;
+    });
+    // The previous holder removes the directory before it frees the lock.
+    if (guard !== undefined && fileSystem.status(path)?.identity === identity) {
+      const hold = new RescueHold(place, guard);
+      if (!isSwapCommitted(place)) hold.#empty();
+      return hold;
+    }
+    await guard?.release();
+    throw new OmnikvError('OMNIKV_CLUSTER_BUSY', `a rescue of ${directory} is in progress`);
+  }
+
+  get isCommitted(): boolean {
+    return isSwapCommitted(this.#place);
+  }
+
+  /**
+   * Replaces the directory's node by the staged one, and returns where the old files are.
+   * `beforeCommit` runs when no node can open the old data any more, and may throw to change nothing.
+   */
+  async swap(beforeCommit: () => void): Promise<string | undefined> {
+    const place = this.#place;
+    const { layout } = place;
+    return await withCliLock(place, { needsSpace: true }, async () => {
+      await requireNoneRunning(place);
+      const guards: HeldGuard[] = [];
+      try {
+        for (const name of nodeDataNames(place)) {
+          const { identity } = fileSystem.status(join(layout.dataDirectory, name))!;
+          guards.push(await machine.guard.acquire(identity));
+        }
+        beforeCommit();
+        const names = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
+        const settings = names.map((name) => join(layout.configDirectory, name));
+        const files = [...settings, ...authorityFiles(layout)];
+        commitSwap(place, { aside: freeName(place), files });
+        return this.complete();
+      } finally {
+        for (const guard of guards) await guard.release();
+      }
+    });
+  }
+
+  /** Completes a swap that has been committed. */
+  complete(): string | undefined {
+    const { layout } = this.#place;
+    hideFromGit(layout);
+    ensureDirectory(fileSystem, layout.logDirectory);
+    removeIfThere(fileSystem, layout.linksFile);
+    this.#renameSupervisedNode();
+    return completeSwap(this.#place);
+  }
+
+  /** Discards whatever was staged, unless the swap has been committed and is incomplete. */
+  async release(): Promise<void> {
+    try {
+      if (this.isCommitted) return;
+      this.#empty();
+      rmSync(this.#place.layout.rescueDirectory, { recursive: true, force: true });
+    } finally {
+      await this.#guard.release();
+    }
+  }
+
+  #empty(): void {
+    const path = this.#place.layout.rescueDirectory;
+    const names = listIfThere(fileSystem, path).filter((name) => !GUARD_FILE.test(name));
+    if (names.length === 0) return;
+    writing(path, () => {
+      // A marker that a power cut brought back would name staged files that are gone.
+      fileSystem.syncDirectory(path);
+      for (const name of names) rmSync(join(path, name), { recursive: true, force: true });
+    });
+  }
+
+  /** The new node has the supervisor of the old one, and nothing else of `run/`. */
+  #renameSupervisedNode(): void {
+    const { layout } = this.#place;
+    const names = listIfThere(fileSystem, layout.runDirectory);
+    const pids = new Set(names.flatMap((name) => /^node(\d+)\./.exec(name)?.slice(1) ?? []));
+    const old = existsSync(layout.configDirectory) ? layout.pids() : [];
+    const [supervision] = [...old, RESCUED_PID].flatMap((pid) => {
+      return readIfThere(fileSystem, layout.supervisorFile(pid), parseSupervisorFile) ?? [];
+    });
+    for (const pid of pids) forgetNode(this.#place, Number(pid));
+    if (supervision === undefined) return;
+    const bytes = encodeRunDirectoryFile({ ...supervision, pid: RESCUED_PID });
+    writeFileAtomically(fileSystem, layout.supervisorFile(RESCUED_PID), bytes);
+  }
+}
+
+/** Throws if a step after the point of no return could never succeed in this directory. */
+export function requireSwappable(directory: string): void {
+  const place = placeAt(directory);
+  const { dataDirectory, configDirectory, authorityFile, authorityKeyFile } = place.layout;
+  // A relative link would dangle in its new place, and so look like a move that is still to be made.
+  const isFixed = (path: string): boolean => {
+    const status = lstatSync(path);
+    if (status.isSymbolicLink()) return !isAbsolute(readlinkSync(path)) || !existsSync(path);
+    return status.dev !== statSync(dirname(path)).dev;
+  };
+  const data = nodeDataNames(place).map((name) => join(dataDirectory, name));
+  const fixed = data.find(isFixed);
+  if (fixed !== undefined) {
+    const message = `${fixed} is a mount point or a relative or broken link, which a rescue cannot move aside`;
+    throw new OmnikvError('OMNIKV_NOT_RESCUED', `nothing was changed: ${message}`, {
+      suggestions: [
+        advice`${omnikv`restore --from DIR`} creates the cluster in another directory.`,
+      ],
+    });
+  }
+  const foreign = [authorityFile, authorityKeyFile].find((path) => existsSync(path));
+  if (foreign !== undefined && authorityFiles(place.layout).length === 0)
+    throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', `${foreign} does not belong to omnikv`);
+  const parents = [configDirectory, dirname(authorityFile), dirname(freeName(place))];
+  for (const path of parents.filter((each) => existsSync(each)))
+    writing(path, () => accessSync(path, constants.W_OK));
+}
+
+/**
+ * Completes a rescue that was interrupted after its point of no return. Resolves to whether there was
+ * one. Throws `OMNIKV_CLUSTER_BUSY` if its command still runs.
+ */
+export async function completeRescue(directory: string): Promise<boolean> {
+  if (!existsSync(placeAt(directory).layout.rescueMarkerFile)) return false;
+  return await settle(directory);
+}
+
+async function settle(directory: string): Promise<boolean> {
+  const hold = await RescueHold.take(directory);
+  try {
+    if (!hold.isCommitted) return false;
+    hold.complete();
+    return true;
+  } finally {
+    await hold.release();
+  }
+}
+
+/**
+ * Waits for a rescue of this directory to end, and completes or discards it if its command has died.
+ * Meanwhile it answers health checks, so that a supervisor does not end the container with the
+ * command in it. Resolves to whether there was a rescue.
+ */
+export async function awaitRescue(
+  directory: string,
+  { http, logger }: { readonly http: HttpAddress | undefined; readonly logger: Logger },
+): Promise<boolean> {
+  let health: HealthServer | undefined;
+  let hasWaited = false;
+  try {
+    while (existsSync(placeAt(directory).layout.rescueDirectory)) {
+      try {
+        if (await settle(directory)) logger.warn('rescue-completed');
+        return true;
+      } catch (error) {
+        if (errorIdOf(error) !== 'OMNIKV_CLUSTER_BUSY') throw error;
+      }
+      if (!hasWaited) {
+        const reason = 'omnikv rescue is at work in this directory';
+        logger.info('waiting', { reason });
+        const source = { metrics: () => metricsWithoutNode(false), whyNotReady: () => reason };
+        const address = http ?? (await configuredHttp(directory));
+        health = address && (await serveHealth(address, source, logger));
+      }
+      hasWaited = true;
+      await sleep(POLL_MS);
+    }
+    return hasWaited;
+  } finally {
+    await health?.close();
+  }
+}
+
+async function configuredHttp(directory: string): Promise<HttpAddress | undefined> {
+  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
+  try {
+    const { layout, pids } = findCluster({ directory });
+    return loadNodeConfig({ fileSystem, layout, pid: pids[0]! }).http;
+  } catch {
+    // The files are being swapped, which takes only a moment.
+    return undefined;
+  }
+}
+
+/** The directory need not hold a cluster. */
+function placeAt(directory: string): Cluster {
+  const layout = new ClusterLayout({ directory, fileSystem });
+  return { layout, clusterId: '', pids: [], environment: socketSurroundings(), fileSystem };
+}

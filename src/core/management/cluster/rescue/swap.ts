@@ -1,0 +1,135 @@
+/**
+ * Puts the node that `omnikv rescue` has prepared in the place of a directory's old node.
+ *
+ *     data/rescue/new/             the new cluster's directory
+ *     data/rescue/old/config/      copies of the old node's settings and keys
+ *     data/rescue/committed.json   the marker
+ *
+ * The marker is the point of no return. Until it is durable, no file of the old node changes.
+ * Afterwards the old node never runs again, and `completeSwap` can be repeated from any crash. The old
+ * node's files end in `data.old-TIME`, and none of them is deleted (M28).
+ */
+
+import { basename, dirname, join, relative, resolve } from 'node:path';
+
+import * as z from 'zod/mini';
+
+import { OmnikvError } from '../../../base/errors.js';
+import { parseJson } from '../../../base/json.js';
+import { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import {
+  ensureDirectory,
+  listIfThere,
+  readIfThere,
+  removeIfThere,
+  writeFileAtomically,
+  writing,
+} from '../directory/cluster-files.js';
+import type { Cluster } from '../directory/find-cluster.js';
+
+type Place = Pick<Cluster, 'layout' | 'fileSystem'>;
+
+/** The paths are relative to the cluster directory, which another container may mount elsewhere. */
+const MARKER = z.object({
+  aside: z.string(),
+  /** The names in `data/` that belong to the old node. */
+  data: z.array(z.string()),
+  files: z.array(z.string()),
+});
+
+export interface OldNode {
+  /** An unused path on the file system of `data/`. */
+  readonly aside: string;
+  /** The node's files in `config/` and `tls/`. */
+  readonly files: readonly string[];
+}
+
+/** The directory in which the new cluster is created before the swap. */
+export function stagedLayout({ layout, fileSystem }: Place): ClusterLayout {
+  return new ClusterLayout({ directory: join(layout.rescueDirectory, 'new'), fileSystem });
+}
+
+export function nodeDataNames({ layout, fileSystem }: Place): readonly string[] {
+  return listIfThere(fileSystem, layout.dataDirectory).filter((name) => /^node\d/.test(name));
+}
+
+/** The staged cluster must be complete and durable, and no node may have the old data open. */
+export function commitSwap(place: Place, old: OldNode): void {
+  const { layout, fileSystem } = place;
+  const data = nodeDataNames(place);
+  if (data.length + old.files.length > 0) ensureDirectory(fileSystem, copiesIn(layout));
+  // A rename cannot move these files if `data/` is on a disk of its own.
+  for (const path of old.files) copy(place, path, join(copiesIn(layout), basename(path)));
+  const inside = (path: string): string => relative(layout.directory, path);
+  const marker = { aside: inside(old.aside), data, files: old.files.map(inside) };
+  writeFileAtomically(fileSystem, layout.rescueMarkerFile, Buffer.from(JSON.stringify(marker)));
+}
+
+export function isSwapCommitted({ layout, fileSystem }: Place): boolean {
+  return fileSystem.status(layout.rescueMarkerFile) !== undefined;
+}
+
+/** Returns where the old files are now, or undefined if the directory had none. */
+export function completeSwap(place: Place): string | undefined {
+  const { layout, fileSystem } = place;
+  const marker = readMarker(place);
+  const staged = stagedLayout(place);
+  const aside = resolve(layout.directory, marker.aside);
+  // Without this file the directory is no cluster, so not even an older release starts a mixture.
+  remove(place, layout.clusterFile);
+  move(place, dirname(copiesIn(layout)), aside);
+  for (const name of marker.data) move(place, join(layout.dataDirectory, name), join(aside, name));
+  const files = [dirname(staged.authorityFile), staged.configDirectory]
+    .flatMap((directory) => listIfThere(fileSystem, directory).map((name) => join(directory, name)))
+    .filter((path) => path !== staged.clusterFile)
+    .map((path) => relative(staged.directory, path));
+  for (const file of marker.files)
+    if (!files.includes(file)) remove(place, join(layout.directory, file));
+  for (const file of files) copy(place, join(staged.directory, file), join(layout.directory, file));
+  for (const name of nodeDataNames({ layout: staged, fileSystem }))
+    move(place, join(staged.dataDirectory, name), join(layout.dataDirectory, name));
+  copy(place, staged.clusterFile, layout.clusterFile);
+  remove(place, layout.rescueMarkerFile);
+  return fileSystem.status(aside) === undefined ? undefined : aside;
+}
+
+function readMarker({ layout: { rescueMarkerFile: path }, fileSystem }: Place) {
+  const marker = readIfThere(fileSystem, path, (bytes) => MARKER.safeParse(parseJson(bytes)).data);
+  if (marker !== undefined) return marker;
+  throw new OmnikvError(
+    'OMNIKV_CORRUPT_DATA',
+    `${path} is damaged, so a rescue cannot be completed`,
+    {
+      suggestions: ['Keep a copy of this whole directory, and rescue in an empty one.'],
+    },
+  );
+}
+
+function copiesIn(layout: ClusterLayout): string {
+  return join(layout.rescueDirectory, 'old', 'config');
+}
+
+/**
+ * An existing target means that an earlier attempt has made this move. The source may then be the
+ * new node's data under the same name. That attempt may have died before its syncs.
+ */
+function move({ fileSystem }: Place, from: string, to: string): void {
+  writing(to, () => {
+    if (fileSystem.status(to) === undefined) {
+      if (fileSystem.status(from) === undefined) return;
+      fileSystem.rename(from, to);
+    }
+    for (const path of [to, from]) fileSystem.syncDirectory(dirname(path));
+  });
+}
+
+function copy({ fileSystem }: Place, from: string, to: string): void {
+  ensureDirectory(fileSystem, dirname(to));
+  writing(to, () => writeFileAtomically(fileSystem, to, fileSystem.readFile(from)));
+}
+
+function remove({ fileSystem }: Place, path: string): void {
+  removeIfThere(fileSystem, path);
+  if (fileSystem.status(dirname(path)) !== undefined)
+    writing(path, () => fileSystem.syncDirectory(dirname(path)));
+}

@@ -1,0 +1,59 @@
+/** Asks the other survivors to agree to this rescue, and to no other (server/rescue-agreement.ts). */
+
+import { advice, elsewhere, omnikv } from '../../base/advice/index.js';
+import { errorIdOf, reasonOf } from '../../base/errors.js';
+import { readRescuerFile } from '../../io/config/rescuer-file.js';
+import type { RequestOf } from '../../logic/wire/requests.js';
+import { hostsOf, nodesWithHosts } from '../../management/admin/index.js';
+import type { Cluster, LocalCluster } from '../../management/cluster/index.js';
+import { notRescued } from './refusals.js';
+
+const ATTEMPT_MS = 10_000;
+
+/** The survivor to whose rescue a node of this directory has agreed. */
+export function agreedRescuer(
+  { fileSystem, layout, pids }: Cluster,
+  members: readonly number[],
+): number | undefined {
+  return pids.flatMap(
+    (pid) => readRescuerFile(fileSystem, layout.rescuerFile(pid), members) ?? [],
+  )[0];
+}
+
+/** Throws unless every one of these nodes agrees. */
+export async function collectAgreements(
+  cluster: LocalCluster,
+  survivors: readonly number[],
+  request: Omit<RequestOf<'agreeToRescue'>, 'kind'>,
+): Promise<void> {
+  if (survivors.length === 0) return;
+  const client = await cluster.connect();
+  try {
+    for (const node of survivors) {
+      await client
+        .send({ kind: 'agreeToRescue', ...request }, { node, deadlineMs: ATTEMPT_MS })
+        .catch((error: unknown) => {
+          throw explain(error, nodesWithHosts([node], hostsOf(cluster)));
+        });
+    }
+  } finally {
+    client.close();
+  }
+}
+
+function explain(error: unknown, name: string): unknown {
+  const code = errorIdOf(error);
+  if (code === undefined) return error;
+  if (code === 'OMNIKV_UPGRADE_PENDING') {
+    return notRescued(
+      `${name} has survived too, and runs an older omnikv`,
+      'Stop that node for good, or restart it with this version. Then repeat the command.',
+    );
+  }
+  if (code !== 'OMNIKV_NOT_RESCUED')
+    return notRescued(`${name} has not agreed to the rescue: ${reasonOf(error)}`, omnikv`rescue`);
+  return notRescued(
+    reasonOf(error),
+    advice`Run ${elsewhere(omnikv`status`)} on the host that it names. If that host is lost too, keep it off, and run ${omnikv`rescue --take-over`}.`,
+  );
+}

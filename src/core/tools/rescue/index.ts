@@ -1,0 +1,7 @@
+/** `omnikv rescue`: finds out what a disaster has left, and goes on with the newest of it. */
+
+export { awaitLeader, crowdsOutNode, startHere } from './local-node.js';
+export type { Operator, Proposal, RescueOptions, RescueOutcome, Restored } from './options.js';
+export { rescueEmpty } from './rescue-empty.js';
+export { SurvivorRescue } from './rescue-survivor.js';
+export { parseSecrets, setVariables, type Secrets } from './secrets.js';

@@ -1,0 +1,101 @@
+/** Stops the node of this host for a rescue, and gets a node running again afterwards. */
+
+import { existsSync } from 'node:fs';
+import { totalmem } from 'node:os';
+
+import { advice, omnikv, stopNodes } from '../../base/advice/index.js';
+import { SHUTDOWN_GRACE_MS } from '../../base/limits.js';
+import { nowMs, sleep } from '../../io/platform/node/real-time.js';
+import { isDirectoryHeld } from '../../io/platform/held-directory.js';
+import { collectStatus } from '../../management/admin/index.js';
+import {
+  findCluster,
+  isGatewayConfigured,
+  manage,
+  startGateway,
+  startNodes,
+  supervisedAudienceOf,
+  type Cluster,
+} from '../../management/cluster/index.js';
+import { inspectNode, isLive } from '../../management/cluster/processes/node-process.js';
+import { notRescued } from './refusals.js';
+
+/**
+ * How a node comes to run when the rescue has ended. This command starts a node that has no
+ * supervisor. A node under `omnikv run` starts again in its process or through systemd, or else its
+ * container ends, and this command with it.
+ */
+export type Restart = 'byCommand' | 'byItself' | 'withContainer' | 'byOperator';
+
+const POLL_MS = 100;
+/** A stopping gateway and a stopping node each have their grace period. */
+const STOP_TIMEOUT_MS = 4 * SHUTDOWN_GRACE_MS;
+
+/** Throws for a running node of a release that does not stop for a rescue. */
+export async function restartOf(cluster: Cluster, pid: number): Promise<Restart> {
+  const process = await inspectNode(cluster, pid);
+  const supervisor = supervisedAudienceOf(cluster)?.supervisor;
+  if (!isLive(process)) return supervisor === undefined ? 'byCommand' : 'byOperator';
+  if (process.runFile?.stopsForRescue !== true) {
+    const reason = `node ${pid} runs an older omnikv, which must be stopped first`;
+    throw notRescued(reason, stopNodes(), omnikv`rescue`);
+  }
+  if (supervisor === undefined) return 'byCommand';
+  if (supervisor === 'systemd' || process.runFile.restartsInPlace === true) return 'byItself';
+  return supervisor === 'other' ? 'byOperator' : 'withContainer';
+}
+
+/** Without a node, the directory may have a process of `run --members` that waits for one. */
+export function restartOfEmpty({ foundingFile }: Cluster['layout']): Restart {
+  return existsSync(foundingFile) ? 'byItself' : 'byOperator';
+}
+
+/** The caller holds the directory. `check` throws if the node has a reason to go on. */
+export async function awaitStop(
+  cluster: Cluster,
+  pid: number,
+  check: () => Promise<void>,
+): Promise<void> {
+  const startedMs = nowMs();
+  while (await isDirectoryHeld(cluster.layout.nodeDataDirectory(pid))) {
+    if (nowMs() - startedMs > STOP_TIMEOUT_MS) {
+      await check();
+      throw notRescued(
+        `node ${pid} has not stopped`,
+        advice`${omnikv`why`} says what it is doing.`,
+      );
+    }
+    await sleep(POLL_MS);
+  }
+}
+
+/** Starts the node of the directory, whose old process may still be exiting, and its gateway. */
+export async function startHere(
+  directory: string,
+  timeoutMs: number,
+  readiness: 'leader' | 'none' = 'none',
+): Promise<void> {
+  const cluster = findCluster({ directory });
+  await startNodes(cluster, { pids: cluster.pids, timeoutMs, readiness });
+  if (isGatewayConfigured(cluster)) await startGateway(cluster, { timeoutMs });
+}
+
+/** Resolves to false if no leader serves in time. */
+export async function awaitLeader(directory: string, timeoutMs: number): Promise<boolean> {
+  const deadlineMs = nowMs() + timeoutMs;
+  const cluster = manage(findCluster({ directory }));
+  while ((await collectStatus(cluster)).leader === undefined) {
+    if (nowMs() > deadlineMs) return false;
+    await sleep(POLL_MS);
+  }
+  return true;
+}
+
+/**
+ * Whether this process should exit before the new node loads its data. The process still has the memory
+ * of its own copy, and a container's limit may not hold both.
+ */
+export function crowdsOutNode(): boolean {
+  const limitBytes = Math.min(process.constrainedMemory() || Infinity, totalmem());
+  return process.memoryUsage.rss() > limitBytes / 3;
+}

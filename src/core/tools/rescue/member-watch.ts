@@ -1,0 +1,93 @@
+/** Finds out which members run, how far their logs reach, and how long the others have been silent. */
+
+import { parseTcpEndpoint } from '../../base/endpoint.js';
+import { errorIdOf, reasonOf } from '../../base/errors.js';
+import { nowMs, realScheduler } from '../../io/platform/node/real-time.js';
+import { presentsCertificate } from '../../io/transport/port/probe.js';
+import { parseBallot, ZERO_BALLOT } from '../../logic/omnipaxos/model/ballot.js';
+import { collectStatus, type ClusterStatus, type NodeView } from '../../management/admin/index.js';
+import type { LocalCluster } from '../../management/cluster/index.js';
+import { readNode } from '../backup/node-source.js';
+import type { NodeFacts, Survey } from './plan.js';
+
+/** A dead host costs this much in each poll. A slower node that another one hears counts as busy. */
+export const PROBE_TIMEOUT_MS = 2_000;
+const PATIENT_TIMEOUT_MS = 10_000;
+
+export interface MembersSeen extends Pick<Survey, 'membership' | 'hasLeader' | 'nodes'> {
+  readonly status: ClusterStatus;
+}
+
+export class MemberWatch {
+  /** Why the data of a node on this host cannot be read, by its id. */
+  readonly damage = new Map<number, string>();
+  readonly #cluster: LocalCluster;
+  /** Since when each member has been silent, as far as this command or a survivor has seen. */
+  readonly #silentSinceMs = new Map<number, number>();
+
+  constructor(cluster: LocalCluster) {
+    this.#cluster = cluster;
+  }
+
+  async poll(): Promise<MembersSeen> {
+    const cluster = this.#cluster;
+    const probes = new Map(cluster.network.remotePids.map((pid) => [pid, this.#probe(pid)]));
+    let status = await collectStatus(cluster, { timeoutMs: PROBE_TIMEOUT_MS });
+    const missed = status.nodes.filter(({ state }) => state === 'unreachable');
+    // A member that was only too slow for the poll must not be taken for a foreign node.
+    if ((await Promise.all(missed.flatMap(({ pid }) => probes.get(pid) ?? []))).includes(true))
+      status = await collectStatus(cluster, { timeoutMs: PATIENT_TIMEOUT_MS });
+    const membership = status.configuration ?? (await cluster.storedMembership());
+    const pids = [...new Set([...membership.members, ...cluster.pids])];
+    const nodes = await Promise.all(
+      pids.map(async (pid) => {
+        const view = status.nodes.find((node) => node.pid === pid);
+        const facts = await this.#factsOf(pid, view);
+        if (facts !== undefined) this.#silentSinceMs.delete(pid);
+        return facts ?? this.#silenceOf(pid, status, await (probes.get(pid) ?? this.#probe(pid)));
+      }),
+    );
+    return { status, membership, nodes, hasLeader: status.leader !== undefined };
+  }
+
+  /** Undefined for a node that no survivor hears. */
+  async #factsOf(pid: number, view: NodeView | undefined): Promise<NodeFacts | undefined> {
+    const isHere = this.#cluster.pids.includes(pid);
+    if (view?.status !== undefined) {
+      const { acceptedIdx, decidedIdx } = view.status;
+      const acceptedRound = parseBallot(view.status.acceptedRound) ?? ZERO_BALLOT;
+      return { pid, isHere, state: 'running', log: { acceptedRound, acceptedIdx, decidedIdx } };
+    }
+    if (view === undefined || view.state === 'unreachable') return undefined;
+    if (view.state !== 'down') return { pid, isHere, state: 'busy' };
+    try {
+      if (view.failure?.code !== 'OMNIKV_CORRUPT_DATA') {
+        const { state } = await readNode(this.#cluster.layout.nodeDataDirectory(pid));
+        return { pid, isHere, state: 'stopped', log: state };
+      }
+      this.damage.set(pid, view.failure.message);
+    } catch (error) {
+      if (errorIdOf(error) === undefined) throw error;
+      this.damage.set(pid, reasonOf(error));
+    }
+    return { pid, isHere, state: 'unreadable' };
+  }
+
+  #silenceOf(pid: number, { nodes }: ClusterStatus, isPresented: boolean): NodeFacts {
+    const links = nodes.flatMap(({ status }) => status?.links[pid] ?? []);
+    if (isPresented || links.some(({ dial }) => dial?.isAnswered === true))
+      return { pid, isHere: false, state: 'answering' };
+    // The survivors have watched for longer than this command, and more closely.
+    const absences = links.flatMap(({ absentForMs }) => absentForMs ?? []);
+    const sinceMs =
+      absences.length > 0 ? nowMs() - Math.min(...absences) : this.#silentSinceMs.get(pid);
+    this.#silentSinceMs.set(pid, sinceMs ?? nowMs());
+    return { pid, isHere: false, state: 'silent', silentMs: nowMs() - (sinceMs ?? nowMs()) };
+  }
+
+  async #probe(pid: number): Promise<boolean> {
+    const address = this.#cluster.network.addressOf(pid);
+    if (address === undefined) return false;
+    return await presentsCertificate(parseTcpEndpoint(address), realScheduler, PROBE_TIMEOUT_MS);
+  }
+}

@@ -1,0 +1,80 @@
+/** What a rescue is given, what it asks its operator, and what it reports. */
+
+import type { Authority } from '../../io/certificates/index.js';
+import type { NetworkConfig } from '../../io/config/network-config.js';
+import type { Abandonment, MemberReport } from '../../management/admin/index.js';
+import type { SourceEnd } from '../archive/newest-source.js';
+import type { EncryptionKey } from '../object-store/index.js';
+import type { UnreadableSource } from './archive-watch.js';
+import type { Restart } from './local-node.js';
+import type { Loss } from './plan.js';
+import type { Replaced } from './replace-node.js';
+
+export interface Operator {
+  /**
+   * Called before the archives are opened, with those that lack a key or a bucket's variables. It may
+   * set variables.
+   */
+  askForAccess(locations: readonly string[]): Promise<EncryptionKey | undefined>;
+  /** Throws unless the operator agrees. */
+  confirm(proposal: Proposal): Promise<void>;
+  onStep(step: string): void;
+}
+
+export interface RescueOptions {
+  /** An archive or a copy of one. Without a node's data, it may also be a backup file. */
+  readonly archive: string | undefined;
+  /** Copies of the data of other nodes. */
+  readonly from: readonly string[];
+  readonly key: EncryptionKey | undefined;
+  /** Default: the authority of the node's directory. */
+  readonly authority: Authority | undefined;
+  /** Default: the addresses of the directory's node. */
+  readonly network: NetworkConfig | undefined;
+  readonly skipsUnreadable: boolean;
+  /** Goes on although a survivor has agreed to the rescue on another host, which is now silent. */
+  readonly takesOver: boolean;
+  readonly operator: Operator;
+  /** How long the lost members must have been silent. */
+  readonly silenceMs: number;
+  /** How long the survivors may take to serve again. */
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Sources {
+  readonly ends: readonly SourceEnd[];
+  /** The path or the location of the source that is used. */
+  readonly path: string;
+  /** Whether an archive was compared. */
+  readonly hasArchive: boolean;
+  /** The archive of which the named one is taken to be a copy. */
+  readonly copied: string | undefined;
+  readonly skipped: readonly UnreadableSource[];
+}
+
+export type Proposal =
+  | { readonly kind: 'abandon'; readonly abandonment: Abandonment }
+  /** `loss` is undefined if the directory has no node. */
+  | { readonly kind: 'restore'; readonly loss: Loss | undefined; readonly sources: Sources };
+
+export interface Restored {
+  readonly kind: 'restored';
+  readonly report: Replaced;
+  readonly sources: Sources;
+  readonly warnings: readonly string[];
+  readonly restart: Restart;
+  /** The addresses of the old cluster's other members. */
+  readonly others: readonly string[];
+}
+
+export type RescueOutcome =
+  | { readonly kind: 'unneeded' }
+  /** The node of this host was stopped, and starting it was enough. */
+  | { readonly kind: 'started' }
+  | {
+      readonly kind: 'abandoned';
+      readonly report: MemberReport;
+      readonly others: readonly string[];
+    }
+  | Restored;
