@@ -148,7 +148,7 @@ class Sites {
       return isReady && /^ {2}omnikv (member abandon .*)$/m.exec(printed)?.[1];
     };
     const command = await until(ask, () => printed, WAIT_MS);
-    expect(printed).not.toContain('omnikv restore');
+    expect(printed).not.toContain('omnikv rescue');
     return command.split(' ');
   }
 
@@ -212,7 +212,8 @@ describe.skipIf(lacksHosts())('a lost site', { timeout: 1_200_000 }, () => {
     expect((await here.run(words)).stderr).toMatch(/NOT_ABANDONED nothing was changed/);
 
     sites.cutOff(lost);
-    const command = await sites.advice(here);
+    // A survivor's own host advises `rescue`, which test/long/lost-site-drill.test.ts types.
+    const command = await sites.advice(app);
     expect(await here.run(command)).toMatchObject({
       status: 64,
       stderr: expect.stringMatching(/say --yes/),
@@ -280,11 +281,11 @@ describe.skipIf(lacksHosts())('a lost site', { timeout: 1_200_000 }, () => {
     const here = sites.db(3);
     sites.cutOff([1, 2]);
     const why = async () => (await here.run(['why', '--timeout', '2s'])).stdout;
-    await until(async () => (await why()).includes('omnikv restore'), 'advice to restore', WAIT_MS);
+    await until(async () => (await why()).includes('omnikv rescue'), 'advice to rescue', WAIT_MS);
     expect(await why()).not.toContain('member abandon');
     expect(await here.run(['member', 'abandon', '1', '2', '--yes'])).toMatchObject({
       status: 69,
-      stderr: expect.stringMatching(/nothing was changed: only 1 of 3 members.*restore --from/s),
+      stderr: expect.stringMatching(/nothing was changed: only 1 of 3 members.*omnikv rescue/s),
     });
     sites.hosts.heal();
     report('one survivor of three', await sites.expectJobsToRunOnce());

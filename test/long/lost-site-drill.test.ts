@@ -1,99 +1,236 @@
 /**
- * Two hosts are in one site and the third is in another. An operator restores the third with the
- * commands that `why` prints, while BullMQ runs.
+ * Hosts are lost while BullMQ and Celery run, and an operator types what omnikv prints. Each drill
+ * reports its commands, its pause and the acknowledged jobs that never ran.
  */
 
-import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { RUN_JS } from '../support/cli.js';
-import { lacksHosts, type Host } from '../support/hosts.js';
+import { codeBlocks } from '../support/console-examples.js';
+import { lacksHosts, type Host, type HostOptions } from '../support/hosts.js';
+import { lacksLibraries } from '../support/job-application.js';
 import { BUCKET, startS3OnHost } from '../support/s3-server.js';
-import { clusterIdOf, PATIENCE_MS, SiteDrill } from '../support/site-drill.js';
-import { during, until } from '../support/until.js';
+import {
+  clusterIdOf,
+  commandsIn,
+  PATIENCE_MS,
+  SiteDrill,
+  type Applications,
+} from '../support/site-drill.js';
+import { during, until, wallClockMs } from '../support/until.js';
 
 const ARCHIVE = `s3://${BUCKET}/shop`;
 const KEY = ['--key-file', 'backup.key'];
 
 /** Starts an encrypted bucket and its archiver in a third place. */
-async function startArchive({ hosts, db1 }: SiteDrill) {
-  const host = await hosts.add('backup');
+async function startArchive(drill: SiteDrill): Promise<Host> {
+  const host = await drill.hosts.add('backup');
   await startS3OnHost(host);
-  const { invitation } = await db1.json('invite', 'admin', 'archive');
+  const { invitation } = await drill.db(1).json('invite', 'admin', 'archive');
   await host.ok('join', String(invitation));
   await host.ok('keygen', 'backup.key');
   const archiver = host.spawn([process.execPath, RUN_JS, 'backup', ARCHIVE, '--follow', ...KEY]);
   for (const stream of [archiver.child.stdout, archiver.child.stderr]) stream?.resume();
-  const isKnown = () => {
-    const path = join(hosts.get('db3').disk, 'data', 'node3', 'backups.json');
-    return existsSync(path) && /(?=.*"location")(?=.*"archive")/.test(readFileSync(path, 'utf8'));
+  return host;
+}
+
+/** Waits until the node has been told of the archive, and the archive has every write so far. */
+async function untilArchived(node: Host, backup: Host): Promise<void> {
+  const data = join(node.disk, 'data');
+  const reports = () => readdirSync(data).map((name) => join(data, name, 'backups.json'));
+  const isKnown = (path: string) =>
+    existsSync(path) && /(?=.*"location")(?=.*"archive")/.test(readFileSync(path, 'utf8'));
+  await until(() => reports().some(isKnown), `${node.name} to know of the archive`, PATIENCE_MS);
+  const marker = `marker-${wallClockMs()}`;
+  await node.ok('put', marker, '1');
+  const words = ['export', ARCHIVE, ...KEY, '--native-only', '--cluster', clusterIdOf(node)];
+  await until(async () => (await backup.run(words)).stdout.includes(marker), marker, PATIENCE_MS);
+}
+
+/** The node's host has no keys for the bucket. They arrive on standard input, with the archive's key. */
+function secretsOf(backup: Host, ...files: readonly string[]): HostOptions {
+  const names = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
+  const texts = [...files, join(backup.disk, 'backup.key')].map((path) =>
+    readFileSync(path, 'utf8'),
+  );
+  return {
+    input: [...texts, ...names.map((name) => `${name}='${process.env[name]}'\n`)].join(''),
+    environment: Object.fromEntries(names.map((name) => [name, ''])),
   };
-  await until(isKnown, 'node 3 to know of the archive', PATIENCE_MS);
-  return { host, archiver };
 }
 
-async function untilArchived(db1: Host, backup: Host): Promise<void> {
-  await db1.ok('put', 'marker', '1');
-  const exported = () => backup.ok('export', ARCHIVE, ...KEY, '--native-only');
-  await until(async () => (await exported()).includes('"marker"'), 'the marker', PATIENCE_MS);
+interface Disaster {
+  readonly name: string;
+  readonly lost: readonly Host[];
+  readonly rescuer: Host;
+  /** Default: what `why` advises, with `--yes` for the answer at a terminal. */
+  readonly lines?: readonly string[];
+  readonly secrets?: HostOptions;
+  /** What the rescue must print. */
+  readonly printed: RegExp;
+  /** Waits until the jobs so far are where the disaster cannot reach them. */
+  readonly secure: () => Promise<unknown>;
 }
 
-describe.skipIf(lacksHosts())('a site with two of three hosts', { timeout: 1_200_000 }, () => {
-  it.each(['archive', 'survivor'])('is lost while the %s has the newest jobs', async (newest) => {
-    const drill = await SiteDrill.create();
-    const { hosts, db1, db2, db3 } = drill;
-    const backup = await startArchive(drill);
-    const oldJobs = drill.startJobs(db1);
-    await oldJobs.progress(10);
-    if (newest === 'archive') drill.cutSites();
-    else backup.archiver.kill('SIGKILL');
-    await oldJobs.progress(50);
-    const safe = oldJobs.added;
-    if (newest === 'archive') await untilArchived(db1, backup.host);
-    else await db1.ok('wait', '--for', 'synced');
+/** Runs disasters one after another, and remembers which acknowledged jobs they may have cost. */
+class Disasters {
+  readonly #doubtful = new Set<string>();
+  readonly #taskLimits: (readonly [first: number, last: number])[] = [];
 
-    drill.cutSites();
-    for (const host of [db1, db2]) await host.ok('crash', 'all');
-    const { text, restore, rebuild } = await drill.advice();
-    expect(await db3.json('status', '--timeout', '3s')).toMatchObject({
-      isStale: true,
-      archive: { isStale: true },
-      nodes: [{}, {}, { lag: null }],
-    });
-    expect(text).toMatch(/variables to saved\/bucket\.env.* key file to saved\/backup\.key/);
-    mkdirSync(join(db3.disk, 'saved'));
-    copyFileSync(join(backup.host.disk, 'backup.key'), join(db3.disk, 'saved', 'backup.key'));
-    const variables = Object.entries(process.env).filter(([name]) => name.startsWith('AWS_'));
-    const lines = variables.map(([name, value]) => `${name}='${value}'\n`);
-    writeFileSync(join(db3.disk, 'saved', 'bucket.env'), lines.join(''));
-    const winner = newest === 'archive' ? ARCHIVE : 'node3';
-    expect(await drill.paste(restore)).toContain(`${winner} has the newest data`);
-    const newJobs = drill.startJobs(db3);
-    await newJobs.progress(10);
+  constructor(
+    readonly drill: SiteDrill,
+    readonly applications: Applications,
+    readonly otherHosts: readonly string[],
+  ) {}
 
-    // The old application has kept trying, and its gateway has kept running.
-    const oldCount = oldJobs.added.length;
-    hosts.heal();
-    const starts = await Promise.all([db1, db2].map((host) => host.json('start')));
-    for (const { error } of starts) expect(error?.code).toBe('OMNIKV_CLUSTER_REPLACED');
-    expect((await db1.run(['run'])).status).toBe(78);
-    expect((await db1.run(['put', 'late', '1', '--timeout', '3s'])).status).toBe(69);
-    expect(oldJobs.added.length).toBe(oldCount);
-    expect((await db1.run(['why', '--timeout', '3s'])).stdout).not.toContain('omnikv restore');
-    expect(await db1.ok('export', '--from', 'data')).toContain(safe.at(-1));
+  /** Loses the hosts, rescues the cluster, rotates its authority, and lets the old hosts return. */
+  async survive(disaster: Disaster): Promise<void> {
+    const { drill, applications } = this;
+    const { name, lost, rescuer, secrets } = disaster;
+    const { lastTask } = await applications.progress();
+    const safeCount = applications.bullmq.added.length;
+    await disaster.secure();
+    const [oldId, lostAtMs] = [clusterIdOf(rescuer), wallClockMs()];
+    await drill.lose(lost, this.otherHosts);
+    const flags = secrets === undefined ? '--yes' : '--yes --stdin';
+    const [line, ...others] = disaster.lines ?? [`${await drill.advice(rescuer)} ${flags}`];
+    drill.typedCount = 0;
+    if (lost.includes(rescuer)) drill.hosts.heal();
+    const doubtful = applications.bullmq.added.slice(safeCount);
+    const { status, stdout, stderr } = await drill.type(rescuer, line!, secrets);
+    expect(status, stdout + stderr).toBe(0);
+    expect(stdout).toMatch(disaster.printed);
+    await drill.paste(others.map((each) => ({ host: rescuer.name, line: each })));
+    const resumed = await applications.progress();
+    const pause = `${drill.typedCount} command(s) and ${Math.round((resumed.resumedAtMs - lostAtMs) / 1_000)} s until jobs ran again`;
+    const isSame = clusterIdOf(rescuer) === oldId;
+    if (!isSame) for (const id of doubtful) this.#doubtful.add(id);
+    this.#taskLimits.push([lastTask, resumed.lastTask]);
 
-    const waiting = safe.filter((id) => !oldJobs.ran.includes(id));
-    expect(waiting.length).toBeGreaterThanOrEqual(30);
-    await newJobs.expectToRun(waiting);
+    await drill.rotate(rescuer);
+    drill.hosts.heal();
+    const rebuild = commandsIn(stdout, rescuer);
+    const returning = drill.nodes.filter((host) => rebuild.some((each) => each.host === host.name));
+    for (const host of returning.filter((each) => each !== rescuer)) {
+      // A removed node cannot learn of that through a rotation, but it has no quorum either.
+      const { error } = await host.json('start', ...(isSame ? ['--timeout', '5s'] : []));
+      if (!isSame) expect(error?.code, host.name).toBe('OMNIKV_CLUSTER_REPLACED');
+      expect((await host.run(['put', 'late', '1', '--timeout', '2s'])).status).not.toBe(0);
+      await host.ok('stop');
+    }
     await drill.paste(rebuild);
-    const isWhole = async () => (await db3.json('status')).runningCount === 3;
-    await until(isWhole, 'three nodes', PATIENCE_MS);
+    const isWhole = async () => (await rescuer.json('status')).runningCount === drill.nodes.length;
+    await until(isWhole, 'all nodes', PATIENCE_MS);
+    process.stderr.write(
+      `${name}: ${pause}; ${drill.typedCount} with the rotation and all hosts\n`,
+    );
+  }
+
+  /** Only a job that was acknowledged in the last moments before a restore may be missing. */
+  async count(): Promise<void> {
+    const { bullmq, celery } = this.applications;
+    const { lastTask } = await this.applications.progress();
+    await bullmq.expectToRun(bullmq.added.filter((id) => !this.#doubtful.has(id)));
+    const [lostJobs, lostTasks] = [
+      [...this.#doubtful].filter((id) => !bullmq.ran.includes(id)),
+      celery.missing(lastTask),
+    ];
+    const isInDisaster = (n: number) => this.#taskLimits.some(([a, b]) => a < n && n < b);
+    expect(lostTasks.filter((n) => !isInDisaster(n))).toEqual([]);
+    const repeated = bullmq.ran.length - new Set(bullmq.ran).size;
+    process.stderr.write(
+      `BullMQ lost ${lostJobs.length} of ${bullmq.added.length} jobs and repeated ${repeated}; Celery lost ${lostTasks.length} of ${lastTask + 1}\n`,
+    );
+  }
+}
+
+/** The emergency page's command for a lost cluster, as the node's user types it on this host. */
+function rescueOfManual(host: Host): string {
+  const blocks = codeBlocks('docs/operate/emergency.md', 'text').join('');
+  const [line] = /omnikv rescue s3:.*/.exec(blocks)!;
+  return line.replace(/s3:\S+/, ARCHIVE).replace('db1', host.name);
+}
+
+describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_000 }, () => {
+  it('survives a lost half', async () => {
+    const drill = await SiteDrill.create(2);
+    const disasters = new Disasters(drill, await drill.startApplications(), ['app']);
+    await disasters.survive({
+      name: 'a lost half',
+      lost: [drill.db(1)],
+      rescuer: drill.db(2),
+      printed: /every acknowledged write/,
+      secure: () => Promise.resolve(),
+    });
+    await disasters.count();
+  });
+
+  it('survives with two of five hosts', async () => {
+    const drill = await SiteDrill.create(5);
+    const disasters = new Disasters(drill, await drill.startApplications(), ['app']);
+    const [db1, db2] = [drill.db(1), drill.db(2)];
+    // The leader's log is at least as long as any other, and its id is the lower one.
+    await db1.ok('leader', 'move', '1');
+    await disasters.survive({
+      name: 'two of five',
+      lost: drill.nodes.filter((host) => host !== db1 && host !== db2),
+      rescuer: db1,
+      printed: /other survivors retire/,
+      secure: () => db1.ok('put', 'marker', '1'),
+    });
+    await disasters.count();
+  });
+
+  it('survives a stale survivor, a current one, and the loss of all hosts', async () => {
+    const drill = await SiteDrill.create();
+    const [db1, db2, db3] = [drill.db(1), drill.db(2), drill.db(3)];
+    const backup = await startArchive(drill);
+    const applications = await drill.startApplications();
+    const disasters = new Disasters(drill, applications, ['app', 'backup']);
+    const secrets = secretsOf(backup);
+    await untilArchived(db3, backup);
+    drill.cutSites();
+    const mistake = await drill.type(db3, `${await drill.advice(db3)} --yes --stdin`, secrets);
+    expect(mistake.stderr).toMatch(/nothing was changed: the archive .* still grows/);
+    await disasters.survive({
+      name: 'a stale survivor',
+      lost: [db1, db2],
+      rescuer: db3,
+      secrets,
+      printed: /with the data of s3:/,
+      secure: () => untilArchived(db1, backup),
+    });
+
+    // The leader has every entry that the archive has.
+    await db3.ok('leader', 'move', 'db3');
+    await disasters.survive({
+      name: 'a second disaster, with a current survivor',
+      lost: [db1, db2],
+      rescuer: db3,
+      secrets,
+      printed: /with the data of .*node1/,
+      secure: () => untilArchived(db3, backup),
+    });
+
+    const tls = ['ca.pem', 'ca.key'].map((name) => join(db3.disk, 'tls', name));
+    const line = `${rescueOfManual(db2)} --cluster ${clusterIdOf(db3)}`;
+    await disasters.survive({
+      name: 'a lost cluster',
+      lost: drill.nodes,
+      rescuer: db2,
+      lines: [`rm -r config data tls run && ${line}`, 'omnikv start'],
+      secrets: secretsOf(backup, ...tls),
+      printed: /with the data of s3:/,
+      secure: () => untilArchived(db3, backup),
+    });
+    await disasters.count();
   });
 
   it('keeps serving beside a trial restore, and beside a host that was only cut off', async () => {
     const drill = await SiteDrill.create();
-    const { hosts, db1, db2, db3 } = drill;
+    const [{ hosts }, db1, db2, db3] = [drill, drill.db(1), drill.db(2), drill.db(3)];
     const jobs = drill.startJobs(db1);
     await jobs.progress(10);
 
@@ -109,7 +246,7 @@ describe.skipIf(lacksHosts())('a site with two of three hosts', { timeout: 1_200
     await db3.ok('start');
 
     drill.cutSites();
-    await drill.paste((await drill.advice()).restore);
+    await drill.paste([{ host: 'db3', line: `${await drill.advice(db3)} --yes` }]);
     hosts.heal();
     const alert = `omnikv_successor_running{cluster="${clusterIdOf(db1)}",successor="${clusterIdOf(db3)}"} 1`;
     for (const [at, host] of [db1, db2].entries()) {

@@ -1,9 +1,9 @@
 /**
- * An operator loses all hosts while BullMQ runs, and restores from an encrypted bucket with the
+ * An operator loses all hosts while BullMQ runs, and rescues the cluster from an encrypted bucket with the
  * commands of the manual. Each "host" is a directory with ports on loopback.
  */
 
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -43,11 +43,11 @@ afterAll(async () => {
 /** The words of the manual's example for this command, with the test's address. */
 function fromManual(command: string): string[] {
   const lines = codeBlocks('docs/operate/buckets-and-encryption.md', 'sh').join('').split('\n');
-  // The emergency page runs its restore through sudo, in a shell that has the bucket's variables.
+  // The emergency page pipes the saved files into its rescue.
   const emergency = codeBlocks('docs/operate/emergency.md', 'text').join('');
-  lines.push(/omnikv restore s3:\S+ --key-file \S+ --nodes [^"]*/.exec(emergency)![0]);
+  lines.push(/omnikv rescue s3:.*/.exec(emergency)![0]);
   const line = lines.find((each) => each.startsWith(`omnikv ${command} `))!;
-  const filled = line.replace(/ +#.*/, '').replaceAll(/'\[::\]:16664'|db1/g, addressOf(1));
+  const filled = line.replace(/ +#.*/, '').replaceAll('db1', addressOf(1));
   return filled.split(' ').slice(1);
 }
 
@@ -99,8 +99,9 @@ it('every archived job runs after all hosts were lost', { timeout: 900_000 }, as
   await startHosts(oldHosts);
   const password = await db1.ok('access', 'password', 'shop', '--role', 'writer');
   await db1.ok(...fromManual('keygen'));
-  for (const name of ['backup.key', 'tls'])
-    cpSync(db1.path(name), newDb1.path('restoring', name), { recursive: true });
+  const saved = ['tls/ca.pem', 'tls/ca.key', 'backup.key'].map((name) =>
+    readFileSync(db1.path(name)),
+  );
   const options = { cwd: db1.directory, env: cliEnvironment(), extendEnv: false, reject: false };
   const archiver = execa(process.execPath, [RUN_JS, ...fromManual('backup')], options);
   onTestFinished(() => void archiver.kill('SIGKILL'));
@@ -148,7 +149,9 @@ it('every archived job runs after all hosts were lost', { timeout: 900_000 }, as
   for (const flags of [[], ['--key-file', 'wrong.key']])
     expect((await newDb1.json('restore', ARCHIVE, ...flags)).error?.code).toBe('OMNIKV_KEY_FILE');
 
-  await newDb1.ok(...fromManual('restore'));
+  const input = Buffer.concat(saved);
+  const rescued = await newDb1.run(fromManual('rescue'), { input, timeoutMs: PATIENCE_MS });
+  expect(rescued.status, rescued.stderr).toBe(0);
   await startHosts(newHosts);
   await addJobs(10);
   await releaseDelayed();

@@ -17,8 +17,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const { Queue, Worker } = createRequire(join(import.meta.dirname, '../redis-clients/'))('bullmq');
 const [host, password] = process.argv.slice(2);
 
-const tls = { ca: readFileSync('ca.pem') };
-const connection = { host, port: 6379, username: 'shop', password, tls, retryStrategy: () => 500 };
+// A gateway on the application's own host has a password of its own, and no TLS.
+const login = host === '127.0.0.1' ? {} : { username: 'shop', tls: { ca: readFileSync('ca.pem') } };
+const connection = { host, port: 6379, ...login, password, retryStrategy: () => 500 };
 const queue = new Queue('jobs', { connection }).on('error', () => undefined);
 const stalls = { lockDuration: 5_000, stalledInterval: 2_000, maxStalledCount: 100 };
 const run = ({ data }) => void process.stdout.write(`ran ${data.id}\n`);

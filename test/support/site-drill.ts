@@ -1,13 +1,14 @@
-/** Three hosts with gateways, BullMQ applications on them, and an operator who pastes what `why` prints. */
+/** Hosts with nodes, applications beside them, and an operator who types only what omnikv prints. */
 
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
 
 import { RUN_JS } from './cli.js';
-import { Hosts, type Host, type HostProcess } from './hosts.js';
-import { until } from './until.js';
+import { Hosts, type Host, type HostOptions, type HostProcess } from './hosts.js';
+import { JobApplication, PYTHON } from './job-application.js';
+import { until, wallClockMs } from './until.js';
 import { PATIENT } from './patient-timeout.js';
 
 const JOBS_PROGRAM = fileURLToPath(new URL('host-jobs.js', import.meta.url));
@@ -15,38 +16,61 @@ export const PATIENCE_MS = 240_000;
 
 /** Stands in for the installed program. Like that of a `Host`, it is patient with a busy machine. */
 const OMNIKV_FUNCTION = `node=$1; program=$2; omnikv() {
-  [ "$1" = restore ] || set -- "$@" ${PATIENT.join(' ')}
+  [ "$1" = rescue ] || set -- "$@" ${PATIENT.join(' ')}
   "$node" "$program" "$@"
 }`;
 
+export interface Typed {
+  readonly host: string;
+  readonly line: string;
+}
+
+/** The commands in the output of `why` or `rescue`, each with the host that its paragraph names. */
+export function commandsIn(text: string, here: Host): Typed[] {
+  return text.split('\n\n').flatMap((paragraph) => {
+    const [, host] = /On (this host|db\d), as the node's user[^\n]*:\n/.exec(paragraph) ?? [];
+    if (host === undefined) return [];
+    const lines = paragraph.match(/(?<=^ {2}).*/gm)!;
+    return lines.map((line) => ({ host: host === 'this host' ? here.name : host, line }));
+  });
+}
+
 export class SiteDrill {
-  readonly db1: Host;
-  readonly db2: Host;
-  readonly db3: Host;
+  /** How many commands the operator has typed. */
+  typedCount = 0;
   #password = '';
 
-  private constructor(readonly hosts: Hosts) {
-    [this.db1, this.db2, this.db3] = [hosts.get('db1'), hosts.get('db2'), hosts.get('db3')];
-  }
+  private constructor(
+    readonly hosts: Hosts,
+    readonly nodes: readonly Host[],
+  ) {}
 
-  /** The hosts are removed when the test ends. */
-  static async create(): Promise<SiteDrill> {
-    const hosts = await Hosts.create(['db1', 'db2', 'db3']);
+  /** Creates db1 and so on, of which the first and the third have a gateway. They end with the test. */
+  static async create(nodeCount = 3): Promise<SiteDrill> {
+    const names = Array.from({ length: nodeCount }, (_, at) => `db${at + 1}`);
+    const hosts = await Hosts.create(names);
     onTestFinished(() => hosts.close());
-    const drill = new SiteDrill(hosts);
-    const { db1, db2, db3 } = drill;
+    const drill = new SiteDrill(
+      hosts,
+      names.map((name) => hosts.get(name)),
+    );
+    const db1 = drill.db(1);
     await db1.ok('init', '--nodes', '1', '--listen', 'db1:16664');
-    for (const host of [db1, db2, db3]) {
+    for (const host of drill.nodes) {
       if (host !== db1) {
         const { invitation } = await db1.json('invite', 'node');
         await host.ok('join', String(invitation), '--listen', `${host.name}:16664`);
       }
       const gateway = `listen = "${host.name}:6379"\ntls = true\n`;
-      if (host !== db2) writeFileSync(join(host.disk, 'config', 'redis.toml'), gateway);
+      if (/[13]/.test(host.name)) writeFileSync(join(host.disk, 'config', 'redis.toml'), gateway);
       await host.ok('start');
     }
     drill.#password = await db1.ok('access', 'password', 'shop', '--role', 'writer');
     return drill;
+  }
+
+  db(number: number): Host {
+    return this.nodes[number - 1]!;
   }
 
   /** Starts an application that uses the gateway of its own host, which must be db1 or db3. */
@@ -56,48 +80,93 @@ export class SiteDrill {
     return new Jobs(host.spawn(command, { input: '' }));
   }
 
+  /** Starts BullMQ and Celery on a further host, with a gateway beside them. */
+  async startApplications(): Promise<Applications> {
+    const app = await this.hosts.add('app');
+    const { invitation } = await this.db(1).json('invite', 'writer', 'app');
+    await app.ok('join', String(invitation), '--redis', '6379');
+    const password = readFileSync(join(app.disk, 'config', 'gateway.password'), 'utf8').trim();
+    const environment = {
+      REDIS_URL: `redis://:${password}@127.0.0.1:6379/1`,
+      PYTHONPATH: import.meta.dirname,
+      PYTHONDONTWRITEBYTECODE: '1',
+      C_FORCE_ROOT: '1',
+    };
+    const python = (...words: string[]) => app.spawn([PYTHON, '-m', ...words], { environment });
+    const worker = python('celery', '-A', 'host_tasks', 'worker', '--concurrency', '1');
+    const jobs = app.spawn([process.execPath, JOBS_PROGRAM, '127.0.0.1', password], { input: '' });
+    const celery = new JobApplication('Celery', python('host_tasks'), worker);
+    const applications = new Applications(new Jobs(jobs), celery);
+    await applications.progress();
+    return applications;
+  }
+
   /** Cuts db3 off from the other two. */
   cutSites(): void {
     for (const name of ['db1', 'db2']) this.hosts.cut(name, 'db3');
   }
 
-  /** Waits until `why` on db3 advises a restore, and returns its text and its commands. */
-  async advice() {
-    const text = await until(
-      async () => {
-        const { stdout } = await this.db3.run(['why', '--timeout', '3s']);
-        return stdout.includes(' omnikv restore ') && stdout;
-      },
-      'why to advise a restore',
-      PATIENCE_MS,
-    );
-    const commands = text.split('\n\n').flatMap((paragraph) => {
-      const [, host] = /On (this host|db\d), as the node's user[^\n]*:\n/.exec(paragraph) ?? [];
-      if (host === undefined) return [];
-      const lines = paragraph.match(/(?<=^ {2}).*/gm)!;
-      return lines.map((line) => ({ host: host === 'this host' ? 'db3' : host, line }));
-    });
-    const restoreCount = commands.findIndex(({ line }) => line.includes(' invite '));
-    return {
-      text,
-      restore: commands.slice(0, restoreCount),
-      rebuild: commands.slice(restoreCount),
-    };
+  /** Kills the nodes and their gateways, and drops their packets, as a power cut would. */
+  async lose(lost: readonly Host[], others: readonly string[]): Promise<void> {
+    const names = [...this.nodes.map(({ name }) => name), ...others];
+    for (const { name } of lost)
+      for (const other of names) if (other !== name) this.hosts.cut(name, other);
+    await Promise.all(lost.map((host) => host.ok('crash', 'all')));
+    const withGateway = lost.filter(({ disk }) => existsSync(join(disk, 'config', 'redis.toml')));
+    await Promise.all(withGateway.map((host) => host.ok('crash', 'redis')));
   }
 
-  /** Runs each line in a shell on the host that `why` has named for it. */
-  async paste(commands: readonly { host: string; line: string }[]): Promise<string> {
-    let [invitation, transcript] = ['', ''];
+  /** Waits until `why` advises a rescue, and returns that command. */
+  async advice(host: Host): Promise<string> {
+    const ask = async () => {
+      const commands = commandsIn((await host.run(['why', '--timeout', '3s'])).stdout, host);
+      return commands.length === 1 && commands[0]!.line.includes(' rescue') && commands[0]!.line;
+    };
+    return await until(ask, 'why to advise a rescue', PATIENCE_MS);
+  }
+
+  /** Runs one line in a shell on the host. */
+  async type(host: Host, line: string, options: HostOptions = {}) {
+    this.typedCount += 1;
+    const shell = ['sh', '-c', `${OMNIKV_FUNCTION}; ${line}`, 'sh', process.execPath, RUN_JS];
+    return await host.exec(shell, { timeoutMs: PATIENCE_MS, ...options });
+  }
+
+  /** Runs each line on the host that omnikv has named for it. */
+  async paste(commands: readonly Typed[]): Promise<void> {
+    let invitation = '';
     for (const { host: name, line } of commands) {
-      const host = this.hosts.get(name);
-      const script = `${OMNIKV_FUNCTION}; ${line.replace('INVITATION', invitation)}`;
-      const shell = ['sh', '-c', script, 'sh', process.execPath, RUN_JS];
-      const { status, stdout, stderr } = await host.exec(shell, { timeoutMs: PATIENCE_MS });
+      const filled = line.replace('INVITATION', invitation);
+      const { status, stdout, stderr } = await this.type(this.hosts.get(name), filled);
       expect(status, `${name}$ ${line}\n${stderr}`).toBe(0);
       invitation = /^omnikv join (\S+)/.exec(stdout)?.[1] ?? invitation;
-      transcript += stdout + stderr;
     }
-    return transcript;
+  }
+
+  /** Rotates the authority, which the gateway and the archiver follow by themselves. */
+  async rotate(host: Host): Promise<void> {
+    const steps = ['rotate', 'switch --yes', 'finish --yes'];
+    await this.paste(steps.map((step) => ({ host: host.name, line: `omnikv authority ${step}` })));
+  }
+}
+
+/** BullMQ and Celery, neither of which may exit. */
+export class Applications {
+  constructor(
+    readonly bullmq: Jobs,
+    readonly celery: JobApplication,
+  ) {}
+
+  /** Waits until both have run new jobs. Returns Celery's last one, and when BullMQ's first one ran. */
+  async progress(): Promise<{ readonly lastTask: number; readonly resumedAtMs: number }> {
+    const ranCount = this.bullmq.ran.length;
+    const resumed = until(() => this.bullmq.ran.length > ranCount, 'a job', PATIENCE_MS);
+    const [resumedAtMs, lastTask] = await Promise.all([
+      resumed.then(() => wallClockMs()),
+      this.celery.progress(),
+      this.bullmq.progress(10),
+    ]);
+    return { lastTask, resumedAtMs };
   }
 }
 
@@ -132,12 +201,12 @@ export class Jobs {
     await until(() => this.added.length >= total, what, PATIENCE_MS);
   }
 
-  /** Releases the delayed jobs, and waits until this worker has run its own jobs and `others`. */
-  async expectToRun(others: readonly string[] = []): Promise<void> {
+  /** Releases the delayed jobs, and waits until this worker has run `wanted`, by default all its own. */
+  async expectToRun(wanted?: readonly string[]): Promise<void> {
     this.#process.child.stdin?.write('\n');
     const missing = () => {
       const ran = new Set(this.ran);
-      return [...others, ...this.added].filter((id) => !ran.has(id));
+      return (wanted ?? this.added).filter((id) => !ran.has(id));
     };
     const what = () => `the jobs ${missing().join()} ${this.#stderr}`;
     await until(() => missing().length === 0, what, PATIENCE_MS);
