@@ -67,18 +67,25 @@ async function lose(count: number, awaited: string): Promise<string> {
 }
 
 /** A paragraph that joins runs on a new host. The others run where `why` did. */
-async function follow(advice: string): Promise<void> {
+async function type(advice: string): Promise<void> {
   let invitation = '';
   for (const paragraph of advice.split('\n\n').slice(1)) {
     const cwd = paragraph.includes('omnikv join') ? newHost().directory : survivor.root;
     for (const [, line = ''] of paragraph.matchAll(/^ {2}omnikv (.*)$/gm)) {
       const script = `printf '%s\\n' ${line.replace('INVITATION', invitation)}`;
       const words = execFileSync('sh', ['-c', script], { encoding: 'utf8' }).trimEnd().split('\n');
-      const { status, stdout, stderr } = await survivor.run(words, { cwd });
+      const isRescue = words.includes('rescue');
+      const typed = isRescue ? [...words, '--yes'] : words;
+      const { status, stdout, stderr } = await survivor.run(typed, { cwd, timeoutMs: 200_000 });
       expect(status, `${line}\n${stderr}`).toBe(0);
       invitation = /^omnikv join (\S+)/.exec(stdout)?.[1] ?? invitation;
+      if (isRescue) await type(stdout);
     }
   }
+}
+
+async function follow(advice: string): Promise<void> {
+  await type(advice);
   await until(async () => {
     const { status, nodes } = await survivor.json('status');
     return status === 0 && (nodes as unknown[]).length === 3;
@@ -93,8 +100,8 @@ it('the commands for one lost host give three nodes with all data', async () => 
 }, 180_000);
 
 it('the commands for two lost hosts keep the data, the users and the authority', async () => {
-  const advice = await lose(2, 'omnikv restore');
-  expect(advice).toMatch(/may still be serving.*for good.*loses.*theft.*omnikv restore/s);
+  const advice = await lose(2, 'A rescue');
+  expect(advice).toMatch(/may still be serving.*for good.*lost.*intrusion.*omnikv .* rescue/s);
   await follow(advice);
   expect(await application.lrange('jobs', 0, -1)).toEqual(['first', 'second']);
-}, 180_000);
+}, 400_000);

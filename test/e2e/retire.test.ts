@@ -48,8 +48,8 @@ beforeAll(async () => {
 
 afterAll(() => Promise.all([db1, db2, db3].map((host) => host.dispose())));
 
-it('why names the archive on the host of a stopped node', async () => {
-  expect((await db3.run(['why'])).stdout).toContain(`omnikv restore ${archive} --from `);
+it('why advises a rescue on the host of a stopped node', async () => {
+  expect((await db3.run(['why'])).stdout).toContain('\n  omnikv rescue\n');
 });
 
 it.each([

@@ -43,9 +43,9 @@ describe('the plan', () => {
   const flexible = { ...FOUR, readQuorumSize: 3, writeQuorumSize: 2 };
   const later = { configuration: { ...FOUR, configurationId: 2 } };
   it.each([
-    [[1, 2], answersOf({ 3: {} }, configurationOf([1, 2, 3])), /only 1 of 3 .*restore --from/],
-    [[1, 2, 3], answersOf({ 4: {} }), /only 1 of 4 .*restore --from/],
-    [[1, 2], answersOf(BOTH, flexible), /only 2 of 4 .*restore --from/],
+    [[1, 2], answersOf({ 3: {} }, configurationOf([1, 2, 3])), /only 1 of 3 .*omnikv rescue/],
+    [[1, 2, 3], answersOf({ 4: {} }), /only 1 of 4 .*omnikv rescue/],
+    [[1, 2], answersOf(BOTH, flexible), /only 2 of 4 .*omnikv rescue/],
     [[1], answersOf({ ...BOTH, 2: { isServing: true } }), /node 2 leads.*member remove 1$/],
     [[1], answersOf(BOTH), /3 of 4 members would be left.*member remove 1$/],
     [[1, 2], answersOf({ 3: {} }), /no answer from node 4, and every survivor must run/],
