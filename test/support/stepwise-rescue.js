@@ -42,7 +42,7 @@ const { renameSync } = fs;
 let renameCount = 0;
 fs.renameSync = (from, to) => {
   renameSync(from, to);
-  if (/\/rescue\/(?:new|old)\/|\/run\//.test(to)) return;
+  if (/\/rescue\/(?:new\/|old\/|g-)|\/run\//.test(to)) return;
   at(`rename ${++renameCount} ${to}`);
 };
 syncBuiltinESMExports();

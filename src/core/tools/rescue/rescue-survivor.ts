@@ -44,6 +44,8 @@ import { replaceNode, type Replacement } from './replace-node.js';
 import { hasBucketVariables } from './secrets.js';
 
 const POLL_MS = 1_000;
+/** How long a start or an election may take. */
+const SETTLE_MS = 30_000;
 
 export class SurvivorRescue {
   readonly #cluster: LocalCluster;
@@ -107,7 +109,7 @@ export class SurvivorRescue {
     const startedMs = nowMs();
     for (;;) {
       const plan = await this.#plan();
-      const limitMs = plan.kind === 'wait' ? 3 * silenceMs : silenceMs;
+      const limitMs = SETTLE_MS + (plan.kind === 'wait' ? 2 * silenceMs : 0);
       const isPassing = plan.kind === 'wait' || plan.kind === 'busy' || plan.kind === 'quorum';
       if (!isPassing || nowMs() - startedMs > limitMs) return plan;
       if (plan.kind === 'wait')

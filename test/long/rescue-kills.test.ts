@@ -86,8 +86,12 @@ it.each(['confirm', 'stopping', 'reading', 'writing'])(
 
 it('a killed node waits for the command, and a member that returns ends the rescue', async () => {
   const rescue = await rescueUntil(db1, 'writing');
+  expect(rescue.output).toMatch(/reached\n$/);
   await node!.kill();
-  await until(async () => (await health('readyz')).includes('rescue is at work'), 'the wait');
+  await until(
+    async () => (await health('readyz')).includes('rescue is at work'),
+    () => `the wait:\n${node?.output}`,
+  );
   expect(await health('livez')).toMatch(/^200/);
   expect(await rescueQuickly(db2)).toMatch(/has agreed to a rescue on the host of node 1/);
   await db3.ok('start', '--no-wait');
