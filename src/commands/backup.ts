@@ -19,18 +19,25 @@ import { renderArchiveEvent } from '../cli/views/render-archive.js';
 import { detectSupervision } from '../core/io/platform/supervisor.js';
 import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { whileFollowing, type ClusterLocation } from '../core/management/cluster/index.js';
+import { withCredential } from '../core/management/cluster/index.js';
 import {
+  archiverNameOf,
   continueArchive,
-  followEnrolled,
   forgetAllArchives,
   forgetArchive,
+  outageIfLockedOut,
 } from '../core/tools/archive/index.js';
 import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
 import { resolveLocation } from '../core/tools/object-store/index.js';
 
 const DEFAULT_KEEP = '7d';
+
+const CREDENTIAL_NOTES: Readonly<Record<string, string>> = {
+  'credentials-renewed': 'the credentials were renewed for a rotation of the authority',
+  'successor-followed': 'the credentials were renewed for the restored cluster',
+  'enrolled-again': 'the archiver has enrolled again',
+};
 
 const retentionFlag = custom<number>({
   helpValue: 'TIME',
@@ -178,8 +185,13 @@ export default class Backup extends ClusterCommand {
   async #follow(directory: string, flags: FollowFlags): Promise<void> {
     const source =
       flags.members === undefined
-        ? { cluster: this.reachCluster(flags) }
-        : await this.#enrolmentOf(flags.members, flags);
+        ? { location: this.reachCluster(flags) }
+        : {
+            enrolment: {
+              ...(await this.#enrolmentOf(flags.members, flags)),
+              name: archiverNameOf(directory),
+            },
+          };
     const options: Parameters<typeof continueArchive>[1] = {
       location: directory,
       key: await keyOf(flags),
@@ -191,25 +203,17 @@ export default class Backup extends ClusterCommand {
       timeoutMs: flags.timeout,
       signal: this.interruption.signal,
       onEvent: (event) => renderArchiveEvent(this.output, event),
+      onClusterError: 'enrolment' in source ? outageIfLockedOut : undefined,
     };
-    const { output } = this;
-    const renewals = {
-      info: (event: string) =>
-        output.note(
-          `the credentials were renewed for ${event === 'successor-followed' ? 'the restored cluster' : 'a rotation of the authority'}`,
-        ),
-      warn: (_event: string, fields = {}) => output.warn(Object.values(fields).join('; ')),
+    const logger = {
+      info: (event: string) => this.output.note(CREDENTIAL_NOTES[event] ?? event),
+      warn: (_event: string, fields = {}) =>
+        options.onEvent({ kind: 'problem', message: Object.values(fields).join('; ') }),
     };
-    const follow = (first: ClusterLocation, run = { signal: options.signal }) =>
-      whileFollowing(first, { logger: renewals, signal: run.signal }, (cluster, signal) =>
-        continueArchive(cluster, { ...options, ...run, signal }),
-      );
     this.interruption.begin();
-    const following =
-      'cluster' in source
-        ? follow(source.cluster)
-        : followEnrolled({ ...options, ...source }, follow);
-    await following.finally(() => this.interruption.end());
+    await withCredential({ ...source, logger, signal: options.signal }, (cluster, signal) =>
+      continueArchive(cluster, { ...options, signal }),
+    ).finally(() => this.interruption.end());
     this.output.success({ directory });
   }
 

@@ -2,7 +2,7 @@
 
 import { expect } from 'vitest';
 
-import type * as Watch from '../../management/cluster/successor-scenarios.js';
+import type * as Watch from '../../management/cluster/credential-scenarios.js';
 import type * as Certificates from '../../runtime/server/old-certificates.js';
 import type * as Pointers from '../../tools/archive/pointer-scenarios.js';
 import type * as Kept from '../../tools/backup/kept-clients.js';
@@ -44,14 +44,16 @@ export const SUCCESSOR_MUTANTS: readonly Mutant[] = [
     kill: checkCertificates,
   }),
   mutant(329, 'N48', 'a gateway leaves its cluster during an ordinary outage', {
-    file: 'src/core/management/cluster/renewal/successor-watch.ts',
-    find: '- lostAtMs >= SUCCESSOR_WAIT_MS',
-    replace: '- lostAtMs >= 0',
+    file: 'src/core/management/cluster/renewal/credential-keeper.ts',
+    find: 'facts.withoutQuorumForMs >= SUCCESSOR_WAIT_MS',
+    replace: 'facts.withoutQuorumForMs > 0',
     kill: async (load) => {
-      const { watchIn } = await load<typeof Watch>(
-        'test/management/cluster/successor-scenarios.ts',
+      const { keepIn, QUORUM, NO_QUORUM } = await load<typeof Watch>(
+        'test/management/cluster/credential-scenarios.ts',
       );
-      const { movedAtMs } = await watchIn({ hasQuorumAt: (nowMs) => nowMs % 30_000 === 0 });
+      const { movedAtMs } = await keepIn({
+        contactAt: (nowMs) => (nowMs % 30_000 === 0 ? QUORUM : NO_QUORUM),
+      });
       expect(movedAtMs).toBeUndefined();
     },
   }),

@@ -13,6 +13,7 @@
 
 import { dirname, join } from 'node:path';
 
+import { assertRule } from '../../base/assert.js';
 import { presentedIn, trustedIn, type Phase } from '../../logic/kv/model/authority.js';
 import type { ClusterLayout } from '../config/cluster-layout.js';
 import type { FileSystem } from '../platform/ports/index.js';
@@ -89,6 +90,7 @@ export class AuthorityDirectory {
     fileSystem.syncDirectory(this.path);
     const recorded = this.readPhase();
     const phase = recorded !== undefined && recorded.idx >= logged.idx ? recorded : logged;
+    assertRule(phase.idx >= (recorded?.idx ?? 0), 'N39', 'the files of tls/ would go back a phase');
     this.#replace(join(this.path, PHASE_FILE), `${JSON.stringify({ clusterId, phase })}\n`);
     const foreign = pemBlocks(this.#read(layout.authorityFile) ?? '', 'CERTIFICATE').filter(
       (certificate) => !isOwnAuthority(certificate),

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 
 import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
 import { OmnikvError, type ErrorId } from '../../base/errors.js';
+import { LastReason } from '../../base/last-reason.js';
 import { readCredentials } from '../../io/certificates/credentials.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { enrolmentOffer } from '../../io/founding/index.js';
@@ -24,7 +25,7 @@ export interface Enrolment {
 
 const ASK_MS = 5_000;
 /** An attempt may add entries to the log, so attempts must not follow each other at once. */
-export const ENROLMENT_PAUSE_MS = 2_000;
+const ENROLMENT_PAUSE_MS = 2_000;
 
 /** The errors that neither another member nor a later attempt can resolve. */
 const FINAL: ReadonlySet<ErrorId> = new Set([
@@ -91,14 +92,14 @@ export async function enrol(
   enrolment: Enrolment,
   { signal, onWait }: { readonly signal: AbortSignal; readonly onWait: (reason: string) => void },
 ): Promise<void> {
-  for (let reason = ''; ;) {
+  for (const reason = new LastReason(); ;) {
     try {
       await enrolOnce(enrolment, signal);
       return;
     } catch (error) {
       if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_UNREACHABLE') throw error;
       if (signal.aborted) return;
-      if (error.message !== reason) onWait((reason = error.message));
+      if (reason.changesTo(error.message)) onWait(error.message);
     }
     await sleep(ENROLMENT_PAUSE_MS, signal).catch(() => undefined);
   }

@@ -13,7 +13,7 @@ import { errorIdOf, OmnikvError, type ErrorId } from '../../base/errors.js';
 import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js';
 import { PORT_SERVICES } from '../../io/port-services/index.js';
 import type { callWithPsk } from '../../io/transport/port/psk-call.js';
-import { isTransient } from './renewal/transient-errors.js';
+import { isTransient } from './renewal/error-kinds.js';
 import type { OnStep } from '../admin/nodes/managed-cluster.js';
 import { waitNotice } from '../admin/nodes/wait-notice.js';
 

@@ -13,6 +13,7 @@
 import { existsSync } from 'node:fs';
 
 import { replaceLostData, type Advice } from '../../base/advice/index.js';
+import { assertRule } from '../../base/assert.js';
 import { formatEndpoint } from '../../base/endpoint.js';
 import { adviceOf, errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import { LastReason } from '../../base/last-reason.js';
@@ -236,11 +237,16 @@ class WaitingDamagedNode implements WaitingNode {
     }
     const reason = whyNotReplaced(own, welcome);
     if (reason !== undefined) throw this.#stop(reason);
-    for (const step of planRelease(own, listDamagedCopies(cluster))) this.#release(step);
+    for (const step of planRelease(own, listDamagedCopies(cluster))) this.#release(step, welcome);
   }
 
-  #release(step: Release<StoredCopy>): void {
+  #release(step: Release<StoredCopy>, { clusterId, offer }: Welcome): void {
     const { cluster, own, config, damage } = this.#finding;
+    assertRule(
+      clusterId === own.clusterId && offer.role === 'node' && offer.replaces === own.pid,
+      'M24',
+      'damaged files change before their own cluster has replaced the node',
+    );
     const { logger } = this.#options;
     switch (step.kind) {
       case 'deleteCopy':

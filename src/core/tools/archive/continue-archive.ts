@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import { LastReason } from '../../base/last-reason.js';
 import type { NodeStatus } from '../../logic/wire/node-status.js';
 import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
@@ -114,7 +115,7 @@ async function readPredecessors(
     if (!isLoading) return predecessors;
     throw new OmnikvError('OMNIKV_UNREACHABLE', 'the node is still loading its data');
   } catch (error) {
-    await onClusterError?.(error);
+    onClusterError?.(error);
     throw error;
   } finally {
     client.close();
@@ -126,7 +127,7 @@ async function persist<Result>(
   attempt: () => Promise<Result>,
   { signal, onEvent }: Options,
 ): Promise<Result | undefined> {
-  for (let message = ''; ;) {
+  for (const last = new LastReason(); ;) {
     try {
       return await attempt();
     } catch (error) {
@@ -139,7 +140,7 @@ async function persist<Result>(
       ].includes(errorIdOf(error));
       if (isFinal || failureOf(error) === 'expired') throw error;
       const problem = `waiting to continue the archive of another cluster: ${reasonOf(error)}`;
-      if (problem !== message) onEvent({ kind: 'problem', message: (message = problem) });
+      if (last.changesTo(problem)) onEvent({ kind: 'problem', message: problem });
     }
     await sleep(RETRY_MS, undefined, { signal }).catch(() => undefined);
   }

@@ -1,7 +1,7 @@
 /** Archives: snapshots and the decided log after them, from which any moment can be restored. */
 
 export { continueArchive } from './continue-archive.js';
-export { followEnrolled } from './enrolled-archiver.js';
+export { archiverNameOf, outageIfLockedOut } from './enrolled-archiver.js';
 export { forgetAllArchives, forgetArchive } from './forget-archive.js';
 export { describeRange, formatTime, objectsOf, sizeOf } from './model/contents.js';
 export { numberOf } from './model/names.js';

@@ -33,8 +33,8 @@ export interface RealClusterOptions {
   readonly archive: Omit<ArchiveName, 'histories'>;
   readonly snapshotTimeoutMs: number;
   readonly signal: AbortSignal;
-  /** Called after a failed request. Rejects with the error that the archiver is to see. */
-  readonly onError?: ((error: unknown) => Promise<never>) | undefined;
+  /** Called after a failed request. Throws the error that the archiver is to see. */
+  readonly onError?: ((error: unknown) => never) | undefined;
   /** For a restored cluster, the archives of earlier clusters that end before `--keep` begins. */
   readonly outdatedPlaces?: (() => readonly string[]) | undefined;
 }
@@ -49,7 +49,7 @@ export class RealCluster implements ArchivedCluster {
   readonly #archive: RealClusterOptions['archive'];
   readonly #snapshotTimeoutMs: number;
   readonly #signal: AbortSignal;
-  readonly #onError: (error: unknown) => Promise<never>;
+  readonly #onError: (error: unknown) => never;
   readonly #outdatedPlaces: RealClusterOptions['outdatedPlaces'];
   #client: Promise<Client> | undefined;
   /** Reports go to every node, whose connections say nothing about the log. */
@@ -91,7 +91,7 @@ export class RealCluster implements ArchivedCluster {
     } catch (error) {
       // A new client finds the nodes that were added to the directory meanwhile.
       this.close();
-      return yield* awaited(this.#onError(error));
+      return this.#onError(error);
     }
   }
 

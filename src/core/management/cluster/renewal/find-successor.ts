@@ -2,10 +2,11 @@
 
 import { readFileSync } from 'node:fs';
 
+import { assertRule } from '../../../base/assert.js';
 import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.js';
-import type { OmnikvError } from '../../../base/errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import { RENEWAL_CALL_TIMEOUT_MS } from '../../../base/limits.js';
-import { readCredentials, renewedFile } from '../../../io/certificates/index.js';
+import { parseCredentials, readCredentials, renewedFile } from '../../../io/certificates/index.js';
 import { renderGuestFile } from '../../../io/config/templates.js';
 import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
 import { realScheduler } from '../../../io/platform/node/real-time.js';
@@ -14,7 +15,7 @@ import { callNode, type NodeAnswer } from '../../../io/transport/port/node-servi
 import { knownAddresses } from '../directory/cluster-addresses.js';
 import { reading } from '../directory/cluster-files.js';
 import type { RemoteCluster } from '../directory/find-cluster.js';
-import { replaceFile } from './renew-credentials.js';
+import { replaceClientFile } from './renew-credentials.js';
 
 export interface Successor {
   readonly clusterId: string;
@@ -59,6 +60,10 @@ export async function findSuccessor(cluster: RemoteCluster): Promise<Successor |
   const old = credentials.pem();
   const renewed = renewedFile(old, service.response.decode(found.response));
   const content = renewed ?? [old.key, old.cert, ...old.ca].join('');
+  if (clusterIdIn(content) !== found.node.clusterId) {
+    const message = `cluster ${found.node.clusterId} at ${found.address} has not given a certificate of its own`;
+    throw new OmnikvError('OMNIKV_PROTOCOL', message);
+  }
   return {
     clusterId: found.node.clusterId,
     address: found.address,
@@ -67,16 +72,25 @@ export async function findSuccessor(cluster: RemoteCluster): Promise<Successor |
   };
 }
 
+function clusterIdIn(content: string): string {
+  return parseCredentials(content, 'the renewed certificate').identity.clusterId;
+}
+
 /**
  * Stores the new certificate, with which the client cannot go back (N49), and then the new id of a
  * guest directory. After a crash between the two, the next attempt completes the move.
  */
 export function moveToSuccessor(cluster: RemoteCluster, successor: Successor): RemoteCluster {
   const { clusterId, address, content } = successor;
+  assertRule(
+    clusterId !== cluster.clusterId && clusterIdIn(content) === clusterId,
+    'N49',
+    'the new certificate does not name the successor',
+  );
   const seeds = [...new Set([address, ...cluster.seeds.map(formatEndpoint)])];
-  if (!successor.isStored) replaceFile(cluster.credentialsPath, content);
+  if (!successor.isStored) replaceClientFile(cluster.credentialsPath, content);
   const path = cluster.layout?.clusterFile;
   if (path !== undefined && !reading(path, () => readFileSync(path, 'utf8')).includes(clusterId))
-    replaceFile(path, renderGuestFile({ fileSystem, clusterId, seeds }));
+    replaceClientFile(path, renderGuestFile({ fileSystem, clusterId, seeds }));
   return { ...cluster, clusterId, seeds: seeds.map((seed) => parseTcpEndpoint(seed)) };
 }

@@ -1,4 +1,4 @@
-/** Renews a client's credentials during a rotation of the authority, on request or by itself. */
+/** Renews a client's credentials during a rotation of the authority. */
 
 import { randomBytes } from 'node:crypto';
 import {
@@ -14,16 +14,10 @@ import {
 import { dirname } from 'node:path';
 
 import { advice, omnikv } from '../../../base/advice/index.js';
-import { AssertionError } from '../../../base/assert.js';
 import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import type { Credentials } from '../../../base/identity.js';
-import {
-  RENEWAL_CALL_TIMEOUT_MS,
-  RENEWAL_POLL_MS,
-  RENEWAL_REPEAT_MS,
-  ROTATION_RETRY_MS,
-} from '../../../base/limits.js';
+import { RENEWAL_CALL_TIMEOUT_MS, ROTATION_RETRY_MS } from '../../../base/limits.js';
 import { systemError } from '../../../base/system-error.js';
 import {
   readCredentials,
@@ -32,16 +26,13 @@ import {
 } from '../../../io/certificates/index.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
 import { PORT_SERVICES } from '../../../io/port-services/index.js';
 import { callNode } from '../../../io/transport/port/node-service.js';
-import type { Client } from '../../../runtime/client/index.js';
-import { fileVersionOf, knownAddresses } from '../directory/cluster-addresses.js';
+import { knownAddresses } from '../directory/cluster-addresses.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import { waitNotice } from '../../admin/nodes/wait-notice.js';
-import { connectToCluster } from '../directory/connect-to-cluster.js';
-import { isRemote, type ClusterLocation, type RemoteCluster } from '../directory/find-cluster.js';
-import { isTransient } from './transient-errors.js';
+import type { RemoteCluster } from '../directory/find-cluster.js';
+import { isTransient } from './error-kinds.js';
 
 export interface RenewOptions {
   readonly timeoutMs: number;
@@ -78,7 +69,7 @@ export async function renewCredentials(
   options: RenewOptions,
 ): Promise<RenewReport> {
   const { content, ...report } = await fetchRenewedFile(cluster, options);
-  if (report.outcome !== 'unchanged') replaceFile(cluster.credentialsPath, content);
+  if (report.outcome !== 'unchanged') replaceClientFile(cluster.credentialsPath, content);
   if (report.outcome === 'renewed')
     await askForRenewal(cluster, readCredentials(cluster.credentialsPath), options);
   return report;
@@ -121,7 +112,7 @@ async function askForRenewal(
 }
 
 /** Keeps the owner, the mode and any symbolic link, because another user's program may read the file. */
-export function replaceFile(given: string, content: string): void {
+export function replaceClientFile(given: string, content: string): void {
   let temporary: string | undefined;
   try {
     const path = realpathSync(given);
@@ -141,64 +132,5 @@ export function replaceFile(given: string, content: string): void {
         advice`${omnikv`authority renew --print`} writes the new file to standard output.`,
       ],
     });
-  }
-}
-
-/**
- * Runs `work`, and meanwhile renews the client's file whenever a rotation needs it. A process on a
- * node's host uses that node's certificate, which the node renews. Any other `work` may share the client.
- */
-export async function whileRenewing<Result>(
-  location: ClusterLocation,
-  logger: Pick<Logger, 'info' | 'warn'>,
-  work: (client?: Client) => Promise<Result>,
-): Promise<Result> {
-  if (!isRemote(location)) return await work();
-  const ended = new AbortController();
-  const client = await connectToCluster(location, { signal: ended.signal });
-  void keepRenewed(location, client, { logger, signal: ended.signal });
-  try {
-    return await work(client);
-  } finally {
-    ended.abort();
-    client.close();
-  }
-}
-
-async function keepRenewed(
-  cluster: RemoteCluster,
-  client: Client,
-  { logger, signal }: { logger: Pick<Logger, 'info' | 'warn'>; signal: AbortSignal },
-): Promise<void> {
-  let last = { phaseIdx: 0, atMs: -Infinity };
-  let lastProblem = '';
-  let failed = { version: '', untilMs: -Infinity };
-  const hasEnded = (): boolean => signal.aborted;
-  while (!hasEnded()) {
-    await sleep(RENEWAL_POLL_MS, signal).catch(() => undefined);
-    // The work itself reports a cluster that is unreachable, and an older one never rotates.
-    const status = await client.send({ kind: 'renewalStatus' }).catch(() => undefined);
-    if (status === undefined || status.phaseIdx === 0) continue;
-    // Another copy of the file may keep the credential awaited, and each renewal disconnects it.
-    const isRepeated = status.isAwaited && nowMs() - last.atMs >= RENEWAL_REPEAT_MS;
-    if (status.phaseIdx <= last.phaseIdx && !isRepeated) continue;
-    // Many processes may share a read-only file, and must not keep the nodes busy until it changes.
-    const version = fileVersionOf(cluster.credentialsPath) ?? '';
-    if (version === failed.version && nowMs() < failed.untilMs) continue;
-    try {
-      const { outcome } = await renewCredentials(cluster, { timeoutMs: 0, signal });
-      if (outcome !== 'unchanged') logger.info('credentials-renewed', { outcome });
-      last = { phaseIdx: status.phaseIdx, atMs: nowMs() };
-    } catch (error) {
-      if (hasEnded()) return;
-      // The work must go on whatever has failed here (N42).
-      if (error instanceof AssertionError) throw error;
-      if (!isTransient(errorIdOf(error) ?? 'OMNIKV_INTERNAL'))
-        failed = { version, untilMs: nowMs() + RENEWAL_REPEAT_MS };
-      const problem = reasonOf(error);
-      const remedy = 'run omnikv authority renew, with --print if the file is read-only';
-      if (problem !== lastProblem) logger.warn('credentials-not-renewed', { problem, remedy });
-      lastProblem = problem;
-    }
   }
 }

@@ -3,7 +3,7 @@
 import { AssertionCounter } from '../../../base/assert.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { residentBytes } from '../../../io/platform/node/resident-bytes.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { OmnikvError, reasonOf } from '../../../base/errors.js';
 import { epochMs, realClock, sleep } from '../../../io/platform/node/real-time.js';
 import type { GatewayReport } from '../../../logic/wire/node-status.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
@@ -14,6 +14,7 @@ import {
   whyGatewayNotReady,
   writeGatewayMetrics,
 } from '../../../runtime/server/monitor/gateway-health.js';
+import { isLockout } from '../../../management/cluster/renewal/error-kinds.js';
 import { isDelayed } from '../requests/failures.js';
 import { Quorum } from '../requests/quorum.js';
 import type { ReportSink } from './report-sinks.js';
@@ -21,11 +22,6 @@ import type { ReportSink } from './report-sinks.js';
 const INTERVAL_MS = 1_000;
 /** Longer than an election, so that a failover leaves the gateway ready. */
 const PROBE_DEADLINE_MS = 3_000;
-const LOCKOUTS = new Set<string | undefined>([
-  'OMNIKV_CERTIFICATE',
-  'OMNIKV_NOT_ALLOWED',
-  'OMNIKV_WRONG_CLUSTER',
-]);
 /**
  * A linearizable read succeeds only with a quorum. This one is not a Redis command, which would
  * raise the feature level, and would keep an upgraded node unready until all others are upgraded.
@@ -126,7 +122,7 @@ export class GatewayReporter implements HealthSource {
       return true;
     } catch (error) {
       if (signal.aborted) return false;
-      if (!LOCKOUTS.has(errorIdOf(error)))
+      if (!isLockout(error))
         return await isOnlyWaiting(new Quorum(client), error).catch(() => false);
       const reason = reasonOf(error);
       const remedy =

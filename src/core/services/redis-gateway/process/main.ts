@@ -12,7 +12,7 @@ import {
   gatewayDirectoryOf,
   type GatewayRecord,
 } from '../../../management/cluster/redis/gateway-record.js';
-import { whileFollowing } from '../../../management/cluster/renewal/while-following.js';
+import { withCredential } from '../../../management/cluster/renewal/with-credential.js';
 import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { failureFileOf } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';
@@ -41,29 +41,32 @@ async function run(): Promise<void> {
     isDetached = !settings.isForeground;
     void report({ record });
   };
-  await whileFollowing(first, { logger, signal: stopping.signal }, async (location, signal) => {
-    const cluster = { ...gatewayDirectoryOf(location)!, layout };
-    const client = await connectToCluster(location);
-    const previous = server?.currentSettings;
-    const credential = credentialNameOf(location);
-    server = new GatewayServer({
-      ...settings,
-      ...previous,
-      client,
-      credential,
-      cluster,
-      logger: log,
-    });
-    await serveDirectory({
-      cluster,
-      server,
-      logger: log,
-      isManaged: !isSupervised,
-      isSupervised,
-      signal,
-      onReady: previous === undefined ? onReady : () => undefined,
-    });
-  });
+  await withCredential(
+    { location: first, logger, signal: stopping.signal },
+    async (location, signal) => {
+      const cluster = { ...gatewayDirectoryOf(location)!, layout };
+      const client = await connectToCluster(location);
+      const previous = server?.currentSettings;
+      const credential = credentialNameOf(location);
+      server = new GatewayServer({
+        ...settings,
+        ...previous,
+        client,
+        credential,
+        cluster,
+        logger: log,
+      });
+      await serveDirectory({
+        cluster,
+        server,
+        logger: log,
+        isManaged: !isSupervised,
+        isSupervised,
+        signal,
+        onReady: previous === undefined ? onReady : () => undefined,
+      });
+    },
+  );
 }
 
 function report(message: GatewayReadyMessage): Promise<unknown> {

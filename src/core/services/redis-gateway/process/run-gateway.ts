@@ -13,7 +13,7 @@ import {
   type GatewayAddress,
 } from '../../../management/cluster/redis/gateway-record.js';
 import { gatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
-import { whileFollowing } from '../../../management/cluster/renewal/while-following.js';
+import { withCredential } from '../../../management/cluster/renewal/with-credential.js';
 import { REDIS_SOCKET_NAME } from '../../../io/config/cluster-layout.js';
 import type { RedisConfig } from '../../../io/config/redis-config.js';
 import { reasonOf } from '../../../base/errors.js';
@@ -54,7 +54,7 @@ export async function runGateway(
   let server: GatewayServer | undefined;
   if (settings.network?.tls !== undefined) options.onReloadable(() => server?.reloadSecrets());
   try {
-    await whileFollowing(location, { logger, signal: options.signal }, async (current, signal) => {
+    await withCredential({ location, logger, signal: options.signal }, async (current, signal) => {
       const own = gatewayDirectoryOf(current);
       const client = await connectToCluster(current);
       const previous = server?.currentSettings;

@@ -12,6 +12,11 @@ const UNAVAILABLE: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_UNREACHABLE',
   'OMNIKV_SHUTTING_DOWN',
   'OMNIKV_PENDING_RECONFIGURATION',
+  // A restored cluster rejects the gateway until it has followed, and a restore moves a node's
+  // certificate aside. Workers survive an outage, but an error of another kind ends some of them.
+  'OMNIKV_CERTIFICATE',
+  'OMNIKV_NO_CREDENTIALS',
+  'OMNIKV_WRONG_CLUSTER',
 ]);
 
 export function isUnavailable(error: OmnikvError): boolean {

@@ -1,4 +1,5 @@
 import type { ErrorId } from '../../../base/error-ids.js';
+import { errorIdOf } from '../../../base/errors.js';
 
 /** After these errors, another node may issue a certificate, or the same one a little later. */
 const TRANSIENT: ReadonlySet<ErrorId> = new Set([
@@ -13,4 +14,16 @@ const TRANSIENT: ReadonlySet<ErrorId> = new Set([
 
 export function isTransient(code: ErrorId): boolean {
   return TRANSIENT.has(code);
+}
+
+const LOCKOUTS: ReadonlySet<ErrorId | undefined> = new Set([
+  'OMNIKV_CERTIFICATE',
+  'OMNIKV_NOT_ALLOWED',
+  'OMNIKV_NO_CREDENTIALS',
+  'OMNIKV_WRONG_CLUSTER',
+] as const);
+
+/** Whether the nodes that answer do not accept the client's credential, or the client cannot read it. */
+export function isLockout(error: unknown): boolean {
+  return LOCKOUTS.has(errorIdOf(error));
 }
