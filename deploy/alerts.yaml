@@ -28,11 +28,11 @@ groups:
           summary: No node of {{ $labels.job }} answers.
 
       - alert: OmnikvTwoClusters
-        expr: max by (job, cluster, successor) (omnikv_successor_running) == 1
+        expr: max by (job, cluster, successor, rival) (omnikv_successor_running or omnikv_rival_running) == 1
         labels:
           severity: critical
         annotations:
-          summary: Cluster {{ $labels.cluster }} of {{ $labels.job }} and its restored successor {{ $labels.successor }} can both accept writes. Stop one of them.
+          summary: Cluster {{ $labels.cluster }} of {{ $labels.job }} and a second cluster, {{ $labels.successor }}{{ $labels.rival }}, can both accept writes. Stop one of them.
 
       - alert: OmnikvNodeDown
         expr: up{job=~".*omnikv.*"} == 0

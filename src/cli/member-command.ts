@@ -6,6 +6,7 @@ import {
   hostsOf,
   nodesWithHosts,
   readAuthorityOverview,
+  readRetiring,
 } from '../core/management/admin/index.js';
 import {
   isRemote,
@@ -18,6 +19,7 @@ import type { Placement } from '../core/io/config/placement.js';
 import { ClusterCommand } from './base/cluster-command.js';
 import { byDefault, durationFlag } from './base/flags.js';
 import { renderMembers } from './views/render-members.js';
+import { warnIfRetiringEnds } from './views/render-retiring.js';
 
 export function learnTimeoutFlag() {
   const description = 'how long a change of members may take, with any copying of data';
@@ -49,6 +51,14 @@ export abstract class MemberCommand extends ClusterCommand {
     if (what.removed.some((pid) => hosts.has(pid))) {
       const verb = what.addedCount === 0 ? 'removing' : 'replacing';
       this.output.note(`${verb} ${nodesWithHosts(what.removed, hosts)}`);
+    }
+    if (what.removed.length > 0) {
+      const client = await cluster.connect();
+      warnIfRetiringEnds(
+        this.output,
+        await readRetiring(client).finally(() => client.close()),
+        what.removed,
+      );
     }
     const { interruption } = this;
     interruption.begin();

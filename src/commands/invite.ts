@@ -8,7 +8,8 @@ import { StoreCommand } from '../cli/operations/store-command.js';
 import type { DirectoryFlags } from '../cli/base/cluster-command.js';
 import { addressBookOf, type ReachedCluster } from '../core/management/cluster/index.js';
 import { renderInvitation } from '../cli/views/render-access.js';
-import { createInvitation, hostsOf } from '../core/management/admin/index.js';
+import { warnIfRetiringEnds } from '../cli/views/render-retiring.js';
+import { readRetiring, createInvitation, hostsOf } from '../core/management/admin/index.js';
 import { CLIENT_ROLES } from '../core/base/identity.js';
 import type { Offer } from '../core/logic/kv/model/access.js';
 import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/base/limits.js';
@@ -51,8 +52,10 @@ export default class Invite extends StoreCommand {
     const { args, flags } = await this.parse(Invite);
     const { replace, hosts } = await this.#replaced(flags);
     const offer = offerOf(args, { ...flags, replace }, this.output);
-    const created = await this.withClient(flags, (client) => {
-      return createInvitation(client, { offer, validForMs: flags.for });
+    const created = await this.withClient(flags, async (client) => {
+      if (replace !== undefined)
+        warnIfRetiringEnds(this.output, await readRetiring(client), [replace]);
+      return await createInvitation(client, { offer, validForMs: flags.for });
     });
     renderInvitation(this.output, offer, created, hosts);
   }

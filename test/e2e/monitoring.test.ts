@@ -78,8 +78,9 @@ describe('the metrics', () => {
     wanted.delete('omnikv_redis_certificate_expiry_timestamp_seconds');
     // This one needs zones. test/e2e/zones.test.ts has them.
     wanted.delete('omnikv_zone_loss_cost');
-    // This one needs a restored cluster. test/long/alerts.test.ts has one.
+    // These need a restored cluster. retire-after-rotation.test.ts has one.
     wanted.delete('omnikv_successor_running');
+    wanted.delete('omnikv_rival_running');
     // These need an archiver. test/long/alerts.test.ts has one.
     wanted.delete('omnikv_archive_age_seconds');
     wanted.delete('omnikv_archive_gaps');

@@ -74,6 +74,7 @@ export const PORT_MESSAGES: {
   authorityKey: { request: fc.constant('f'.repeat(64)), response: maybe(text) },
   renewal: { request: fc.constant({}), response: renewalAnswer },
   successorRenewal: { request: fc.record({ clusterId }), response: renewalAnswer },
+  abandonment: { request: fc.record({ address }), response: fc.record({ isMutual: fc.boolean() }) },
   succession: {
     request: maybe(fc.record({ clusterId, address, ageMs: number })),
     response: maybe(fc.record({ address, ageMs: maybe(number) })),

@@ -6,12 +6,28 @@ import type { Output } from '../terminal/output.js';
 
 export function notePredecessors(
   output: Output,
-  { predecessors: [replaced], isOutOfReach, sourceLevel }: RestoreReport,
+  {
+    predecessors: [replaced],
+    isOutOfReach,
+    sourceLevel,
+    distrusting,
+    mayHaveRotated,
+    authorityMatch,
+  }: RestoreReport,
 ): void {
   if (replaced === undefined) return;
+  const doubt = mayHaveRotated
+    ? ', unless they have finished the rotation that was open'
+    : authorityMatch === 'other'
+      ? ', but only if they trust the kept authority'
+      : '';
   output.note(
-    `it replaces cluster ${replaced.clusterId}, whose nodes will stop when they reach it at a member's address; keep the old hosts off all the same`,
+    `it replaces cluster ${replaced.clusterId}, whose nodes will stop when they reach it at a member's address${doubt}; keep the old hosts off all the same`,
   );
+  for (const clusterId of distrusting)
+    output.warn(
+      `the nodes of the earlier cluster ${clusterId} will not stop by themselves, because a rotation has retired their authority; keep its hosts off`,
+    );
   if (isOutOfReach) {
     output.warn(
       "the old cluster cannot find the new one, which advertises none of its members' addresses; let a new node join at one of them",

@@ -5,9 +5,11 @@ import type { StoreFlags } from '../../cli/operations/store-command.js';
 import { ask, canAsk } from '../../cli/terminal/ask.js';
 import { counted } from '../../cli/terminal/counted.js';
 import { authorityToJson, nextRotationStep } from '../../cli/views/render-authority.js';
+import { noteRetiringAfterSwitch } from '../../cli/views/render-retiring.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import {
   awaitSwitchable,
+  readRetiring,
   switchAuthority,
   switchBack,
   type StepReport,
@@ -42,6 +44,9 @@ export default class AuthoritySwitch extends AuthorityCommand {
       this.output.note(`withdrawn: ${counted(withdrawnCount, 'unused invitation')}`);
     if (!flags.back && after.clientsBehind.length > 0)
       this.output.warn(`locked out, and revoked by finish: ${after.clientsBehind.join(', ')}`);
+    // The first rotation after a restore ends the authority that the old hosts trust.
+    if (!flags.back && after.isInherited)
+      noteRetiringAfterSwitch(this.output, await this.take(flags, readRetiring));
     const next = nextRotationStep(after);
     if (next !== undefined) this.output.note(next);
     const changed = flags.back ? 'switchedBack' : 'switched';

@@ -39,15 +39,19 @@ async function expectArchiveToWin(load: Load, checksums: readonly number[]): Pro
   strictEqual(kind, 'archive');
 }
 
+async function newWorld(load: Load): Promise<Worlds.SuccessionWorld> {
+  const { Succession } = await load<typeof Successions>(SUCCESSION);
+  const { SuccessionWorld } = await load<typeof Worlds>('test/runtime/server/succession-world.ts');
+  return new SuccessionWorld(Succession);
+}
+
 /** Starts an old node beside a successor, and returns whether it may serve. */
 async function servesBeside(
   load: Load,
   successor: Partial<Successions.SuccessionOptions>,
   old: Partial<Successions.SuccessionOptions>,
 ): Promise<boolean> {
-  const { Succession } = await load<typeof Successions>(SUCCESSION);
-  const { SuccessionWorld } = await load<typeof Worlds>('test/runtime/server/succession-world.ts');
-  const world = new SuccessionWorld(Succession);
+  const world = await newWorld(load);
   world.successor(successor);
   return await world.oldNode(1, old).start();
 }
@@ -185,5 +189,46 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     edits: [{ file: RETIREMENT, find: 'throw this.errorFor(retiredFor);', replace: 'return;' }],
     unseenBySimulator,
     kill: staysRetired,
+  },
+  {
+    id: 390,
+    title:
+      'a node that has slept through the replacement of the restored host stops a healthy cluster',
+    takenFrom: 'rule N34',
+    edits: [{ file: SUCCESSION, find: 'isAtMember && ', replace: '' }],
+    unseenBySimulator,
+    async kill(load) {
+      const world = await newWorld(load);
+      world.successor();
+      world.oldNode(2, { members: () => [{ pid: 1, address: 'db1:1' }] });
+      await world.oldNode(1).start();
+      deepStrictEqual(world.retiring, [1]);
+    },
+  },
+  {
+    id: 391,
+    title: 'the key of a retired authority can stop a node of the new cluster',
+    takenFrom: 'rule N63',
+    edits: [{ file: SUCCESSION, find: '!isTrusted && replaced === undefined', replace: 'false' }],
+    unseenBySimulator,
+    async kill(load) {
+      const node = (await newWorld(load)).oldNode(2);
+      const identity = { clusterId: 'a'.repeat(32), role: 'node', pid: 1, serial: 0 } as const;
+      const report = { clusterId: 'b'.repeat(32), address: 'db3:1', ageMs: 0 };
+      throws(() => node.handle(report, { identity, isTrusted: false }), /no longer uses/);
+    },
+  },
+  {
+    id: 392,
+    title: 'a node retires for a claim that it cannot verify',
+    takenFrom: 'rule N64',
+    edits: [{ file: SUCCESSION, find: 'if (answer!.isTrusted)', replace: 'if (true)' }],
+    unseenBySimulator,
+    async kill(load) {
+      const world = await newWorld(load);
+      world.isEstranged = true;
+      world.successor();
+      strictEqual(await world.oldNode(1).start(), true);
+    },
   },
 ];

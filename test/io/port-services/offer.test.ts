@@ -47,7 +47,7 @@ function offered(name: Name) {
       );
     const service = offerByCertificate({ ...row, caller }, { handle }, audit);
     return service.handle(
-      { identity: IDENTITIES[role ?? caller], publicKey: '', address },
+      { identity: IDENTITIES[role ?? caller], publicKey: '', isTrusted: true, address },
       request,
     );
   };

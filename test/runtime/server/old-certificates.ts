@@ -60,7 +60,7 @@ export async function checkOldCertificate([, identity, expected, name]: Row): Pr
   });
   const result = await offerByCertificate(PORT_SERVICES.successorRenewal, service, undefined)
     .handle(
-      { identity, publicKey: createKey().publicKey, address: '127.0.0.1' },
+      { identity, publicKey: createKey().publicKey, address: '127.0.0.1', isTrusted: true },
       successorRequestCodec.encode({ clusterId: OLD_ID }),
     )
     .then(

@@ -21,6 +21,8 @@ export class SuccessionWorld {
   readonly retired: number[] = [];
   /** Links such as `2>db3`, on which no call arrives. */
   readonly cuts = new Set<string>();
+  /** Whether a rotation has left the two clusters without a common authority. */
+  isEstranged = false;
   readonly #hosts = new Map<
     string,
     { readonly node: NodeIdentity; readonly service: Succession }
@@ -60,17 +62,27 @@ export class SuccessionWorld {
       address,
       members: () => [],
       isRemote: () => true,
+      isCut: () => false,
       isTaken: () => true,
       predecessors: () => [],
       ignored: [],
       steadyForMs: () => 0,
       call: (to, requestFor) => {
         const host = this.cuts.has(`${pid}>${to.split(':')[0]}`) ? undefined : this.#hosts.get(to);
-        const request = host && requestFor(host.node);
+        const isTrusted = !this.isEstranged || host?.node.clusterId === clusterId;
+        host?.service.onCaller({ identity: node, address });
+        const request = host && requestFor(host.node, isTrusted);
         if (host === undefined || request === undefined) return Promise.resolve(undefined);
         const codecs = PORT_SERVICES.succession;
-        const claim = host.service.handle(codecs.request.decode(request), { identity: node });
-        return Promise.resolve({ node: host.node, response: codecs.response.encode(claim) });
+        const claim = host.service.handle(codecs.request.decode(request), {
+          identity: node,
+          isTrusted,
+        });
+        return Promise.resolve({
+          node: host.node,
+          response: codecs.response.encode(claim),
+          isTrusted,
+        });
       },
       onRetiring: () => void this.retiring.push(pid),
       onRetired: () => void this.retired.push(pid),

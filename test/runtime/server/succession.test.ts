@@ -84,6 +84,61 @@ it('accepts no report from a node that is not a member', async () => {
   expect(world.retiring).toEqual([1]);
 });
 
+it('N34: stays if a peer that has slept reports a successor at the address of a former member', async () => {
+  world.successor();
+  const members = () => [1, 4].map((pid) => ({ pid, address: `db${pid}:1` }));
+  const awake = world.oldNode(2, { members });
+  await world.oldNode(1).start();
+  await world.advance(0);
+  expect([world.retiring, awake.rivals]).toEqual([[1], []]);
+});
+
+it('believes the report of a peer although a fault has cut its own link to that address', async () => {
+  world.successor();
+  world.oldNode(2, { isCut: (pid) => pid === 3 });
+  await world.oldNode(1).start();
+  expect(world.retiring).toEqual([1, 2]);
+});
+
+it('N63: accepts no report under a retired authority', () => {
+  const report = { clusterId: NEW, address: 'db3:1', ageMs: 0 };
+  const identity = { clusterId: OLD, role: 'node', pid: 1, serial: 0 } as const;
+  expect(() => world.oldNode(2).handle(report, { identity, isTrusted: false })).toThrow(
+    /no longer uses/,
+  );
+  expect(world.retiring).toEqual([]);
+});
+
+describe('N64: both clusters name each other', () => {
+  it.each([
+    ['has outlived the restore', { steadyForMs: () => 2 * RESTORE_AGE_MS }, false],
+    ['ignores its successor', { ignored: [NEW] }, false],
+    ['cannot verify its successor', {}, true],
+  ])('while the old one runs, if it %s', async (_, changes, isEstranged) => {
+    world.isEstranged = isEstranged;
+    const [successor, old] = [world.successor(), world.oldNode(1, changes)];
+    await old.start();
+    await world.advance(5);
+    expect([world.retiring, old.rivals, successor.rivals]).toEqual([
+      [],
+      [{ relation: 'successor', clusterId: NEW, address: 'db3:1' }],
+      [{ relation: 'predecessor', clusterId: OLD, address: 'db1:1' }],
+    ]);
+    old.stop();
+    await world.advance(15);
+    expect(successor.rivals).toEqual([]);
+  });
+
+  it('but not if the old nodes retire, one after the other', async () => {
+    const successor = world.successor();
+    for (const pid of [1, 2]) {
+      await world.oldNode(pid).start();
+      await world.advance(6);
+    }
+    expect([world.retired, successor.rivals]).toEqual([[1, 2], []]);
+  });
+});
+
 describe('a retired node', () => {
   function setUp() {
     const directory = mkdtempSync(join(tmpdir(), 'omnikv-retired-'));

@@ -61,7 +61,8 @@ async function restore(changes: Partial<RestoreOptions>, from?: { readonly direc
 
 it('records the cluster of the source if it is told to, at the level that this needs', async () => {
   const { predecessors, level, store } = await restore({ replacesSource: true });
-  expect(predecessors).toEqual([{ clusterId: CLUSTER_ID, replacedAtMs: NOW_MS }]);
+  const contact = { authorities: [authority.certificate], addresses: [] };
+  expect(predecessors).toEqual([{ clusterId: CLUSTER_ID, replacedAtMs: NOW_MS, contact }]);
   expect([level, store.keyCount, store.redis.keyCount]).toEqual([OPERATOR_LEVEL, 5, 0]);
 });
 
@@ -89,7 +90,10 @@ it('records nothing with a new authority, or with that of another cluster', asyn
 it('keeps the predecessors of a replaced cluster, with the times of their own restores', async () => {
   const first = await restore({ replacesSource: true });
   const nowMs = NOW_MS + 1_000;
-  const expected = [{ clusterId: first.clusterId, replacedAtMs: nowMs }, ...first.predecessors];
+  const expected = [
+    { ...first.predecessors[0], clusterId: first.clusterId, replacedAtMs: nowMs },
+    ...first.predecessors,
+  ];
   expect((await restore({ replacesSource: true, nowMs }, first)).predecessors).toEqual(expected);
   // The backup does not know the cluster of this directory, as when a restore is done again.
   const again = await restore({ directory: first.directory, mode: 'replace', nowMs });

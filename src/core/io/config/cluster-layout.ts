@@ -146,6 +146,10 @@ export class ClusterLayout {
     return join(this.nodeDataDirectory(pid), 'successors.json');
   }
 
+  formerCertificatesFile(pid: number): string {
+    return join(this.nodeDataDirectory(pid), 'former.pem');
+  }
+
   /** Exists if the node has agreed to a rescue on another host. See `rescuer-file.ts`. */
   rescuerFile(pid: number): string {
     return join(this.nodeDataDirectory(pid), 'rescuer');

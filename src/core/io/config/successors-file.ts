@@ -1,4 +1,7 @@
-/** `data/nodeN/successors.json` says whether a node has retired, and which successors it ignores (D48). */
+/**
+ * `data/nodeN/successors.json` says whether a node has retired, which successors it ignores (D48), and
+ * which members it has abandoned (N65).
+ */
 
 import * as z from 'zod/mini';
 
@@ -11,6 +14,12 @@ const FILE = z.object({
   retiredFor: z.optional(z.object({ clusterId: z.string(), address: z.string() })),
   /** The ids that an operator has given to `--ignore-successor`. */
   ignored: z.array(z.string()),
+  /** `issuer` names the authority of this node's certificate at the Unix time `atMs`. */
+  abandoned: z.optional(
+    z.array(
+      z.object({ pid: z.number(), address: z.string(), issuer: z.string(), atMs: z.number() }),
+    ),
+  ),
 });
 
 export type StoredSuccessors = z.infer<typeof FILE>;

@@ -77,6 +77,8 @@ export function offerByCertificate<Request, Response, Role extends 'node' | 'cli
   return {
     protocol: row.name,
     extraAuthorities: () => handler.extraAuthorities?.() ?? [],
+    certificateFor: (hints) => handler.certificateFor?.(hints),
+    onCaller: (caller) => handler.onCaller?.(caller),
     handle(caller, bytes) {
       const credential = describeIdentity(caller.identity);
       return serve(row, bytes, {

@@ -7,8 +7,9 @@
  */
 
 import type { AuditDetails } from '../../base/audit.js';
-import { optional, text } from '../../base/codec/fields.js';
+import { bool, optional, record, text } from '../../base/codec/fields.js';
 import type { CertifiedIdentity } from '../../base/identity.js';
+import { addressField } from '../../logic/kv/model/access.js';
 import { hashField } from '../../logic/kv/model/authority.js';
 import { detailsOfOffer } from '../../logic/wire/audit-details.js';
 import {
@@ -67,6 +68,7 @@ function row<Request, Response, Caller extends keyof Proofs>(
 }
 
 const KEY_FAILURE = 'the key of the authority cannot be fetched';
+const HALF_FAILURE = 'cannot exchange messages about abandoned members';
 
 export const PORT_SERVICES = {
   /** Redeems an invitation. The name of its key continues with the invitation's id. */
@@ -157,6 +159,27 @@ export const PORT_SERVICES = {
       action: 'succession',
       isHourly: true,
       ofRequest: (report, { clusterId }) => ({ from: clusterId, successor: report?.clusterId }),
+    },
+  }),
+  /**
+   * Finds two halves that have abandoned each other (N65). The caller has removed the called node,
+   * and gives its own address. The response says whether the called node has removed the caller.
+   */
+  abandonment: row({
+    name: 'omnikv-abandonment',
+    caller: 'node',
+    request: messageCodec(
+      record<{ readonly address: string }>({ address: addressField }),
+      HALF_FAILURE,
+    ),
+    response: messageCodec(
+      record<{ readonly isMutual: boolean }>({ isMutual: bool }),
+      HALF_FAILURE,
+    ),
+    audit: {
+      action: 'abandon.check',
+      isHourly: true,
+      ofResponse: ({ isMutual }) => ({ isMutual }),
     },
   }),
 };

@@ -2,30 +2,71 @@
  * The clusters that a restored cluster has replaced. Their nodes retire when they meet it (N34).
  *
  * Only a restore writes the list. It is a stored setting, so nodes that join later know it too. Its
- * value has one `CLUSTER_ID:UNIX_MS` for each cluster, separated by commas, the latest first.
+ * value has one `CLUSTER_ID:UNIX_MS` for each cluster, separated by commas, the latest first. A
+ * second setting has their contacts, as a JSON object by cluster id. Release 0.6.0 wrote none.
  */
 
 import type { RedisData } from './redis/redis-data.js';
 import { storedSetting } from './redis/settings.js';
 
 export const PREDECESSORS_SETTING = 'predecessors';
+export const CONTACTS_SETTING = 'predecessor-contacts';
+
+/** How the nodes of a replaced cluster can be recognised, and where they look for a successor. */
+export interface Contact {
+  /** The certificates of the authorities that they trust, in PEM. During a rotation there are two. */
+  readonly authorities: readonly string[];
+  /** The addresses of the members. Empty if they are not known. */
+  readonly addresses: readonly string[];
+}
 
 export interface Predecessor {
   readonly clusterId: string;
   /** The Unix time of the restore that replaced the cluster. */
   readonly replacedAtMs: number;
+  readonly contact?: Contact | undefined;
 }
 
 export function formatPredecessors(predecessors: readonly Predecessor[]): string {
   return predecessors.map(({ clusterId, replacedAtMs }) => `${clusterId}:${replacedAtMs}`).join();
 }
 
-export function parsePredecessors(text: string): readonly Predecessor[] {
+export function formatContacts(predecessors: readonly Predecessor[]): string {
+  return JSON.stringify(
+    Object.fromEntries(predecessors.map((each) => [each.clusterId, each.contact])),
+  );
+}
+
+export function parsePredecessors(text: string, contactsText = ''): readonly Predecessor[] {
+  const contacts = text === '' ? {} : parseContacts(contactsText);
   return Array.from(text.matchAll(/([0-9a-f]{32}):(\d+)/g), ([, clusterId, timeMs]) => {
-    return { clusterId: clusterId!, replacedAtMs: Number(timeMs) };
+    const contact = contacts[clusterId!];
+    return {
+      clusterId: clusterId!,
+      replacedAtMs: Number(timeMs),
+      ...(isContact(contact) && { contact }),
+    };
   });
 }
 
 export function predecessorsOf(redis: RedisData): readonly Predecessor[] {
-  return parsePredecessors(storedSetting(redis, PREDECESSORS_SETTING) ?? '');
+  return parsePredecessors(
+    storedSetting(redis, PREDECESSORS_SETTING) ?? '',
+    storedSetting(redis, CONTACTS_SETTING),
+  );
+}
+
+function parseContacts(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return { ...(JSON.parse(text) as object) };
+  } catch {
+    return {};
+  }
+}
+
+function isContact(value: unknown): value is Contact {
+  const { authorities, addresses } = { ...(value as Partial<Record<keyof Contact, unknown>>) };
+  return [authorities, addresses].every(
+    (list) => Array.isArray(list) && list.every((each) => typeof each === 'string'),
+  );
 }

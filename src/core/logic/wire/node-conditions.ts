@@ -21,15 +21,17 @@ export interface Lockout {
   readonly cause: 'restored' | 'notRenewed' | 'invalid';
 }
 
+/** A cluster that can accept writes beside the reporting node's. */
+export interface Rival {
+  /** `half` is the other half of this cluster, if the two have abandoned each other. */
+  readonly relation: 'successor' | 'predecessor' | 'half';
+  readonly clusterId: string;
+  readonly address: string;
+}
+
 export type NodeCondition =
   | { readonly kind: 'notListening'; readonly reason: string }
-  /** A cluster that was restored to replace this one runs, and this one keeps serving. */
-  | {
-      readonly kind: 'rival';
-      readonly ownId: string;
-      readonly clusterId: string;
-      readonly address: string;
-    }
+  | ({ readonly kind: 'rival'; readonly ownId: string } & Rival)
   | { readonly kind: 'replacedItself'; readonly ageMs: number }
   | { readonly kind: 'damagedPeer'; readonly pid: number }
   | ({ readonly kind: 'lockedOut' } & Lockout)
@@ -53,10 +55,16 @@ const LOCKOUT_REMEDIES: Readonly<Record<Lockout['cause'], Advice>> = {
   invalid: advice`Stop it, or let it join again with ${INVITE}`,
 };
 
+const RELATIONS: Readonly<Record<Rival['relation'], string>> = {
+  successor: 'which was restored to replace it',
+  predecessor: 'which it has replaced, but whose nodes have not retired',
+  half: 'its other half; the two have abandoned each other',
+};
+
 const WORDINGS: { readonly [Kind in NodeCondition['kind']]: (it: ConditionOf<Kind>) => Wording } = {
   notListening: ({ reason }) => ({ text: reason }),
-  rival: ({ ownId, clusterId, address }) => ({
-    text: `two clusters can accept writes: this one, ${ownId}, and ${clusterId} at ${address}, which was restored to replace it`,
+  rival: ({ ownId, clusterId, address, relation }) => ({
+    text: `two clusters can accept writes: this one, ${ownId}, and ${clusterId === ownId ? 'the one' : clusterId} at ${address}, ${RELATIONS[relation]}`,
     remedy: 'Stop one of them',
   }),
   replacedItself: ({ ageMs }) => ({

@@ -65,6 +65,12 @@ export {
   type StepOptions,
   type StepReport,
 } from './members/rotate-authority.js';
+export {
+  readRetiring,
+  retiringEndsFor,
+  retiringNodes,
+  type RetiringReports,
+} from './members/retiring.js';
 export { moveLeader } from './members/move-leader.js';
 export { whoRuns } from './nodes/current-members.js';
 export { allPids, type ManagedCluster, type NodeState } from './nodes/managed-cluster.js';

@@ -60,6 +60,8 @@ export interface NodeHostHandlers extends Pick<
   /** Called after the last response of each turn, in which the replica handles a batch of input. */
   readonly onTurnEnd: () => void;
   readonly onPeerUp?: (peer: number) => void;
+  /** Called when the node has begun to abandon all members but these. */
+  readonly onNarrowed?: (survivors: readonly number[]) => void;
   /** Called with the delay of each tick that a timer delivered. */
   readonly onTickDelay?: (lateMs: number) => void;
   /** Called once, when the replica has stopped because of an error (D17). */
@@ -141,9 +143,10 @@ export class NodeHost {
         const { replica, links } = this;
         const { protocol, tickMs } = options;
         const refusal = abandon({ pid: protocol.pid, tickMs, replica, links }, request);
-        if (refusal === undefined && !request.isCheck)
-          options.logger.warn('configuration-narrowed', { survivors: request.survivors.join() });
-        return refusal;
+        if (refusal !== undefined || request.isCheck) return refusal;
+        options.logger.warn('configuration-narrowed', { survivors: request.survivors.join() });
+        options.handlers.onNarrowed?.(request.survivors);
+        return undefined;
       },
     });
     this.socketServer = this.#buildSocketServer();

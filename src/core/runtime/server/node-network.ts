@@ -131,17 +131,16 @@ export class NodeNetwork {
     }
   }
 
-  /** Calls a service of the node at this address. The credentials must be loaded. */
+  /** Calls a service of the node at this address, by default with the node's loaded credentials. */
   async call(
     address: string,
-    requestFor: NodeCall['requestFor'],
-    protocol: string,
+    call: Pick<NodeCall, 'protocol' | 'requestFor' | 'hints' | 'asksUntrusted'>,
+    credentials = this.#credentials!,
   ): Promise<NodeAnswer | undefined> {
     return await callNode({
+      ...call,
       endpoint: parseTcpEndpoint(address),
-      credentials: this.#credentials!,
-      requestFor,
-      protocol,
+      credentials,
       scheduler: nodeScheduler,
       timeoutMs: SUCCESSOR_CALL_TIMEOUT_MS,
     });

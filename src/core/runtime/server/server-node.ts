@@ -31,12 +31,7 @@ import { LoopDelay } from '../replica/loop-delay.js';
 import type { Replica } from '../replica/replica.js';
 import { readMembershipFile, type PersistentStorage } from '../../io/storage/index.js';
 import { tlsHandshakeLimit } from '../../io/transport/connection-limits.js';
-import {
-  offerByCertificate,
-  offerByKey,
-  PORT_SERVICES,
-  withToken,
-} from '../../io/port-services/index.js';
+import { offerByKey, PORT_SERVICES, withToken } from '../../io/port-services/index.js';
 import type { PskService } from '../../io/transport/port/psk-service.js';
 import type { NodeStatus, RecoveredStatus, StoreStatus } from '../../logic/wire/node-status.js';
 import { NodeAccess } from './access/node-access.js';
@@ -73,8 +68,8 @@ import { RunFileWatchdog } from './run-file-watchdog.js';
 import type { RunDirectory } from './run-directory.js';
 import { SnapshotDownload } from './snapshot-download.js';
 import { describeProtocol } from './status.js';
+import { OtherClusters } from './succession/other-clusters.js';
 import { Retirement } from './succession/retirement.js';
-import { Succession } from './succession/succession.js';
 
 export interface ServerNodeOptions {
   readonly layout: ClusterLayout;
@@ -122,7 +117,7 @@ export class ServerNode {
   /** Undefined if the node opens no port. */
   readonly #network: NodeNetwork | undefined;
   readonly #search: PeerSearch | undefined;
-  readonly #succession: Succession | undefined;
+  readonly #succession: OtherClusters | undefined;
   readonly #quorum: QuorumWatch;
   readonly #agreement: RescueAgreement;
   readonly #founding: FoundingService | undefined;
@@ -395,6 +390,7 @@ export class ServerNode {
         this.#zones.linkUp(peer);
         this.#agreement.onPeerUp(peer);
       },
+      onNarrowed: (survivors) => this.#succession?.onNarrowed(survivors),
       onZoneNotice: (from, body) => this.#zones.receive(from, body),
       onAnnouncement: (from, body) => this.access.receiveAnnouncement(from, body),
       onRejected: (_peer, reason, message) => {
@@ -440,6 +436,7 @@ export class ServerNode {
         return endpoint && formatEndpoint(endpoint);
       },
       gatewayReport: () => this.gateway.status()?.report,
+      beforeReissue: () => this.#succession?.keepCertificate(),
       onFilesChanged: (hasLostTrust) => {
         this.access.invitations.forgetAuthority();
         if (!hasLostTrust) return;
@@ -553,10 +550,7 @@ export class ServerNode {
       handshakeLimit: tlsHandshakeLimit(machine.openFileLimit()),
       socketServer: this.#host.socketServer,
       routeTo: (pid, caller) => this.access.routeTo(pid, caller),
-      callServices: [
-        ...this.#authority.services,
-        offerByCertificate(PORT_SERVICES.succession, this.#succession!, this.#host.audit),
-      ],
+      callServices: [...this.#authority.services, ...this.#succession!.services],
       onLockedOut: (caller, { detail, claimed }) =>
         this.#lockouts.record(caller, detail, causeOfLockout(claimed, this.#stateMachine)),
       logger,
@@ -588,22 +582,24 @@ export class ServerNode {
     });
   }
 
-  #buildSuccession(retirement: Retirement): Succession | undefined {
-    const { config, clusterId, onFatal, logger } = this.#options;
+  #buildSuccession(retirement: Retirement): OtherClusters | undefined {
+    const { config, layout, clusterId, onFatal, logger } = this.#options;
     if (config.network === undefined) return undefined;
     const { links, socketServer } = this.#host;
-    return new Succession({
+    return new OtherClusters({
+      layout,
       clusterId,
+      pid: config.omniPaxos.pid,
       address: formatEndpoint(config.network.advertise),
-      members: () =>
-        this.access.loggedMembers().filter(({ pid }) => links.faultTo(pid)?.isCut !== true),
+      configuration: () => this.#replica.configuration,
+      members: () => this.access.loggedMembers(),
+      isCut: (peer) => links.faultTo(peer)?.isCut === true,
       isRemote: (peer) => this.access.endpointOf(peer) !== undefined,
       isTaken: (peer) => links.failedDial(peer)?.isUntrusted === true,
-      predecessors: () => predecessorsOf(this.#stateMachine.store.redis),
-      ignored: retirement.ignored,
+      stateMachine: this.#stateMachine,
+      retirement,
       steadyForMs: () => this.#quorum.steadyForMs,
-      call: (address, requestFor) =>
-        this.#network!.call(address, requestFor, PORT_SERVICES.succession.name),
+      network: () => this.#network!,
       onRetiring: (successor) => {
         retirement.store(successor);
         links.close();
@@ -611,9 +607,7 @@ export class ServerNode {
         this.#replica.refuseNew();
       },
       onRetired: (successor) => onFatal(retirement.errorFor(successor)),
-      clock: nodeClock,
-      wallMs: () => Date.now(),
-      scheduler: nodeScheduler,
+      audit: this.#host.audit,
       logger,
     });
   }
@@ -746,6 +740,7 @@ export class ServerNode {
       assertionFailureCount: this.#replica.assertions.count,
       authority: this.#authority.status(),
       predecessors: replaced.length === 0 ? undefined : replaced.map(({ clusterId }) => clusterId),
+      retires: replaced.length === 0 ? undefined : (this.#succession?.retires ?? []),
       conditions,
       warnings: conditions.map(warningOf),
       loopDelay: this.#loopDelay.summary(),

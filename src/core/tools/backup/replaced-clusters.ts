@@ -8,14 +8,18 @@
 
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { MAX_PREDECESSORS } from '../../base/limits.js';
-import { readAuthority, type Authority } from '../../io/certificates/index.js';
+import { keyIdOf, readAuthority, type Authority } from '../../io/certificates/index.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
 import { listDataDirectory, readIdentity } from '../../io/storage/index.js';
+import type { AccessState } from '../../logic/kv/model/access.js';
+import { trustedIn, type AuthorityState } from '../../logic/kv/model/authority.js';
 import { SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.js';
 import {
+  CONTACTS_SETTING,
   parsePredecessors,
   PREDECESSORS_SETTING,
+  type Contact,
   type Predecessor,
 } from '../../logic/kv/predecessors.js';
 import { piecesOf } from '../../logic/kv/redis/snapshot-parts.js';
@@ -32,6 +36,8 @@ export interface ReplacementOptions {
   readonly authority?: Authority | undefined;
   /** Whether the new cluster takes the place of the source's cluster, wherever it is created. */
   readonly replacesSource?: boolean | undefined;
+  /** From the latest state of the source's cluster, if that is later than the source. */
+  readonly latestAuthority?: AuthorityState | undefined;
 }
 
 interface Lineage {
@@ -51,7 +57,11 @@ export function findPredecessors(
     mode === 'replace' ? lineageOfMember(directory, authority) : undefined,
   ].filter((lineage) => lineage !== undefined);
   const all = [
-    ...replaced.map(({ clusterId }) => ({ clusterId, replacedAtMs: Math.floor(nowMs) })),
+    ...replaced.map(({ clusterId }) => ({
+      clusterId,
+      replacedAtMs: Math.floor(nowMs),
+      contact: contactOf(clusterId, authority, options),
+    })),
     ...replaced.flatMap(({ predecessors }) => predecessors),
   ];
   return all
@@ -59,14 +69,59 @@ export function findPredecessors(
     .slice(0, MAX_PREDECESSORS);
 }
 
+/** What the source knows of the cluster. A member's directory may belong to another than the source's. */
+function contactOf(clusterId: string, kept: Authority, options: ReplacementOptions): Contact {
+  const head = headOf(options.source);
+  const isSource = head.clusterId === clusterId;
+  const phase = isSource ? (options.latestAuthority ?? head.access?.authority)?.phase : undefined;
+  const others = (phase ? trustedIn(phase) : []).filter(
+    ({ id }) => id !== keyIdOf(kept.certificate),
+  );
+  return {
+    authorities: [kept, ...others].map(({ certificate }) => certificate),
+    addresses: isSource ? (head.access?.nodes ?? []).flatMap(({ address }) => address ?? []) : [],
+  };
+}
+
+/** Why some nodes of the replaced clusters may not believe the new one. */
+export interface RetiringDoubts {
+  /** The earlier clusters whose authority a rotation has retired since. */
+  readonly distrusting: readonly string[];
+  /** The restore keeps the old authority of an open rotation, which may have finished after the source. */
+  readonly mayHaveRotated: boolean;
+}
+
+export function findRetiringDoubts(
+  options: ReplacementOptions,
+  predecessors: readonly Predecessor[],
+): RetiringDoubts {
+  const keptId = options.authority && keyIdOf(options.authority.certificate);
+  const { phase, inheritedId } =
+    options.latestAuthority ?? headOf(options.source).access?.authority ?? {};
+  // Release 0.6.0 recorded no contact, and its predecessors had the authority that its restore kept.
+  const trustsKept = ({ contact }: Predecessor): boolean =>
+    contact?.authorities.some((each) => keyIdOf(each) === keptId) ?? inheritedId === keptId;
+  return {
+    distrusting: predecessors.filter((each) => !trustsKept(each)).map(({ clusterId }) => clusterId),
+    mayHaveRotated: phase?.next !== undefined && phase.current.id === keptId,
+  };
+}
+
+function headOf(source: ReplacementOptions['source']): {
+  readonly clusterId?: string;
+  readonly access?: AccessState | undefined;
+} {
+  const [head] = source.parts();
+  return head?.kind === 'head' ? head : {};
+}
+
 /** Throws `OMNIKV_USAGE` unless the source's cluster is replaced. A trial must attract no client (D49). */
 export function requireReplacement(
   source: ReplacementOptions['source'],
   predecessors: readonly Predecessor[],
 ): void {
-  const [head] = source.parts();
-  if (predecessors.some(({ clusterId }) => head?.kind === 'head' && clusterId === head.clusterId))
-    return;
+  const sourceId = headOf(source).clusterId;
+  if (predecessors.some(({ clusterId }) => clusterId === sourceId)) return;
   const message =
     '--keep-clients needs a restore that replaces the old cluster; nothing was restored';
   throw new OmnikvError('OMNIKV_USAGE', message, {
@@ -79,15 +134,16 @@ export function requireReplacement(
 
 function lineageIn(parts: Iterable<SnapshotPart>): Lineage {
   let clusterId = '';
+  const settings = new Map<string, string>();
   for (const part of parts) {
     if (part.kind === 'head') ({ clusterId } = part);
     if (part.kind !== 'redisKeys' || part.db !== SETTINGS_DATABASE) continue;
     for (const { key, content } of piecesOf(part)) {
-      if (key === PREDECESSORS_SETTING && typeof content === 'string')
-        return { clusterId, predecessors: parsePredecessors(content) };
+      if (typeof content === 'string') settings.set(key, content);
     }
   }
-  return { clusterId, predecessors: [] };
+  const list = settings.get(PREDECESSORS_SETTING) ?? '';
+  return { clusterId, predecessors: parsePredecessors(list, settings.get(CONTACTS_SETTING)) };
 }
 
 /** Undefined unless the directory holds a node of a cluster that has this authority. */

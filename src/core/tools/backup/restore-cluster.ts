@@ -36,8 +36,10 @@ import {
 } from './kept-authority.js';
 import {
   findPredecessors,
+  findRetiringDoubts,
   requireReplacement,
   type ReplacementOptions,
+  type RetiringDoubts,
 } from './replaced-clusters.js';
 import { RestoredState } from './restored-state.js';
 import type { StateSource } from './state-source.js';
@@ -73,7 +75,7 @@ export interface RestoreOptions extends ReplacementOptions, KeptAuthorityOptions
   readonly users?: readonly StoredUser[] | undefined;
 }
 
-export interface RestoreReport extends InitReport {
+export interface RestoreReport extends InitReport, RetiringDoubts {
   /** False if the clock is implausible: another restore of this source may reuse versions. */
   readonly hasUniqueVersions: boolean;
   /** The old cluster may have had Redis clients, and the new one has no gateway. */
@@ -135,6 +137,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   });
   const succession = {
     predecessors,
+    ...findRetiringDoubts(options, predecessors),
     isOutOfReach: isOutOfReach(state, options),
     sourceLevel: level,
     authorityMatch: kept.match,

@@ -26,6 +26,8 @@ import {
 } from '../../logic/kv/model/format-constants.js';
 import type { CommandReply } from '../../logic/kv/operations/replies.js';
 import {
+  CONTACTS_SETTING,
+  formatContacts,
   formatPredecessors,
   PREDECESSORS_SETTING,
   type Predecessor,
@@ -102,9 +104,11 @@ export class RestoredState {
   addedParts(): readonly RedisKeysPart[] {
     const { predecessors = [] } = this.#options;
     if (predecessors.length === 0) return [];
-    const content = formatPredecessors(predecessors);
-    const piece = { key: PREDECESSORS_SETTING, isContinued: false, content, ...ENDLESS };
-    return [{ kind: 'redisKeys', db: SETTINGS_DATABASE, pieces: [piece] }];
+    const pieces = [
+      { key: PREDECESSORS_SETTING, content: formatPredecessors(predecessors) },
+      { key: CONTACTS_SETTING, content: formatContacts(predecessors) },
+    ].map((piece) => ({ ...piece, isContinued: false, ...ENDLESS }));
+    return [{ kind: 'redisKeys', db: SETTINGS_DATABASE, pieces }];
   }
 
   #countExpiry(expiry: Expiry): void {
@@ -158,7 +162,7 @@ function withLevelFor(
 
 function withoutPredecessors(part: RedisKeysPart): RedisKeysPart | undefined {
   const all = [...piecesOf(part)];
-  const pieces = all.filter(({ key }) => key !== PREDECESSORS_SETTING);
+  const pieces = all.filter(({ key }) => key !== PREDECESSORS_SETTING && key !== CONTACTS_SETTING);
   if (pieces.length === all.length) return part;
   return pieces.length === 0 ? undefined : { ...part, pieces };
 }

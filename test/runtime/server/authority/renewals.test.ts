@@ -48,7 +48,10 @@ async function eventsOf(keyHash: string, attemptCount: number): Promise<string[]
   const identity = { ...CLIENT, clusterId: 'c', issuer: 'new' };
   for (let attempt = 0; attempt < attemptCount; attempt++) {
     await renewals
-      .handle({ identity, publicKey, address: '10.0.0.1' }, renewalRequestCodec.encode({}))
+      .handle(
+        { identity, publicKey, address: '10.0.0.1', isTrusted: true },
+        renewalRequestCodec.encode({}),
+      )
       .catch(() => undefined);
   }
   return events;

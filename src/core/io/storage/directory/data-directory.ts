@@ -45,6 +45,7 @@ export const MEMBERSHIP_FILE = 'members.json';
 /** The files that a node of a cluster on several hosts keeps beside its log. */
 const NETWORK_FILES = [
   'node.pem',
+  'former.pem',
   'addresses.json',
   'invitation',
   'founder',

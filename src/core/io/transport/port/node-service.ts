@@ -14,7 +14,7 @@ import { decodePskReply, encodePskRequest } from '../../../logic/wire/psk-codec.
 import type { Scheduler } from '../../platform/ports/index.js';
 import { FrameSocket } from '../frame-socket.js';
 import { connectTls, contextOf } from '../tls/tls-connect.js';
-import { nodeOfAuthority } from '../tls/tls-context.js';
+import { claimedNode, nodeOfAuthority } from '../tls/tls-context.js';
 
 export interface ServiceCaller {
   /** The service must check the cluster and the role itself. */
@@ -23,6 +23,8 @@ export interface ServiceCaller {
   readonly publicKey: string;
   /** The caller's IP address. */
   readonly address: string;
+  /** False if only one of the service's `extraAuthorities` has certified the caller. */
+  readonly isTrusted: boolean;
 }
 
 export interface CallService {
@@ -30,18 +32,29 @@ export interface CallService {
   readonly protocol: string;
   /** The certificates of authorities that this service accepts, although the node does not trust them. */
   extraAuthorities?(): readonly string[];
+  /**
+   * The certificate and key to present instead of the node's own. The caller has proved nothing yet,
+   * so this must be fast and have no effect.
+   */
+  certificateFor?(hints: readonly string[]): Credentials | undefined;
+  /** Called after the handshake, also if the caller then leaves because it does not trust this node. */
+  onCaller?(caller: ServiceCaller): void;
   /** If this rejects with an `OmnikvError`, the caller gets its code and message. */
   handle(caller: ServiceCaller, request: Uint8Array): Promise<Uint8Array>;
 }
 
 export interface NodeCall {
   readonly protocol: string;
+  /** Further ALPN protocols, which are never selected. The service gets them as `hints`. */
+  readonly hints?: readonly string[];
+  /** Whether a node of an unknown authority is asked too. Its response must then decide nothing. */
+  readonly asksUntrusted?: boolean;
   /** Called if the node answers with an error. */
   readonly onRejected?: (error: OmnikvError) => void;
   readonly endpoint: TcpEndpoint;
   readonly credentials: Credentials;
   /** Returns the request for the node that has answered, or undefined to close the connection. */
-  readonly requestFor: (node: NodeIdentity) => Uint8Array | undefined;
+  readonly requestFor: (node: NodeIdentity, isTrusted: boolean) => Uint8Array | undefined;
   readonly scheduler: Scheduler;
   /** The limit for the whole call. */
   readonly timeoutMs: number;
@@ -50,9 +63,11 @@ export interface NodeCall {
 export interface NodeAnswer {
   readonly node: NodeIdentity;
   readonly response: Uint8Array;
+  /** False only after a call with `asksUntrusted`. */
+  readonly isTrusted: boolean;
 }
 
-/** Resolves to undefined unless a node with a certificate of the same authority has responded. */
+/** Resolves to undefined unless a node has responded, by default one of the same authority. */
 export function callNode(call: NodeCall): Promise<NodeAnswer | undefined> {
   const { endpoint, credentials, scheduler, protocol } = call;
   return new Promise((resolve) => {
@@ -62,12 +77,17 @@ export function callNode(call: NodeCall): Promise<NodeAnswer | undefined> {
       abort();
     };
     const timer = scheduler.after(call.timeoutMs, () => finish());
-    const tls = { secureContext: contextOf(credentials), ALPNProtocols: [protocol] };
+    const tls = {
+      secureContext: contextOf(credentials),
+      ALPNProtocols: [protocol, ...(call.hints ?? [])],
+    };
     let abort = connectTls({ endpoint, scheduler }, tls, {
       onFailed: () => finish(),
       onSecure(socket) {
-        const node = nodeOfAuthority(socket);
-        const request = node && call.requestFor(node);
+        const trusted = nodeOfAuthority(socket);
+        const isTrusted = trusted !== undefined;
+        const node = trusted ?? (call.asksUntrusted === true ? claimedNode(socket) : undefined);
+        const request = node && call.requestFor(node, isTrusted);
         if (node === undefined || request === undefined) {
           // Let the handshake's last message leave, so that the other end logs no failure.
           socket.end(() => socket.destroy());
@@ -85,7 +105,7 @@ export function callNode(call: NodeCall): Promise<NodeAnswer | undefined> {
             const reply = kind === FRAME_KIND.pskReply ? decodePskReply(body) : undefined;
             const response = reply?.ok === true ? reply.value : undefined;
             if (response instanceof Error) call.onRejected?.(response);
-            finish(response instanceof Uint8Array ? { node, response } : undefined);
+            finish(response instanceof Uint8Array ? { node, response, isTrusted } : undefined);
           },
           onClose: () => finish(),
         });

@@ -12,7 +12,7 @@
  */
 
 import { createServer, type Server } from 'node:net';
-import type { Server as TlsServer, TLSSocket } from 'node:tls';
+import type { SecureContext, Server as TlsServer, TLSSocket } from 'node:tls';
 
 import { hasEqualBytes } from '../../../base/bytes.js';
 import type { TcpEndpoint } from '../../../base/endpoint.js';
@@ -23,6 +23,7 @@ import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
 import { encodeHelloReply } from '../../../logic/wire/index.js';
 import { FrameSocket } from '../frame-socket.js';
 import { LogThrottle } from '../log-throttle.js';
+import { remoteHostOf } from '../remote-host.js';
 import { AddressWait, bind } from './bind.js';
 import { Forwarder, type ForwarderOptions } from './forwarder.js';
 import { HandshakeQueue } from './handshake-queue.js';
@@ -91,18 +92,27 @@ export class TlsListener {
     certificate: 0,
   };
   readonly #wait: AddressWait;
+  #credentials: Credentials | undefined;
+  /** The contexts of the certificates that services present. Each trusts what the node trusts. */
+  #contexts = new WeakMap<Credentials, SecureContext>();
   #isClosed = false;
 
   constructor(options: TlsListenerOptions) {
     this.#options = options;
     this.#log = new LogThrottle(options.logger, options.clock, options.scheduler);
     this.#wait = new AddressWait(options.logger);
+    this.#credentials = options.node?.credentials;
+    const contextFor = (protocols: readonly string[]) => this.#contextFor(protocols);
     this.#tls = loadTls().createServer({
       ...contextOptions(options.node?.credentials),
       requestCert: true,
       rejectUnauthorized: false,
       pskCallback: (socket, name) => this.#keyOf(socket, name),
-      ALPNCallback: ({ protocols }) => protocols[0],
+      ALPNCallback(this: TLSSocket, { protocols }) {
+        const context = contextFor(protocols);
+        if (context !== undefined) this.setKeyCert(context);
+        return protocols[0];
+      },
     });
     this.#tls.on('secureConnection', (socket) => this.#secured(socket));
     this.#tls.on('tlsClientError', (error, socket) => this.#handshakeFailed(socket, error));
@@ -154,6 +164,8 @@ export class TlsListener {
   /** New connections use these credentials. Open ones are not affected. */
   setCredentials(credentials: Credentials): void {
     this.#tls.setSecureContext(contextOptions(credentials));
+    this.#credentials = credentials;
+    this.#contexts = new WeakMap();
   }
 
   counters(): TlsListenerCounters {
@@ -168,6 +180,27 @@ export class TlsListener {
     this.#queue.close();
     this.#forwarder.close();
     this.#log.close();
+  }
+
+  #contextFor([protocol, ...hints]: readonly string[]): SecureContext | undefined {
+    try {
+      const service = this.#options.node?.callServices?.find((each) => each.protocol === protocol);
+      const presented = service?.certificateFor?.(hints);
+      if (presented === undefined) return undefined;
+      // `setKeyCert` also takes the context's authorities, which must not become trusted that way (N63).
+      const { key, cert } = presented.pem();
+      const context =
+        this.#contexts.get(presented) ??
+        loadTls().createSecureContext({ ...contextOptions(this.#credentials), key, cert });
+      this.#contexts.set(presented, context);
+      return context;
+    } catch (error) {
+      // Any stranger can cause this call, and an exception from it would end the process.
+      this.#log.warn('certificateFor', 'certificate-lookup-failed', {
+        code: errorIdOf(error) ?? 'OMNIKV_INTERNAL',
+      });
+      return undefined;
+    }
   }
 
   #keyOf(socket: TLSSocket, name: string): Uint8Array | null {
@@ -230,10 +263,16 @@ export class TlsListener {
     if (service === undefined || holder === undefined) return false;
     const identity = { ...holder, issuer: issuerOfPeer(socket) };
     const key = socket.getPeerX509Certificate()!.publicKey;
-    const caller = { identity, publicKey: key.export({ type: 'spki', format: 'pem' }).toString() };
+    const publicKey = key.export({ type: 'spki', format: 'pem' }).toString();
+    const caller = {
+      identity,
+      publicKey,
+      address: remoteHostOf(socket),
+      isTrusted: socket.authorized,
+    };
     this.#queue.holdFor(socket, PSK_TIMEOUT_MS);
-    const handle = (_name: string, request: Uint8Array, address: string) =>
-      service.handle({ ...caller, address }, request);
+    service.onCaller?.(caller);
+    const handle = (_name: string, request: Uint8Array) => service.handle(caller, request);
     servePskRequest(socket, { name: service.protocol, service: { handle }, scheduler, logger });
     return true;
   }

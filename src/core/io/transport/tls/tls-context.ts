@@ -99,6 +99,14 @@ export function holderOfAuthority(
   return identityOfCertificate(certificate.subjectaltname, certificate.serialNumber);
 }
 
+/** The node that the other end's certificate names. Nothing has verified it. */
+export function claimedNode(socket: Tls.TLSSocket): NodeIdentity | undefined {
+  const certificate = socket.getPeerCertificate() as Partial<Tls.PeerCertificate> | null;
+  if (certificate?.serialNumber === undefined) return undefined;
+  const identity = identityOfCertificate(certificate.subjectaltname, certificate.serialNumber);
+  return identity?.role === 'node' ? identity : undefined;
+}
+
 /** The handshake proves the other end's key even if OpenSSL does not trust its certificate. */
 function isSignedBy(certificate: Buffer, authority: string): boolean {
   const { X509Certificate } = process.getBuiltinModule('node:crypto');

@@ -50,6 +50,8 @@ export interface AuthorityKeeperOptions {
   readonly locked: <Result>(work: () => Result) => Promise<Result>;
   /** Asks another node for the key of an authority. Resolves to undefined if it gives none. */
   readonly fetchKey: (from: number, id: string) => Promise<string | undefined>;
+  /** Called before the node's certificate is replaced, which waits for as long as this throws. */
+  readonly beforeReissue?: () => void;
   /** Makes the node use its files. Throws if it cannot. */
   readonly activate: () => void;
   /** Why the Redis gateway of this directory does not present this authority yet, if it should. */
@@ -197,6 +199,7 @@ export class AuthorityKeeper {
       const renewed = await signer.reissue({ certificate, privateKey }, old);
       // A stopped node has given up its data directory.
       if (!this.#isRunning) throw new OmnikvError('OMNIKV_SHUTTING_DOWN', 'the node is stopping');
+      this.#options.beforeReissue?.();
       replaceText(fileSystem, nodeFile, renewed);
     }
     // An earlier process may have died between the rename and its sync.

@@ -56,8 +56,7 @@ interface AuthorityNetwork {
   readonly credentials: Credentials | undefined;
   call(
     address: string,
-    requestFor: NodeCall['requestFor'],
-    protocol: string,
+    call: Pick<NodeCall, 'protocol' | 'requestFor'>,
   ): Promise<NodeAnswer | undefined>;
   /** Reads the credentials again, and returns why they are unusable. */
   reload(): string | undefined;
@@ -74,6 +73,8 @@ export interface NodeAuthorityOptions {
   /** The address of a node on another host. */
   readonly addressOf: (pid: number) => string | undefined;
   readonly gatewayReport: () => GatewayReport | undefined;
+  /** Called before a rotation replaces the node's certificate, which waits for as long as this throws. */
+  readonly beforeReissue: () => void;
   /** Called when the files may have changed. `hasLostTrust` says that an authority was dropped. */
   readonly onFilesChanged: (hasLostTrust: boolean) => void;
   readonly audit: AuditLog;
@@ -121,6 +122,7 @@ export class NodeAuthority {
       state,
       locked: (work) => this.#locked(work),
       fetchKey: (from, id) => this.#fetchKey(from, id),
+      beforeReissue: options.beforeReissue,
       activate: () => this.#activate(),
       whyGatewayLags: (presented) => whyGatewayLags(options.gatewayReport(), presented),
       propose: (step) => this.#propose(step),
@@ -276,7 +278,10 @@ export class NodeAuthority {
     const network = this.#options.network();
     if (address === undefined || network === undefined) return undefined;
     const { name, request, response } = PORT_SERVICES.authorityKey;
-    const answer = await network.call(address, () => request.encode(id), name);
+    const answer = await network.call(address, {
+      protocol: name,
+      requestFor: () => request.encode(id),
+    });
     return answer && response.decode(answer.response);
   }
 

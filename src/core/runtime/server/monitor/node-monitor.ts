@@ -17,7 +17,7 @@ import type { PeerLinks } from '../../../io/transport/peer-links.js';
 import type { TlsListenerCounters } from '../../../io/transport/port/tls-listener.js';
 import type { SocketServer } from '../../../io/transport/socket-server.js';
 import type { Symptom } from '../../../logic/wire/node-status.js';
-import type { Succession } from '../succession/succession.js';
+import type { OtherClusters } from '../succession/other-clusters.js';
 import type { BackupWatch } from './backup-watch.js';
 import { Exposition, Histogram } from './exposition.js';
 import { writeGatewayMetrics } from './gateway-health.js';
@@ -60,7 +60,7 @@ export interface MonitoredNode {
   readonly zones: ZoneWatch;
   readonly quorum: Pick<QuorumWatch, 'withoutQuorum'>;
   /** Undefined if the node opens no port. */
-  readonly succession: Pick<Succession, 'rivals'> | undefined;
+  readonly succession: Pick<OtherClusters, 'rivals'> | undefined;
 }
 
 export class NodeMonitor implements HealthSource {
@@ -128,10 +128,19 @@ export class NodeMonitor implements HealthSource {
 
   #writeRivals(out: Exposition): void {
     const { clusterId: cluster, succession } = this.#node;
+    const idsOf = (isSuccessor: boolean) =>
+      (succession?.rivals ?? []).flatMap(({ relation, clusterId }) =>
+        (relation === 'successor') === isSuccessor ? clusterId : [],
+      );
     out.gauge(
       'omnikv_successor_running',
       'A restored cluster that was to replace this one, and runs while this one keeps serving.',
-      (succession?.rivals ?? []).map(({ clusterId: successor }) => [{ cluster, successor }, 1]),
+      idsOf(true).map((successor) => [{ cluster, successor }, 1]),
+    );
+    out.gauge(
+      'omnikv_rival_running',
+      'A cluster that runs although this one has replaced it, or a half that has abandoned this one.',
+      idsOf(false).map((rival) => [{ cluster, rival }, 1]),
     );
   }
 

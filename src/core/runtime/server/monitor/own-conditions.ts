@@ -4,12 +4,12 @@ import type { Identity } from '../../../base/identity.js';
 import { REPEATED_DAMAGE_MS } from '../../../io/founding/index.js';
 import type { KvStateMachine } from '../../../logic/kv/index.js';
 import { predecessorsOf } from '../../../logic/kv/predecessors.js';
-import type { Lockout, NodeCondition } from '../../../logic/wire/node-conditions.js';
+import type { Lockout, NodeCondition, Rival } from '../../../logic/wire/node-conditions.js';
 
 export function conditionsOf(known: {
   readonly clusterId: string;
   readonly whyNotListening: string | undefined;
-  readonly rivals: readonly { readonly clusterId: string; readonly address: string }[];
+  readonly rivals: readonly Rival[];
   /** When this node replaced a damaged one in its directory. */
   readonly replacedAtMs: number | undefined;
   readonly damagedPeers: readonly number[];
@@ -20,8 +20,7 @@ export function conditionsOf(known: {
   const ageMs = Math.abs(known.nowMs - replacedAtMs);
   const conditions: NodeCondition[] = [];
   if (reason !== undefined) conditions.push({ kind: 'notListening', reason });
-  for (const { clusterId, address } of known.rivals)
-    conditions.push({ kind: 'rival', ownId, clusterId, address });
+  for (const rival of known.rivals) conditions.push({ kind: 'rival', ownId, ...rival });
   if (ageMs < REPEATED_DAMAGE_MS) conditions.push({ kind: 'replacedItself', ageMs });
   for (const pid of known.damagedPeers) conditions.push({ kind: 'damagedPeer', pid });
   for (const lockout of known.lockouts) conditions.push({ kind: 'lockedOut', ...lockout });

@@ -14,37 +14,53 @@ import type { FileSystem, Logger } from '../../../io/platform/ports/index.js';
 import { replaceFile } from '../../../io/storage/directory/data-directory.js';
 
 type RetiredFor = NonNullable<StoredSuccessors['retiredFor']>;
+export type AbandonedMember = NonNullable<StoredSuccessors['abandoned']>[number];
 
 export interface RetirementOptions {
   readonly fileSystem: FileSystem;
   readonly layout: Pick<ClusterLayout, 'successorsFile' | 'nodeDataDirectory'>;
   readonly pid: number;
-  /** Set if the node was started with `omnikv run`. */
   readonly logger: Logger;
 }
 
 export class Retirement {
   readonly ignored: readonly string[];
   readonly #options: RetirementOptions;
+  #stored: StoredSuccessors;
 
   /** Throws `OMNIKV_CLUSTER_REPLACED` if the node has retired. */
   constructor(options: RetirementOptions) {
     this.#options = options;
     const { fileSystem, layout, pid } = options;
-    const { retiredFor, ignored } = readSuccessorsFile(fileSystem, layout.successorsFile(pid));
+    this.#stored = readSuccessorsFile(fileSystem, layout.successorsFile(pid));
+    const { retiredFor, ignored } = this.#stored;
     this.ignored = ignored;
     if (retiredFor !== undefined && !ignored.includes(retiredFor.clusterId))
       throw this.errorFor(retiredFor);
   }
 
+  /** The members whose other half this node looks for. They share the file. */
+  get abandoned(): readonly AbandonedMember[] {
+    return this.#stored.abandoned ?? [];
+  }
+
   /** Never throws: the node must stop even if its disk is full, and then retires at its next meeting. */
   store({ clusterId, address }: RetiredFor): void {
+    this.#write({ retiredFor: { clusterId, address } }, 'retirement-not-stored');
+  }
+
+  /** Never throws, because the survivors must serve again even if the disk is full. */
+  storeAbandoned(abandoned: readonly AbandonedMember[]): void {
+    this.#write({ abandoned: [...abandoned] }, 'abandoned-members-not-stored');
+  }
+
+  #write(changes: Partial<StoredSuccessors>, failureEvent: string): void {
     const { fileSystem, layout, pid, logger } = this.#options;
-    const stored = { retiredFor: { clusterId, address }, ignored: [...this.ignored] };
+    this.#stored = { ...this.#stored, ...changes };
     try {
-      replaceFile(fileSystem, layout.successorsFile(pid), encodeSuccessorsFile(stored));
+      replaceFile(fileSystem, layout.successorsFile(pid), encodeSuccessorsFile(this.#stored));
     } catch (error) {
-      logger.error('retirement-not-stored', { reason: reasonOf(error) });
+      logger.error(failureEvent, { reason: reasonOf(error) });
     }
   }
 

@@ -6,7 +6,7 @@
  * clusters have the same users and authority, so clients could otherwise write to either.
  */
 
-import { errorIdOf } from '../../../base/errors.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import type { NodeIdentity } from '../../../base/identity.js';
 import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import {
@@ -15,22 +15,33 @@ import {
   type Successor,
   type SuccessorClaim,
 } from '../../../io/port-services/index.js';
-import type { NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
+import type {
+  NodeAnswer,
+  NodeCall,
+  ServiceCaller,
+} from '../../../io/transport/port/node-service.js';
 import type { Predecessor } from '../../../logic/kv/predecessors.js';
+import type { Rival } from '../../../logic/wire/node-conditions.js';
+import { Rivals } from './rivals.js';
 
 const POLL_MS = 1_000;
-/** A successor that has not been met for this long counts as stopped. */
 const RIVAL_KEPT_MS = 15_000;
+/** An old node that retires calls once. One that keeps calling for this long has not retired. */
+const RETIRING_MS = 5_000;
+/** The holder of a retired authority's key can name any number of nodes. */
+const MAX_OLD_NODES = 256;
 const SERVICE = PORT_SERVICES.succession;
 
 export interface SuccessionOptions {
   readonly clusterId: string;
   /** The address that this node advertises. */
   readonly address: string;
-  /** The other members that this node may dial, with the addresses that its log has for them. */
+  /** The other members, with the addresses that its log has for them. */
   readonly members: () => readonly { readonly pid: number; readonly address: string }[];
   /** False for a member in this node's directory, which it reaches without dialling its address. */
   readonly isRemote: (pid: number) => boolean;
+  /** Whether an injected fault has cut the link to this member (N11). */
+  readonly isCut: (pid: number) => boolean;
   /** Whether a node that is not this member has answered the last dial to its address. */
   readonly isTaken: (pid: number) => boolean;
   readonly predecessors: () => readonly Predecessor[];
@@ -38,7 +49,7 @@ export interface SuccessionOptions {
   readonly ignored: readonly string[];
   /** How long this node has had a leader with a quorum, ordinary elections aside. */
   readonly steadyForMs: () => number;
-  /** Like `callNode`, which authenticates the other end and gives up within a bound. */
+  /** Like `callNode` with `asksUntrusted`, which gives up within a bound. */
   readonly call: (
     address: string,
     requestFor: NodeCall['requestFor'],
@@ -57,19 +68,20 @@ export class Succession implements Handler<'succession'> {
   readonly #options: SuccessionOptions;
   /** The addresses with a call in flight. */
   readonly #asking = new Set<string>();
-  /** The successors beside which this node keeps serving, by their ids. */
-  readonly #rivals = new Map<string, Successor & { readonly metAtMs: number }>();
+  readonly #rivals: Rivals;
+  /** The nodes of replaced clusters that have called lately, the most recent last. */
+  readonly #oldNodes = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
   #timer: Timer | undefined;
   #isOver = false;
 
   constructor(options: SuccessionOptions) {
     this.#options = options;
+    this.#rivals = new Rivals(RIVAL_KEPT_MS, options);
   }
 
   /** Tries each member's address once. Resolves to whether the node may go on to serve (N36). */
   async start(): Promise<boolean> {
-    const { members, isRemote } = this.#options;
-    const remote = members().filter(({ pid }) => isRemote(pid));
+    const remote = this.#reachable().filter(({ pid }) => this.#options.isRemote(pid));
     await Promise.all(remote.map(({ address }) => this.#ask(address)));
     this.#pollLater();
     return !this.#isOver;
@@ -80,32 +92,73 @@ export class Succession implements Handler<'succession'> {
     this.#timer?.cancel();
   }
 
-  /** The successors that run while this node keeps serving, so that two clusters accept writes. */
-  get rivals(): readonly Successor[] {
-    const nowMs = this.#options.clock.nowMs();
-    return [...this.#rivals.values()].filter(({ metAtMs }) => nowMs - metAtMs < RIVAL_KEPT_MS);
+  /** The successors and predecessors that run while this node serves, so that two clusters accept writes. */
+  get rivals(): readonly Rival[] {
+    return this.#rivals.list();
+  }
+
+  /** An old node that does not trust this one sends no request, so its handshake must suffice (N64). */
+  onCaller({ identity, address }: Pick<ServiceCaller, 'identity' | 'address'>): void {
+    const { clusterId } = identity;
+    if (identity.role !== 'node' || this.#predecessor(clusterId) === undefined) return;
+    const [key, lastMs] = [`${clusterId} ${identity.pid}`, this.#options.clock.nowMs()];
+    const known = this.#oldNodes.get(key);
+    const firstMs =
+      known !== undefined && lastMs - known.lastMs < RIVAL_KEPT_MS ? known.firstMs : lastMs;
+    this.#oldNodes.delete(key);
+    this.#oldNodes.set(key, { firstMs, lastMs });
+    if (this.#oldNodes.size > MAX_OLD_NODES)
+      this.#oldNodes.delete(this.#oldNodes.keys().next().value!);
+    if (lastMs - firstMs >= RETIRING_MS)
+      this.#rivals.meet({ relation: 'predecessor', clusterId, address });
   }
 
   handle(
     report: Successor | undefined,
-    { identity: caller }: { readonly identity: NodeIdentity },
+    {
+      identity: caller,
+      isTrusted,
+    }: { readonly identity: NodeIdentity; readonly isTrusted: boolean },
   ): SuccessorClaim | undefined {
-    const { clusterId, address, members, predecessors, wallMs } = this.#options;
+    const { clusterId, address, wallMs } = this.#options;
+    const replaced = this.#predecessor(caller.clusterId);
+    // Former hosts have the key of a retired authority, and can name any peer with it (N63).
+    if (!isTrusted && replaced === undefined)
+      throw new OmnikvError(
+        'OMNIKV_CERTIFICATE',
+        'this cluster no longer uses the authority of the caller',
+      );
     if (caller.clusterId === clusterId) {
-      if (report !== undefined && members().some(({ pid }) => pid === caller.pid))
-        this.#meet(report);
+      if (report !== undefined) this.#hear(report, caller.pid);
       return undefined;
     }
-    const replaced = predecessors().find((each) => each.clusterId === caller.clusterId);
     const ageMs = replaced && Math.max(0, Math.round(wallMs() - replaced.replacedAtMs));
     return { address, ageMs };
   }
 
+  /**
+   * The peer may have slept through the replacement of the restored host, after which that host's
+   * address says nothing about this cluster (N34).
+   */
+  #hear(report: Successor, from: number): void {
+    const isAtMember = this.#options.members().some(({ address }) => address === report.address);
+    if (isAtMember && this.#reachable().some(({ pid }) => pid === from)) this.#meet(report);
+  }
+
+  #predecessor(clusterId: string): Predecessor | undefined {
+    return this.#options.predecessors().find((each) => each.clusterId === clusterId);
+  }
+
+  #reachable(): ReturnType<SuccessionOptions['members']> {
+    const { members, isCut } = this.#options;
+    return members().filter(({ pid }) => !isCut(pid));
+  }
+
   #pollLater(): void {
     if (this.#isOver) return;
-    const { scheduler, members, isTaken } = this.#options;
+    const { scheduler, isTaken } = this.#options;
     this.#timer = scheduler.after(POLL_MS, () => {
-      for (const { pid, address } of members()) if (isTaken(pid)) void this.#ask(address);
+      for (const { pid, address } of this.#reachable()) if (isTaken(pid)) void this.#ask(address);
       this.#pollLater();
     });
   }
@@ -122,12 +175,15 @@ export class Succession implements Handler<'succession'> {
     const claim = answer && decodeClaim(answer.response);
     // A forwarded port or a reused IP address can lead to a node that has not taken a member's place.
     if (claim?.ageMs === undefined || claim.address !== address) return;
-    this.#meet({ clusterId: answer!.node.clusterId, address, ageMs: claim.ageMs });
+    const successor = { clusterId: answer!.node.clusterId, address };
+    // Any host at that address could make a claim that no trusted authority has certified (N64).
+    if (answer!.isTrusted) this.#meet({ ...successor, ageMs: claim.ageMs });
+    else this.#rivals.meet({ relation: 'successor', ...successor });
   }
 
   #meet(successor: Successor): void {
     if (this.#isOver) return;
-    const { ignored, steadyForMs, clock, logger } = this.#options;
+    const { ignored, steadyForMs } = this.#options;
     const { clusterId, address, ageMs } = successor;
     // If this cluster has worked ever since before the restore, the restored host was only cut off,
     // and this cluster has the writes that the restore lacks (N35).
@@ -136,9 +192,7 @@ export class Succession implements Handler<'succession'> {
       void this.#retire(successor);
       return;
     }
-    if (!this.rivals.some((rival) => rival.clusterId === clusterId))
-      logger.error('two-clusters', { successor: clusterId, address });
-    this.#rivals.set(clusterId, { ...successor, metAtMs: clock.nowMs() });
+    this.#rivals.meet({ relation: 'successor', clusterId, address });
   }
 
   /**
@@ -146,12 +200,13 @@ export class Succession implements Handler<'succession'> {
    * cluster whose successor was given up long ago.
    */
   async #retire(successor: Successor): Promise<void> {
-    const { clusterId, members, call, onRetiring, onRetired } = this.#options;
+    const { clusterId, call, onRetiring, onRetired } = this.#options;
     this.stop();
     onRetiring(successor);
     const report = SERVICE.request.encode(successor);
-    const requestFor = (node: NodeIdentity) => (node.clusterId === clusterId ? report : undefined);
-    await Promise.all(members().map(({ address }) => call(address, requestFor)));
+    const requestFor = (node: NodeIdentity, isTrusted: boolean) =>
+      isTrusted && node.clusterId === clusterId ? report : undefined;
+    await Promise.all(this.#reachable().map(({ address }) => call(address, requestFor)));
     onRetired(successor);
   }
 }

@@ -1,0 +1,185 @@
+/** Connects the search for successors, predecessors and abandoned halves to a node's port and files. */
+
+import { OmnikvError } from '../../../base/errors.js';
+import type { Credentials } from '../../../base/identity.js';
+import { describeAuthority, readNodeCredentials } from '../../../io/certificates/index.js';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import type { AuditLog } from '../../../io/platform/audit-log.js';
+import { nodeClock } from '../../../io/platform/node/node-clock.js';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
+import { nodeScheduler } from '../../../io/platform/node/node-scheduler.js';
+import { offerByCertificate, PORT_SERVICES } from '../../../io/port-services/index.js';
+import type { CallService } from '../../../io/transport/port/node-service.js';
+import type { KvStateMachine } from '../../../logic/kv/index.js';
+import { predecessorsOf, type Predecessor } from '../../../logic/kv/predecessors.js';
+import type { Rival } from '../../../logic/wire/node-conditions.js';
+import type { NodeNetwork } from '../node-network.js';
+import { AbandonedHalves, type AbandonedHalvesOptions } from './abandoned-halves.js';
+import {
+  FormerCertificates,
+  hintOf,
+  withNames,
+  type NamedCredentials,
+} from './former-certificates.js';
+import type { Retirement } from './retirement.js';
+import { Succession, type SuccessionOptions } from './succession.js';
+
+export interface OtherClustersOptions
+  extends
+    Omit<SuccessionOptions, 'predecessors' | 'ignored' | 'call' | 'clock' | 'wallMs' | 'scheduler'>,
+    Pick<AbandonedHalvesOptions, 'pid' | 'configuration'> {
+  readonly layout: ClusterLayout;
+  readonly stateMachine: Pick<KvStateMachine, 'access' | 'store' | 'isLoading'>;
+  readonly retirement: Retirement;
+  readonly network: () => Pick<NodeNetwork, 'credentials' | 'call'>;
+  readonly audit: AuditLog;
+}
+
+export class OtherClusters {
+  readonly services: readonly CallService[];
+  readonly #options: OtherClustersOptions;
+  readonly #former: FormerCertificates;
+  readonly #succession: Succession;
+  readonly #halves: AbandonedHalves;
+
+  constructor(options: OtherClustersOptions) {
+    const { layout, pid, retirement, network, members, audit, logger } = options;
+    const ports = {
+      ...options,
+      clock: nodeClock,
+      wallMs: () => Date.now(),
+      scheduler: nodeScheduler,
+    };
+    this.#options = options;
+    this.#former = new FormerCertificates(
+      nodeFileSystem,
+      layout.formerCertificatesFile(pid),
+      logger,
+    );
+    this.#succession = new Succession({
+      ...ports,
+      predecessors: () => this.#predecessors(),
+      ignored: retirement.ignored,
+      call: (address, requestFor) => {
+        const { name: protocol } = PORT_SERVICES.succession;
+        return network().call(address, {
+          protocol,
+          requestFor,
+          hints: this.#own.hints,
+          asksUntrusted: true,
+        });
+      },
+    });
+    this.#halves = new AbandonedHalves({
+      ...ports,
+      memberAddresses: () => members().map(({ address }) => address),
+      abandoned: () => retirement.abandoned,
+      call: ({ address, issuer }, requestFor) => {
+        const { credentials, hints } =
+          this.#former.entries.find((each) => each.issuer === issuer) ?? this.#own;
+        const { name: protocol } = PORT_SERVICES.abandonment;
+        return network().call(
+          address,
+          { protocol, requestFor, hints, asksUntrusted: true },
+          credentials,
+        );
+      },
+    });
+    const forOldHosts = {
+      extraAuthorities: () => this.#oldAuthorities(),
+      certificateFor: (hints: readonly string[]) => this.#certificateFor(hints),
+    };
+    this.services = [
+      offerByCertificate(PORT_SERVICES.succession, this.#succession, audit),
+      offerByCertificate(PORT_SERVICES.abandonment, this.#halves, audit),
+    ].map((service) => ({ ...service, ...forOldHosts }));
+  }
+
+  /** Resolves to whether the node may go on to serve (N36). */
+  async start(): Promise<boolean> {
+    const mayServe = await this.#succession.start();
+    if (mayServe) this.#halves.start();
+    return mayServe;
+  }
+
+  stop(): void {
+    this.#succession.stop();
+    this.#halves.stop();
+  }
+
+  get rivals(): readonly Rival[] {
+    return [...this.#succession.rivals, ...this.#halves.rivals];
+  }
+
+  /** The ids of the predecessors whose nodes dial this node's address, and believe a certificate of it. */
+  get retires(): readonly string[] {
+    const { address, stateMachine } = this.#options;
+    const issuers = [this.#own, ...this.#former.entries].map(({ issuer }) => issuer);
+    const retires = ({ contact }: Predecessor): boolean => {
+      if (contact === undefined)
+        return stateMachine.access.authority?.inheritedId !== undefined || issuers.length > 1;
+      const isDialled = contact.addresses.length === 0 || contact.addresses.includes(address);
+      return (
+        isDialled &&
+        contact.authorities.some((each) => issuers.includes(describeAuthority(each).name))
+      );
+    };
+    return this.#predecessors()
+      .filter(retires)
+      .map(({ clusterId }) => clusterId);
+  }
+
+  /** Remembers the other members before the log forgets their addresses. */
+  onNarrowed(survivors: readonly number[]): void {
+    const { members, retirement } = this.#options;
+    const { issuer } = this.#own;
+    const lost = members().filter(({ pid }) => !survivors.includes(pid));
+    retirement.storeAbandoned([
+      ...this.#halves.watched.filter((earlier) => !lost.some(({ pid }) => pid === earlier.pid)),
+      ...lost.map(({ pid, address }) => ({ pid, address, issuer, atMs: Date.now() })),
+    ]);
+  }
+
+  /** Call this before a rotation replaces the node's certificate. Throws if it must be repeated. */
+  keepCertificate(): void {
+    const { layout, clusterId, pid, stateMachine } = this.#options;
+    if (stateMachine.isLoading)
+      throw new OmnikvError('OMNIKV_OVERLOADED', 'the node is still loading its data');
+    const inheritedId =
+      this.#predecessors().length > 0 ? stateMachine.access.authority?.inheritedId : undefined;
+    const { watched } = this.#halves;
+    if (inheritedId === undefined && watched.length === 0) return;
+    const credentials = readNodeCredentials(layout, clusterId, pid);
+    const { issuer } = withNames(credentials);
+    const signer = credentials
+      .pem()
+      .ca.map(describeAuthority)
+      .find(({ name }) => name === issuer);
+    const isInherited = inheritedId !== undefined && signer?.id === inheritedId;
+    if (isInherited || watched.some((member) => member.issuer === issuer))
+      this.#former.keep(credentials);
+  }
+
+  get #own(): NamedCredentials {
+    return withNames(this.#options.network().credentials!);
+  }
+
+  #predecessors(): readonly Predecessor[] {
+    return predecessorsOf(this.#options.stateMachine.store.redis);
+  }
+
+  #oldAuthorities(): readonly string[] {
+    const recorded = this.#predecessors().flatMap(({ contact }) => contact?.authorities ?? []);
+    const kept = this.#former.entries.flatMap(({ credentials }) => credentials.pem().ca);
+    return [...new Set([...recorded, ...kept])];
+  }
+
+  #certificateFor(hints: readonly string[]): Credentials | undefined {
+    const { entries } = this.#former;
+    // A node of 0.6.0 sends no hint. A replaced one trusts the authority that the restore has kept.
+    if (hints.length === 0)
+      return this.#predecessors().length > 0 ? entries[0]?.credentials : undefined;
+    if (hints.includes(hintOf(this.#own.issuer))) return undefined;
+    return entries.find(({ issuer }) => hints.includes(hintOf(issuer)))?.credentials;
+  }
+}

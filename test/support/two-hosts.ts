@@ -1,0 +1,70 @@
+/** A cluster of two nodes in two directories, which tests turn into two clusters. */
+
+import { freePorts } from '../../bench/processes.js';
+import { TempCluster } from './temp-cluster.js';
+import { until } from './until.js';
+
+export class TwoHosts {
+  readonly db1 = new TempCluster();
+  readonly db2 = new TempCluster();
+  addresses: readonly string[] = [];
+
+  /** `host` is a loopback address that no other test uses, so none can take a port between two steps. */
+  async form(host: string): Promise<void> {
+    const { db1, db2 } = this;
+    this.addresses = (await freePorts(2)).map((port) => `${host}:${port}`);
+    await db1.ok('init', '--nodes', '1', '--listen', this.addresses[0]!);
+    await db1.ok('start');
+    const { invitation } = await db1.json('invite', 'node');
+    await db2.ok('join', String(invitation), '--listen', this.addresses[1]!);
+    await db2.ok('start');
+  }
+
+  /** Stops both nodes, and replaces their cluster by one at db2. Returns its id, and the restore's notes. */
+  async restoreSecond(authority = 'tls') {
+    const { db1, db2 } = this;
+    await db2.ok('stop');
+    await db1.ok('stop');
+    const flags = ['--nodes', '1', '--listen', this.addresses[1]!, '--keep-authority', authority];
+    const { stderr } = await db2.run([
+      'restore',
+      '--from',
+      'data',
+      '--force',
+      '--replace-cluster',
+      ...flags,
+    ]);
+    await db2.ok('start');
+    return { notes: stderr, clusterId: String((await db2.json('status')).clusterId) };
+  }
+
+  /** Waits until both hosts have the finding, and a sample for its alert. */
+  async bothWarn(): Promise<void> {
+    for (const host of [this.db1, this.db2]) {
+      await until(
+        async () =>
+          JSON.stringify((await host.json('status')).findings ?? []).includes('twoClusters'),
+        'the finding',
+      );
+      await until(
+        async () =>
+          /^omnikv_(?:successor|rival)_running\{.*\} 1$/m.test(
+            (await host.run(['metrics'])).stdout,
+          ),
+        'the metric',
+      );
+    }
+  }
+
+  async dispose(): Promise<void> {
+    await Promise.all([this.db1.dispose(), this.db2.dispose()]);
+  }
+}
+
+/** Returns what the switch has said. */
+export async function rotate(host: TempCluster): Promise<string> {
+  await host.ok('authority', 'rotate');
+  const { stderr } = await host.run(['authority', 'switch', '--yes']);
+  await host.ok('authority', 'finish');
+  return stderr;
+}
