@@ -84,6 +84,38 @@ describe('without a quorum', () => {
     expect(received).toEqual([reply, 0]);
   });
 
+  test.each([
+    ['OMNIKV_CERTIFICATE', 'BRPOP restored 0.01', '*-1'],
+    ['OMNIKV_WRONG_CLUSTER', 'EVAL return(7) 0', 7],
+    ['OMNIKV_NO_CREDENTIALS', 'SUBSCRIBE restored', ['subscribe', 'restored', 1]],
+  ] as const)(
+    '%s, which a restore causes, is an outage for %s',
+    async (code, command, expected) => {
+      gateway.intercept = () => new OmnikvError(code, 'the cluster was restored');
+      const connection = gateway.connect();
+      const replies = connection.send(command);
+      expect(await gateway.connect().run('SET a 1')).toEqual([
+        expect.stringMatching(/^-NOREPLICAS /),
+      ]);
+      await cluster.pass(300);
+      gateway.intercept = () => undefined;
+      expect(await cluster.until(replies)).toEqual([expected]);
+      connection.end();
+    },
+  );
+
+  test.each(['SUBSCRIBE news', 'WATCH shop:unacked'])(
+    '%s gets no error if its connection ends while it waits',
+    async (command) => {
+      gateway.intercept = noQuorum;
+      const connection = gateway.connect();
+      const replies = connection.send(command);
+      await cluster.pass(300);
+      connection.end();
+      expect(await cluster.until(replies)).toEqual([undefined]);
+    },
+  );
+
   test('a waiting script never runs if its client gives up', async () => {
     gateway.intercept = noQuorum;
     const connection = gateway.connect();

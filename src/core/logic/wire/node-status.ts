@@ -100,7 +100,7 @@ export interface NodeStatus {
   readonly authority?: AuthorityStatus | undefined;
   /** The ids of the clusters that a restore has replaced by this one. Absent if there are none. */
   readonly predecessors?: readonly string[] | undefined;
-  /** Those of `predecessors` whose nodes retire when they reach this node (N63). Absent in 0.6.0. */
+  /** The predecessors whose nodes retire when they reach this node (N63). Absent in 0.6.0. */
   readonly retires?: readonly string[] | undefined;
   /** What an operator should know about. Absent up to version 0.6.0. */
   readonly conditions?: readonly NodeCondition[];

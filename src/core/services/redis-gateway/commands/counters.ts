@@ -14,10 +14,7 @@ function ask<Value>(
   { gateway, db, user }: ClientState,
 ): Promise<Value | undefined> {
   const unit = commandUnit(command.encode([]), { protocol: 2, db, user });
-  const request = optionalValue(
-    command,
-    gateway.batcher.readFor(unit, () => true),
-  );
+  const request = optionalValue(command, gateway.batcher.readFor(unit));
   return briefly(gateway.cluster.ports.scheduler, request);
 }
 

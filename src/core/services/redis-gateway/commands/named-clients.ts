@@ -75,10 +75,7 @@ export class NamedClients {
 
   async #read(user: number): Promise<ListedClient[]> {
     const unit = commandUnit(HIDDEN.listClients.encode([this.#id]), { ...GATEWAY, user });
-    const request = optionalValue(
-      HIDDEN.listClients,
-      this.#batcher.readFor(unit, () => true),
-    );
+    const request = optionalValue(HIDDEN.listClients, this.#batcher.readFor(unit));
     const clients = (await briefly(this.#ports.scheduler, request)) ?? [];
     return clients.map(({ gateway, id: ownId, ageMs, line }) => {
       const offset = Number.parseInt(gateway.slice(0, OFFSET_DIGITS), 16) + 1;

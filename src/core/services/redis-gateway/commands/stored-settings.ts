@@ -73,7 +73,7 @@ async function read<Args extends Words>(
   client: ClientState,
 ): Promise<ByteString | undefined> {
   const unit = commandUnit(command.encode(args), client);
-  const { result } = await client.gateway.batcher.readFor(unit, () => client.isEnding);
+  const { result } = await client.gateway.batcher.readFor(unit, client);
   return command.decodeIfKnown(lastAnswerOf(result));
 }
 

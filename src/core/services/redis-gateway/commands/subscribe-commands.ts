@@ -52,7 +52,7 @@ async function checkRights(
       ? names
       : names.filter((name) => !ownTopics.has(name) && !isFilteredTopic(kind, name, prefixes));
   const unit = commandUnit(HIDDEN.checkTopics.encode([kind, ...checked]), client);
-  const { result } = await batcher.readFor(unit, () => client.isEnding);
+  const { result } = await batcher.readFor(unit, client);
   if (result.kind === 'discarded') throw new CommandError(result.error);
   return prefixes;
 }

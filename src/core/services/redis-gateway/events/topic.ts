@@ -17,7 +17,7 @@ export interface Subscriber {
   push(message: Push): void;
   flush(): void;
   /** The subscriber would miss a message, so its connection must close. */
-  abort(reason: string): void;
+  abort(reason?: string): void;
 }
 
 /** A message on its way to the subscribers. */

@@ -48,6 +48,7 @@ export function mayWatch(login: ConnectedUser | undefined, db: number, key: Byte
 interface PrefixReader extends Caller {
   readonly login: ConnectedUser | undefined;
   readonly isEnding: boolean;
+  abort(): void;
 }
 
 interface UserConnection {
@@ -99,7 +100,7 @@ export class Users {
     const { login } = client;
     if (login?.prefixes !== undefined) return login.prefixes;
     const unit = commandUnit(HIDDEN.checkTopics.encode(['channel']), client);
-    const { result } = await this.#batcher.readFor(unit, () => client.isEnding);
+    const { result } = await this.#batcher.readFor(unit, client);
     const answered = HIDDEN.checkTopics.decode(lastAnswerOf(result));
     const prefixes = answered === null ? undefined : splitPrefixes(copyOf(answered));
     if (login !== undefined) login.prefixes = prefixes;

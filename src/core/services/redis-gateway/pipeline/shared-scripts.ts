@@ -199,10 +199,7 @@ export class SharedScripts {
     args: Args,
   ): Promise<Value | undefined> {
     const unit = commandUnit(command.encode(args), { ...GATEWAY, user });
-    return optionalValue(
-      command,
-      this.#batcher.readFor(unit, () => true),
-    );
+    return optionalValue(command, this.#batcher.readFor(unit));
   }
 
   #stateOf(user: number): UserState {

@@ -74,7 +74,7 @@ export class Transaction<C> {
       if (error !== undefined) throw new CommandError(error);
       const commands = keys.map((key) => ['exists', key]);
       const unit = { ...transactionUnit(commands, caller), isUnlisted: true };
-      const { result, sinceIdx } = await batcher.readFor(unit, () => caller.isEnding);
+      const { result, sinceIdx } = await batcher.readFor(unit, caller);
       if (result.kind === 'discarded') throw new CommandError(result.error);
       if (result.kind !== 'transaction' || this.isAbandoned) return;
       keys.map(copyOf).forEach((key, at) => {

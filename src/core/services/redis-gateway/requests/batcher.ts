@@ -151,16 +151,23 @@ export class Batcher {
   }
 
   /**
-   * Executes one read for a client, in its user's turn. A worker's read waits for the quorum until
-   * `isGone` returns true.
+   * Executes one read for a client, in its user's turn. If `connection` is given, a worker's read waits
+   * for the quorum. A connection that ends meanwhile is closed, because an error can end the worker (G31).
    */
-  async readFor(unit: Unit, isGone: () => boolean): Promise<Executed> {
+  async readFor(
+    unit: Unit,
+    connection?: { readonly isEnding: boolean; abort(): void },
+  ): Promise<Executed> {
     for (;;) {
       try {
         return await this.#execute(unit, { isRead: true, isOwn: false });
       } catch (error) {
         const isOutage = error instanceof OmnikvError && isUnavailable(error);
-        if (!isOutage || isGone() || !waitsForQuorum(unit)) throw error;
+        if (!isOutage || connection === undefined || !waitsForQuorum(unit)) throw error;
+        if (connection.isEnding) {
+          connection.abort();
+          throw error;
+        }
       }
       await new Promise<void>((done) => this.#cluster.ports.scheduler.after(RESUBMIT_MS, done));
     }

@@ -78,7 +78,7 @@ export class KeyListing {
 
   /** Resolves to the encoded reply, and rejects with an error reply. */
   async #read(args: Arguments, caller: Caller): Promise<ByteString> {
-    const { result } = await this.#batcher.readFor(commandUnit(args, caller), () => true);
+    const { result } = await this.#batcher.readFor(commandUnit(args, caller));
     if (result.kind === 'discarded') throw new CommandError(result.error);
     const reply = result.kind === 'reply' ? result.reply : '';
     if (reply.startsWith('-')) throw new CommandError(reply.slice(1, -2));
