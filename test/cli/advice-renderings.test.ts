@@ -32,7 +32,7 @@ env() { shift 2; "$@"; }
 sudo() { case $1 in -u | -iu) shift 2 ;; esac; "$@"; }
 after() { while [ "$2" != "$1" ]; do set -- "$1" "${'$'}{@:3}"; done; "${'$'}{@:3}"; }
 kubectl() { [ "$1 $2" = '-n shop' ] || return; [ "$3" != exec ] || after -- "$@"; }
-docker() { case $1 in inspect) echo IMAGE ;; run) after IMAGE "$@" ;; exec) after c0ffee "$@" ;; esac; }
+docker() { case $1 in inspect) echo IMAGE ;; run) after IMAGE "$@" ;; exec) after c0ffee "${'$'}{@/#CONTAINER/c0ffee}" ;; esac; }
 for name in systemctl helm ssh sh tar chmod; do eval "$name() { :; }"; done
 `;
 
