@@ -1,15 +1,14 @@
 # Three nodes on one Docker host. See docs/operate/deploy.md.
 #
-#   (umask 077; set -C; echo "OMNIKV_TOKEN=$(openssl rand -hex 32)" > deploy/.env)
+#   (umask 077; set -C; echo "OMNIKV_TOKEN=$(head -c 33 /dev/urandom | base64)" > deploy/.env)
 #   docker compose -f deploy/compose.yaml up --detach --wait
 
 name: omnikv
 
 x-node: &node
   image: omnikv
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  # omnikv publishes no image, so one of this name in a registry would be a stranger's.
+  pull_policy: never
   # Each node finds its own entry by its host name.
   command:
     - run
@@ -33,6 +32,10 @@ x-node: &node
 services:
   db1:
     <<: *node
+    # All nodes use the image that this one builds.
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
     hostname: db1
     # For Redis clients outside Docker. Containers reach db1, db2 and db3 at port 6379.
     ports: ['127.0.0.1:${OMNIKV_REDIS_PORT:-16379}:6379']

@@ -30,12 +30,18 @@ spec:
           image: registry.example/omnikv:0.6.0
           # This makes it a sidecar, which starts before the application and stops after it.
           restartPolicy: Always
+          # The gateway must write its credential to follow a restored cluster, so it uses a copy.
+          command:
+            - sh
+            - -c
+            - install -D -m 600 /etc/omnikv/client.pem /tmp/omnikv/client.pem && exec omnikv "$@"
+            - sh
           args:
             - redis
-            - --url=omnikv://$(NODES)-0.$(NODES),$(NODES)-1.$(NODES),$(NODES)-2.$(NODES)?credentials=/etc/omnikv/client.pem
+            - --url=omnikv://$(NODES)-0.$(NODES),$(NODES)-1.$(NODES),$(NODES)-2.$(NODES)?credentials=/tmp/omnikv/client.pem
             - --port=6379
             - --password-file=/etc/omnikv/password
-            # Every user may write to an emptyDir, so the gateway creates a private directory in it.
+            # Every user may write to an emptyDir, so the socket needs a directory of its own.
             - --socket=/tmp/omnikv/redis.sock
           env:
             # The name of the Helm release, or omnikv for the plain manifests.

@@ -103,7 +103,7 @@ async function throughSidecar(hosts: Hosts): Promise<Counter> {
   writeFileSync(join(host.disk, 'secret/tls/password'), 'secret');
   const manifest = deployed('kubernetes-sidecar.yaml')
     .replaceAll(/\$\(NODES\)-(\d)\.\$\(NODES\)/g, (_, ordinal: string) => NODES[Number(ordinal)]!)
-    .replaceAll(/\/etc\/omnikv\/|\/tmp\//g, `${secret}/`);
+    .replaceAll(/\/(?:etc|tmp)\/omnikv\//g, `${secret}/`);
   host.spawn([process.execPath, RUN_JS, 'redis', ...(manifest.match(/(?<=- )--\S+/g) ?? [])]);
   const probe = [process.execPath, '-e', /-e, "(.*)"/.exec(manifest)![1]!];
   await until(async () => (await host.exec(probe)).status === 0, 'the startup probe');
