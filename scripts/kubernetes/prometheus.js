@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { execa } from 'execa';
 
 import { inRoot } from '../build/files.js';
-import { until } from './control-plane.js';
+import { until } from './lab.js';
 import { render } from './manifests.js';
 
 const ADDRESS = '127.0.0.1:9090';
@@ -18,12 +19,13 @@ async function get(path, parameters = {}) {
 }
 
 /** No Prometheus Operator runs, so the job and the rules are taken from the rendered resources. */
-export async function startPrometheus({ plane, name, namespace }) {
+export async function startPrometheus(release) {
+  const { name, namespace, directory } = release;
   const flags = [`--namespace=${namespace}`, '--show-only=templates/monitoring.yaml'];
   const output = await render(name, ['monitoring.enabled=true'], flags);
   const job = /replacement: (.*)/.exec(output)[1];
   const rules = output.slice(output.indexOf('  groups:')).replaceAll(/^ {2}/gm, '');
-  const targets = [0, 1, 2].map((ordinal) => `${name}-${ordinal}.${name}.${namespace}.svc:16680`);
+  const targets = await release.ofNodes(({ status }) => `${status.podIP}:16680`);
   const config = {
     global: { scrape_interval: '2s', evaluation_interval: '5s' },
     rule_files: ['rules.yaml'],
@@ -33,13 +35,10 @@ export async function startPrometheus({ plane, name, namespace }) {
       { job_name: 'omnikv/other', static_configs: [{ targets: ['127.0.0.1:1'] }] },
     ],
   };
-  writeFileSync(join(plane.directory, 'rules.yaml'), rules);
-  writeFileSync(join(plane.directory, 'prometheus.json'), JSON.stringify(config));
-  const server = plane.serve('prometheus', {
-    'config.file': 'prometheus.json',
-    'storage.tsdb.path': 'prometheus',
-    'web.listen-address': ADDRESS,
-  });
+  writeFileSync(join(directory, 'rules.yaml'), rules);
+  writeFileSync(join(directory, 'prometheus.json'), JSON.stringify(config));
+  const words = ['--config.file=prometheus.json', `--web.listen-address=${ADDRESS}`];
+  const server = execa('prometheus', words, { cwd: directory, reject: false, stdio: 'ignore' });
   return {
     /** Waits until each query of the Grafana dashboard returns a number, and returns their count. */
     async checkDashboard() {

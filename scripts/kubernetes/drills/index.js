@@ -1,0 +1,24 @@
+/** The drills of `npm run check:kubernetes`. Each is a generator of the things that it has shown. */
+
+import { compose } from './compose.js';
+import { emergencies, containerEmergencies } from './emergencies.js';
+import { failures } from './failures.js';
+import { lifecycle } from './lifecycle.js';
+import { sizes } from './sizes.js';
+import { systemd } from './systemd.js';
+import { templates } from './templates.js';
+import { manifests, updates, upgrade } from './updates.js';
+
+export const DRILLS = {
+  templates,
+  lifecycle,
+  failures,
+  updates,
+  upgrade,
+  manifests,
+  sizes,
+  emergencies,
+  compose,
+  'compose-emergencies': containerEmergencies,
+  systemd,
+};
