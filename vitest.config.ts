@@ -8,14 +8,13 @@ import { defineConfig } from 'vitest/config';
 
 import { bugBankPlugin } from './test/bugbank/mutant-plugin.js';
 import { bindImports } from './test/support/bind-imports.js';
+import { SLOW_PURE, SLOW_SYSTEM } from './test/support/slow-files.js';
 import { SlowestFirst } from './test/support/slowest-first.js';
 import { IS_WHOLE_SWEEP } from './test/support/sweep.js';
 
 const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.{ts,js}'];
 const E2E = ['test/e2e/**/*.test.ts', 'test/**/*.e2e.test.ts'];
 const LONG = ['test/long/**/*.test.ts'];
-/** In-process tests that CI runs, but for which the five minutes of `npm test` have no time. */
-const SLOW = ['test/bugbank/{bank,simulator}.test.ts', 'test/explore/*.test.ts'];
 /** These files run a second time, with the adapters for systems other than Linux. */
 const PORTABLE = IS_WHOLE_SWEEP
   ? [
@@ -56,6 +55,13 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 
 const globalSetup = ['test/support/build-dist.ts'];
 
+const WITH_PROCESSES = {
+  execArgv: [LESS_INLINING],
+  globalSetup,
+  maxWorkers: CLUSTER_WORKERS,
+  sequence: { groupOrder: 1 },
+};
+
 export default defineConfig({
   plugins: [bugBankPlugin(import.meta.dirname), bindImports],
   // For the dashboard's page; tsconfig.page.json tells the compiler the same.
@@ -83,22 +89,19 @@ export default defineConfig({
         test: {
           name: 'pure',
           include: ['test/**/*.test.{ts,js}'],
-          exclude: [...SLOW, ...SYSTEM, ...E2E, ...LONG, `${REDIS_CLIENTS}/**`],
+          exclude: [...SLOW_PURE, ...SYSTEM, ...E2E, ...LONG, `${REDIS_CLIENTS}/**`],
           ...IN_PROCESS,
         },
       },
-      { extends: true, test: { name: 'slow', include: SLOW, ...IN_PROCESS } },
       {
         extends: true,
-        test: {
-          name: 'system',
-          include: SYSTEM,
-          execArgv: [LESS_INLINING],
-          globalSetup,
-          maxWorkers: CLUSTER_WORKERS,
-          sequence: { groupOrder: 1 },
-        },
+        test: { name: 'slow', include: SLOW_PURE, exclude: [...SYSTEM, ...E2E], ...IN_PROCESS },
       },
+      {
+        extends: true,
+        test: { name: 'system', include: SYSTEM, exclude: SLOW_SYSTEM, ...WITH_PROCESSES },
+      },
+      { extends: true, test: { name: 'slow-system', include: SLOW_SYSTEM, ...WITH_PROCESSES } },
       {
         extends: true,
         test: {

@@ -16,7 +16,8 @@ const FIRST_SEED = 1_000_000;
 const PROPERTY_FILES = `$(git grep -l "from 'fast-check'" 'test/*.test.ts')`;
 const STEPS = [
   (seed) => `node bin/run.js simulate --seeds 100 --first ${seed}`,
-  (seed) => `OMNIKV_PROPERTY_SEED=${seed} npx vitest run --project pure ${PROPERTY_FILES}`,
+  (seed) =>
+    `OMNIKV_PROPERTY_SEED=${seed} npx vitest run --project pure --project slow ${PROPERTY_FILES}`,
   (seed) => `node bin/run.js simulate --seeds 200 --for 3s --first ${seed}`,
   (seed) => `node scripts/fuzz.js --frames 200000 --seed ${seed}`,
 ];

@@ -46,7 +46,7 @@ const SWEEPS = {
   core: { pattern: /./, programs: [] },
 };
 
-const NPM_TEST = { sweeps: 'part', projects: ['pure', 'system'] };
+const NPM_TEST = { sweeps: 'part', projects: ['pure', 'slow', 'system', 'slow-system'] };
 const PROGRAMS_OF_NPM_TEST = ['redis-server', 'strace', 'cc', 'openssl'];
 
 /**
