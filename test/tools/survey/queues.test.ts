@@ -123,6 +123,21 @@ it('RQ is recognised by a job alone, and its expired failures do not count', asy
   ]);
 });
 
+it('a search reads no huge element', async () => {
+  const { redis, exchange } = setUp();
+  redis.run('LPUSH', 'queue:videos', 'x'.repeat(300_000));
+  const names: string[] = [];
+  const trends = new QueueTrends(
+    (db, commands) => {
+      names.push(...commands.map(([name]) => name!));
+      return exchange(db, commands);
+    },
+    () => NOW_MS,
+  );
+  expect((await trends.read())!.rows).toMatchObject([{ kind: 'unrecognised', waitingCount: 1 }]);
+  expect(names).not.toContain('LRANGE');
+});
+
 it('a key that another application takes over loses its library', async () => {
   const { redis, state, list, trends } = setUp();
   redis.run('LPUSH', 'queue:mail', sidekiqJob('mail'));

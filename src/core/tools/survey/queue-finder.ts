@@ -7,7 +7,6 @@ import type { ByteString } from '../../base/codec/byte-string.js';
 import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import { thinOut, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
 import {
-  clusterKeys,
   countJobs,
   detailsOf,
   keysOfQueue,
@@ -54,7 +53,7 @@ export class QueueFinder {
   readonly #databases: readonly number[];
   readonly #prefix: ByteString;
   readonly #nowMs: () => number;
-  readonly #sources: ReadonlyMap<number, { keys: KeyReader; owners: QueueOwners }>;
+  readonly #owners: ReadonlyMap<number, QueueOwners>;
   /** The counts of the recognised queues, since the end of the last search. */
   readonly #counts = new Map<string, CountedQueue>();
   #known = new Map<string, KnownKey>();
@@ -70,12 +69,7 @@ export class QueueFinder {
     this.#databases = options.databases;
     this.#prefix = options.prefix;
     this.#nowMs = options.nowMs;
-    this.#sources = new Map(
-      options.databases.map((db) => {
-        const keys = clusterKeys(exchange, db);
-        return [db, { keys, owners: new QueueOwners(keys) }];
-      }),
-    );
+    this.#owners = new Map(options.databases.map((db) => [db, new QueueOwners(exchange, db)]));
   }
 
   get knownKeyCount(): number {
@@ -121,12 +115,12 @@ export class QueueFinder {
   async #rank(): Promise<Ranked[]> {
     const all = [...this.#known.values()];
     const ranked: Ranked[] = [];
-    for (const [db, { keys, owners }] of this.#sources) {
+    for (const [db, owners] of this.#owners) {
       const found = all.filter((each) => each.db === db);
       const { queues, unrecognised } = await owners.recognise(found, this.#nowMs());
       const lengthOf = (key: Candidate) => this.#lengthOf(db, key);
       const asFound: KeyReader = {
-        ...keys,
+        ...owners.keys,
         length: (key, type) => Promise.resolve(lengthOf({ key, type }) ?? 0),
       };
       const rows = queues.map(async (queue) => {
@@ -145,7 +139,7 @@ export class QueueFinder {
   async #describe({ row, queue }: Ranked): Promise<Queue> {
     if (queue === undefined) return row;
     const { db } = row;
-    const { keys } = this.#sources.get(db)!;
+    const { keys } = this.#owners.get(db)!;
     const counted = await countJobs(queue, keys, this.#nowMs());
     this.#counts.set(idOf(db, queue.name), counted);
     return {

@@ -3,12 +3,15 @@
 import type { ByteString } from '../../base/codec/byte-string.js';
 import type { QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
 import {
+  clusterKeys,
   groupByOwner,
   ownersOf,
   type KeyReader,
   type Owner,
   type Recognition,
 } from '../job-queues/index.js';
+import { DatabaseReader, type Exchange } from '../redis-transfer/index.js';
+import { measureKeys } from './measure-keys.js';
 
 interface Finding {
   readonly owner: Owner;
@@ -18,13 +21,25 @@ interface Finding {
 }
 
 const VALID_MS = 60_000;
+/** Redis has no command that reads the beginning of an element, so larger ones are not sampled. */
+const MAX_MEAN_ELEMENT_BYTES = 256 * 1_024;
+const KEYS_PER_MEASUREMENT = 1_000;
 
 export class QueueOwners {
-  readonly #keys: KeyReader;
+  /** Finds no elements in a key whose elements were too large when it was last examined. */
+  readonly keys: KeyReader;
+  readonly #reader: DatabaseReader;
   #findings = new Map<ByteString, Finding>();
+  #costlyKeys = new Set<ByteString>();
 
-  constructor(keys: KeyReader) {
-    this.#keys = keys;
+  constructor(exchange: Exchange, db: number) {
+    const keys = clusterKeys(exchange, db);
+    this.keys = {
+      ...keys,
+      range: (key, ...rest) =>
+        this.#costlyKeys.has(key) ? Promise.resolve([]) : keys.range(key, ...rest),
+    };
+    this.#reader = new DatabaseReader(exchange, db);
   }
 
   /** Forgets all other keys. A drained key keeps its owner. */
@@ -36,14 +51,26 @@ export class QueueOwners {
       if (old === undefined) return true;
       return length > 0 && (old.missCount === 1 || nowMs - old.atMs >= VALID_MS);
     });
-    for (const [at, owner] of (await ownersOf(due, this.#keys)).entries()) {
+    await this.#findCostly(due.map(({ key }) => key));
+    for (const [at, owner] of (await ownersOf(due, this.keys)).entries()) {
       const { key } = due[at]!;
       const old = earlier.get(key);
       const missCount = owner === undefined ? 1 + (old?.missCount ?? 0) : 0;
       earlier.set(key, { owner: missCount === 1 ? old?.owner : owner, missCount, atMs: nowMs });
     }
     this.#findings = new Map(found.map(({ key }) => [key, earlier.get(key)!]));
+    this.#costlyKeys = new Set([...this.#costlyKeys].filter((key) => this.#findings.has(key)));
     const owners = found.map(({ key }) => earlier.get(key)!.owner);
     return groupByOwner(found, owners);
+  }
+
+  async #findCostly(keys: ByteString[]): Promise<void> {
+    while (keys.length > 0) {
+      const measured = await measureKeys(this.#reader, keys.splice(0, KEYS_PER_MEASUREMENT));
+      for (const { key, sizeBytes, length } of measured) {
+        if (sizeBytes > length * MAX_MEAN_ELEMENT_BYTES) this.#costlyKeys.add(key);
+        else this.#costlyKeys.delete(key);
+      }
+    }
   }
 }
