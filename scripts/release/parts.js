@@ -27,7 +27,16 @@ const SWEEPS = {
   },
   libraries: {
     pattern: /^(redis-clients\/|long\/redis-(events|tls))/,
-    programs: ['redis-server', 'python3-redis', 'sidekiq', 'go', 'mvn', 'traefik', 'weed'],
+    programs: [
+      'redis-server',
+      'python3-redis',
+      'sidekiq',
+      'laravel',
+      'go',
+      'mvn',
+      'traefik',
+      'weed',
+    ],
   },
   hosts: {
     pattern: /^(long|e2e)\/.*(hosts|addresses|network|one-url|sentinel|link|alerts)/,

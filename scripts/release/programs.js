@@ -53,6 +53,10 @@ const PROGRAMS = {
     command: 'redis-server',
     check: 'type -ap redis-server | xargs -I{} env {} --version | grep -F v=8.8.',
   },
+  laravel: {
+    debian: 'php-cli php-redis php-illuminate-queue php-illuminate-redis',
+    check: `php -r 'require "Illuminate/Queue/autoload.php"; require "Illuminate/Redis/autoload.php"; new Redis();'`,
+  },
   sidekiq: { debian: 'ruby-sidekiq' },
   strace: { debian: 'strace' },
   traefik: { conda: 'traefik=3.7' },

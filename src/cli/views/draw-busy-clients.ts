@@ -1,11 +1,20 @@
 /** The table of the busiest Redis clients in `omnikv top`. */
 
-import { formatByteRate, printableLine } from '../../core/base/text.js';
+import { formatByteRate, formatConnection, printableLine } from '../../core/base/text.js';
 import type { ClusterOverview } from '../../core/management/admin/status/cluster-overview.js';
 
-const HEADINGS = ['busiest clients', 'user', 'host', 'conns', 'cmds/s', 'in', 'out'];
+const HEADINGS = [
+  'busiest clients',
+  'user',
+  'host',
+  'top connection',
+  'conns',
+  'cmds/s',
+  'in',
+  'out',
+];
 /** The first columns hold text, which is cut if the screen is narrow. The others hold numbers. */
-const TEXT_COLUMNS = 3;
+const TEXT_COLUMNS = 4;
 const MIN_TEXT_WIDTH = 4;
 const GAP = '  ';
 
@@ -17,7 +26,8 @@ export function busyClientLines(
   const cells = busyClients
     .slice(0, Math.max(0, rows - 2))
     .map((client) => [
-      ...[client.name === '' ? '-' : client.name, client.user, client.host].map(printableLine),
+      ...[client.label === '' ? '-' : client.label, client.user, client.host].map(printableLine),
+      client.busiest ? printableLine(formatConnection(client.busiest)) : '-',
       String(client.connectionCount),
       String(client.commandsPerSecond),
       formatByteRate(client.inputBytesPerSecond),

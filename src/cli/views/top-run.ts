@@ -82,7 +82,11 @@ export class TopRun {
       decidedIdx: last?.decidedIdx ?? 0,
       decidedPerSecond: Math.round(decidedPerSecond(whole) ?? 0),
       eventCount: this.#eventCount,
-      busyClients: this.#scene?.picture.busyClients?.map((client) => ({ ...client })) ?? [],
+      busyClients:
+        this.#scene?.picture.busyClients?.map(({ busiest, ...client }) => ({
+          ...client,
+          busiest: busiest ? { ...busiest } : null,
+        })) ?? [],
     };
   }
 

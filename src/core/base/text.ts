@@ -83,6 +83,22 @@ export function formatDuration(durationMs: number): string {
   return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} d`;
 }
 
+/** Describes a Redis connection, as in `get feature:* (port 51234)`. On a Unix socket, it has only an id. */
+export function formatConnection(connection: {
+  readonly id: number;
+  readonly port: number;
+  readonly command: string;
+  readonly keyPrefix: string;
+}): string {
+  const { id, port, command, keyPrefix } = connection;
+  const words = [
+    command,
+    keyPrefix && `${keyPrefix}*`,
+    port === 0 ? `(id ${id})` : `(port ${port})`,
+  ];
+  return words.filter((word) => word !== '').join(' ');
+}
+
 /** Formats a fraction as `5 %`, rounding away floating-point noise. */
 export function formatPercent(share: number): string {
   return `${Number((share * 100).toPrecision(6))} %`;

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact';
 
-import { formatByteRate } from '../../core/base/text.js';
+import { formatByteRate, formatConnection } from '../../core/base/text.js';
 import { countText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
 import type { Scene } from '../state/scene.js';
@@ -16,16 +16,19 @@ export function ClientsCard({ picture: { busyClients = [] } }: Scene): JSX.Eleme
       {busyClients.length === 0 && <p class="empty">No gateway reports an active client.</p>}
       <ol>
         {busyClients.map((client, at) => {
-          const { name, user, host, connectionCount: count } = client;
+          const { label, user, host, busiest, connectionCount: count } = client;
           const details = [
             `${user} at ${host}`,
             `${countText(count)} ${count === 1 ? 'connection' : 'connections'}`,
+            ...(busiest
+              ? [`${count === 1 ? '' : 'the busiest: '}${formatConnection(busiest)}`]
+              : []),
             `in ${formatByteRate(client.inputBytesPerSecond)}`,
             `out ${formatByteRate(client.outputBytesPerSecond)}`,
           ];
           return (
             <li key={at}>
-              <span>{name === '' ? <i>no name</i> : <UserText text={name} />}</span>
+              <span>{label === '' ? <i>no name</i> : <UserText text={label} />}</span>
               <b>{countText(client.commandsPerSecond)}</b>
               <small>
                 <UserText text={details.join(' · ')} />

@@ -187,6 +187,34 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
       ),
     }),
   }),
+  fc.record({
+    kind: kind('gatewayConnections'),
+    notice: fc.record({
+      gateway: name,
+      clients: fc.array(
+        fc.record({
+          name,
+          user: name,
+          host: name,
+          connectionCount: uint,
+          commandsPerSecond: uint,
+          inputBytesPerSecond: uint,
+          outputBytesPerSecond: uint,
+          busiest: fc.option(
+            fc.record({
+              id: uint,
+              port: uint,
+              commandsPerSecond: uint,
+              command: name,
+              keyPrefix: name,
+            }),
+            { nil: undefined },
+          ),
+        }),
+        { maxLength: 3 },
+      ),
+    }),
+  }),
   fc.record({ kind: kind('archiveAssertion') }),
   fc.record({ kind: kind('authorityState') }),
   fc.record({ kind: kind('rotateAuthority'), phaseIdx: uint }),

@@ -15,6 +15,16 @@ function recorded(name: string): string {
   return new RegExp(`^${name} (.*)$`, 'm').exec(readRoot('test/fixtures/protocol-14.txt'))![1]!;
 }
 
+it("a report of a gateway's connections has the recorded bytes", () => {
+  const busiest = { id: 7, port: 51_234, commandsPerSecond: 600, command: 'get', keyPrefix: 'a:' };
+  const rates = { commandsPerSecond: 700, inputBytesPerSecond: 8, outputBytesPerSecond: 9 };
+  const client = { name: '', user: 'shop', host: 'app', connectionCount: 3, ...rates, busiest };
+  const notice = { gateway: 'app/1', clients: [client] };
+  const { value, bytes, decode } = request({ kind: 'gatewayConnections', notice });
+  expect(Buffer.from(bytes).toString('hex')).toBe(recorded('gatewayConnections'));
+  expect(decode(bytes)).toEqual(value);
+});
+
 it('a login claim has the recorded bytes', () => {
   const hex = recorded('loginClaim');
   expect(Buffer.from(encodeLoginClaim('zoë')).toString('hex')).toBe(hex);

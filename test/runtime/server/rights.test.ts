@@ -275,6 +275,11 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
     'no data',
     () => [{ kind: 'gatewayClients', notice: { gateway: 'app/1', clients: [] } }],
   ],
+  gatewayConnections: [
+    'reader',
+    'no data',
+    () => [{ kind: 'gatewayConnections', notice: { gateway: 'app/1', clients: [] } }],
+  ],
   archiveAssertion: ['admin', 'data', () => [{ kind: 'archiveAssertion' }]],
   forgetArchive: ['admin', 'data', () => [{ kind: 'forgetArchive' }]],
   backupStored: ['admin', 'data', () => [{ kind: 'backupStored', backup: 'file' }]],

@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 
 import { busyClientLines } from '../../../src/cli/views/draw-busy-clients.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
 import type { ClientTraffic } from '../../../src/core/logic/wire/client-traffic.js';
 import type { GatewayReport } from '../../../src/core/logic/wire/node-status.js';
 import { busyClientsOf } from '../../../src/core/management/admin/status/busy-clients.js';
@@ -10,6 +11,7 @@ import type { ClusterOverview } from '../../../src/core/management/admin/status/
 import { Client, type Request } from '../../../src/core/runtime/client/client.js';
 import { TrafficReports } from '../../../src/core/runtime/server/monitor/traffic-reports.js';
 import { withTraffic } from '../../../src/core/services/redis-gateway/process/report-sinks.js';
+import { until } from '../../support/until.js';
 import { SimulatedCluster } from './simulated-gateway.js';
 
 const pings = (count: number): string[] => Array<string>(count).fill('PING');
@@ -52,10 +54,81 @@ it('a gateway sums connections by name, user and host, including those that have
   expect(gateway.gateway.measureTraffic('db1')).toEqual([]);
 });
 
+it.each([
+  [['GET feature:flags', 'GET other:a', 'GET feature:x', 'PING'], 'get', 'feature:'],
+  [['EVAL return 1 {app}:mail:wait'], 'eval', '{app}:'],
+  [['EVAL return 0 argument:a'], 'eval', ''],
+  [['GET secret'], 'get', ''],
+  [['GET secret:'], 'get', ''],
+  [['GET 5f4dcc3b5aa765d6:cart'], 'get', ''],
+  [['GET zoe@example.com:cart'], 'get', ''],
+  [['ECHO secret:a'], 'echo', ''],
+])(
+  'the busiest connection without a name is told by %j, and by no secret',
+  async (commands, command, keyPrefix) => {
+    const cluster = new SimulatedCluster('unnamed');
+    const gateway = cluster.startGateway();
+    const [quiet, busy] = [gateway.connect(), gateway.connect()];
+    await busy.run(...pings(50));
+    gateway.gateway.measureTraffic('db1');
+    await quiet.run('PING');
+    await busy.run(...commands, ...commands);
+    expect(gateway.gateway.measureTraffic('db1')).toMatchObject([
+      { name: '', connectionCount: 2, busiest: { id: 2, command, keyPrefix } },
+    ]);
+  },
+);
+
+it('top shows the busiest connection of all gateways, but no key to a restricted credential (G90)', () => {
+  const node = new TrafficReports({ nowMs: () => 0 });
+  for (const port of [5, 51_234, 7]) {
+    const busiest = { id: 1, port, commandsPerSecond: port, command: 'get', keyPrefix: 'bank:' };
+    node.record('shop', { gateway: `${port}`, clients: [{ ...traffic('', port), busiest }] });
+  }
+  const lineFor = (credential?: string) => {
+    const busyClients = busyClientsOf([{ status: { clientTraffic: node.list(credential) } }]);
+    return busyClientLines({ busyClients } as unknown as ClusterOverview, {
+      columns: 120,
+      rows: 3,
+    })[2];
+  };
+  expect(lineFor()).toContain('  get bank:* (port 51234)  ');
+  expect(lineFor('shop')).toContain('  get (port 51234)  ');
+});
+
+it.each([
+  ['bull:bWFpbA==', 'bull:mail'],
+  ['{app}:jobs:Y2Fmw6k=:w:first', '{app}:jobs:café:w:first'],
+  ['bull:cGRm:qe', 'bull:pdf:qe'],
+  ...['app:main', 'app:work', 'shop:frontend', 'bWFpbA=='].map((name) => [name, name]),
+])('the client %s is shown as %s', (name, label) => {
+  const clientTraffic = [{ gateway: 'a', ageMs: 0, clients: [traffic(name, 1)] }];
+  expect(busyClientsOf([{ status: { clientTraffic } }])).toMatchObject([{ name, label }]);
+});
+
+it('a node of 0.6.0 still gets the clients', async () => {
+  const kinds: string[] = [];
+  const client = new Client({
+    send: ({ kind }, _options, settle) => {
+      kinds.push(kind);
+      settle.reject(new OmnikvError('OMNIKV_UPGRADE_PENDING', 'too old'));
+    },
+    close: () => undefined,
+  });
+  const place = { client, socket: 'redis.sock', signal: new AbortController().signal };
+  await withTraffic(
+    () => Promise.resolve(),
+    place,
+    () => [traffic('a', 1)],
+  )({} as GatewayReport);
+  await until(() => kinds.length === 2, 'the second request');
+  expect(kinds).toEqual(['gatewayConnections', 'gatewayClients']);
+});
+
 it('an idle gateway sends one empty list, and then nothing', async () => {
   const sent: number[] = [];
   const onRequest = (request: Request) =>
-    request.kind === 'gatewayClients' && sent.push(request.notice.clients.length);
+    request.kind === 'gatewayConnections' && sent.push(request.notice.clients.length);
   const client = new Client({
     send: (request, _options, settle) => settle.resolve(onRequest(request) as never),
     close: () => undefined,
@@ -101,10 +174,10 @@ it('top cuts long names to the screen, and prints no control character', () => {
     traffic('x'.repeat(128), 12_000, 2_048),
     traffic('\u001b[2J\n', 3),
     traffic('', 1),
-  ];
+  ].map((client) => ({ ...client, label: client.name }));
   const picture = { busyClients } as unknown as ClusterOverview;
   const lines = busyClientLines(picture, { columns: 80, rows: 4 });
   expect(lines.slice(1).map(({ length }) => length)).toEqual([80, 80, 80]);
-  expect(lines[2]).toMatch(/^x+… {2}shop {2}app +1 +12000 /);
+  expect(lines[2]).toMatch(/^x+… {2}shop {2}app +- +1 +12000 /);
   expect(lines[3]).toMatch(/^\\x1b\[2J\\x0a /);
 });

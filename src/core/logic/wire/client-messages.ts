@@ -102,6 +102,7 @@ export type ClientRequestBody =
   | { readonly kind: 'gatewayAssertions'; readonly notice: AssertionNotice }
   /** A gateway's busiest clients. */
   | { readonly kind: 'gatewayClients'; readonly notice: TrafficNotice }
+  | { readonly kind: 'gatewayConnections'; readonly notice: TrafficNotice }
   /** Tells the node that an archiver is stopping because an assertion has failed (Y15). */
   | { readonly kind: 'archiveAssertion' }
   /** Records that the cluster has no archive, until an archiver reads the log again (Y11). */

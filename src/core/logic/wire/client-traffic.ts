@@ -1,6 +1,6 @@
-/** The busiest Redis clients, as gateways report them in the request `gatewayClients`. */
+/** The busiest Redis clients, as gateways report them in the requests `gatewayConnections` and `gatewayClients`. */
 
-import { list, record, text, uint } from '../../base/codec/fields.js';
+import { list, optional, record, text, uint, type Field } from '../../base/codec/fields.js';
 import { REPORTED_BUSY_CLIENTS } from '../../base/limits.js';
 
 /** A longer name of a client is cut off. */
@@ -16,6 +16,21 @@ export interface ClientTraffic {
   readonly commandsPerSecond: number;
   readonly inputBytesPerSecond: number;
   readonly outputBytesPerSecond: number;
+  /** Absent if the gateway or the node is of 0.6.0. */
+  readonly busiest?: BusyConnection | undefined;
+}
+
+/** The connection of a client that has sent the most commands. */
+export interface BusyConnection {
+  /** As in CLIENT LIST at its gateway. */
+  readonly id: number;
+  /** The client's own port, or 0 on a Unix socket. */
+  readonly port: number;
+  readonly commandsPerSecond: number;
+  /** The most frequent command, or empty if it has sent none. */
+  readonly command: string;
+  /** The usual first segment of that command's keys, with its colon. Empty if it could be a secret. */
+  readonly keyPrefix: string;
 }
 
 export interface TrafficNotice {
@@ -29,7 +44,7 @@ export interface ReportedTraffic extends TrafficNotice {
   readonly ageMs: number;
 }
 
-const client = record<ClientTraffic>({
+const CLIENT_FIELDS = {
   name: text(2 * MAX_CLIENT_LABEL_BYTES, 'name'),
   user: text(2 * MAX_CLIENT_LABEL_BYTES, 'user'),
   host: text(255, 'host'),
@@ -37,12 +52,29 @@ const client = record<ClientTraffic>({
   commandsPerSecond: uint,
   inputBytesPerSecond: uint,
   outputBytesPerSecond: uint,
+};
+
+const busiest = record<BusyConnection>({
+  id: uint,
+  port: uint,
+  commandsPerSecond: uint,
+  command: text(MAX_CLIENT_LABEL_BYTES, 'command'),
+  keyPrefix: text(MAX_CLIENT_LABEL_BYTES, 'key prefix'),
 });
 
-export const trafficNotice = record<TrafficNotice>({
-  gateway: text(300, 'gateway'),
-  clients: list(client, REPORTED_BUSY_CLIENTS),
-});
+function noticeOf(client: Field<ClientTraffic>): Field<TrafficNotice> {
+  return record<TrafficNotice>({
+    gateway: text(300, 'gateway'),
+    clients: list(client, REPORTED_BUSY_CLIENTS),
+  });
+}
+
+/** The body of `gatewayClients`, which omits the busiest connections. */
+export const trafficNotice = noticeOf(record<Omit<ClientTraffic, 'busiest'>>(CLIENT_FIELDS));
+
+export const connectionsNotice = noticeOf(
+  record<ClientTraffic>({ ...CLIENT_FIELDS, busiest: optional(busiest) }),
+);
 
 /**
  * Returns up to `count` clients, those with the most commands first. The client with the most bytes

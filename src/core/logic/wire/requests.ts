@@ -51,7 +51,7 @@ import type {
   ScanRange,
 } from './client-messages.js';
 import { auditOfOperation, detailsOfOffer } from './audit-details.js';
-import { trafficNotice } from './client-traffic.js';
+import { connectionsNotice, trafficNotice } from './client-traffic.js';
 import { assertionNotice, gatewayNotice } from './gateway-notice-codec.js';
 import {
   COORDINATION_VERSION,
@@ -669,6 +669,19 @@ export const REQUESTS = {
     reachOf: () => NO_DATA,
     write: (writer, body) => trafficNotice.write(writer, body.notice),
     read: (reader) => ({ kind: 'gatewayClients', notice: trafficNotice.read(reader) }),
+  },
+  gatewayConnections: {
+    code: 91,
+    sinceVersion: LOGIN_CLAIM_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'reader',
+    audit: 'never',
+    reachOf: () => NO_DATA,
+    write: (writer, body) => connectionsNotice.write(writer, body.notice),
+    read: (reader) => ({ kind: 'gatewayConnections', notice: connectionsNotice.read(reader) }),
   },
   archiveAssertion: {
     code: 55,

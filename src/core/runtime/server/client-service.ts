@@ -123,6 +123,7 @@ type ReportKind =
   | 'archiveAssertion'
   | 'gatewayReport'
   | 'gatewayClients'
+  | 'gatewayConnections'
   | 'gatewayAssertions';
 
 export class ClientService {
@@ -311,7 +312,7 @@ export class ClientService {
   #noteReport(connection: AcceptedClient, body: RequestOf<ReportKind>): void {
     const { backups, gateways, traffic } = this.#options;
     if (body.kind === 'gatewayReport') gateways?.record(holderOf(connection.caller), body.notice);
-    else if (body.kind === 'gatewayClients')
+    else if (body.kind === 'gatewayClients' || body.kind === 'gatewayConnections')
       traffic?.record(holderOf(connection.caller), body.notice);
     else if (body.kind === 'gatewayAssertions')
       gateways?.recordAssertions(holderOf(connection.caller), body.notice);

@@ -9,10 +9,9 @@ export {
   type QueueDetails,
 } from './count-jobs.js';
 export type { Candidate, JobQueue, JobState, JobStore, LibraryName } from './declaration.js';
-export type { KeyReader, StoredElement } from './key-reader.js';
+export type { KeyReader } from './key-reader.js';
 export { timeFieldsOfJob } from './libraries/bull.js';
 export {
-  addQueue,
   groupByOwner,
   keysOfQueue,
   ownersOf,

@@ -3,14 +3,22 @@
 import { busiestClients, type ClientTraffic } from '../../../logic/wire/client-traffic.js';
 import type { NodeStatus } from '../../../logic/wire/node-status.js';
 
+export interface BusyClient extends ClientTraffic {
+  /** The name for display. It differs from `name` for a connection of BullMQ or Bull. */
+  readonly label: string;
+}
+
 const SHOWN_CLIENTS = 5;
+/** These libraries name a connection `PREFIX:QUEUE`, with the queue in base64, and may add its role. */
+const BULL_NAME = /^(.+?:)((?:[A-Za-z\d+/]{4})*[A-Za-z\d+/]{2}[A-Za-z\d+/=]{2})(:w:.*|:qe)?$/;
+const QUEUE_NAME = /^[\p{L}\p{N}{_][\p{L}\p{N} _.{}/-]*$/u;
 
 interface ReportingNode {
   readonly status: Pick<NodeStatus, 'clientTraffic'> | undefined;
 }
 
 /** A gateway reports to whichever node it reaches, so only its newest report counts. */
-export function busyClientsOf(nodes: readonly ReportingNode[]): ClientTraffic[] {
+export function busyClientsOf(nodes: readonly ReportingNode[]): BusyClient[] {
   const oldestFirst = nodes
     .flatMap(({ status }) => status?.clientTraffic ?? [])
     .sort((a, b) => b.ageMs - a.ageMs);
@@ -21,12 +29,22 @@ export function busyClientsOf(nodes: readonly ReportingNode[]): ClientTraffic[] 
     const known = sums.get(key);
     sums.set(key, known === undefined ? client : sumOf(known, client));
   }
-  return busiestClients([...sums.values()], SHOWN_CLIENTS);
+  const busiest = busiestClients([...sums.values()], SHOWN_CLIENTS);
+  return busiest.map((client) => ({ ...client, label: labelOf(client.name) }));
+}
+
+/** An ordinary word is often valid base64, but it very rarely decodes to another word. */
+function labelOf(name: string): string {
+  const [, prefix = '', encoded = '', role = ''] = BULL_NAME.exec(name) ?? [];
+  const bytes = Buffer.from(encoded, 'base64');
+  const queue = bytes.toString('base64') === encoded ? bytes.toString() : '';
+  return QUEUE_NAME.test(queue) ? prefix + queue + role : name;
 }
 
 function sumOf(a: ClientTraffic, b: ClientTraffic): ClientTraffic {
+  const rateOf = ({ busiest }: ClientTraffic) => busiest?.commandsPerSecond ?? -1;
   return {
-    ...a,
+    ...(rateOf(b) > rateOf(a) ? b : a),
     connectionCount: a.connectionCount + b.connectionCount,
     commandsPerSecond: a.commandsPerSecond + b.commandsPerSecond,
     inputBytesPerSecond: a.inputBytesPerSecond + b.inputBytesPerSecond,

@@ -18,8 +18,7 @@ import { hostNames } from '../nodes/host-names.js';
 import { lacksDiskSpace, type ClusterStatus, type NodeView } from './cluster-status.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
-import type { ClientTraffic } from '../../../logic/wire/client-traffic.js';
-import { busyClientsOf } from './busy-clients.js';
+import { busyClientsOf, type BusyClient } from './busy-clients.js';
 import { gatewaysOf, type GatewayOverview } from './gateway-overview.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
 import { archiveOf } from './archive-health.js';
@@ -133,7 +132,7 @@ export interface ClusterOverview {
   /** Absent if no node reports a Redis gateway. */
   readonly gateways?: readonly GatewayOverview[];
   /** Absent if no gateway reports an active client. */
-  readonly busyClients?: readonly ClientTraffic[];
+  readonly busyClients?: readonly BusyClient[];
   /** Absent if no member has a zone. */
   readonly zones?: ZoneOverview;
 }

@@ -1,7 +1,11 @@
 /** The busiest clients that Redis gateways have lately reported to this node. */
 
 import type { Clock } from '../../../io/platform/ports/index.js';
-import type { ReportedTraffic, TrafficNotice } from '../../../logic/wire/client-traffic.js';
+import type {
+  ClientTraffic,
+  ReportedTraffic,
+  TrafficNotice,
+} from '../../../logic/wire/client-traffic.js';
 
 /** A busy gateway reports every second, and a few seconds later while it waits for a quorum. */
 const KEPT_MS = 5_000;
@@ -28,17 +32,26 @@ export class TrafficReports {
       this.#entries.set(gateway, { ...notice, gateway, credential, atMs: this.#clock.nowMs() });
   }
 
-  /** With a credential, only the gateways that use it are listed (G90). */
+  /** With a credential, only the gateways that use it are listed, and nothing of any key (G90). */
   list(onlyOf?: string): ReportedTraffic[] {
     const nowMs = this.#clock.nowMs();
     for (const [gateway, { atMs }] of this.#entries)
       if (nowMs - atMs >= KEPT_MS) this.#entries.delete(gateway);
     return [...this.#entries.values()]
       .filter(({ credential }) => credential === (onlyOf ?? credential))
-      .map(({ gateway, clients, atMs }) => ({ gateway, clients, ageMs: Math.round(nowMs - atMs) }));
+      .map(({ gateway, clients, atMs }) => ({
+        gateway,
+        clients: onlyOf === undefined ? clients : clients.map(withoutKeys),
+        ageMs: Math.round(nowMs - atMs),
+      }));
   }
 
   #hasCapacity(credential: string): boolean {
     return this.list(credential).length < MAX_PER_CREDENTIAL && this.#entries.size < MAX_GATEWAYS;
   }
+}
+
+/** A client can name keys that the credential of its gateway may not read. */
+function withoutKeys(client: ClientTraffic): ClientTraffic {
+  return client.busiest ? { ...client, busiest: { ...client.busiest, keyPrefix: '' } } : client;
 }

@@ -9,6 +9,7 @@ import type { Subscriptions } from '../events/subscriptions.js';
 import type { Subscriber } from '../events/topic.js';
 import type { ConnectedUser, Users } from '../events/users.js';
 import type { Waiter } from '../events/waiter.js';
+import type { CommandTally } from '../model/command-tally.js';
 import type { Caller, ConnectionCommand } from '../model/connection.js';
 import type { MemoryLimits } from '../model/memory-limits.js';
 import type { Command } from '../pipeline/command-table.js';
@@ -100,6 +101,7 @@ export interface ClientState extends Caller, Subscriber, Monitor {
   readonly lastCommand: string;
   /** What the connection has carried since it began. A command counts when it is answered. */
   readonly traffic: { commandCount: number; inputBytes: number; outputBytes: number };
+  readonly tally: CommandTally;
   readonly watchedKeyCount: number;
   /** The command that is blocked, if there is one. */
   readonly waiter: Waiter | undefined;

@@ -22,6 +22,7 @@ import { ClientSettings } from '../commands/client-settings.js';
 import type { ClientState, GatewayState } from '../commands/client-state.js';
 import { stopTracking } from '../commands/tracking-commands.js';
 import type { ConnectedUser } from '../events/users.js';
+import { CommandTally } from '../model/command-tally.js';
 import type { Connection, Shown } from '../model/connection.js';
 import type { Push, SharedBytes } from '../model/push.js';
 import { memoryOf } from '../model/units.js';
@@ -77,6 +78,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
   };
   readonly settings = new ClientSettings();
   readonly traffic = { commandCount: 0, inputBytes: 0, outputBytes: 0 };
+  readonly tally = new CommandTally();
   activeAtMs: number;
   isAuthenticated = false;
   login: ConnectedUser | undefined;
@@ -197,6 +199,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
 
   noteCommand(command: Shown, args: Arguments): void {
     this.lastCommand = fullNameOf(command, args);
+    this.tally.add(command, args);
     this.gateway.monitors.show(this, command, args);
   }
 

@@ -1,7 +1,8 @@
 /**
  * Finds a gateway's busiest clients. A command only adds to the counters of its connection, which are
  * compared with their earlier values once for each report. Connections with the same name, user and
- * host count as one client, so that a pool or a series of short connections shows as a whole.
+ * host count as one client, so that a pool or a series of short connections shows as a whole. Its busiest
+ * connection is described, so that a client without a name can be found.
  */
 
 import { REPORTED_BUSY_CLIENTS } from '../../../base/limits.js';
@@ -9,12 +10,17 @@ import type { Clock } from '../../../io/platform/ports/index.js';
 import {
   busiestClients,
   MAX_CLIENT_LABEL_BYTES,
+  type BusyConnection,
   type ClientTraffic,
 } from '../../../logic/wire/client-traffic.js';
 import { userNameOf, type ClientState } from '../commands/client-state.js';
 
 type Counts = ClientState['traffic'];
-type Sum = Counts & Pick<ClientTraffic, 'name' | 'user' | 'host'> & { connectionCount: number };
+interface Sum extends Counts, Pick<ClientTraffic, 'name' | 'user' | 'host'> {
+  connectionCount: number;
+  busiest: Omit<BusyConnection, 'commandsPerSecond'>;
+  busiestCommandCount: number;
+}
 
 /** Beyond this number of clients between two reports, a user's closed connections share one row. */
 const MAX_SUMS = 4_096;
@@ -51,6 +57,7 @@ export class TrafficMeter {
       commandsPerSecond: Math.round(sum.commandCount / seconds),
       inputBytesPerSecond: Math.round(sum.inputBytes / seconds),
       outputBytesPerSecond: Math.round(sum.outputBytes / seconds),
+      busiest: { ...sum.busiest, commandsPerSecond: Math.round(sum.busiestCommandCount / seconds) },
     }));
     this.#sinceMs = nowMs;
     this.#sums = new Map();
@@ -71,13 +78,20 @@ export class TrafficMeter {
     const name = isApart ? client.settings.name : '(others)';
     const host = isApart ? (OWN_HOST.test(client.host) ? '' : client.host) : '*';
     const key = `${name} ${user} ${host}`;
+    const commandCount = traffic.commandCount - counted.commandCount;
+    const port = Number(client.address.slice(client.host.length + 1));
+    const busiest = { id: client.id, port, ...client.tally.take() };
     let sum = this.#sums.get(key);
     if (sum === undefined) {
-      sum = { ...NOTHING, name, user, host, connectionCount: 0 };
+      sum = { ...NOTHING, name, user, host, connectionCount: 0, busiest, busiestCommandCount: 0 };
       this.#sums.set(key, sum);
     }
     sum.connectionCount++;
-    sum.commandCount += traffic.commandCount - counted.commandCount;
+    if (commandCount > sum.busiestCommandCount) {
+      sum.busiest = busiest;
+      sum.busiestCommandCount = commandCount;
+    }
+    sum.commandCount += commandCount;
     sum.inputBytes += traffic.inputBytes - counted.inputBytes;
     sum.outputBytes += traffic.outputBytes - counted.outputBytes;
   }
