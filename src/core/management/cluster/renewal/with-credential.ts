@@ -18,7 +18,7 @@ import {
   type RemoteCluster,
 } from '../directory/find-cluster.js';
 import { removeGroupAccess } from '../directory/group-access.js';
-import { enrol, enrolOnce, isEnrolled, type Enrolment } from '../enrol.js';
+import type { Enrolment } from '../enrol.js';
 import { keepCredential, type Contact, type Step } from './credential-keeper.js';
 import { findSuccessor, moveToSuccessor } from './find-successor.js';
 import { renewCredentials } from './renew-credentials.js';
@@ -87,6 +87,8 @@ async function locateEnrolled(
   enrolment: Enrolment,
   { logger, signal }: CredentialOptions,
 ): Promise<ClusterLocation | undefined> {
+  // Joining needs the modules that start processes, which a gateway should not load.
+  const { enrol, isEnrolled } = await import('../enrol.js');
   const { directory } = enrolment;
   const needsCredential = !isEnrolled(directory);
   removeGroupAccess(directory);
@@ -208,6 +210,7 @@ class Tenure {
 
   /** The members may turn out to be another cluster, as after a restore. */
   async #enrol(enrolment: Enrolment): Promise<ClusterLocation | undefined> {
+    const { enrolOnce } = await import('../enrol.js');
     const clusterId = await enrolOnce(enrolment, this.#running);
     this.#options.logger.info('enrolled-again', { name: enrolment.name });
     return clusterId === this.#cluster.clusterId
