@@ -9,6 +9,7 @@ import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { clusterFlag } from '../cli/base/moment-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
+import { sourceEndToJson } from '../cli/operations/restore-source.js';
 import { askAtTerminal, canAsk } from '../cli/terminal/ask.js';
 import { readSecretText } from '../cli/terminal/secret-input.js';
 import { describeProposal, renderRebuilding, renderRestored } from '../cli/views/render-rescue.js';
@@ -220,7 +221,8 @@ export default class Rescue extends ClusterCommand {
       output.success({ outcome: outcome.kind, members, recovery });
       return;
     }
-    const fields = { outcome: outcome.kind, ...renderRestored(output, outcome) };
+    const sources = outcome.sources.ends.map(sourceEndToJson);
+    const fields = { outcome: outcome.kind, ...renderRestored(output, outcome), sources };
     const isStarting = outcome.restart === 'byCommand' || outcome.restart === 'byItself';
     const isAwaited = isStarting && !crowdsOutNode();
     if (outcome.restart === 'byCommand')

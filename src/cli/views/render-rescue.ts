@@ -5,7 +5,6 @@ import { formatDuration } from '../../core/base/text.js';
 import { nodesWithHosts } from '../../core/management/admin/index.js';
 import { formatTime } from '../../core/tools/archive/index.js';
 import type { Proposal, Restored } from '../../core/tools/rescue/index.js';
-import { sourceEndToJson } from '../operations/restore-source.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { joinAgain } from './lost-hosts.js';
 import { printSteps, renderSteps } from './recovery-steps.js';
@@ -72,7 +71,6 @@ export function renderRestored(output: Output, outcome: Restored): JsonObject {
     directory,
     clusterId,
     source: sources.path,
-    sources: sources.ends.map(sourceEndToJson),
     skipped: sources.skipped.map(({ name }) => name),
     movedTo: movedTo ?? null,
     predecessors: report.predecessors.map((each) => each.clusterId),

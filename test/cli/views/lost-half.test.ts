@@ -62,7 +62,8 @@ it.each([
 });
 
 it('says what the command is waiting for', () => {
-  expect(adviceFor(HALF, { absentForMs: 10_500 })).toContain('accepted in 20 s.');
+  const rehearsal = 'down down running running';
+  expect(adviceFor(rehearsal, { absentForMs: 10_500 })).toContain('accepted in 20 s.');
   expect(adviceFor(HALF, {})).toContain('Restart nodes 3 and 4 with this version of omnikv first.');
 });
 

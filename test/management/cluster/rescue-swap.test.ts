@@ -13,7 +13,7 @@ import {
   commitSwap,
   completeSwap,
   isSwapCommitted,
-} from '../../../src/core/management/cluster/rescue/swap.js';
+} from '../../../src/core/management/cluster/directory/rescue-swap.js';
 import { crashStates, worstCase } from '../../support/crash-states.js';
 import { MemoryFileSystem } from '../../support/memory-file-system.js';
 

@@ -42,7 +42,7 @@ export {
   requireSwappable,
   RESCUED_PID,
   RescueHold,
-} from './rescue/hold.js';
+} from './rescue-hold.js';
 export { runHere } from './run-here.js';
 export { startNodes, type StartReport } from './processes/start-nodes.js';
 export { crashNodes, stopNodes, type StopReport } from './processes/stop-nodes.js';

@@ -24,8 +24,8 @@ import {
   removeIfThere,
   writeFileAtomically,
   writing,
-} from '../directory/cluster-files.js';
-import type { Cluster } from '../directory/find-cluster.js';
+} from './cluster-files.js';
+import type { Cluster } from './find-cluster.js';
 
 type Place = Pick<Cluster, 'layout' | 'fileSystem'>;
 

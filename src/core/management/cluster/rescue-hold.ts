@@ -14,20 +14,20 @@ import {
 } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 
-import { advice, omnikv } from '../../../base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import { authorityFiles } from '../../../io/certificates/index.js';
-import { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import type { HttpAddress } from '../../../io/config/http-address.js';
-import { encodeRunDirectoryFile, parseSupervisorFile } from '../../../io/config/run-file.js';
-import { machine } from '../../../io/platform/machine.js';
-import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
-import { requireOwner } from '../../../io/platform/node/ownership.js';
-import { sleep } from '../../../io/platform/node/real-time.js';
-import { GUARD_FILE, type HeldGuard, type Logger } from '../../../io/platform/ports/index.js';
-import { socketSurroundings } from '../../../io/platform/surroundings.js';
-import { serveHealth, type HealthServer } from '../../../io/transport/port/health-server.js';
-import { withCliLock } from '../directory/cli-lock.js';
+import { advice, omnikv } from '../../base/advice/index.js';
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import { authorityFiles } from '../../io/certificates/index.js';
+import { ClusterLayout } from '../../io/config/cluster-layout.js';
+import type { HttpAddress } from '../../io/config/http-address.js';
+import { encodeRunDirectoryFile, parseSupervisorFile } from '../../io/config/run-file.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import { requireOwner } from '../../io/platform/node/ownership.js';
+import { sleep } from '../../io/platform/node/real-time.js';
+import { GUARD_FILE, type HeldGuard, type Logger } from '../../io/platform/ports/index.js';
+import { socketSurroundings } from '../../io/platform/surroundings.js';
+import { serveHealth, type HealthServer } from '../../io/transport/port/health-server.js';
+import { withCliLock } from './directory/cli-lock.js';
 import {
   ensureDirectory,
   listIfThere,
@@ -35,14 +35,20 @@ import {
   removeIfThere,
   writeFileAtomically,
   writing,
-} from '../directory/cluster-files.js';
-import { findCluster, type Cluster } from '../directory/find-cluster.js';
-import { hideFromGit } from '../directory/git-ignore.js';
-import { freeName } from '../directory/move-aside.js';
-import { isConfigName, requireNoneRunning } from '../init-cluster.js';
-import { forgetNode } from '../processes/node-process.js';
-import { metricsWithoutNode } from '../waiting-node.js';
-import { commitSwap, completeSwap, isSwapCommitted, nodeDataNames, stagedLayout } from './swap.js';
+} from './directory/cluster-files.js';
+import { findCluster, type Cluster } from './directory/find-cluster.js';
+import { hideFromGit } from './directory/git-ignore.js';
+import { freeName } from './directory/move-aside.js';
+import { isConfigName, requireNoneRunning } from './init-cluster.js';
+import { forgetNode } from './processes/node-process.js';
+import { metricsWithoutNode } from './waiting-node.js';
+import {
+  commitSwap,
+  completeSwap,
+  isSwapCommitted,
+  nodeDataNames,
+  stagedLayout,
+} from './directory/rescue-swap.js';
 
 /** The id of the only node of a rescued cluster. */
 export const RESCUED_PID = 1;
@@ -244,7 +250,7 @@ export async function awaitRescue(
 }
 
 async function configuredHttp(directory: string): Promise<HttpAddress | undefined> {
-  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
+  const { loadNodeConfig } = await import('../../io/config/node-config.js');
   try {
     const { layout, pids } = findCluster({ directory });
     return loadNodeConfig({ fileSystem, layout, pid: pids[0]! }).http;
