@@ -7,7 +7,7 @@ import { longTimeoutFlag } from '../cli/base/flags.js';
 import { saveFlags } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { saveOptionsOf } from '../cli/operations/save-replaced.js';
+import { noteTakingBack, saveOptionsOf } from '../cli/operations/save-replaced.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import { describeScope } from '../cli/views/render-replacement.js';
 import { OmnikvError } from '../core/base/errors.js';
@@ -49,8 +49,10 @@ export default class Replaced extends StoreCommand {
       if (flags.save !== undefined) {
         if (current?.phase !== 'exchanged') throw nothingToSave(current);
         const cluster = this.reachCluster(flags);
-        const options = saveOptionsOf({ flags, key, cluster, output, interruption });
-        output.success({ ...(await saveAndDrop(replacements, current.id, options)) });
+        const context = { flags, key, cluster, output, interruption };
+        const saved = await saveAndDrop(replacements, current.id, saveOptionsOf(context));
+        noteTakingBack(context, saved.file, 'replacement');
+        output.success({ ...saved });
       } else if (flags.discard && current !== undefined) {
         const remaining = await replacements.end(current.id, current.phase);
         if (remaining?.id === current.id)

@@ -1,21 +1,18 @@
 /** omnikv undo: `import --replace` from the cluster's own archive, which finds the moment by itself. */
 
 import { string } from '@oclif/core/args';
+import { boolean } from '@oclif/core/flags';
 import { advice, omnikv } from '../core/base/advice/index.js';
 import { byDefault, durationFlag, longTimeoutFlag } from '../cli/base/flags.js';
 import { dryRunFlag, replacementFlags, stateFlags } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { momentFlags, momentOf } from '../cli/base/moment-flags.js';
-import {
-  checkSelection,
-  rehearseReplacement,
-  runReplacement,
-} from '../cli/operations/replace-command.js';
+import { checkSelection } from '../cli/operations/replace-command.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
-import { openUndoSource, type UndoContext } from '../cli/operations/undo-source.js';
-import type { JsonObject } from '../cli/terminal/output.js';
+import { findOwnArchive } from '../cli/undo/undo-archive.js';
+import { runUndo } from '../cli/undo/undo-command.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/base/errors.js';
-import type { ImportData } from '../core/tools/import/index.js';
 import { isArchiveLocation } from '../core/tools/object-store/index.js';
 
 /** The archive of an idle cluster may end a minute in the past. */
@@ -28,8 +25,9 @@ export default class Undo extends StoreCommand {
     'the last one emptied back to their state before it. If other flushes shortly precede that ' +
     'one, the command asks which to undo. --at and --before choose another moment. All databases ' +
     'then go back, unless --before names a flush, or --db or --only narrows the selection. The ' +
-    'selected keys lose every later write, so the command says what would change and asks first. ' +
-    'It then changes all keys in one step, and saves the previous ones in a file. A script must ' +
+    'selected keys lose every later write, so the command says what would happen to keys and jobs, ' +
+    'and asks first. Jobs that arrived after a flush leave their queues, unless you pass --keep-jobs. ' +
+    'The command changes all keys in one step, and saves the previous ones in a file. A script must ' +
     'pass --yes, with --at or --before. If the command is interrupted, run it again.';
   static override examples = [
     '<%= config.bin %> undo archive',
@@ -37,14 +35,17 @@ export default class Undo extends StoreCommand {
   ];
   static override args = {
     archive: string({
-      description: 'the directory or s3:// URL that omnikv backup --follow writes to',
-      required: true,
+      description:
+        'the directory or s3:// URL that omnikv backup --follow writes to (the one that the cluster knows)',
       ignoreStdin: true,
     }),
   };
   static override flags = {
     ...momentFlags(),
     ...replacementFlags(),
+    'keep-jobs': boolean({
+      description: 'add the jobs that arrived after the flush to the restored queues',
+    }),
     ...dryRunFlag(),
     ...stateFlags(),
     ...keyFileFlag(),
@@ -59,37 +60,30 @@ export default class Undo extends StoreCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Undo);
-    const source = args.archive;
     checkSelection('undo', flags);
+    const narrowing = (['at', 'only'] as const).find((name) => flags[name] !== undefined);
+    if (flags['keep-jobs'] && narrowing !== undefined)
+      throw usageError(
+        'undo',
+        `--keep-jobs is for the undo of a whole flush, so it excludes --${narrowing}`,
+      );
     const key = await keyOf(flags);
+    const source =
+      args.archive ?? (await findOwnArchive(this.reachCluster(flags), flags, this.output));
     if (!(await isArchiveLocation(source))) throw noArchive(source);
     const moment = (await momentOf('undo', source, flags))!;
     const cluster = this.reachCluster(flags);
     const client = await this.openClient(flags);
     const { argv, output, interruption } = this;
     const context = { source, argv, flags, key, moment, cluster, client, output, interruption };
-    output.success(await undo(context).finally(() => client.close()));
+    output.success(await runUndo(context).finally(() => client.close()));
   }
-}
-
-async function undo(context: UndoContext): Promise<JsonObject> {
-  let answer: JsonObject = {};
-  const open = async (): Promise<ImportData> => {
-    const opened = await openUndoSource(context);
-    ({ answer } = opened);
-    return opened.data;
-  };
-  const result =
-    context.flags['dry-run'] === true
-      ? await rehearseReplacement(await open(), context, () => Promise.resolve(context.client))
-      : await runReplacement({ ...context, name: 'undo', open });
-  return { ...answer, ...result };
 }
 
 function noArchive(path: string): OmnikvError {
   return new OmnikvError('OMNIKV_USAGE', `${path} is not the directory or bucket of an archive`, {
     suggestions: [
-      advice`Name the place that the archiver writes to. After a flush, ${omnikv`why`} shows it.`,
+      'Name the place that the archiver writes to, or name none, so that the command asks the cluster.',
       advice`To go back to a backup file: ${omnikv`import ${path} --replace`}`,
     ],
   });

@@ -55,8 +55,11 @@ export default class Why extends ClusterCommand {
       else this.output.line(line.command);
     }
     for (const line of renderPast(past, shownCount)) this.output.prose(line, AGO_INDENT);
-    const lately = past.events.slice(-shownCount).map(pastEventToJson);
-    if (lately.some(({ kind }) => kind === 'flushed')) this.#adviseOnFlush(why);
+    const shown = past.events.slice(-shownCount);
+    const lately = shown.map(pastEventToJson);
+    // A second undo of the same flush would take back the writes since the first one.
+    if (shown.some((event) => event.kind === 'flushed' && !event.isReplacedSince))
+      this.#adviseOnFlush(why);
     const answer = (flags['as-leader'] ? whyLeaderCommandToJson : whyToJson)(why, audience);
     const recovery = this.#adviseOnLostHosts(why);
     this.conclude({ ...answer, lately, recovery }, whyError(why, dataDirectoryOf(cluster)));

@@ -40,6 +40,8 @@ const SAMPLES: Readonly<Record<string, readonly Value[]>> = {
   'render-access.ts `[::]:${DEFAULT_PORT}`': ['[::]:16664'],
   'undo-source.ts name': ['undo', 'entries', 'import'],
   'undo-source.ts words': [[]],
+  'undo-source.ts db': [['--db', '1']],
+  'carry-command.ts keyFlagOf(flags)': [['--key-file', 'FILE']],
   'undo-source.ts flags.cluster': ['0'.repeat(32)],
   "undo-source.ts argv.filter((word) => word !== '--json')": [['ARCHIVE']],
   'rescue.ts this.argv': [['--stdin']],
@@ -98,7 +100,9 @@ function findTemplates(): Map<string, Template> {
 function startsOrStopsNode({ name, args, flags }: Parsed): boolean {
   const isGatewayOnly = String(args.nodes) === 'redis';
   const isHarmless = flags.help === true || flags.check === true;
-  return PROCESS_COMMANDS.includes(name) && !isGatewayOnly && !isHarmless;
+  // The reader's own cluster gets its --dir when the advice is rendered. No supervisor runs a second one.
+  const isSecondCluster = name === 'start' && flags.dir !== undefined;
+  return PROCESS_COMMANDS.includes(name) && !isGatewayOnly && !isHarmless && !isSecondCluster;
 }
 
 async function parseWith({ literals }: Template, values: readonly Value[]) {

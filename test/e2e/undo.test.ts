@@ -24,8 +24,8 @@ function redis(db: number, ...words: string[]): string {
   return spawnSync('redis-cli', [...target, ...words], { encoding: 'utf8' }).stdout.trim();
 }
 
-function onTerminal(input: string) {
-  const command = commandLine([process.execPath, RUN_JS, ...patiently(UNDO)]);
+function onTerminal(input: string, words = UNDO) {
+  const command = commandLine([process.execPath, RUN_JS, ...patiently(words)]);
   const options = {
     cwd: cluster.directory,
     env: cliEnvironment(),
@@ -96,15 +96,69 @@ it('gives a script the command with the moment, which leaves the other databases
   expect([redis(1, 'LLEN', 'jobs'), redis(0, 'GET', 'later')]).toEqual(['2', '1']);
 });
 
-it('asks which of several flushes, and warns about one that was undone', () => {
-  redis(1, 'RPUSH', 'jobs', 'c');
-  redis(1, 'FLUSHDB');
-  expect(onTerminal('y\n').stdout).toContain('no flush was chosen');
-  const declined = onTerminal('1\nn\n').stdout;
-  expect(declined).toContain('may have been undone already');
-  expect(declined).toMatch(/the cluster loses[^]*is saved in[^]*nothing was replaced/);
+it('neither undo nor why proposes a flush that has been undone', async () => {
+  expect(await cluster.ok('why')).toMatch(/FLUSHDB; an undo or import has replaced keys since/);
+  expect(await cluster.ok('why')).not.toContain('omnikv undo');
+  const { error, flushes } = await cluster.json('undo', '--dry-run');
+  expect(error?.message).toContain('was undone at');
+  expect(flushes).toMatchObject([{ undoneDatabases: [1] }]);
+  const before = String((flushes as { index: number }[])[0]!.index);
+  const { stderr } = await cluster.run(['undo', '--before', before, '--dry-run']);
+  expect(stderr).toContain('undoing it again takes back every write since then');
+  expect(stderr).toContain('unchanged: 1 key');
+  expect(stderr).not.toMatch(/to replace|0 keys/);
+});
+
+it('asks which of the flushes that are not undone', () => {
+  for (const job of ['c', 'd']) {
+    redis(1, 'RPUSH', 'jobs', job);
+    redis(1, 'FLUSHDB');
+  }
+  expect(onTerminal('y\n').stdout).toMatch(/undone[^]*no flush was chosen/);
+  expect(onTerminal('1\n').stdout).toContain('was undone at');
+  expect(onTerminal('3\nn\n').stdout).toMatch(/is saved in[^]*nothing was replaced/);
   expect(onTerminal('2\ny\n').status).toBe(0);
   expect(redis(1, 'LLEN', 'jobs')).toBe('3');
+});
+
+it('offers a terminal to keep the newer jobs, but not after a swap', async () => {
+  const push = (db: number, jid: string) =>
+    redis(
+      db,
+      'LPUSH',
+      'queue:mail',
+      JSON.stringify({ class: 'Work', args: [], queue: 'mail', jid }),
+    );
+  for (const db of [2, 3]) {
+    push(db, 'old');
+    redis(db, 'FLUSHDB');
+    push(db, 'new');
+  }
+  const { stdout } = onTerminal('y\ny\n', ['undo', '--db', '2']);
+  expect(stdout).toMatch(/1 job returns, 1 leaves without running[^]*Keep the jobs[^]*carried 1 /);
+  expect(redis(2, 'LRANGE', 'queue:mail', '0', '-1')).toMatch(/"new"[^]*"old"/);
+  redis(3, 'SWAPDB', '3', '4');
+  const { error } = await cluster.json('undo', '--db', '3', '--keep-jobs', '--dry-run');
+  expect(error?.message).toContain('database 3 was swapped');
+});
+
+it('counts a key as unchanged only if its value and its TTL are', async () => {
+  const write = (changed: string) => {
+    for (const [key, value] of Object.entries({ same: '1', changed })) {
+      redis(6, 'SET', `string ${key}`, value, 'EXAT', '4000000000');
+      redis(6, 'HSET', `hash ${key}`, 'field', value);
+      redis(6, 'ZADD', `zset ${key}`, `${value}.5`, 'member');
+      redis(6, 'XADD', `stream ${key}`, '1-1', 'field', value);
+    }
+    redis(6, 'SET', 'ttl', 'value', 'EXAT', `400000${changed}000`);
+  };
+  write('1');
+  redis(6, 'FLUSHDB');
+  write('2');
+  expect(await cluster.json('undo', '--db', '6', '--dry-run')).toMatchObject({
+    replaced: 9,
+    unchanged: 4,
+  });
 });
 
 it('sets all databases back to a time', async () => {

@@ -19,9 +19,9 @@ import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { pace, until } from '../support/until.js';
 
-const [UNDO, IMPORT_LATER] = codeBlocks('docs/operate/undo.md', 'sh').flatMap((block) =>
-  block.trim().split('\n'),
-);
+const IMPORT_LATER = codeBlocks('docs/operate/undo.md', 'sh')
+  .find((block) => block.includes('later:'))
+  .trim();
 const ARCHIVE = `s3://${BUCKET}/shop`;
 const KEY = ['--key-file', 'backup.key'];
 /** Short locks let BullMQ find the jobs soon that were active at the flush or at the undo. */
@@ -111,11 +111,11 @@ it(
     const redis = new Redis(connection);
     await redis.flushall().finally(() => redis.disconnect());
     // Without a terminal, the command waits for the flush, and prints the command that undoes it.
-    const { error } = await cluster.json(...wordsOf(UNDO.replace('archive', ARCHIVE)), ...KEY);
+    const { error } = await cluster.json('undo', ARCHIVE, ...KEY);
     expect(error.code, error.message).toBe('OMNIKV_USAGE');
     const undo = wordsOf(error.suggestions[0]);
 
-    const staged = await holdAt(cluster, 'to remove', undo);
+    const staged = await holdAt(cluster, 'the selection is', undo);
     await Promise.all([staged.kill(), killLeader()]);
     await cluster.ok('recover');
     const exchanged = await holdAt(cluster, 'replaced all keys', undo);

@@ -3,13 +3,13 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { execa } from 'execa';
 import { onTestFinished } from 'vitest';
 import { cliEnvironment, RUN_JS } from './cli.js';
 import { patiently } from './patient-timeout.js';
 import type { TempCluster } from './temp-cluster.js';
-import { until } from './until.js';
 
 /** The process creates the marker, and blocks until the test has removed it. */
 const preloadOf = (start: string, marker: string): string => `
@@ -40,7 +40,8 @@ export async function holdAt(cluster: TempCluster, start: string, args: readonly
     await child;
   };
   onTestFinished(kill);
-  await until(() => existsSync(marker) || child.exitCode !== null, `the line "${start}"`);
+  // The command has timeouts of its own, so it reaches the line or exits.
+  while (!existsSync(marker) && child.exitCode === null) await sleep(20);
   if (!existsSync(marker)) throw new Error(`the command has ended: ${(await child).stderr}`);
   return {
     kill,

@@ -14,6 +14,7 @@ import {
   replaceKeys,
   type ImportData,
   type Preview,
+  type Replacement,
   type ReplaceStep,
 } from '../../core/tools/import/index.js';
 import { checkNewFile, isBucketUrl, resolveLocation } from '../../core/tools/object-store/index.js';
@@ -32,7 +33,7 @@ import { counted } from '../terminal/counted.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { runMeasuredStep, runStep } from '../terminal/progress.js';
 import { countsOf, notePreview, renderReplacement } from '../views/render-replacement.js';
-import { fileFor, saveOptionsOf, type SaveContext } from './save-replaced.js';
+import { fileFor, noteTakingBack, saveOptionsOf, type SaveContext } from './save-replaced.js';
 
 type Flags = SourceFlags & ReplacementFlags & SaveContext['flags'];
 
@@ -46,6 +47,10 @@ interface ReplaceContext extends SaveContext {
   readonly client: Client;
   /** Opens the source, and narrows it with `selectFrom`. */
   readonly open: () => Promise<ImportData>;
+  /** Adds to the preview, before the command asks. */
+  readonly review?: () => Promise<void>;
+  /** Runs when the replaced keys are saved, and returns further fields of the JSON result. */
+  readonly followUp?: (replacement: Pick<Replacement, 'id' | 'undo'>) => Promise<JsonObject>;
 }
 
 const LABELS: Readonly<Record<ReplaceStep, string>> = {
@@ -104,20 +109,26 @@ export function selectFrom(
 /** A dry run stages nothing, and succeeds without a cluster. Closes the data, and returns the JSON result. */
 export async function rehearseReplacement(
   data: ImportData,
-  { flags, output }: Pick<ReplaceContext, 'flags' | 'output'>,
+  context: Pick<ReplaceContext, 'flags' | 'output' | 'review'>,
   connect: () => Promise<Client>,
 ): Promise<JsonObject> {
+  const { output } = context;
   let client: Client | undefined;
   let preview: Preview | undefined;
   try {
     client = await connect();
-    preview = await showPreview(data, { client, flags, output });
+    preview = await showPreview(data, { ...context, client });
   } catch (error) {
+    client?.close();
     if (!(error instanceof OmnikvError || error instanceof RejectionError)) throw error;
     output.note(`compared nothing with a cluster: ${error.message}`);
   } finally {
-    client?.close();
     data.close();
+  }
+  try {
+    if (preview !== undefined) await context.review?.();
+  } finally {
+    client?.close();
   }
   return { ...renderReplacement(output, data, true), ...(preview && countsOf(preview)) };
 }
@@ -129,6 +140,7 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
   const id = newReplacementId();
   const file = fileFor(id, flags.save);
   let result: JsonObject = { resumed: true };
+  let replacement: Pick<Replacement, 'id' | 'undo'> = { id };
   try {
     const saved = await replaceKeys({
       ...saveOptionsOf(context),
@@ -139,9 +151,10 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
       isRepeatable: source !== '-',
       interruption,
       open: () => openForReplacement(file, context),
-      confirm: (data, preview) => {
+      confirm: async (data, preview) => {
         notePreview(output, data, preview);
-        return confirm(file, preview, context);
+        await context.review?.();
+        return await confirm(file, preview, context);
       },
       step: (step, work, share) => runMeasuredStep(output, LABELS[step], work, share),
       report: (event) => {
@@ -149,14 +162,18 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
         else if (event.kind === 'exchanged') {
           const rendered = renderReplacement(output, event.data, false);
           result = { ...rendered, ...countsOf(event.preview), resumed: false };
+          replacement = { id, undo: event.data.undo };
         } else {
+          ({ replacement } = event);
           output.note(
-            'an earlier run of this command has replaced the keys; this one only saves the previous ones',
+            'an earlier run of this command has replaced the keys; this one saves the previous ones',
           );
         }
       },
     });
-    return { ...result, ...saved };
+    const more = await context.followUp?.(replacement);
+    noteTakingBack(context, saved.file, context.name);
+    return { ...result, ...saved, ...more };
   } finally {
     interruption.end();
   }
@@ -172,6 +189,7 @@ async function openForReplacement(file: string, context: ReplaceContext): Promis
     return data;
   }
   await showPreview(data, context).finally(() => data.close());
+  await context.review?.();
   const message = 'nothing was replaced, because there is no terminal to ask on';
   throw new OmnikvError('OMNIKV_USAGE', message, {
     suggestions: ['Add --yes to replace these keys.'],
@@ -184,10 +202,14 @@ async function confirm(
   { flags, output, interruption: { signal } }: ReplaceContext,
 ): Promise<boolean> {
   if (flags.yes === true) return true;
-  const current = counted(keys.replace.count + keys.remove.count, 'current key');
-  output.note(`the cluster loses the ${current} of the selection, with every write to them so far`);
-  output.note(`a copy of them is saved in ${printable(file)}`);
-  if (!(await ask('Replace them? [y/N] ', signal))) return false;
+  const lostCount = keys.replace.count + keys.remove.count;
+  if (lostCount > 0) {
+    output.note(
+      `the cluster loses the ${counted(lostCount, 'current key')} to replace or remove, with every write to them so far`,
+    );
+  }
+  output.note(`a copy of the selection is saved in ${printable(file)}`);
+  if (!(await ask('Replace the selection? [y/N] ', signal))) return false;
   // The question may have been open for long.
   await checkNewFile(file, signal);
   return true;

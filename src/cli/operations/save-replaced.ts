@@ -35,7 +35,7 @@ export interface SaveContext {
 }
 
 /** The JSON result. */
-interface Saved {
+export interface Saved {
   /** The number of keys. */
   readonly saved: number;
   readonly file: string;
@@ -68,7 +68,7 @@ export function saveOptionsOf(context: SaveContext): SaveOptions<Saved> {
   };
 }
 
-function keyFlagOf(flags: KeyFileFlags): string[] {
+export function keyFlagOf(flags: KeyFileFlags): string[] {
   return flags['key-file'] === undefined ? [] : ['--key-file', flags['key-file']];
 }
 
@@ -80,12 +80,25 @@ async function saveReplaced(id: string, context: SaveContext): Promise<Saved> {
   const saved = await runStep(output, 'saving the replaced keys', () => write(file, id, context));
   if (context.key === undefined && file.endsWith('.age'))
     output.warn(`${printable(file)} is not encrypted, despite its name: that needs --key-file`);
-  output.line(`saved the ${counted(saved, 'previous key')} in ${printable(file)}`);
-  output.note(advice`to bring them back: ${omnikv`import ${file} --replace ${keyFlagOf(flags)}`}`, {
-    isCommand: true,
-  });
+  output.line(
+    saved === 0
+      ? `the selection had no keys, which is recorded in ${printable(file)}`
+      : `saved the ${counted(saved, 'previous key')} in ${printable(file)}`,
+  );
   if (!isBucketUrl(file)) await warnIfGitWouldAdd(output, file, "the cluster's data");
   return { saved, file };
+}
+
+/** The last line of a replacement, which must not read like a remedy for some of the replaced keys. */
+export function noteTakingBack(
+  { flags, output }: SaveContext,
+  file: string,
+  name: 'undo' | 'import' | 'replacement',
+): void {
+  const command = omnikv`import ${file} --replace ${keyFlagOf(flags)}`;
+  output.note(advice`to take the whole ${name} back, and lose all writes since: ${command}`, {
+    isCommand: true,
+  });
 }
 
 async function write(
@@ -113,7 +126,7 @@ async function write(
 }
 
 /** Returns undefined for any failure, which the check of the file then explains. */
-function statusOf(path: string): Stats | undefined {
+export function statusOf(path: string): Stats | undefined {
   try {
     return statSync(path);
   } catch {

@@ -17,16 +17,23 @@ export function describeScope({ databases, prefix, isNativeOnly }: ImportData['s
 
 export function notePreview(output: Output, { scope }: ImportData, preview: Preview): void {
   output.note(`the selection is ${describeScope(scope)}`);
-  for (const [verb, { count, named }] of Object.entries(preview.keys)) {
-    const keys = count === 0 ? '0 keys' : listKeys({ count, named: named.slice(0, EXAMPLE_COUNT) });
-    output.note(`to ${verb}: ${keys}`);
-  }
+  for (const [verb, { count, named }] of Object.entries(preview.keys))
+    if (count > 0)
+      output.note(`to ${verb}: ${listKeys({ count, named: named.slice(0, EXAMPLE_COUNT) })}`);
+  const { unchangedCount = 0 } = preview;
+  if (unchangedCount > 0) output.note(`unchanged: ${counted(unchangedCount, 'key')}`);
   for (const [verb, libraries] of Object.entries(preview.libraries))
     if (libraries.length > 0) output.note(`to ${verb}: ${describeLibraries(libraries)}`);
 }
 
-export function countsOf({ keys: { add, replace, remove } }: Preview): JsonObject {
-  return { added: add.count, replaced: replace.count, removed: remove.count };
+/** `replaced` counts every key that both sides have, and so includes the unchanged ones. */
+export function countsOf({ keys: { add, replace, remove }, unchangedCount }: Preview): JsonObject {
+  const counts = {
+    added: add.count,
+    replaced: replace.count + (unchangedCount ?? 0),
+    removed: remove.count,
+  };
+  return unchangedCount === undefined ? counts : { ...counts, unchanged: unchangedCount };
 }
 
 /** Prints the result of a replacement, and returns it as JSON. */

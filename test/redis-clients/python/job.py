@@ -17,6 +17,8 @@ def perform(name):
         log.write(f"{name}\n")
     while name.endswith(":held") and not Path(f"{RUN_LOG}.released").exists():
         time.sleep(0.2)
+    if name.endswith("-slow") and not Path(f"{RUN_LOG}.released").exists():
+        time.sleep(1)
     if is_first and name.endswith(":retried"):
         raise FirstAttempt(name)
     return name

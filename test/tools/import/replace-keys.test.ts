@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { sweep } from '../../support/sweep.js';
-import { ENDINGS, FAULTS, runAtEachStep } from './interrupted-replacement.js';
+import { FAULTS } from './disturbed-cluster.js';
+import { ENDINGS, runAtEachStep } from './interrupted-replacement.js';
 
 const MIN_STEP_COUNT = 30;
 

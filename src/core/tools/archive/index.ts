@@ -22,9 +22,12 @@ export type { Catalog } from './read/catalog.js';
 export type { Change, Search } from './read/search.js';
 export {
   awaitArchive,
+  findChangesAfter,
   findFlushAt,
   findRecentFlushes,
+  flushesOf,
   indexAfterLastFlush,
+  type DatabaseChange,
   type Flush,
 } from './recent-flushes.js';
 export { findContinuation } from './successor-places.js';

@@ -3,6 +3,7 @@
 import { readdirSync } from 'node:fs';
 
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
 import type { AccessState, Grant, StoredUser } from '../../logic/kv/model/access.js';
 import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.js';
 import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
@@ -22,6 +23,8 @@ import { archiveStoreOf, runTask } from './real-store.js';
 import { choosePlace, findContinuation } from './successor-places.js';
 
 export interface ArchiveSource extends StateSource {
+  /** The state itself, which must not change while `parts` is being read. */
+  readonly stateMachine: KvStateMachine;
   readonly history: number;
   /** The time of the state's last entry. */
   readonly timeMs: number;
@@ -81,7 +84,7 @@ export async function archiveSource(catalog: Catalog, moment: Moment): Promise<A
   const { warnings } = catalog;
   if (moment.kind === 'latest' && gapTime !== undefined) warnings.push(describeOpenGap(gapTime));
   const source = memorySource(stateMachine, { clusterId: catalog.clusterId!, loggedBytes });
-  return { ...source, history: numberOf(history), timeMs, isTimeConfirmed, warnings };
+  return { ...source, stateMachine, history: numberOf(history), timeMs, isTimeConfirmed, warnings };
 }
 
 /**

@@ -14,7 +14,7 @@ import { numberOf } from './model/names.js';
 import { inHistory, placeOfIndex, rangeAt } from './model/plan-restore.js';
 import { searchArchive } from './open-archive.js';
 import type { Catalog } from './read/catalog.js';
-import type { Change } from './read/search.js';
+import type { BegunReplacement, Change } from './read/search.js';
 import { runTask } from './real-store.js';
 
 export interface Flush extends Pick<
@@ -25,13 +25,19 @@ export interface Flush extends Pick<
   readonly databases: readonly number[];
 }
 
+/** A flush, a swap or a replacement of one database. */
+export interface DatabaseChange extends Change {
+  /** Set for a replacement whose beginning is in the part of the archive that was searched. */
+  readonly replacement?: BegunReplacement | undefined;
+}
+
 export interface RecentFlushes {
   /** Oldest first. The list has every flush of the `NEARBY_MS` before the last one, and may have more. */
   readonly flushes: readonly Flush[];
-  /** Whether another flush is in that time, so that the last one may only repeat the mistake. */
-  readonly isRepeated: boolean;
-  /** The swaps and replacements in the part of the archive that was searched. */
-  readonly otherChanges: readonly Change[];
+  /** The flushes of that time, with the last one, which may only repeat the mistake of another. */
+  readonly nearby: readonly Flush[];
+  /** The changes in the part of the archive that was searched. */
+  readonly changes: readonly DatabaseChange[];
   /** Whether that part has a gap, whose flushes are unknown. */
   readonly hasGap: boolean;
 }
@@ -57,22 +63,34 @@ export async function findRecentFlushes(
       return { range, fromMs: timeMs, fromIdx: idx, toIdx: starts[at + 1]?.idx ?? range.toIdx };
     });
   });
-  let changes: Change[] = [];
+  let found: Found[] = [];
   let flushes: Flush[] = [];
   let hasGap = false;
   for (const { range, fromMs, fromIdx, toIdx } of windows.toReversed()) {
     hasGap ||= range !== ranges.at(-1);
-    changes = [...(await changesIn(catalog, numberOf(range.history), fromIdx, toIdx)), ...changes];
-    flushes = flushesOf(changes).filter((each) => db === undefined || each.databases.includes(db));
+    found = [...(await search(catalog, numberOf(range.history), fromIdx, toIdx)), ...found];
+    flushes = flushesOf(changesOf(found)).filter(
+      (each) => db === undefined || each.databases.includes(db),
+    );
     if (flushes.length > 0 && fromMs < flushes.at(-1)!.timeMs - NEARBY_MS) break;
   }
-  const [previous, last] = [flushes.at(-2), flushes.at(-1)];
-  return {
-    flushes,
-    isRepeated: previous !== undefined && previous.timeMs >= last!.timeMs - NEARBY_MS,
-    otherChanges: changes.filter(({ change }) => change !== 'flushed'),
-    hasGap,
-  };
+  const nearby = flushes.filter(({ timeMs }) => timeMs >= flushes.at(-1)!.timeMs - NEARBY_MS);
+  return { flushes, nearby, changes: changesOf(found), hasGap };
+}
+
+/** Returns the changes after an entry, oldest first, as far as the archive has them. */
+export async function findChangesAfter(
+  catalog: Catalog,
+  after: Pick<Change, 'history' | 'index'>,
+): Promise<DatabaseChange[]> {
+  let found: Found[] = [];
+  for (const range of catalog.contents.ranges) {
+    const history = numberOf(range.history);
+    const fromIdx = Math.max(range.fromIdx, history === after.history ? after.index + 1 : 0);
+    if (history >= after.history && fromIdx < range.toIdx)
+      found = found.concat(await search(catalog, history, fromIdx, range.toIdx));
+  }
+  return changesOf(found);
 }
 
 /** Returns undefined if the entry is not a flush. Throws OMNIKV_NOT_ARCHIVED if it is outside the archive or in a gap. */
@@ -96,8 +114,8 @@ export async function findFlushAt(
   const start = contents.snapshots.findLast(
     (each) => each.history === place.history && each.idx <= idx,
   );
-  const changes = await changesIn(catalog, numberOf(place.history), start?.idx ?? idx, idx + 1);
-  return flushesOf(changes).find(({ index }) => index === idx);
+  const found = await search(catalog, numberOf(place.history), start?.idx ?? idx, idx + 1);
+  return flushesOf(changesOf(found)).find(({ index }) => index === idx);
 }
 
 /**
@@ -142,20 +160,33 @@ export async function awaitArchive(
   }
 }
 
-async function changesIn(
+type Found = Change | BegunReplacement;
+
+async function search(
   catalog: Catalog,
   history: number,
   fromIdx: number,
   toIdx: number,
-): Promise<Change[]> {
-  const changes: Change[] = [];
-  const search = { key: undefined, history, fromIdx, toIdx };
-  await searchArchive(catalog, search, (change) => changes.push(change));
+): Promise<Found[]> {
+  const found: Found[] = [];
+  const add = (each: Found): void => void found.push(each);
+  await searchArchive(catalog, { key: undefined, history, fromIdx, toIdx, onBegun: add }, add);
+  return found;
+}
+
+/** Only one replacement runs at a time, so an exchange belongs to the one that has begun last. */
+function changesOf(found: readonly Found[]): DatabaseChange[] {
+  const changes: DatabaseChange[] = [];
+  let replacement: BegunReplacement | undefined;
+  for (const each of found) {
+    if ('plan' in each) replacement = each;
+    else changes.push(each.change === 'replaced' ? { ...each, replacement } : each);
+  }
   return changes;
 }
 
 /** Joins the databases that one entry has emptied. */
-function flushesOf(changes: readonly Change[]): Flush[] {
+export function flushesOf(changes: readonly Change[]): Flush[] {
   const flushes = new Map<string, Flush>();
   for (const { change, db, ...place } of changes) {
     if (change !== 'flushed') continue;

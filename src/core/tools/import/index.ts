@@ -15,7 +15,17 @@ export {
   type ReplaceStep,
   type SaveOptions,
 } from './replace-keys.js';
-export { countSavedKeys, replacedKeysIn, withSavedSelection } from './replaced-file.js';
-export { newReplacementId, ReplacementClient, type Replacement } from './replacement-client.js';
+export {
+  countSavedKeys,
+  replacedKeysIn,
+  selectedKeysIn,
+  withSavedSelection,
+} from './replaced-file.js';
+export {
+  newReplacementId,
+  parsePlan,
+  ReplacementClient,
+  type Replacement,
+} from './replacement-client.js';
 export { narrow } from './selection.js';
 export { StateKeys } from './state-keys.js';

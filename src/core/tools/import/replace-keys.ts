@@ -13,6 +13,7 @@ import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import type { Client, SendOptions } from '../../runtime/client/index.js';
 import { clusterExchange, RejectionError } from '../redis-transfer/index.js';
 import { findExisting, findExtra, KeyTally } from './compare.js';
+import { compareValues } from './compare-values.js';
 import type { ImportData } from './import-data.js';
 import { compareLibraries } from './libraries.js';
 import { ReplacementClient, type Replacement } from './replacement-client.js';
@@ -22,6 +23,8 @@ type Change = 'add' | 'replace' | 'remove';
 /** What a replacement would change now. Clients may change that until the exchange. */
 export interface Preview {
   readonly keys: Readonly<Record<Change, KeyTally>>;
+  /** The keys that already equal those of the source. Only an undo counts them apart from `replace`. */
+  readonly unchangedCount: number | undefined;
   readonly libraries: Readonly<Record<Change, readonly OwnedLibrary[]>>;
 }
 
@@ -29,7 +32,7 @@ export type ReplaceStep = 'waiting' | 'staging' | 'comparing' | 'exchanging';
 
 export type ReplaceEvent =
   /** An earlier run of the same command has made the exchange, so this run only saves the keys. */
-  | { readonly kind: 'resumed' }
+  | { readonly kind: 'resumed'; readonly replacement: Replacement }
   | { readonly kind: 'sourceChanged'; readonly warning: string }
   | { readonly kind: 'exchanged'; readonly data: ImportData; readonly preview: Preview };
 
@@ -80,7 +83,7 @@ export async function replaceKeys<Saved>(options: ReplaceOptions<Saved>): Promis
   const current = await replacements.current();
   if (current?.phase === 'exchanged') {
     if (current.command !== options.command || !options.isRepeatable) throw busy(current, options);
-    report({ kind: 'resumed' });
+    report({ kind: 'resumed', replacement: current });
     return await finish(replacements, current.id, options);
   }
   const data = await options.open();
@@ -103,11 +106,16 @@ export async function previewReplacement(
 ): Promise<Preview> {
   const cluster = clusterExchange(client, options);
   const add = new KeyTally();
-  const [replace, remove] = await Promise.all([
-    findExisting(cluster, data.keys(), add),
+  const compare = async () =>
+    data.undo === undefined
+      ? { changed: await findExisting(cluster, data.keys(), add), unchangedCount: undefined }
+      : await compareValues(cluster, data, add);
+  const [{ changed, unchangedCount }, remove] = await Promise.all([
+    compare(),
     findExtra(cluster, data),
   ]);
-  return { keys: { add, replace, remove }, libraries: await compareLibraries(cluster, data) };
+  const libraries = await compareLibraries(cluster, data);
+  return { keys: { add, replace: changed, remove }, unchangedCount, libraries };
 }
 
 /** Moves the keys that a replacement has replaced out of the cluster. Any admin may do that. */
@@ -137,7 +145,7 @@ async function prepare<Saved>(
 ): Promise<Preview> {
   const { id, command, step } = options;
   const { signal } = options.interruption;
-  const plan = { command, selection: data.scope };
+  const plan = { command, selection: data.scope, undo: data.undo };
   const other = await step('waiting', () => replacements.begin(id, plan, signal));
   if (other !== undefined) throw busy(other, options);
   await step(

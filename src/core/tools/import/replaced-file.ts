@@ -6,6 +6,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 
+import { bytesOfText } from '../../base/codec/byte-string.js';
 import { ByteWriter } from '../../base/codec/byte-writer.js';
 import { OmnikvError } from '../../base/errors.js';
 import { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
@@ -16,12 +17,15 @@ import {
 } from '../../logic/kv/model/format-constants.js';
 import { ownEffects, type Command } from '../../logic/kv/operations/command.js';
 import { writeEffect } from '../../logic/kv/redis/effect-codec.js';
+import { bytesOfValue } from '../../logic/kv/redis/native-keys.js';
 import { RedisData } from '../../logic/kv/redis/redis-data.js';
-import { belongsToReplacement, keptNoteOf } from '../../logic/kv/redis/replacement.js';
+import { belongsToReplacement, keptNoteOf, stagingOf } from '../../logic/kv/redis/replacement.js';
 import { loadRedisPart } from '../../logic/kv/redis/snapshot-parts.js';
 import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
 import { openBackup, type OpenBackup } from '../backup/open-backup.js';
 import { readOpenSnapshot } from '../backup/read-snapshot.js';
+import { rowsOf } from '../backup/sort-records.js';
+import type { StatePart, StateSource } from '../backup/state-source.js';
 import { keyCountOf } from '../backup/take-backup.js';
 import type { EncryptionKey } from '../object-store/index.js';
 import { OWNERS_NOTE } from '../../logic/kv/redis/libraries.js';
@@ -36,41 +40,74 @@ interface ReplacedKeys {
 }
 
 /** Takes the replaced keys from a snapshot of the cluster, by exchanging them into an empty store. */
-export async function replacedKeysIn(
-  { file, name }: OpenBackup,
-  id: string,
-): Promise<ReplacedKeys> {
-  const machine = new KvStateMachine();
-  const { store } = machine;
-  const apply = (command: Command): unknown => machine.apply(machine.appliedIdx, command);
-  let clusterId = '';
-  for (const { part } of readOpenSnapshot(file, name)) {
-    if (part.kind === 'head') {
-      const { level, nowMs, wallMs } = part.coordination!;
-      ({ clusterId } = part);
-      apply({
-        kind: 'configure',
-        sessionLimit: part.sessionLimit,
-        oneShotLimit: part.oneShotLimit,
-      });
-      apply({ kind: 'level', level });
-      apply({ kind: 'clock', logMs: nowMs, wallMs });
-    } else if (part.kind === 'redisKeys' && belongsToReplacement(part.db))
-      loadRedisPart(store.redis, part);
+export async function replacedKeysIn(backup: OpenBackup, id: string): Promise<ReplacedKeys> {
+  const file = new KeyFile();
+  for (const { part } of readOpenSnapshot(backup.file, backup.name)) {
+    if (part.kind === 'head') file.begin(part);
+    else if (part.kind === 'redisKeys' && belongsToReplacement(part.db))
+      loadRedisPart(file.redis, part);
     await setImmediate();
   }
-  const effects = new ByteWriter(new Uint8Array(0));
-  for (let db = 0; db < REDIS_DATABASES; db++)
-    writeEffect(effects, { kind: 'exchange', db, prefix: '', isNativeOnly: false });
-  writeEffect(effects, { kind: 'swap', db: REPLACEMENT_DATABASE, otherDb: SAVED_NOTES_DATABASE });
-  apply(ownEffects(machine.appliedIdx, effects.finish()));
-  if (recordOf(store.redis)?.id !== id) {
+  const keys = file.finish();
+  if (recordOf(file.redis)?.id !== id) {
     throw new OmnikvError(
       'OMNIKV_CLUSTER_BUSY',
       'another command has already saved or discarded the replaced keys',
     );
   }
-  return { keyCount: store.keyCount + store.redis.keyCount, chunks: chunksOf(machine, clusterId) };
+  return keys;
+}
+
+/** Returns a file with some databases of a state, but without the state's users, settings and notes. */
+export async function selectedKeysIn(
+  state: StateSource,
+  databases: readonly number[],
+): Promise<ReplacedKeys> {
+  const file = new KeyFile();
+  for (const part of state.parts()) {
+    if (part.kind === 'head') file.begin(part);
+    else if (part.kind === 'redisKeys' && databases.includes(part.db))
+      loadRedisPart(file.redis, { ...part, db: stagingOf(part.db) });
+    else if (part.kind === 'rows' && databases.includes(0)) {
+      for (const { key, value, expiry, unixMs } of rowsOf(part))
+        file.redis
+          .writable(stagingOf(0))
+          .put(bytesOfText(key), bytesOfValue(value), { expiry, unixMs });
+    }
+    await setImmediate();
+  }
+  return file.finish();
+}
+
+/** An empty store. What the caller loads into its staging area becomes the keys of the file. */
+class KeyFile {
+  readonly #machine = new KvStateMachine();
+  readonly redis = this.#machine.store.redis;
+  #clusterId = '';
+
+  begin(head: Extract<StatePart, { kind: 'head' }>): void {
+    const { level, nowMs, wallMs } = head.coordination!;
+    const { sessionLimit, oneShotLimit } = head;
+    this.#clusterId = head.clusterId;
+    this.#apply({ kind: 'configure', sessionLimit, oneShotLimit });
+    this.#apply({ kind: 'level', level });
+    this.#apply({ kind: 'clock', logMs: nowMs, wallMs });
+  }
+
+  finish(): ReplacedKeys {
+    const machine = this.#machine;
+    const effects = new ByteWriter(new Uint8Array(0));
+    for (let db = 0; db < REDIS_DATABASES; db++)
+      writeEffect(effects, { kind: 'exchange', db, prefix: '', isNativeOnly: false });
+    writeEffect(effects, { kind: 'swap', db: REPLACEMENT_DATABASE, otherDb: SAVED_NOTES_DATABASE });
+    this.#apply(ownEffects(machine.appliedIdx, effects.finish()));
+    const keyCount = machine.store.keyCount + this.redis.keyCount;
+    return { keyCount, chunks: chunksOf(machine, this.#clusterId) };
+  }
+
+  #apply(command: Command): void {
+    this.#machine.apply(this.#machine.appliedIdx, command);
+  }
 }
 
 /** Returns the number of keys if the location has the whole file of this replacement already. */

@@ -9,6 +9,7 @@ export {
   type QueueDetails,
 } from './count-jobs.js';
 export type { Candidate, JobQueue, JobState, JobStore, LibraryName } from './declaration.js';
+export { bytesIn, objectOf, parsePayload, type Payload } from './elements.js';
 export type { KeyReader } from './key-reader.js';
 export { timeFieldsOfJob } from './libraries/bull.js';
 export {

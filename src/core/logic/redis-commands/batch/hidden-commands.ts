@@ -178,4 +178,14 @@ export const HIDDEN = {
   exchange: write('omnikv.exchange', '0.5.0', takes<[id: Bytes, prefix: Bytes, keys: 'native' | 'all', ...databases: number[]]>(-5), done),
   /** Drops the staging area if the id and the phase match. Returns the replacement that remains. */
   endReplacement: write('omnikv.endreplacement', '0.5.0', takes<[id: Bytes, phase: Phase]>(3), replacement),
+
+  // `undo --keep-jobs`
+
+  /** Returns the record of the work that follows a replacement, which is empty at first. */
+  readProgress: read('omnikv.progress', '0.7.0', takes<[id: Bytes]>(2), text),
+  /**
+   * Replaces that record. Discards its transaction unless the record is `expected`, and each guarded key is
+   * missing or has its type. The guards are pairs of a key and a type, which may be `none`.
+   */
+  advanceProgress: write('omnikv.advance', '0.7.0', takes<[id: Bytes, expected: Bytes, next: Bytes, ...guards: Bytes[]]>(-4), done),
 };

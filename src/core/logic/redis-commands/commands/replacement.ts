@@ -10,6 +10,7 @@ import {
   REDIS_DATABASES,
   REPLACEMENT_DATABASE,
 } from '../../kv/model/format-constants.js';
+import { isCollection } from '../../kv/redis/model/values.js';
 import { belongsToReplacement, PHASES, stagingOf, type Phase } from '../../kv/redis/replacement.js';
 import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
@@ -27,8 +28,12 @@ interface Current {
   readonly idleMs: number;
 }
 
+function requireAdmin({ rights }: Context): void {
+  if (rights.isAdmin !== true) throw new DiscardError('NOPERM this needs the role admin');
+}
+
 function currentOf(context: Context): Current | undefined {
-  if (context.rights.isAdmin !== true) throw new DiscardError('NOPERM this needs the role admin');
+  requireAdmin(context);
   const notes = context.database(REPLACEMENT_DATABASE);
   for (const phase of PHASES) {
     const record = notes.collection(phase, 'list');
@@ -102,10 +107,36 @@ function clear(context: Context): void {
   for (let db = REPLACEMENT_DATABASE; belongsToReplacement(db); db++) context.database(db).clear();
 }
 
+/** The record is stored beside the settings, where no flush, eviction or later replacement reaches it. */
+function progressKeyOf(args: ArgumentCursor, context: Context): ByteString {
+  requireAdmin(context);
+  return `progress ${args.next()}`;
+}
+
+/** The rest of the transaction takes effect exactly if the record advances (G95). */
+function advance(args: ArgumentCursor, context: Context): Reply {
+  const key = progressKeyOf(args, context);
+  const [expected, next] = [args.next(), args.next()];
+  if ((context.setting(key) ?? '') !== expected)
+    throw new DiscardError('CONFLICT another command has advanced the record');
+  while (args.hasNext()) {
+    const [value, type] = [context.db.peek(args.next()), args.next()];
+    if (value !== undefined && !(isCollection(value) && value.type === type))
+      throw new DiscardError('CONFLICT a guarded key has changed');
+  }
+  context.setSetting(key, next);
+  return OK;
+}
+
 export const REPLACEMENT_COMMANDS: readonly Command[] = [
   hiddenCommand(HIDDEN.showReplacement, (_args, context) => show(context)),
   hiddenCommand(HIDDEN.beginReplacement, begin),
   hiddenCommand(HIDDEN.stage, stage),
   hiddenCommand(HIDDEN.exchange, exchange, { audited: true }),
   hiddenCommand(HIDDEN.endReplacement, end, { audited: true }),
+  hiddenCommand(
+    HIDDEN.readProgress,
+    (args, context) => context.setting(progressKeyOf(args, context)) ?? '',
+  ),
+  hiddenCommand(HIDDEN.advanceProgress, advance),
 ];

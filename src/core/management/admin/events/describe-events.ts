@@ -107,7 +107,7 @@ export function describePastEvent(event: PastEvent): string {
       return describeEvent(event);
     case 'flushed':
       return printableLine(
-        `${event.user === null ? `a client with the credential ${event.credential}` : `the Redis user ${event.user}`} ran ${event.command}`,
+        `${event.user === null ? `a client with the credential ${event.credential}` : `the Redis user ${event.user}`} ran ${event.command}${event.isReplacedSince ? '; an undo or import has replaced keys since' : ''}`,
       );
     case 'quorumLost':
       return `node ${event.pid}, the leader, lost its quorum`;

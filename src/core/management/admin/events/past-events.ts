@@ -35,6 +35,8 @@ export type PastEvent = { readonly atEpochMs: number } & (
       readonly command: string;
       readonly user: string | null;
       readonly credential?: string;
+      /** Set if an undo or an import has replaced keys after the flush. */
+      readonly isReplacedSince?: true;
     }
   | { readonly kind: 'quorumLost'; readonly pid: number }
   | { readonly kind: 'quorumBack'; readonly pid: number; readonly gapMs: number }
@@ -222,9 +224,13 @@ class PastReader {
   /** Only the last flush is kept, because an application that flushes often would hide all other events. */
   #flushed({ atEpochMs, fields }: Entry): void {
     const command = String(fields.command).toUpperCase();
-    // The leader logs a replacement under the same name.
-    if (!command.startsWith('FLUSH')) return;
     const at = this.#events.findIndex(({ kind }) => kind === 'flushed');
+    // The leader logs a replacement under the same name.
+    if (!command.startsWith('FLUSH')) {
+      const flush = this.#events[at];
+      if (flush?.kind === 'flushed') this.#events[at] = { ...flush, isReplacedSince: true };
+      return;
+    }
     if (at !== -1) this.#events.splice(at, 1);
     const user = typeof fields.user === 'string' ? fields.user : null;
     const credential = typeof fields.credential === 'string' && { credential: fields.credential };

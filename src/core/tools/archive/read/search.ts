@@ -6,6 +6,7 @@ import { REDIS_DATABASES, REPLACEMENT_DATABASE } from '../../../logic/kv/model/f
 import { readEffects } from '../../../logic/kv/redis/effect-codec.js';
 import { flusherOf, type Flusher } from '../../../logic/kv/redis/flush-note.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
+import { collectionOfContent } from '../../../logic/kv/redis/model/values.js';
 import { keptNoteOf } from '../../../logic/kv/redis/replacement.js';
 import { NO_OBSERVER } from '../../../logic/kv/state-observer.js';
 import { numberOf } from '../model/names.js';
@@ -45,6 +46,14 @@ export interface Search {
   readonly fromIdx: number;
   /** Exclusive. */
   readonly toIdx: number;
+  /** Without a key, this is called for each replacement that begins. The next exchange is of the last one. */
+  readonly onBegun?: (replacement: BegunReplacement) => void;
+}
+
+export interface BegunReplacement {
+  readonly id: string;
+  /** The description that the replacement's command has stored. */
+  readonly plan: string;
 }
 
 type OnChange = (change: Change) => void;
@@ -58,7 +67,7 @@ export function* findChanges(catalog: Catalog, search: Search, onChange: OnChang
     const from = { history: range.history, idx: Math.max(range.fromIdx, search.fromIdx) };
     const toIdx = Math.min(range.toIdx, search.toIdx);
     if (from.idx >= toIdx) continue;
-    if (search.key === undefined) yield* findFlushes(catalog, from, toIdx, onChange);
+    if (search.key === undefined) yield* findFlushes(catalog, from, { ...search, toIdx }, onChange);
     else {
       // A flush names no key, so only a replay shows whether it removed this one.
       const replay = yield* replayTo(catalog, from);
@@ -70,7 +79,12 @@ export function* findChanges(catalog: Catalog, search: Search, onChange: OnChang
 
 const WHOLE_CHANGES = { clear: 'flushed', swap: 'swapped', exchange: 'replaced' } as const;
 
-function findFlushes(catalog: Catalog, from: Place, toIdx: number, onChange: OnChange): Task {
+function findFlushes(
+  catalog: Catalog,
+  from: Place,
+  { toIdx, onBegun }: Search,
+  onChange: OnChange,
+): Task {
   const parts = new CommandParts();
   const history = numberOf(from.history);
   return readEntries(catalog, from, toIdx, (entry, { idx: index, timeMs }) => {
@@ -81,17 +95,29 @@ function findFlushes(catalog: Catalog, from: Place, toIdx: number, onChange: OnC
     else parts.discard();
     const changes: Change[] = [];
     let flusher: Flusher | undefined;
+    const record: string[] = [];
     for (const effect of effects === undefined ? [] : readEffects(effects)) {
       flusher ??= flusherOf(effect);
+      record.push(...stagingRecordIn(effect));
       if (effect.kind !== 'clear' && effect.kind !== 'swap' && effect.kind !== 'exchange') continue;
       const change = WHOLE_CHANGES[effect.kind];
       for (const db of effect.kind === 'swap' ? [effect.db, effect.otherDb] : [effect.db]) {
         if (db < REDIS_DATABASES) changes.push({ history, index, timeMs, db, change });
       }
     }
+    if (record.length >= 2) onBegun?.({ id: record.at(-2)!, plan: record.at(-1)! });
     for (const each of changes)
       onChange(each.change === 'flushed' ? { ...each, ...flusher } : each);
   });
+}
+
+/** Returns the elements that an effect puts into the record of a replacement: its id, and then its plan. */
+function stagingRecordIn(effect: Effect): Iterable<string> {
+  if (!('key' in effect) || effect.db !== REPLACEMENT_DATABASE || effect.key !== 'staging')
+    return [];
+  if (effect.kind === 'edit') return effect.edit.kind === 'listInsert' ? [effect.edit.value] : [];
+  const list = effect.kind === 'content' && collectionOfContent(effect.type, effect.content);
+  return list !== false && list.type === 'list' ? list.range(0, list.size) : [];
 }
 
 function observe(replay: Replay, key: string, onChange: OnChange): void {

@@ -1,0 +1,240 @@
+/** The part of `omnikv undo --keep-jobs` that follows the exchange. Any run of the command can do or finish it. */
+
+import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
+import { adviceOf, OmnikvError, reasonOf } from '../../core/base/errors.js';
+import { printable } from '../../core/base/text.js';
+import { persistentClient, type Client } from '../../core/runtime/client/index.js';
+import { findChangesAfter, findFlushAt, type Catalog } from '../../core/tools/archive/index.js';
+import { backupSource, saveBackup } from '../../core/tools/backup/index.js';
+import { selectedKeysIn } from '../../core/tools/import/index.js';
+import { checkNewFile, isBucketUrl } from '../../core/tools/object-store/index.js';
+import {
+  cannotCarry,
+  carryJobs,
+  intervalOf,
+  jobsToCarry,
+  laterSourcesOf,
+  listState,
+  obstacleToCarrying,
+  planCarrying,
+  readProgress,
+  removeJobs,
+  stateBefore,
+  undoOf,
+  type CarryingPlan,
+  type Entry,
+  type Job,
+  type SettledJob,
+  type Undo,
+} from '../../core/tools/undo/index.js';
+import { applyBucketFlags, bucketFlagWords } from '../base/bucket-flags.js';
+import { warnIfGitWouldAdd } from '../base/git-warning.js';
+import { ask, canAsk } from '../terminal/ask.js';
+import { counted } from '../terminal/counted.js';
+import type { JsonObject } from '../terminal/output.js';
+import { runMeasuredStep, runStep } from '../terminal/progress.js';
+import { noteCarrying, noteUnrecognised, renderCarried } from './render-jobs.js';
+import { fileFor, keyFlagOf, statusOf } from '../operations/save-replaced.js';
+import { awaitAllChanges, commandOn, openOwnCatalog, type UndoContext } from './undo-source.js';
+
+interface Work {
+  readonly catalog: Catalog;
+  readonly undo: Pick<Undo, 'id' | 'before'>;
+  readonly plan: CarryingPlan;
+  /** The jobs that were running at the flush. */
+  readonly repeating: readonly Job[];
+}
+
+/** Returns a client that outlasts an election, whatever the command's timeout is. */
+export function patientClient({ client, flags, interruption: { signal } }: UndoContext): Client {
+  return persistentClient(client, { deadlineMs: flags.timeout, signal });
+}
+
+/** Throws OMNIKV_UPGRADE_PENDING if the leader cannot record the progress. */
+export async function checkLeaderCarries(context: UndoContext): Promise<void> {
+  await readProgress(patientClient(context), '');
+}
+
+export function keepJobsCommand({ history, index }: Entry, context: UndoContext): Advice {
+  const { flags } = context;
+  const given = (['db', 'save'] as const).flatMap((name) =>
+    flags[name] === undefined ? [] : [`--${name}`, String(flags[name])],
+  );
+  const moment = [
+    '--before',
+    String(index),
+    ...(history > 1 ? ['--history', String(history)] : []),
+  ];
+  return commandOn(
+    'undo',
+    context,
+    ...moment,
+    '--keep-jobs',
+    ...given,
+    ...bucketFlagWords(flags),
+    ...(flags.yes === true ? ['--yes'] : []),
+  );
+}
+
+/** Follows the replacement of this run, or that of an interrupted one. Returns fields of the JSON result. */
+export async function carryAfterExchange(
+  id: string,
+  before: Entry | undefined,
+  context: UndoContext,
+): Promise<JsonObject> {
+  if (before === undefined) throw cannotCarry('an older omnikv has replaced the keys', '');
+  return await reportingFailure(before, context, async () => {
+    const catalog = await openOwnCatalog(context);
+    await awaitAllChanges(catalog, context);
+    return await carry(await prepare(catalog, { id, before }, context), context);
+  });
+}
+
+/** For a flush that an earlier command has undone. Returns fields of the JSON result. */
+export async function finishCarrying(
+  catalog: Catalog,
+  undo: Undo,
+  context: UndoContext,
+): Promise<JsonObject> {
+  const { flags, output, interruption } = context;
+  applyBucketFlags(flags, flags.save);
+  const work = await prepare(catalog, undo, context);
+  const record = await readProgress(patientClient(context), undo.id);
+  const pending = jobsToCarry(work.plan, record);
+  noteCarrying(output, pending);
+  if (pending.length > 0 && record === '')
+    output.note(
+      'if you have already run these jobs from the file that the undo has saved, they would run again',
+    );
+  if (flags['dry-run'] === true) return { pendingJobs: pending.length };
+  interruption.begin();
+  try {
+    if (pending.length > 0 && flags.yes !== true) {
+      const suggestions = ['Add --yes to carry these jobs.'];
+      if (!canAsk(output))
+        throw new OmnikvError(
+          'OMNIKV_USAGE',
+          'no job was carried, because there is no terminal to ask on',
+          { suggestions },
+        );
+      if (!(await ask(`Carry ${counted(pending.length, 'job')}? [y/N] `, interruption.signal)))
+        throw new OmnikvError('OMNIKV_INTERRUPTED', 'no job was carried: the answer was not yes');
+    }
+    return await reportingFailure(undo.before, context, () => carry(work, context));
+  } finally {
+    interruption.end();
+  }
+}
+
+async function reportingFailure(
+  before: Entry,
+  context: UndoContext,
+  work: () => Promise<JsonObject>,
+): Promise<JsonObject> {
+  try {
+    return await work();
+  } catch (cause) {
+    const message = 'the flush is undone, but the carrying of the newer jobs is not finished';
+    const repeat = advice`This finishes it, and carries no job twice: ${keepJobsCommand(before, context)}`;
+    const suggestions = [...(cause instanceof OmnikvError ? adviceOf(cause) : []), repeat];
+    throw (
+      context.interruption.error(message, [repeat]) ??
+      new OmnikvError('OMNIKV_PARTLY_DONE', `${message}: ${reasonOf(cause)}`, {
+        suggestions,
+        cause,
+      })
+    );
+  }
+}
+
+function prepare(catalog: Catalog, undo: Work['undo'], context: UndoContext): Promise<Work> {
+  const { history, index } = undo.before;
+  const replay = async (at: number) => {
+    context.interruption.signal.throwIfAborted();
+    return (await stateBefore(catalog, { history, index: at })).stateMachine;
+  };
+  return runStep(context.output, 'finding the newer jobs', async () => {
+    const flush = await findFlushAt(catalog, index, history);
+    if (flush === undefined)
+      throw cannotCarry('the undo went back to a moment that is not just before a flush', '');
+    const changes = await findChangesAfter(catalog, flush);
+    const found = changes.map(undoOf).find((each) => each?.id === undo.id);
+    if (found === undefined) throw cannotCarry('the archive lacks the undo', '');
+    const { databases, exchange } = found;
+    const interval = intervalOf(flush, databases, changes, exchange);
+    const obstacle = obstacleToCarrying(interval, catalog, exchange);
+    if (obstacle !== undefined) throw cannotCarry(obstacle, '');
+    const state = await replay(index);
+    const restored = { ...(await listState(state, databases)), state };
+    const sources = [...laterSourcesOf(interval), { index: exchange.index, databases }];
+    const repeating = restored.jobs.filter(({ store }) => store.state === 'running');
+    return { catalog, undo, repeating, plan: await planCarrying(restored, sources, replay) };
+  });
+}
+
+async function carry(work: Work, context: UndoContext): Promise<JsonObject> {
+  const { output } = context;
+  const { plan, undo, repeating } = work;
+  let share = 0;
+  const onProgress = (done: number): void => void (share = done);
+  const carried = await runMeasuredStep(
+    output,
+    'carrying the jobs',
+    () => carryJobs(patientClient(context), undo.id, plan, { onProgress }),
+    () => share,
+  );
+  const answer = renderCarried(output, {
+    ...carried,
+    repeating,
+    indexes: plan.sources.map(({ index }) => index),
+  });
+  const files: string[] = [];
+  for (const [at, source] of plan.sources.entries()) {
+    const jobs = carried.jobs.filter((job) => job.source === at);
+    if (source.unrecognised.length === 0 && jobs.every(({ fate }) => fate === 'carried')) continue;
+    noteUnrecognised(output, source.unrecognised);
+    files.push(await saveRest(work, source, jobs, context));
+  }
+  return { jobs: { ...answer, files } };
+}
+
+/** Saves the databases of one source without its carried jobs, so that a worker can run the others. */
+async function saveRest(
+  { catalog, undo }: Work,
+  { index, databases }: CarryingPlan['sources'][number],
+  jobs: readonly SettledJob[],
+  { flags, key, output, interruption: { signal } }: UndoContext,
+): Promise<string> {
+  const file = fileFor(undo.id, flags.save).replace(/[^/]*$/, `jobs-${undo.id}-${index}.omnikv`);
+  await runStep(output, 'saving the other jobs', async () => {
+    try {
+      await checkNewFile(file, signal);
+    } catch (error) {
+      // An earlier run has written the file, whose content depends only on its name.
+      if (!isBucketUrl(file) && statusOf(file)?.isFile() !== true) throw error;
+      (await backupSource(file, key)).close();
+      return;
+    }
+    const state = await stateBefore(catalog, { history: undo.before.history, index });
+    removeJobs(
+      state.stateMachine,
+      jobs.filter(({ fate }) => fate === 'carried'),
+    );
+    await saveBackup(file, (await selectedKeysIn(state, databases)).chunks, { key, signal });
+  });
+  output.line(
+    `saved the keys from before index ${index}, without the carried jobs, in ${printable(file)}`,
+  );
+  const directory = `jobs-${index}`;
+  output.note(
+    'to run the jobs in that file, running ones included, point a worker at a second cluster:',
+  );
+  for (const command of [
+    omnikv`init --nodes 1 --redis --dir ${directory}`,
+    omnikv`start --dir ${directory}`,
+    omnikv`import ${file} ${keyFlagOf(flags)} --dir ${directory}`,
+  ])
+    output.note(advice`  ${elsewhere(command)}`, { isCommand: true });
+  if (!isBucketUrl(file)) await warnIfGitWouldAdd(output, file, "the cluster's data");
+  return file;
+}

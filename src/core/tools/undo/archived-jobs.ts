@@ -1,0 +1,82 @@
+/** Finds the states of an archive that hold the jobs after a flush. */
+
+import { OmnikvError } from '../../base/errors.js';
+import {
+  archiveSource,
+  flushesOf,
+  formatTime,
+  numberOf,
+  type ArchiveSource,
+  type Catalog,
+  type DatabaseChange,
+  type Flush,
+} from '../archive/index.js';
+import type { Source } from './plan-carrying.js';
+import { isBefore, type Entry } from './undone-flushes.js';
+
+/** What happened to some databases between a flush and its undo. */
+export interface Interval {
+  readonly flush: Flush;
+  readonly databases: readonly number[];
+  /** The changes of those databases, oldest first. */
+  readonly changes: readonly DatabaseChange[];
+}
+
+/** Without `exchange`, the interval lasts until the archive's end. */
+export function intervalOf(
+  flush: Flush,
+  databases: readonly number[],
+  changes: readonly DatabaseChange[],
+  exchange?: Entry,
+): Interval {
+  const isInside = (change: DatabaseChange): boolean =>
+    databases.includes(change.db) &&
+    isBefore(flush, change) &&
+    (exchange === undefined || isBefore(change, exchange));
+  return { flush, databases, changes: changes.filter(isInside) };
+}
+
+/** The states before the later flushes. */
+export function laterSourcesOf({ changes }: Interval): Source[] {
+  return flushesOf(changes).map(({ index, databases }) => ({ index, databases }));
+}
+
+/**
+ * Returns why the newer jobs cannot be told from the restored ones, or undefined if they can. That needs
+ * databases which the flush has emptied, and which only clients have filled since.
+ */
+export function obstacleToCarrying(
+  { flush, databases, changes }: Interval,
+  { contents }: Catalog,
+  exchange?: Entry,
+): string | undefined {
+  const other = databases.find((db) => !flush.databases.includes(db));
+  if (other !== undefined) return `the flush has not emptied database ${other}`;
+  const change = changes.find((each) => each.change !== 'flushed');
+  if (change !== undefined)
+    return `database ${change.db} was ${change.change} at ${formatTime(change.timeMs)}, after the flush`;
+  const rangeOf = ({ history, index }: Entry) =>
+    contents.ranges.find(
+      (range) =>
+        numberOf(range.history) === history && range.fromIdx <= index && index < range.toIdx,
+    );
+  const isWhole =
+    rangeOf(flush) === (exchange === undefined ? contents.ranges.at(-1) : rangeOf(exchange));
+  return isWhole ? undefined : 'the archive has a gap after the flush';
+}
+
+export function cannotCarry(obstacle: string, outcome: string): OmnikvError {
+  return new OmnikvError(
+    'OMNIKV_USAGE',
+    `the newer jobs cannot be kept, because ${obstacle}${outcome}`,
+    {
+      suggestions: [
+        'Omit --keep-jobs. An undo saves the keys that it replaces, and with them their jobs.',
+      ],
+    },
+  );
+}
+
+export function stateBefore(catalog: Catalog, { history, index }: Entry): Promise<ArchiveSource> {
+  return archiveSource(catalog, { kind: 'before', idx: index, history });
+}

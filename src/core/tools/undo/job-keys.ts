@@ -1,0 +1,116 @@
+/** Reads the keys of job queues from a replayed state, or from the cluster. */
+
+import type { ByteString } from '../../base/codec/byte-string.js';
+import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
+import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
+import type { CollectionOf, CollectionType } from '../../logic/kv/redis/model/effect.js';
+import { isCollection, isString } from '../../logic/kv/redis/model/values.js';
+import { bytesOfValue, nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
+import { clusterKeys, type Candidate } from '../job-queues/index.js';
+import { DatabaseReader, firstRedisCursor, type Exchange } from '../redis-transfer/index.js';
+import type { JobKeys } from './job.js';
+
+export type State = Pick<KvStateMachine, 'store' | 'nowMs'>;
+
+const QUEUE_TYPES = ['list', 'zset', 'stream'] as const;
+const PAGE_KEYS = 5_000;
+
+export function hasKey({ store }: State, db: number, key: ByteString): boolean {
+  const name = nativeKeyOf(db, key);
+  return (
+    store.redis.database(db).get(key) !== undefined ||
+    (name !== undefined && store.get(name) !== undefined)
+  );
+}
+
+/** The answers depend only on the state, and not on the time, so a repeated command finds the same jobs. */
+export function keysOfState(state: State, db: number): JobKeys {
+  const database = state.store.redis.database(db);
+  const find = <Type extends CollectionType>(key: ByteString, type: Type) => {
+    const value = database.get(key)?.value;
+    return isCollection(value) && value.type === type ? (value as CollectionOf<Type>) : undefined;
+  };
+  const names = new Map<CollectionType, ByteString[]>();
+  for (const key of database.page(0, Infinity).items) {
+    const { value } = database.get(key)!;
+    if (!isCollection(value)) continue;
+    if (!names.has(value.type)) names.set(value.type, []);
+    names.get(value.type)!.push(key);
+  }
+  const namesOf = (type: CollectionType): ByteString[] => names.get(type) ?? [];
+  // RQ registers the key of each queue. A queue whose only job a worker has just popped has no other trace.
+  const emptied = namesOf('set')
+    .filter((key) => key.endsWith(':queues'))
+    .flatMap((key) => [...find(key, 'set')!.members()])
+    .filter((key) => key.includes(':queue:') && !hasKey(state, db, key));
+  const stringOf = (key: ByteString): ByteString | undefined => {
+    const [value, name] = [database.get(key)?.value, nativeKeyOf(db, key)];
+    if (isString(value)) return value.slice();
+    const native = name === undefined ? undefined : state.store.get(name);
+    return native && bytesOfValue(native.value);
+  };
+  const range = (key: ByteString, type: 'list' | 'zset', first: number, last: number) => {
+    const size = find(key, type)?.size ?? 0;
+    const from = Math.max(0, first < 0 ? size + first : first);
+    const to = Math.min(size, (last < 0 ? size + last : last) + 1);
+    if (from >= to) return [];
+    return type === 'list'
+      ? Array.from(find(key, type)!.range(from, to), (value) => ({ value }))
+      : Array.from(find(key, type)!.range(from, to), ({ member, score }) => ({
+          value: member,
+          score,
+        }));
+  };
+  return {
+    db,
+    candidates: promising(() => [
+      ...QUEUE_TYPES.flatMap((type) => namesOf(type).map((key) => ({ key, type }))),
+      ...emptied.map((key) => ({ key, type: 'list' as const })),
+    ]),
+    has: promising((...keys) => keys.some((key) => hasKey(state, db, key))),
+    hashesUnder: (prefix) => namesOf('hash').filter((key) => key.startsWith(prefix)),
+    length: promising((key, type) => find(key, type)?.size ?? 0),
+    range: promising(range),
+    countUpTo: promising(
+      (key, max) => find(key, 'zset')?.countBefore((score) => score <= max) ?? 0,
+    ),
+    fields: promising((key, fields) => {
+      const hash = find(key, 'hash');
+      return fields.map((field) => hash?.get(field));
+    }),
+    values: promising((key) =>
+      Array.from(find(key, 'hash')?.entries() ?? [], ([, value]) => value),
+    ),
+    members: promising((key) => [...(find(key, 'set')?.members() ?? [])]),
+    string: promising(stringOf),
+  };
+}
+
+function promising<Args extends readonly unknown[], Result>(read: (...args: Args) => Result) {
+  return (...args: Args): Promise<Result> => Promise.resolve(read(...args));
+}
+
+/** The reads are not one atomic step, so a job that moves meanwhile may be missed or seen twice. */
+export function keysOfCluster(cluster: Exchange, db: number): JobKeys {
+  const reader = new DatabaseReader(cluster, db);
+  const scan = async (type: Candidate['type']): Promise<Candidate[]> => {
+    const found = new Set<ByteString>();
+    let cursor = String(firstRedisCursor(db));
+    do {
+      const words = ['SCAN', cursor, 'COUNT', String(PAGE_KEYS), 'TYPE', type];
+      const [next, keys] = await reader.call<[string, ByteString[]]>(...words);
+      for (const key of keys) found.add(key);
+      cursor = next;
+    } while (cursor !== '0');
+    return Array.from(found, (key) => ({ key, type }));
+  };
+  return {
+    ...clusterKeys(cluster, db),
+    db,
+    candidates: async () => (await Promise.all(QUEUE_TYPES.map(scan))).flat(),
+    has: async (...keys) =>
+      keys.every(({ length }) => length <= MAX_REDIS_KEY_BYTES) &&
+      (await reader.call<number>('EXISTS', ...keys)) > 0,
+    hashesUnder: () => [],
+  };
+}

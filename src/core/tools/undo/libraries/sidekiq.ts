@@ -1,0 +1,30 @@
+/** Carries Sidekiq's jobs. A payload is the whole job, and its `jid` is random. */
+
+import { bytesIn, parsePayload } from '../../job-queues/index.js';
+import { putBack, type Carrier, type Job } from '../job.js';
+
+/** Sidekiq Enterprise and sidekiq-unique-jobs keep the locks of such jobs in other keys. */
+const LOCK_FIELDS = ['unique_for', 'lock_digest', 'unique_digest'];
+
+export const SIDEKIQ: Carrier = {
+  takesFrom: 'tail',
+  inspect({ id, element }) {
+    const payload = parsePayload(element);
+    // The batch of Sidekiq Pro counts its jobs.
+    if (payload.bid) return { identity: id, obstacle: 'flow' };
+    const isLocked = LOCK_FIELDS.some((field) => payload[field]);
+    return { identity: id, obstacle: isLocked ? 'deduplicated' : undefined };
+  },
+  guardsOf: (job) => [
+    [job.store.key, job.store.type],
+    ...registrationOf(job).map(([, key]) => [key, 'set'] as const),
+  ],
+  enqueue: (jobs) => jobs.flatMap((job) => [...registrationOf(job), putBack(job, 'tail')]),
+};
+
+/** Sidekiq's API and its web interface know only the queues that are in this set. */
+function registrationOf({ store, element }: Job): [command: string, key: string, name: string][] {
+  const name = bytesIn(parsePayload(element).queue) ?? '';
+  if (store.type !== 'list' || !store.key.endsWith(`queue:${name}`)) return [];
+  return [['SADD', `${store.key.slice(0, -`queue:${name}`.length)}queues`, name]];
+}

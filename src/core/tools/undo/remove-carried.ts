@@ -1,0 +1,36 @@
+/** Removes the carried jobs from a replayed state, so that a file of it cannot run them a second time. */
+
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { isCollection } from '../../logic/kv/redis/model/values.js';
+import type { State } from './job-keys.js';
+import { hashOf } from './list-jobs.js';
+import type { PlannedJob } from './plan-carrying.js';
+
+export function removeJobs({ store: { redis } }: State, jobs: readonly PlannedJob[]): void {
+  const lists = new Map<string, { db: number; key: ByteString; elements: Set<ByteString> }>();
+  for (const { job, keys } of jobs) {
+    const { db, store, element, queue } = job;
+    const database = redis.writable(db);
+    for (const { suffix } of keys) database.remove(hashOf(job)! + suffix);
+    // Bull also has an index of the priorities.
+    for (const { key, type } of [
+      store,
+      ...queue.bookkeeping.filter(({ name }) => name === 'priority'),
+    ]) {
+      const value = database.get(key)?.value;
+      if (!isCollection(value) || value.type !== type) continue;
+      if (type === 'zset') database.edit(key, [{ kind: 'zsetRemove', member: element }]);
+      else if (!lists.get(`${db} ${key}`)?.elements.add(element))
+        lists.set(`${db} ${key}`, { db, key, elements: new Set([element]) });
+    }
+  }
+  for (const { db, key, elements } of lists.values()) {
+    const database = redis.writable(db);
+    const list = database.get(key)!.value;
+    const all = isCollection(list) && list.type === 'list' ? [...list.range(0, list.size)] : [];
+    const edits = all.flatMap((each, at) =>
+      elements.has(each) ? [{ kind: 'listRemove', at, count: 1 } as const] : [],
+    );
+    database.edit(key, edits.reverse());
+  }
+}

@@ -1,0 +1,287 @@
+/** `omnikv undo --keep-jobs` with the real job libraries. Only the release check runs the drills. */
+
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { FlowProducer, Queue, Worker } from 'bullmq';
+import Redis from 'ioredis';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
+
+import { ArchiverProcess } from '../support/archiver-process.js';
+import { holdAt } from '../support/held-command.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+import { Clients } from './clients.js';
+import { LACKS_VENV, startRounds, startService, VENV_PYTHON } from './programs.js';
+
+let cluster, socket;
+
+beforeEach(async () => {
+  cluster = new TempCluster();
+  socket = cluster.path('run', 'redis.sock');
+  onTestFinished(() => cluster.dispose());
+  await cluster.ok('init', '--redis');
+  await cluster.ok('start');
+  const archiver = new ArchiverProcess(cluster.path('archive'), ['--dir', cluster.directory]);
+  onTestFinished(() => archiver.stop());
+  await archiver.upToDate();
+  await until(async () => (await cluster.json('status')).archive?.location, 'the report');
+});
+
+async function flush(db) {
+  const redis = new Redis({ path: socket, db });
+  await redis.flushdb().finally(() => redis.disconnect());
+}
+
+/** Returns the command that undoes the first flush of the database that is not undone yet. */
+async function proposedUndo(db) {
+  const { error } = await cluster.json('undo', '--db', String(db));
+  expect(error.suggestions[0], error.message).toMatch(/^omnikv undo --before/);
+  return error.suggestions[0].split(' ').slice(1);
+}
+
+function openQueue(name, connection) {
+  const queue = new Queue(name, { connection });
+  onTestFinished(() => queue.close());
+  return queue;
+}
+
+/** Starts a worker, and returns the names of the jobs in the order in which it runs them. */
+function startWorker(name, connection) {
+  const ran = [];
+  const worker = new Worker(name, async (job) => void ran.push(job.name), { connection });
+  onTestFinished(() => worker.close());
+  return ran;
+}
+
+it("keeps BullMQ's order, priorities and delays, and saves what it cannot carry", async () => {
+  const connection = { path: socket, db: 1 };
+  const queue = openQueue('mail', connection);
+  await queue.add('old', {});
+  await queue.add('old, priority 5', {}, { priority: 5 });
+  await queue.add('old invoice', {}, { jobId: 'invoice' });
+  await queue.pause();
+  await flush(1);
+  const worker = new Worker('mail', null, { connection });
+  await queue.add('running', {});
+  await worker.getNextJob('token').finally(() => worker.close(true));
+  await queue.add('new, priority 5', {}, { priority: 5 });
+  await queue.add('new, priority 1', {}, { priority: 1 });
+  await (await queue.add('new', { to: 'zoë' })).log('a line');
+  const delayed = await queue.add('in an hour', {}, { delay: 3_600_000 });
+  await queue.add('new invoice', {}, { jobId: 'invoice' });
+  await queue.add('new receipt', {}, { jobId: 'receipt' });
+  await queue.add('deduplicated', {}, { deduplication: { id: 'once' } });
+  await queue.upsertJobScheduler('yearly', { pattern: '0 0 29 2 *' });
+  const flows = new FlowProducer({ connection });
+  const children = [{ name: 'child', queueName: 'mail' }];
+  await flows.add({ name: 'parent', queueName: 'mail', children }).finally(() => flows.close());
+  const redis = new Redis(connection);
+  onTestFinished(() => redis.disconnect());
+  const dueScore = await redis.zscore('bull:mail:delayed', delayed.id);
+  const counter = Number(await redis.get('bull:mail:id'));
+
+  // Without the flag, the newer jobs leave, and the output says how they come back.
+  const undo = await proposedUndo(1);
+  const { stderr } = await cluster.run(undo);
+  expect(stderr).toContain(
+    '"bull:mail" (database 1): 3 jobs return, 10 leave without running, 0 may',
+  );
+  expect(stderr).toMatch(/ids of restored ones, and could overwrite them: 1\n/);
+  expect(stderr.trim().split('\n').at(-1)).toMatch(/^to take the whole undo back/);
+  expect(await queue.count()).toBe(3);
+  await queue.add('after the undo', {});
+  const [, keep] = /back into their queues: omnikv (.*)/.exec(stderr);
+  const { jobs } = await cluster.json(...keep.split(' '));
+  expect((await cluster.json(...keep.split(' '))).jobs).toEqual(jobs);
+
+  expect(jobs.running.map(({ id }) => id)).toEqual(['1']);
+  expect(jobs.left.map(({ reason }) => reason).sort()).toEqual([
+    'deduplicated',
+    'flow',
+    'flow',
+    'idTaken',
+    'scheduler',
+  ]);
+  const newIdOf = (id) => jobs.carried.find((job) => job.id === id).newId;
+  expect(Number(newIdOf('4'))).toBeGreaterThan(counter);
+  expect((await queue.getJob(newIdOf('4'))).data).toEqual({ to: 'zoë' });
+  expect((await queue.getJobLogs(newIdOf('4'))).logs).toEqual(['a line']);
+  expect(await redis.zscore('bull:mail:delayed', newIdOf(delayed.id))).toBe(dueScore);
+  expect(Number((await queue.add('last', {}, { priority: 9 })).id)).toBe(counter + 5);
+  expect(await queue.isPaused()).toBe(true);
+  await queue.resume();
+  const ran = startWorker('mail', connection);
+  await until(() => ran.includes('last'), 'the jobs');
+  expect(ran).toEqual([
+    'old',
+    'old invoice',
+    'after the undo',
+    'new',
+    'new receipt',
+    'new, priority 1',
+    'old, priority 5',
+    'new, priority 5',
+    'last',
+  ]);
+
+  const second = new TempCluster();
+  onTestFinished(() => second.dispose());
+  await second.ok('init', '--nodes', '1', '--redis');
+  await second.ok('start');
+  await second.ok('import', jobs.files[0]);
+  const rest = { path: second.path('run', 'redis.sock'), db: 1 };
+  const waiting = await openQueue('mail', rest).getJobs([
+    'wait',
+    'prioritized',
+    'waiting-children',
+  ]);
+  expect(waiting.map(({ name }) => name).sort()).toEqual([
+    'child',
+    'deduplicated',
+    'new invoice',
+    'parent',
+  ]);
+  const others = startWorker('mail', rest);
+  await until(() => others.includes('parent'), 'the flow');
+});
+
+/** Each library returns a function that adds a job, and resolves to the job's id. */
+function bullmq(clients, runLog, isReleased) {
+  const connection = { path: socket };
+  const perform = async ({ name }) => {
+    appendFileSync(runLog, `${name}\n`);
+    if (!isReleased()) await sleep(1_000);
+  };
+  // A worker reports the job that has vanished while it was active.
+  const worker = new Worker('jobs', perform, { connection, stalledInterval: 1_000 }).on(
+    'error',
+    () => {},
+  );
+  const queue = new Queue('jobs', { connection });
+  clients.onClose(() => Promise.all([worker.close(true), queue.close()]));
+  const delayOf = (name) =>
+    name.endsWith('-parked') ? 3_600_000 : name.includes('-delayed') ? 2_000 : 0;
+  return async (name) => (await queue.add(name, {}, { delay: delayOf(name) })).id;
+}
+
+const programs = (worker, producer) => (clients, runLog) => {
+  startService(clients, worker, { RUN_LOG: runLog, RQ_REDIS_URL: clients.url });
+  const round = startRounds(clients, producer, { RUN_LOG: runLog });
+  return (name) => round(name).then(() => name);
+};
+
+const python = (library, ...worker) =>
+  programs([VENV_PYTHON, '-m', ...worker], [VENV_PYTHON, 'python/named_jobs.py', library]);
+const sidekiq = ['sidekiq', '--concurrency', '1', '--require', './ruby/sidekiq_jobs.rb'];
+const LIBRARIES = {
+  BullMQ: bullmq,
+  Celery: python(
+    'celery',
+    'celery',
+    '--app',
+    'celery_jobs',
+    'worker',
+    '--concurrency',
+    '1',
+    '--without-mingle',
+    '--without-gossip',
+  ),
+  RQ: python('rq', 'rq.cli', 'worker', '--with-scheduler'),
+  Sidekiq: programs(sidekiq, ['ruby', 'ruby/named_jobs.rb']),
+};
+
+/**
+ * Producers that never stop, and workers that take a second for each job until `finish` is called. A job whose
+ * name ends in `-delayed-slow` is due after two seconds, and no worker takes one that ends in `-parked`.
+ */
+function startApplication() {
+  const clients = new Clients(`unix://${socket}`, cluster.directory);
+  const runLog = cluster.path('runs');
+  writeFileSync(runLog, '');
+  const [acknowledged, parked] = [[], []];
+  let [isReleased, count] = [false, 0];
+  const adders = Object.entries(LIBRARIES).map(([library, start]) => {
+    const add = start(clients, runLog, () => isReleased);
+    // A program reads one line at a time.
+    let last = Promise.resolve();
+    return (suffix, jobs = acknowledged) => {
+      const name = `${library}-${count++}${suffix}`;
+      return (last = last.then(async () => jobs.push({ library, name, id: await add(name) })));
+    };
+  });
+  const producers = adders.map(async (add) => {
+    for (let isLast = false; !isLast; await sleep(1_000)) {
+      isLast = isReleased;
+      await add('-slow');
+    }
+  });
+  const addBacklog = () =>
+    Promise.all(
+      adders.flatMap((add) => [
+        add('-parked', parked),
+        add('-delayed-slow'),
+        ...Array.from({ length: 8 }, () => add('-slow')),
+      ]),
+    );
+  const finish = () => {
+    isReleased = true;
+    writeFileSync(`${runLog}.released`, '');
+    return Promise.all(producers);
+  };
+  onTestFinished(() => finish().finally(() => clients.close()));
+  const runs = () => readFileSync(runLog, 'utf8').split('\n');
+  return { clients, acknowledged, parked, runs, addBacklog, finish };
+}
+
+const isIn = (jobs, { library, id }) =>
+  jobs.some((job) => job.library === library && job.id === id);
+
+/** The command is killed, together with the leader, when it is about to print `fatalLine`. */
+const DRILLS = [
+  { flushCount: 2, fatalLine: 'replaced all keys' },
+  { flushCount: 1, fatalLine: 'carried' },
+];
+
+it.for(IS_WHOLE_SWEEP ? DRILLS : [])(
+  'runs or names every acknowledged job, while the command and the leader die: $flushCount flushes',
+  { timeout: 900_000 },
+  async ({ flushCount, fatalLine }, { skip }) => {
+    skip(LACKS_VENV !== false, `${LACKS_VENV} is missing`);
+    const { clients, acknowledged, parked, runs, addBacklog, finish } = startApplication();
+    await until(
+      () => Object.keys(LIBRARIES).every((each) => runs().some((name) => name.startsWith(each))),
+      () => `the workers\n${clients.errors.join('\n')}`,
+    );
+    await addBacklog();
+    parked.length = 0;
+    for (let count = 0; count < flushCount; count++) await flush(0).then(addBacklog);
+    const undo = [...(await proposedUndo(0)), '--keep-jobs'];
+    const { queues } = await cluster.json(...undo, '--dry-run');
+    const held = await holdAt(cluster, fatalLine, undo);
+    await Promise.all([held.kill(), cluster.ok('crash', 'leader')]);
+    const { jobs, error } = await cluster.json(...undo);
+    expect(error).toBeUndefined();
+    await finish();
+
+    expect(parked.filter((job) => !isIn(jobs.carried, job))).toEqual([]);
+    expect(jobs.mayRunAgain).toHaveLength(queues.reduce((sum, each) => sum + each.mayRunAgain, 0));
+    // The other workers run a job that they have taken, even if its keys vanish.
+    const named = [...jobs.left, ...jobs.running, ...jobs.mayRunAgain];
+    const isExcused = (job) => job.library === 'RQ' && isIn(named, job);
+    const missing = () => {
+      const ran = new Set(runs());
+      return acknowledged.filter((job) => !ran.has(job.name) && !isExcused(job));
+    };
+    // The backlog is longer on a busy machine, so only a lack of progress is a failure.
+    for (let count; (count = missing().length) > 0;)
+      await until(
+        () => missing().length < count,
+        () => [JSON.stringify(missing()), ...clients.errors].join('\n'),
+      );
+    const ran = runs();
+    const repeated = acknowledged.filter(({ name }) => ran.indexOf(name) !== ran.lastIndexOf(name));
+    expect(repeated.filter((job) => !isIn(jobs.mayRunAgain, job))).toEqual([]);
+    expect(clients.errors).toEqual([]);
+  },
+);
