@@ -1,9 +1,10 @@
-/** Mutants of `omnikv undo` and `import --replace` (G48 to G51, G78, G79, Y33). */
+/** Mutants of `omnikv undo` and `import --replace` (G48 to G51, G78, G79, G95, Y33). */
 
 import { FIRST_REPLACEMENT_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as Scenarios from '../../runtime/replica/replacement-scenarios.js';
 import type * as Flushes from '../../tools/archive/flush-scenarios.js';
 import type * as Interrupted from '../../tools/import/interrupted-replacement.js';
+import type * as Carrying from '../../tools/undo/interrupted-carrying.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const APPLIER = 'src/core/logic/kv/apply-exchange.ts';
@@ -18,6 +19,11 @@ const scenariosOf = (load: Load) =>
 
 const interruptedOf = (load: Load) =>
   load<typeof Interrupted>('test/tools/import/interrupted-replacement.ts');
+
+/** At this step, the command has read the record and the guarded keys of the batch with a custom id. */
+const BEFORE_CUSTOM_ID = 21;
+
+const carryingOf = (load: Load) => load<typeof Carrying>('test/tools/undo/interrupted-carrying.ts');
 
 export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
   {
@@ -146,5 +152,35 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: NO_COMMAND,
     kill: async (load) =>
       (await load<typeof Flushes>('test/tools/archive/flush-scenarios.ts')).waitsOnlyForFlushes(),
+  },
+  {
+    id: 393,
+    title: 'two commands carry the same jobs',
+    takenFrom: 'rule G95',
+    edits: [
+      { file: COMMANDS, find: "(context.setting(key) ?? '') !== expected", replace: 'false' },
+    ],
+    unseenBySimulator: NO_COMMAND,
+    kill: async (load) => {
+      const { runScenario } = await carryingOf(load);
+      await runScenario({ step: 12, fault: 'none', ending: 'rival' });
+    },
+  },
+  {
+    id: 394,
+    title: 'a carried job overwrites one that a producer has just added',
+    takenFrom: 'rule G95',
+    edits: [
+      {
+        file: COMMANDS,
+        find: 'value !== undefined && !(isCollection(value) && value.type === type)',
+        replace: 'false',
+      },
+    ],
+    unseenBySimulator: NO_COMMAND,
+    kill: async (load) => {
+      const { runScenario } = await carryingOf(load);
+      await runScenario({ step: BEFORE_CUSTOM_ID, fault: 'none', ending: 'survives' });
+    },
   },
 ];
