@@ -12,7 +12,6 @@ import { isBucketUrl } from '../../core/tools/object-store/index.js';
 import type { KeyFileFlags } from '../base/key-file-flag.js';
 import type { Output } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
-import { chooseArchive } from '../views/lost-hosts.js';
 
 export async function findOwnArchive(
   cluster: ReachedCluster,
@@ -26,14 +25,15 @@ export async function findOwnArchive(
       suggestions: [advice`To go back to a backup file: ${omnikv`import FILE --replace`}`],
     });
   }
+  const locations = (archive.archives ?? [])
+    .toSorted((a, b) => (a.ageMs ?? Number.MAX_VALUE) - (b.ageMs ?? Number.MAX_VALUE))
+    .flatMap((each) => each.location ?? []);
   // A directory on a shared volume has the same path on other hosts. The undo checks whose archive it is.
-  const { location, isAccessible } = chooseArchive(
-    archive.archives ?? [],
-    ({ path }) => isBucketUrl(path) || isArchive(path),
-  );
+  const accessible = locations.find(({ path }) => isBucketUrl(path) || isArchive(path));
+  const location = accessible ?? locations.at(0);
   if (location === undefined) throw unknown('no archiver has reported where the archive is');
   const { path, host, isEncrypted } = location;
-  if (!isAccessible) {
+  if (accessible === undefined) {
     const command = omnikv`undo ${path} ${isEncrypted ? ['--key-file', flags['key-file'] ?? 'FILE'] : []}`;
     const message = printable(
       `the archive is ${path} on ${host}, which this command cannot read; nothing was replaced`,

@@ -32,6 +32,10 @@ const BEFORE_EXCHANGE = [
   ...['e', 'f', 'g'].map((name) => ['LPUSH', 'queue:mail', sidekiqJob(name)]),
 ];
 
+const ADD_IF_MISSING = `if redis.call('EXISTS', KEYS[1]) == 0 then
+  redis.call('HSET', KEYS[1], 'name', 'again', 'addedBy', 'producer')
+end`;
+
 /** Returns false if the command has fewer steps, so that nothing was disturbed. */
 export async function runScenario({ step, fault, ending }: Scenario): Promise<boolean> {
   const plan = await planOf(stateOf(RESTORED), stateOf(BETWEEN_FLUSHES), stateOf(BEFORE_EXCHANGE));
@@ -44,7 +48,7 @@ export async function runScenario({ step, fault, ending }: Scenario): Promise<bo
   await cluster.pass(cluster.prng.fraction() * 2);
   if (ending === 'killed') first.process.life.end();
   // A producer adds the custom id again, perhaps just after the command has found it free.
-  await cluster.write(0, 'HSETNX', 'bull:mail:invoice', 'name', 'by the producer');
+  await cluster.write(0, 'EVAL', ADD_IF_MISSING, '1', 'bull:mail:invoice');
   if (ending === 'rival') await runToEnd(cluster, plan);
   await cluster.disturb(fault, () => first.process.release());
   await cluster.until(() => ending === 'killed' || first.hasEnded);
@@ -65,7 +69,10 @@ export async function runScenario({ step, fault, ending }: Scenario): Promise<bo
     'c',
     ...(isTaken ? [] : ['d']),
   ]);
-  assert.equal(await nameOf('invoice'), isTaken ? 'by the producer' : 'd');
+  assert.deepEqual(
+    await keys.fields('bull:mail:invoice', ['name', 'addedBy']),
+    isTaken ? ['again', 'producer'] : ['d', undefined],
+  );
   assert.deepEqual(
     await waitingIn('queue:mail'),
     ['old', 'e', 'f', 'g'].map((name) => sidekiqJob(name)),
