@@ -48,3 +48,11 @@ describe('the run directory of a node', () => {
     expect(statSync(layout.runDirectory).mode & 0o777).toBe(0o700);
   });
 });
+
+it("the run file of a container's process 1 is valid, because a rescue needs it", () => {
+  const parse = (osPid: number) => {
+    const file = { pid: 1, osPid, startTime: 7, bootId: 'b', dirId: 'd', stopsForRescue: true };
+    return parseRunFile(Buffer.from(JSON.stringify(file)));
+  };
+  expect([parse(1)?.stopsForRescue, parse(0)]).toEqual([true, undefined]);
+});

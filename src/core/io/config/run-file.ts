@@ -43,6 +43,8 @@ const SPAWN_RECORD = z.extend(SPAWN_FILE, {
 });
 
 const RUN_FILE = z.extend(SPAWN_FILE, {
+  /** A node in a container is process 1. */
+  osPid: z.int().check(z.gte(1)),
   /** 32 hex digits, from the IDENTITY file in the data directory. */
   dirId: z.string(),
   /** The `dev:inode` of the data directory, which differs in a copy of the cluster. */

@@ -61,7 +61,7 @@ const STATE_POLL_MS = 5;
 const EXIT_TIMEOUT_MS = 2_000;
 
 export async function inspectNode(cluster: Cluster, pid: number): Promise<NodeProcess> {
-  const runFile = readRunFile(cluster, pid);
+  const runFile = readAnyRunFile(cluster, pid);
   const running = runFile && (await findLive(runFile, { pid, runFile, kind: 'running' }));
   if (runFile !== undefined && running !== undefined) {
     const problem = await dataProblem(cluster, pid, runFile);
@@ -215,7 +215,13 @@ export function forgetRunFile(cluster: Cluster, pid: number): void {
   removeIfThere(cluster.fileSystem, cluster.layout.runFile(pid));
 }
 
+/** Omits the file of a container's process 1, whose end and whose disk another container cannot judge. */
 export function readRunFile(cluster: Cluster, pid: number): RunFile | undefined {
+  const runFile = readAnyRunFile(cluster, pid);
+  return runFile?.osPid === 1 ? undefined : runFile;
+}
+
+function readAnyRunFile(cluster: Cluster, pid: number): RunFile | undefined {
   const runFile = readIfThere(cluster.fileSystem, cluster.layout.runFile(pid), parseRunFile);
   return runFile?.pid === pid ? runFile : undefined;
 }
