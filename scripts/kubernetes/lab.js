@@ -22,6 +22,7 @@ export const LOAD_IMAGE = 'localhost/load:1';
 export const SHARED = `${process.env.LAB_DIR}/state/shared`;
 export const API = 'http://127.0.0.1:8001';
 export const TIMEOUT_MS = 480_000;
+const TYPING_DELAY_MS = 2_000;
 
 export const lab = async (...words) => (await execa('lab', words)).stdout;
 
@@ -43,7 +44,10 @@ export async function converse(line, answers, { prefix = [], ...options } = {}) 
   child.stdout.on('data', (chunk) => {
     output += chunk;
     const at = open.findIndex(([prompt]) => prompt.test(output));
-    if (at !== -1) child.stdin.write(open.splice(at, 1)[0][1]);
+    if (at === -1) return;
+    const [[, answer]] = open.splice(at, 1);
+    // A program switches the terminal's mode just after its prompt, which would swallow a Ctrl-D.
+    setTimeout(() => child.stdin.write(answer), TYPING_DELAY_MS);
   });
   return stripVTControlCharacters((await child).stdout).replaceAll('\r', '');
 }
