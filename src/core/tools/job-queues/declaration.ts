@@ -1,4 +1,4 @@
-/** How a job library declares its keys. Each file in `libraries/` is one such declaration. */
+/** How a job library declares its keys. `recognise.ts` lists the declarations. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
 import type { KeyReader } from './key-reader.js';

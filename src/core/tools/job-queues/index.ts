@@ -11,7 +11,7 @@ export {
 export type { Candidate, JobQueue, JobState, JobStore, LibraryName } from './declaration.js';
 export { bytesIn, objectOf, parsePayload, type Payload } from './elements.js';
 export type { KeyReader } from './key-reader.js';
-export { timeFieldsOfJob } from './libraries/bull.js';
+export { timeFieldsOfJob } from './bull.js';
 export {
   groupByOwner,
   keysOfQueue,

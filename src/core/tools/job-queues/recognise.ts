@@ -3,11 +3,11 @@
 import type { ByteString } from '../../base/codec/byte-string.js';
 import type { Candidate, JobQueue, Recogniser } from './declaration.js';
 import { remembering, type KeyReader } from './key-reader.js';
-import { recogniseBull } from './libraries/bull.js';
-import { recogniseCelery } from './libraries/celery.js';
-import { recogniseLaravel } from './libraries/laravel.js';
-import { recogniseRq } from './libraries/rq.js';
-import { recogniseSidekiq } from './libraries/sidekiq.js';
+import { recogniseBull } from './bull.js';
+import { recogniseCelery } from './celery.js';
+import { recogniseLaravel } from './laravel.js';
+import { recogniseRq } from './rq.js';
+import { recogniseSidekiq } from './sidekiq.js';
 
 /** Celery is last, because its lists can have any name, so it has to sample each one. */
 const RECOGNISERS: readonly Recogniser[] = [

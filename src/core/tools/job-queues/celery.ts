@@ -4,10 +4,10 @@
  * fetched from any queue are in the one hash `unacked`. Celery records no times, failures or pauses here.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, JobStore } from '../declaration.js';
-import { bytesIn, endsOf, objectOf, parsePayload, type Payload } from '../elements.js';
-import type { KeyReader } from '../key-reader.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import type { Candidate, JobQueue, JobStore } from './declaration.js';
+import { bytesIn, endsOf, objectOf, parsePayload, type Payload } from './elements.js';
+import type { KeyReader } from './key-reader.js';
 
 const DEFAULT_SEPARATOR = '\x06\x16';
 const STEPS = [1, 2, 3, 4, 5, 6, 7, 8, 9];

@@ -3,10 +3,10 @@
  * each job is the hash `rq:job:ID`. The prefix `rq` can be changed, and both it and a name can contain colons.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, JobStore } from '../declaration.js';
-import { endsOf } from '../elements.js';
-import type { KeyReader } from '../key-reader.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import type { Candidate, JobQueue, JobStore } from './declaration.js';
+import { endsOf } from './elements.js';
+import type { KeyReader } from './key-reader.js';
 
 const EXPIRY = { of: 'expiry', scorePerMs: 0.001 } as const;
 const REGISTRIES: readonly Omit<JobStore, 'key' | 'type'>[] = [

@@ -3,10 +3,10 @@
  * sorted sets below it. Laravel keeps failed jobs and pauses outside these keys.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate, JobQueue } from '../declaration.js';
-import { bytesIn, endsOf, numberIn, parsePayload } from '../elements.js';
-import type { KeyReader } from '../key-reader.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import type { Candidate, JobQueue } from './declaration.js';
+import { bytesIn, endsOf, numberIn, parsePayload } from './elements.js';
+import type { KeyReader } from './key-reader.js';
 
 const NOTIFY = ':notify';
 
