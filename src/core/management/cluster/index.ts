@@ -67,4 +67,4 @@ export { raiseRedisLevel, requireRedisLevel, type LevelOutcome } from './redis/r
 export { placementToWrite, type Placement } from '../../io/config/placement.js';
 export { fetchRenewedFile, renewCredentials } from './renewal/renew-credentials.js';
 export { findSuccessor, moveToSuccessor } from './renewal/find-successor.js';
-export { reachesQuorum, withCredential } from './renewal/with-credential.js';
+export { reachesQuorum, withCredential } from './with-credential.js';

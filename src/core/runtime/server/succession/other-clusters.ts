@@ -9,11 +9,10 @@ import { nodeClock } from '../../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { nodeScheduler } from '../../../io/platform/node/node-scheduler.js';
 import { offerByCertificate, PORT_SERVICES } from '../../../io/port-services/index.js';
-import type { CallService } from '../../../io/transport/port/node-service.js';
+import type { CallService, NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
 import type { KvStateMachine } from '../../../logic/kv/index.js';
 import { predecessorsOf, type Predecessor } from '../../../logic/kv/predecessors.js';
 import type { Rival } from '../../../logic/wire/node-conditions.js';
-import type { NodeNetwork } from '../node-network.js';
 import { AbandonedHalves, type AbandonedHalvesOptions } from './abandoned-halves.js';
 import {
   FormerCertificates,
@@ -24,6 +23,16 @@ import {
 import type { Retirement } from './retirement.js';
 import { Succession, type SuccessionOptions } from './succession.js';
 
+/** What this file needs of the node's port. */
+interface Port {
+  readonly credentials: Credentials | undefined;
+  call(
+    address: string,
+    call: Pick<NodeCall, 'protocol' | 'requestFor' | 'hints' | 'asksUntrusted'>,
+    credentials?: Credentials,
+  ): Promise<NodeAnswer | undefined>;
+}
+
 export interface OtherClustersOptions
   extends
     Omit<SuccessionOptions, 'predecessors' | 'ignored' | 'call' | 'clock' | 'wallMs' | 'scheduler'>,
@@ -31,7 +40,7 @@ export interface OtherClustersOptions
   readonly layout: ClusterLayout;
   readonly stateMachine: Pick<KvStateMachine, 'access' | 'store' | 'isLoading'>;
   readonly retirement: Retirement;
-  readonly network: () => Pick<NodeNetwork, 'credentials' | 'call'>;
+  readonly network: () => Port;
   readonly audit: AuditLog;
 }
 

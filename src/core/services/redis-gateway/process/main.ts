@@ -12,7 +12,7 @@ import {
   gatewayDirectoryOf,
   type GatewayRecord,
 } from '../../../management/cluster/redis/gateway-record.js';
-import { withCredential } from '../../../management/cluster/renewal/with-credential.js';
+import { withCredential } from '../../../management/cluster/with-credential.js';
 import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { failureFileOf } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';

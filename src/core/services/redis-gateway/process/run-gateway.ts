@@ -13,7 +13,7 @@ import {
   type GatewayAddress,
 } from '../../../management/cluster/redis/gateway-record.js';
 import { gatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
-import { withCredential } from '../../../management/cluster/renewal/with-credential.js';
+import { withCredential } from '../../../management/cluster/with-credential.js';
 import { REDIS_SOCKET_NAME } from '../../../io/config/cluster-layout.js';
 import type { RedisConfig } from '../../../io/config/redis-config.js';
 import { reasonOf } from '../../../base/errors.js';

@@ -3,26 +3,26 @@
  * rotation, replaces it with the token, and starts the work afresh at a restored cluster.
  */
 
-import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
-import { SUCCESSOR_WAIT_MS } from '../../../base/limits.js';
-import { readCredentials } from '../../../io/certificates/index.js';
-import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import type { Client } from '../../../runtime/client/index.js';
-import { fileVersionOf } from '../directory/cluster-addresses.js';
-import { connectToCluster } from '../directory/connect-to-cluster.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import { SUCCESSOR_WAIT_MS } from '../../base/limits.js';
+import { readCredentials } from '../../io/certificates/index.js';
+import { nowMs, sleep } from '../../io/platform/node/real-time.js';
+import type { Logger } from '../../io/platform/ports/index.js';
+import type { Client } from '../../runtime/client/index.js';
+import { fileVersionOf } from './directory/cluster-addresses.js';
+import { connectToCluster } from './directory/connect-to-cluster.js';
 import {
   isRemote,
   locateCluster,
   type ClusterLocation,
   type RemoteCluster,
-} from '../directory/find-cluster.js';
-import { removeGroupAccess } from '../directory/group-access.js';
-import type { Enrolment } from '../enrol.js';
-import { keepCredential, type Contact, type Step } from './credential-keeper.js';
-import { findSuccessor, moveToSuccessor } from './find-successor.js';
-import { renewCredentials } from './renew-credentials.js';
-import { isLockout, isTransient } from './error-kinds.js';
+} from './directory/find-cluster.js';
+import { removeGroupAccess } from './directory/group-access.js';
+import type { Enrolment } from './enrol.js';
+import { keepCredential, type Contact, type Step } from './renewal/credential-keeper.js';
+import { findSuccessor, moveToSuccessor } from './renewal/find-successor.js';
+import { renewCredentials } from './renewal/renew-credentials.js';
+import { isLockout, isTransient } from './renewal/error-kinds.js';
 
 /** A client with the token gets its own credential, at its start and whenever it is locked out (N61). */
 export type CredentialOptions = (
@@ -88,7 +88,7 @@ async function locateEnrolled(
   { logger, signal }: CredentialOptions,
 ): Promise<ClusterLocation | undefined> {
   // Joining needs the modules that start processes, which a gateway should not load.
-  const { enrol, isEnrolled } = await import('../enrol.js');
+  const { enrol, isEnrolled } = await import('./enrol.js');
   const { directory } = enrolment;
   const needsCredential = !isEnrolled(directory);
   removeGroupAccess(directory);
@@ -210,7 +210,7 @@ class Tenure {
 
   /** The members may turn out to be another cluster, as after a restore. */
   async #enrol(enrolment: Enrolment): Promise<ClusterLocation | undefined> {
-    const { enrolOnce } = await import('../enrol.js');
+    const { enrolOnce } = await import('./enrol.js');
     const clusterId = await enrolOnce(enrolment, this.#running);
     this.#options.logger.info('enrolled-again', { name: enrolment.name });
     return clusterId === this.#cluster.clusterId
