@@ -106,14 +106,14 @@ export class SiteDrill {
     for (const name of ['db1', 'db2']) this.hosts.cut(name, 'db3');
   }
 
-  /** Kills the nodes and their gateways, and drops their packets, as a power cut would. */
+  /** Drops the packets of these hosts as a power cut would, and then ends their nodes and gateways. */
   async lose(lost: readonly Host[], others: readonly string[]): Promise<void> {
     const names = [...this.nodes.map(({ name }) => name), ...others];
     for (const { name } of lost)
       for (const other of names) if (other !== name) this.hosts.cut(name, other);
     await Promise.all(lost.map((host) => host.ok('crash', 'all')));
     const withGateway = lost.filter(({ disk }) => existsSync(join(disk, 'config', 'redis.toml')));
-    await Promise.all(withGateway.map((host) => host.ok('crash', 'redis')));
+    await Promise.all(withGateway.map((host) => host.ok('stop', 'redis')));
   }
 
   /** Waits until `why` advises a rescue, and returns that command. */
