@@ -112,11 +112,10 @@ it('after the marker, every repetition goes on, and the next start completes it'
   expect(first.output).toMatch(/committed.json\nreached\n$/);
   await node!.kill();
   await first.kill();
-  // A repetition skips the moves that are done, so each count is a new point until the last file.
-  for (let count = 1, output = ''; !output.includes('cluster.toml\nreached'); count++) {
+  // A repetition skips the three moves once they are done, and writes the four files again.
+  for (const count of [1, 1, 1, 2, 3, 4, 4]) {
     const rescue = await rescueUntil(db1, `rename ${count}`);
-    ({ output } = rescue);
-    expect(output).toMatch(/reached\n$/);
+    expect(rescue.output).toMatch(/reached\n$/);
     await rescue.kill();
   }
   await until(async () => (await health('readyz')).startsWith('200'), 'the new node');
