@@ -51,6 +51,7 @@ export const SLOW_PURE = [
   'test/tools/checker/check-history.test.ts',
   'test/tools/formats/import-formats.test.ts',
   'test/tools/import/replace-keys.test.ts',
+  'test/tools/undo/carry-jobs.test.ts',
 ];
 
 /** The longest files with real processes. The README's journeys and the comparisons with Redis stay in `npm test`. */
