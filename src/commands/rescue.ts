@@ -159,9 +159,10 @@ export default class Rescue extends ClusterCommand {
   }
 
   async #readSecrets(): Promise<Secrets> {
-    if (process.stdin.isTTY)
+    const text = await readSecretText(() => {
       this.output.note('Paste them now. Nothing is shown or stored. End with Enter and Ctrl-D.');
-    const secrets = await parseSecrets(await readSecretText(), 'standard input');
+    });
+    const secrets = await parseSecrets(text, 'standard input');
     this.#undo.push(setVariables(secrets.variables));
     return secrets;
   }

@@ -7,9 +7,12 @@ import { OmnikvError } from '../../core/base/errors.js';
 
 const MAX_BYTES = 1024 * 1024;
 
-/** Reads standard input to its end. A terminal shows nothing of it, and Ctrl-D ends it there. */
-export async function readSecretText(): Promise<string> {
-  if (process.stdin.isTTY) return await readHidden();
+/**
+ * Reads standard input to its end. A terminal shows nothing of it, and Ctrl-D ends it there.
+ * `prompt` is called only for a terminal, once that has stopped echoing.
+ */
+export async function readSecretText(prompt: () => void): Promise<string> {
+  if (process.stdin.isTTY) return await readHidden(prompt);
   let bytes = Buffer.alloc(0);
   for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
     bytes = Buffer.concat([bytes, chunk]);
@@ -19,7 +22,7 @@ export async function readSecretText(): Promise<string> {
   return bytes.toString();
 }
 
-function readHidden(): Promise<string> {
+function readHidden(prompt: () => void): Promise<string> {
   const output = new Writable({ write: (_chunk, _encoding, done) => done() });
   const input = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 });
   const lines: string[] = [];
@@ -30,5 +33,6 @@ function readHidden(): Promise<string> {
       input.close();
     });
     input.once('close', () => resolve(lines.join('\n')));
+    prompt();
   });
 }

@@ -70,6 +70,8 @@ interface Watched {
   readonly catalog: Catalog;
   readonly firstIdx: number;
   readonly openedAtMs: number;
+  /** An idle cluster adds no entries, but only a live leader lets its archive's end pass this Unix time. */
+  readonly aliveAfterMs: number;
 }
 
 export interface ArchiveSelection {
@@ -112,13 +114,13 @@ export class ArchiveWatch {
 
   async poll(): Promise<readonly ArchiveFacts[]> {
     for (const { catalog } of this.#watched) await runTask(catalog.refresh());
-    return this.#watched.map(({ catalog, firstIdx, openedAtMs }) => {
+    return this.#watched.map(({ catalog, firstIdx, openedAtMs, aliveAfterMs }) => {
       const successors = pointersIn(catalog.otherNames).map(({ clusterId }) => clusterId);
       // The time of the last entry comes from another host's clock, which may be ahead of this one.
-      const ageMs = epochMs() - (catalog.contents.ranges.at(-1)?.toMs ?? 0);
+      const ageMs = epochMs() - endTimeOf(catalog);
       return {
         location: catalog.store.location,
-        hasGrown: endOf(catalog) > firstIdx,
+        hasGrown: endOf(catalog) > firstIdx || endTimeOf(catalog) > aliveAfterMs,
         quietMs: Math.max(ageMs, nowMs() - openedAtMs),
         successorId: successors.find((id) => !this.#selection.ignored.includes(id)),
       };
@@ -145,10 +147,15 @@ export class ArchiveWatch {
     const { idx } = latestPlace(catalog.contents);
     if (this.#watched.some((each) => each.catalog.store.location === catalog.store.location))
       return;
-    this.#watched.push({ catalog, firstIdx: idx, openedAtMs: nowMs() });
+    const aliveAfterMs = Math.max(epochMs(), endTimeOf(catalog));
+    this.#watched.push({ catalog, firstIdx: idx, openedAtMs: nowMs(), aliveAfterMs });
   }
 }
 
 function endOf({ contents }: Catalog): number {
   return contents.ranges.at(-1)?.toIdx ?? -1;
+}
+
+function endTimeOf({ contents }: Catalog): number {
+  return contents.ranges.at(-1)?.toMs ?? 0;
 }

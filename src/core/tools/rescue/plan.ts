@@ -25,7 +25,7 @@ export type NodeFacts = { readonly pid: number; readonly isHere: boolean } & (
 
 export interface ArchiveFacts {
   readonly location: string;
-  /** Whether its log has become longer since the command first looked. */
+  /** Whether its log has become longer, or its leader has confirmed a later time, since the command first looked. */
   readonly hasGrown: boolean;
   /** How long it is known not to have grown. */
   readonly quietMs: number;
