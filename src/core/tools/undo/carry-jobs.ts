@@ -22,7 +22,7 @@ import {
   unitOf,
   type Answer,
 } from '../redis-transfer/index.js';
-import type { Guard } from './job.js';
+import type { Guard } from './libraries/job.js';
 import { carrierOf, hashOf } from './list-jobs.js';
 import type { CarryingPlan, PlannedJob } from './plan-carrying.js';
 

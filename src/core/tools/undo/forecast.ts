@@ -1,6 +1,6 @@
 /** Says what an undo would do to the jobs of each queue. The workers may change that until the exchange. */
 
-import type { Job } from './job.js';
+import type { Job } from './libraries/job.js';
 import { hasKey } from './job-keys.js';
 import { hashOf, type Listing } from './list-jobs.js';
 import { identityOf, sortJobs, type NewerJob, type Restored } from './sort-jobs.js';

@@ -10,7 +10,7 @@ export {
 } from './archived-jobs.js';
 export { carryJobs, jobsToCarry, readProgress, type SettledJob } from './carry-jobs.js';
 export { forecastJobs, type Forecast } from './forecast.js';
-export type { Job, Obstacle } from './job.js';
+export type { Job, Obstacle } from './libraries/job.js';
 export { keysOfCluster, type State } from './job-keys.js';
 export { listJobs, type Listing } from './list-jobs.js';
 export { listState, planCarrying, type CarryingPlan } from './plan-carrying.js';

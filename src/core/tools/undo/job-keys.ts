@@ -8,7 +8,7 @@ import { isCollection, isString } from '../../logic/kv/redis/model/values.js';
 import { bytesOfValue, nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
 import { clusterKeys, type Candidate } from '../job-queues/index.js';
 import { DatabaseReader, firstRedisCursor, type Exchange } from '../redis-transfer/index.js';
-import type { JobKeys } from './job.js';
+import type { JobKeys } from './libraries/job.js';
 
 export type State = Pick<KvStateMachine, 'store' | 'nowMs'>;
 

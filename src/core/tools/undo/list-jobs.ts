@@ -11,7 +11,7 @@ import {
   type LibraryName,
 } from '../job-queues/index.js';
 import type { KeyPlace } from '../redis-transfer/index.js';
-import type { Carrier, Job, JobKeys, StoredJob } from './job.js';
+import type { Carrier, Job, JobKeys, StoredJob } from './libraries/job.js';
 import { BULL } from './libraries/bull.js';
 import { CELERY } from './libraries/celery.js';
 import { LARAVEL } from './libraries/laravel.js';

@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { timeLeftMs } from '../../logic/kv/model/expiry.js';
 import { isCollection } from '../../logic/kv/redis/model/values.js';
-import type { Job } from './job.js';
+import type { Job } from './libraries/job.js';
 import { keysOfState, type State } from './job-keys.js';
 import { carrierOf, hashOf, listJobs, type Counter, type Listing } from './list-jobs.js';
 import { sortJobs, type NewerJob, type Restored } from './sort-jobs.js';

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 
 import { parsePayload } from '../../job-queues/index.js';
-import type { Carrier, Job, JobFacts, JobKeys, Obstacle, StoredJob } from '../job.js';
+import type { Carrier, Job, JobFacts, JobKeys, Obstacle, StoredJob } from './job.js';
 
 /**
  * Where a job belongs depends on whether the queue is paused, and on the jobs that it has, so the leader

@@ -1,7 +1,7 @@
 /** Carries Celery's messages. Each holds its own priority and time, so it only has to return to its list. */
 
 import { bytesIn, objectOf, parsePayload, type Payload } from '../../job-queues/index.js';
-import { putBack, type Carrier } from '../job.js';
+import { putBack, type Carrier } from './job.js';
 
 export const CELERY: Carrier = {
   takesFrom: 'tail',

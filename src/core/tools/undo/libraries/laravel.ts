@@ -1,6 +1,6 @@
 /** Carries Laravel's jobs. A payload is the whole job, and batches are stored in the application's database. */
 
-import { putBack, type Carrier } from '../job.js';
+import { putBack, type Carrier } from './job.js';
 
 export const LARAVEL: Carrier = {
   takesFrom: 'head',

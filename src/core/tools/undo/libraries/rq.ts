@@ -8,7 +8,7 @@ import {
   type JobFacts,
   type JobKeys,
   type StoredJob,
-} from '../job.js';
+} from './job.js';
 
 const FIELDS = ['created_at', 'dependency_id', 'group_id', 'rate_limit_key'];
 

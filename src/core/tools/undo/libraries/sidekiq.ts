@@ -1,7 +1,7 @@
 /** Carries Sidekiq's jobs. A payload is the whole job, and its `jid` is random. */
 
 import { bytesIn, parsePayload } from '../../job-queues/index.js';
-import { putBack, type Carrier, type Job } from '../job.js';
+import { putBack, type Carrier, type Job } from './job.js';
 
 /** Sidekiq Enterprise and sidekiq-unique-jobs keep the locks of such jobs in other keys. */
 const LOCK_FIELDS = ['unique_for', 'lock_digest', 'unique_digest'];

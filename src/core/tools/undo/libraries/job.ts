@@ -1,8 +1,8 @@
 /** What an undo knows about a job, and what it needs to know about each library to carry one. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import type { Candidate, JobQueue, JobStore, KeyReader } from '../job-queues/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { Candidate, JobQueue, JobStore, KeyReader } from '../../job-queues/index.js';
 
 /** Why a job is not carried. */
 export type Obstacle =
