@@ -6,7 +6,10 @@ import { checkPointers, checkPointersInDirectory } from './pointer-scenarios.js'
 
 afterEach(() => void vi.unstubAllEnvs());
 
-it("a reader must select a cluster if a directory has the archives of several", checkPointersInDirectory);
+it(
+  'a reader must select a cluster if a directory has the archives of several',
+  checkPointersInDirectory,
+);
 
 it.each(['s3://acme/shop', 's3://acme'])(
   'a reader must select a cluster if %s has the archives of several',
