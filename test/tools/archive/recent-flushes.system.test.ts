@@ -31,12 +31,12 @@ it('the latest flushes have their users and the databases that they emptied (Y34
     world.write('FLUSHALL');
   });
   let catalog = await openCatalog(cluster.directory);
-  const { flushes, isRepeated } = await findRecentFlushes(catalog, {});
+  const { flushes, nearby } = await findRecentFlushes(catalog, {});
   expect(flushes).toMatchObject([
     { databases: [2], credential: 'local' },
     { databases: [0, 2], credential: 'local', timeMs: cluster.wallMs },
   ]);
-  expect(isRepeated).toBe(false);
+  expect(nearby).toEqual([flushes[1]]);
   const { index } = flushes[1]!;
   expect(await findFlushAt(catalog, index, undefined)).toEqual(flushes[1]);
   expect(await findFlushAt(catalog, index - 1, undefined)).toBeUndefined();
@@ -47,12 +47,13 @@ it('the latest flushes have their users and the databases that they emptied (Y34
   });
   catalog = await openCatalog(cluster.directory);
   expect(await findRecentFlushes(catalog, {})).toMatchObject({
-    isRepeated: true,
-    otherChanges: [{ change: 'swapped' }, { change: 'swapped' }],
+    nearby: [{ index }, { databases: [2] }],
   });
+  const { changes } = await findRecentFlushes(catalog, {});
+  expect(changes.filter(({ change }) => change === 'swapped')).toHaveLength(2);
   expect(await findRecentFlushes(catalog, { db: 0 })).toMatchObject({
     flushes: [{ index }],
-    isRepeated: false,
+    nearby: [{ index }],
   });
 });
 
