@@ -59,8 +59,7 @@ async function boundQueue(key: ByteString, keys: KeyReader): Promise<JobQueue | 
     name === undefined ? [] : keys.members(BINDINGS + name),
   ]);
   if (own.some((binding) => binding.endsWith(key))) return celeryQueue(key);
-  // A binding that shows another separator rules the step out.
-  const isStep = outer.some((binding) => binding === name || binding.endsWith(separator! + name!));
+  const isStep = outer.some((binding) => binding.endsWith(separator! + name!));
   return isStep ? celeryQueue(name!, separator) : undefined;
 }
 
