@@ -80,6 +80,13 @@ it('waits for a flush that the archive lacks, and never proposes an older state 
   });
 });
 
+it('names a newer list of no known library, whose jobs would leave', async () => {
+  redis(1, 'RPUSH', 'huey', 'a job');
+  const { notes } = await cluster.json(...UNDO, '--dry-run');
+  redis(1, 'DEL', 'huey');
+  expect(notes).toContainEqual(expect.stringMatching(/newer jobs leave without running.*"huey"/));
+});
+
 it("finds the cluster's own archive in a location that continues after a restore", async () => {
   const clusterId = (await openCatalog(archive)).clusterId!;
   await storePointer(cluster.path('continued'), { clusterId, isBeside: false }, {});

@@ -148,10 +148,15 @@ function leftOf<Item extends Row>(rows: readonly Item[]): Item[][] {
   );
 }
 
+/** Another library may keep its jobs in these lists, sorted sets and streams. */
 export function noteUnrecognised(output: Output, keys: readonly KeyPlace[]): void {
   if (keys.length === 0) return;
-  const named = listKeys({ count: keys.length, named: keys.slice(0, PREVIEWED_IDS) }, 'newer key');
-  output.note(`of no known job library, so nothing is carried from ${named}`);
+  const distinct = [...new Map(keys.map((each) => [`${each.db} ${each.key}`, each])).values()];
+  const named = listKeys(
+    { count: distinct.length, named: distinct.slice(0, PREVIEWED_IDS) },
+    'key',
+  );
+  output.note(`of no known job library, so any newer jobs leave without running from ${named}`);
 }
 
 export function noteCarrying(output: Output, pending: readonly NewerJob[]): void {

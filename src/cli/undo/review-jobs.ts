@@ -75,7 +75,7 @@ export async function reviewJobs(
     interval !== undefined &&
     obstacleToCarrying(interval, catalog) === undefined;
   noteForecast(output, forecast, isAsked ? 'kept' : mayKeepJobs ? 'offered' : 'leave');
-  if (isAsked) noteUnrecognised(output, unrecognised);
+  noteUnrecognised(output, unrecognised);
   const isOffered =
     mayKeepJobs && !isAsked && canAsk(output) && flags.yes !== true && flags['dry-run'] !== true;
   const keepsJobs = isAsked || (isOffered && (await offer(target, context)));
@@ -113,6 +113,7 @@ async function count(
   const selected = (listing: Listing): Listing => ({
     ...listing,
     jobs: listing.jobs.filter(({ store }) => store.key.startsWith(scope.prefix)),
+    unrecognised: listing.unrecognised.filter(({ key }) => key.startsWith(scope.prefix)),
   });
   const isAfterFlush =
     interval !== undefined && obstacleToCarrying(interval, catalog) === undefined;

@@ -14,6 +14,7 @@ import {
   afterStopSign,
   executeAccess,
 } from '../../../../src/core/logic/kv/execute/execute-access.js';
+import { AssertionError } from '../../../../src/core/base/assert.js';
 import { NO_ACCESS, type Offer } from '../../../../src/core/logic/kv/model/access.js';
 import { trustedIn } from '../../../../src/core/logic/kv/model/authority.js';
 import type { AccessChange } from '../../../../src/core/logic/kv/operations/access.js';
@@ -65,6 +66,7 @@ class ModelWorld implements Surroundings {
   };
   #authorityCount = 1;
   #isCalm = false;
+  #failure: AssertionError | undefined;
 
   constructor(seed: number) {
     this.#random = new Prng(seed);
@@ -101,7 +103,13 @@ class ModelWorld implements Surroundings {
         if (isLate) reject(new Error('timed out'));
         if (isLate && this.#random.chance(0.5)) return;
         if (isLate) void this.#muchLater(work).catch(() => undefined);
-        else new Promise<Result>((done) => done(work())).then(resolve, reject);
+        else {
+          new Promise<Result>((done) => done(work())).then(resolve, (error: Error) => {
+            // A failed assertion would end the node's process, so it ends the run.
+            if (error instanceof AssertionError) this.#failure ??= error;
+            else reject(error);
+          });
+        }
       };
       this.#tasks.push(task);
     });
@@ -144,6 +152,7 @@ class ModelWorld implements Surroundings {
     else if (draw < 0.96) this.#renew();
     else if (!this.#isCalm) this.#disturb(node);
     await settled();
+    if (this.#failure !== undefined) throw this.#failure;
     this.#checks.check(this.#state, this.#nodes);
     for (const client of this.#clients.values()) checkClient(this.#state, client);
   }
