@@ -115,7 +115,7 @@ it('two damaged nodes, and then three, move no file and show no empty store', as
     const { status, stdout } = await ask(host, 'why');
     expect([status, stdout.replaceAll(/\s+/g, ' ')]).toEqual([
       69,
-      expect.stringMatching(/The data of nodes? \d.* is damaged.* restore /),
+      expect.stringMatching(/The data of nodes? \d.* is damaged.* omnikv .*rescue /),
     ]);
   }
 
