@@ -129,7 +129,7 @@ describe('a replacement', () => {
 describe('the replaced keys', () => {
   it('include late writes, and stay through a restart if they cannot be saved', async () => {
     mkdirSync(cluster.path('out'));
-    const held = await holdAt(cluster, 'to remove', [
+    const held = await holdAt(cluster, 'to replace', [
       'import',
       ...sourceOf('one'),
       '--save',
@@ -162,7 +162,7 @@ describe('the replaced keys', () => {
   });
 
   it('do not arise if an admin discards the staged ones first', async () => {
-    const held = await holdAt(cluster, 'to remove', ['import', ...sourceOf('four'), ...REPLACE]);
+    const held = await holdAt(cluster, 'to replace', ['import', ...sourceOf('four'), ...REPLACE]);
     await cluster.ok('replaced', '--discard', '--yes');
     expect((await held.finish()).stderr).toContain('nothing was replaced');
     expect(await cluster.ok('get', 'app/mode')).toBe('newer');
