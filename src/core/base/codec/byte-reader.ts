@@ -135,11 +135,6 @@ export class ByteReader {
     this.#position += count;
   }
 
-  /** Returns to an earlier `offset`. */
-  rewind(offset: number): void {
-    this.#position = offset;
-  }
-
   expectEnd(): void {
     if (this.remainingBytes > 0) {
       throw new DecodeFailure(`${this.remainingBytes} bytes too many`);

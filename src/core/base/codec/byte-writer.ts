@@ -61,6 +61,12 @@ export class ByteWriter {
     this.#size += count;
   }
 
+  /** Like `leave`, and returns the whole buffer. The caller fills the bytes before its next call. */
+  claim(count: number): Uint8Array {
+    this.leave(count);
+    return this.#buffer;
+  }
+
   u8(value: number): void {
     this.#reserve(1);
     this.#buffer[this.#size++] = value;

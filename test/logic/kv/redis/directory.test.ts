@@ -12,6 +12,7 @@ import {
   type StoredEntry,
 } from '../../../../src/core/logic/kv/redis/directory/record.js';
 import { createCollection } from '../../../../src/core/logic/kv/redis/model/values.js';
+import { ValueBuffer } from '../../../../src/core/logic/kv/table/value-buffer.js';
 import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
 import { sweep } from '../../../support/sweep.js';
 
@@ -153,9 +154,14 @@ it.each(SEEDS)(
       const entries = [...model.values()].sort(compareNamed);
       // A snapshot is loaded in this way.
       const loaded = new KeyDirectory();
-      for (const [at, stored] of [...directory.storedKeys()].entries())
-        if (!(stored instanceof Uint8Array && loaded.append(entries[at]!.hash, stored)))
+      const buffer = new ValueBuffer(1_024);
+      for (const [at, stored] of [...directory.storedKeys()].entries()) {
+        if (stored instanceof Uint8Array) buffer.bytes.set(stored);
+        if (!(
+          stored instanceof Uint8Array && loaded.append(entries[at]!.hash, buffer, stored.length)
+        ))
           loaded.add(entries[at]!, stored);
+      }
       const expected = entries
         .filter(({ value }) => typeof value !== 'string')
         .map(({ name }) => name);

@@ -3,6 +3,8 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { KeyPool } from '../model/eviction.js';
 import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../model/expiry.js';
+import { MAX_SLOT_VALUE_BYTES } from '../table/row-values.js';
+import { ValueBuffer } from '../table/value-buffer.js';
 import type { Page } from './collections/collection.js';
 import { hashOfBytes, hashOfName, nameOf, pageOf } from './collections/name-index.js';
 import { ExpiryIndex, type Expiring } from './directory/expiry-index.js';
@@ -19,9 +21,7 @@ import {
   entryOfRecord,
   isQueueType,
   KEY_AT,
-  keyOfRecord,
   smallContentOf,
-  type RecordHead,
   type RedisEntry,
   type StoredEntry,
 } from './directory/record.js';
@@ -33,6 +33,7 @@ import {
   isDroppedWhenEmpty,
   typeOfEdit,
 } from './model/values.js';
+import { SmallKeyReader } from './packed-keys.js';
 
 export interface RedisDatabase {
   readonly size: number;
@@ -59,6 +60,8 @@ export interface RedisDatabase {
 const SHARED = 0;
 /** The sums do not count the copies of these keys on the heap, which take up to about 1 MiB. */
 const MAX_CHANGED_KEYS = 64;
+
+const loaded = new ValueBuffer(MAX_SLOT_VALUE_BYTES);
 
 export class Database implements RedisDatabase {
   #keys = new KeyDirectory();
@@ -164,6 +167,11 @@ export class Database implements RedisDatabase {
     return pageOf(this.#flush().names(cursor), count, nameOf);
   }
 
+  /** Like `page`, but returns only the strings among the keys that it passes. */
+  stringPage(cursor: number, count: number): Page<ByteString> {
+    return this.#flush().stringPage(cursor, count);
+  }
+
   queuePage(cursor: number, maxCost: number): QueuePage {
     if (!this.hasQueues) return { items: [], cursor: 0, cost: 0 };
     return this.#flush().queuePage(cursor, maxCost);
@@ -194,17 +202,21 @@ export class Database implements RedisDatabase {
     this.#put(key, this.get(key), value, lifetime, SHARED);
   }
 
-  /** Stores a key of a snapshot. The record is copied. */
-  load(head: RecordHead, record: Uint8Array): void {
-    const hash = hashOfBytes(record, KEY_AT, KEY_AT + head.keyLength);
-    const { type, expiry } = head;
-    if (this.#flush().append(hash, record)) {
-      this.#count(type, sizesOfRecord(head), expiry, 1);
-      if (expiry !== NO_EXPIRY) this.#expiring.move(keyOfRecord(record, 0), NO_EXPIRY, expiry);
-      return;
+  /** Stores consecutive small keys of a snapshot. */
+  load(pieces: Uint8Array): void {
+    const { bytes } = loaded;
+    for (const head = new SmallKeyReader(pieces); head.next();) {
+      const sizeBytes = head.writeRecord(bytes);
+      const hash = hashOfBytes(bytes, KEY_AT, KEY_AT + head.keyLength);
+      const { type, expiry } = head;
+      if (this.#flush().append(hash, loaded, sizeBytes)) {
+        this.#count(type, sizesOfRecord(head), expiry, 1);
+        if (expiry !== NO_EXPIRY) this.#expiring.move(head.key, NO_EXPIRY, expiry);
+      } else {
+        const name = head.key;
+        this.put(name, entryOfRecord(bytes, 0, sizeBytes, { hash, name }, SHARED).value, head);
+      }
     }
-    const name = keyOfRecord(record, 0);
-    this.put(name, entryOfRecord(record, 0, record.length, { hash, name }, SHARED).value, head);
   }
 
   /** Returns false if the key does not exist. */

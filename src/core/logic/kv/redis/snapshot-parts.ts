@@ -9,17 +9,13 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { MAX_SNAPSHOT_REDIS_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import type { StoredKey } from './directory/key-directory.js';
+import { FrozenKeys } from './directory/frozen-keys.js';
+import type { RecordSink, StoredKey } from './directory/key-directory.js';
 import { entryOfRecord, keyOfRecord, readHead, type StoredEntry } from './directory/record.js';
 import { readDatabase } from './effect-codec.js';
 import type { Edit } from './model/effect.js';
 import { readPiece, writeEdit, writePiece, type KeyPiece } from './key-piece.js';
-import {
-  contentBytesInPiece,
-  forEachRecord,
-  skipSmallPiece,
-  writePieceOfRecord,
-} from './packed-keys.js';
+import { contentBytesInPiece, SmallKeyReader, writePieceOfRecord } from './packed-keys.js';
 import type { RedisData } from './redis-data.js';
 import { isString } from './model/values.js';
 
@@ -47,17 +43,17 @@ export function* redisParts(databases: readonly Iterable<StoredKey>[]): Generato
     const builder = new PartBuilder(db);
     for (const key of keys) {
       if (!(key instanceof Uint8Array)) yield* builder.add(key);
-      else if (!builder.addWhole(key)) {
+      else if (!builder.addRecord(key, 0, key.length)) {
         const named = { hash: 0, name: keyOfRecord(key, 0) };
         yield* builder.add(entryOfRecord(key, 0, key.length, named, 0));
-      }
+      } else if (keys instanceof FrozenKeys) keys.offerRecords(builder);
     }
     if (!builder.isEmpty) yield builder.take();
   }
 }
 
 /** Ends a part before the string or edit that would make it too large. */
-class PartBuilder {
+class PartBuilder implements RecordSink {
   readonly #db: number;
   readonly #scratch = new ByteWriter(new Uint8Array(0));
   /** The small keys since the last of `#pieces`. */
@@ -76,14 +72,14 @@ class PartBuilder {
   }
 
   /** Adds a record as `add` would add its key, unless the part would have to end first or in it. */
-  addWhole(record: Uint8Array): boolean {
-    const head = readHead(record, 0);
+  addRecord(bytes: Uint8Array, at: number, recordBytes: number): boolean {
+    const head = readHead(bytes, at);
     if (head.hasFieldExpiries === true) return false;
     const itemCount = this.#itemCount + Math.max(1, head.size);
     const sizeBytes =
-      this.#sizeBytes + PIECE_BYTES + head.keyLength + contentBytesInPiece(head, record);
+      this.#sizeBytes + PIECE_BYTES + head.keyLength + contentBytesInPiece(head, recordBytes);
     if (itemCount > MAX_SNAPSHOT_REDIS_ITEMS || sizeBytes > SNAPSHOT_CHUNK_BYTES) return false;
-    writePieceOfRecord(this.#packed, record);
+    writePieceOfRecord(this.#packed, head, bytes, at, recordBytes);
     this.#expiries.push(head.expiry);
     this.#itemCount = itemCount;
     this.#sizeBytes = sizeBytes;
@@ -215,7 +211,7 @@ export function loadRedisPart(redis: RedisData, { db, pieces }: RedisKeysPart): 
   const database = redis.writable(db);
   for (const piece of pieces) {
     if ('bytes' in piece) {
-      forEachRecord(piece.bytes, (head, record) => database.load(head, record));
+      database.load(piece.bytes);
       continue;
     }
     const { key, content } = piece;
@@ -242,15 +238,9 @@ export function readRedisPart(reader: ByteReader): RedisKeysPart {
   while (reader.remainingBytes > 0) {
     const from = reader.offset;
     const expiries: Expiry[] = [];
-    while (reader.remainingBytes > 0 && expiries.length < MAX_PACKED_KEYS) {
-      const at = reader.offset;
-      const head = skipSmallPiece(reader);
-      if (head === undefined) {
-        reader.rewind(at);
-        break;
-      }
-      expiries.push(head.expiry);
-    }
+    const small = new SmallKeyReader(reader.source, from);
+    while (expiries.length < MAX_PACKED_KEYS && small.next()) expiries.push(small.expiry);
+    reader.skip(small.end - from);
     if (expiries.length === 0) pieces.push(readPiece(reader));
     else pieces.push({ bytes: reader.source.subarray(from, reader.offset), expiries });
   }

@@ -19,6 +19,7 @@ import { valueSizeBytes, type Value } from '../model/value.js';
 import { Arena } from './arena.js';
 import { PagedString, type StringValue } from '../model/paged-string.js';
 import { OWNER_BYTES, Slots } from './slots.js';
+import { wordCountOf, type ValueBuffer } from './value-buffer.js';
 
 export type TextOrBytes = Exclude<Value, { readonly kind: 'u64' }>;
 
@@ -159,6 +160,43 @@ export class RowValues {
     this.#allocate(row, formOf('bytes', sizeBytes));
   }
 
+  /** Gives the row the first bytes of the buffer, at most `MAX_SLOT_VALUE_BYTES`, as a binary value. */
+  setFrom(row: number, buffer: ValueBuffer, sizeBytes: number): void {
+    const form = formOf('bytes', sizeBytes);
+    this.#allocate(row, form);
+    this.#slotsFor(form).writeWords(this.#slotOf(row), wordCountOf(sizeBytes), buffer.words);
+  }
+
+  /**
+   * Copies the values of the buffer's first rows into it, and returns how many it has copied. It stops
+   * at a row without a value in a slot, and when the buffer is full.
+   *
+   * The rows may lie anywhere in memory. Each loop has few branches, so the CPU waits for the cache
+   * misses of all rows at once.
+   */
+  gather(buffer: ValueBuffer, rowCount: number): number {
+    const { rows, offsets, sizes, words } = buffer;
+    for (let at = 0; at < rowCount; at++) sizes[at] = this.#formOf(rows[at]!);
+    let count = 0;
+    for (let to = 0; count < rowCount; count++) {
+      const form = sizes[count]!;
+      const end = to + wordCountOf(form >> KIND_BITS);
+      if (end === to || isLarge(form) || end > words.length) break;
+      const slots = this.#slotsFor(form);
+      const slot = this.#slotOf(rows[count]!);
+      words[to] = slots.wordAt(slot, 0);
+      words[end - 1] = slots.wordAt(slot, end - to - 1);
+      offsets[count] = to << 2;
+      to = end;
+    }
+    for (let at = 0; at < count; at++) {
+      const form = sizes[at]!;
+      const wordCount = wordCountOf((sizes[at] = form >> KIND_BITS));
+      this.#slotsFor(form).readWords(this.#slotOf(rows[at]!), wordCount, words, offsets[at]! >> 2);
+    }
+    return count;
+  }
+
   slabOf(row: number): Uint8Array {
     const page = this.#pages[row >> PAGE_BITS]!;
     return this.#slotsFor(page[formAt(row)]!).slabOf(page[formAt(row) + 1]!);
@@ -216,6 +254,10 @@ export class RowValues {
   #formOf(row: number): number {
     const at = row >> PAGE_BITS;
     return at < this.#pages.length ? (this.#pages[at]?.[formAt(row)] ?? 0) : 0;
+  }
+
+  #slotOf(row: number): number {
+    return this.#pages[row >> PAGE_BITS]![formAt(row) + 1]!;
   }
 
   #bytesOf(row: number, form: number): Uint8Array {

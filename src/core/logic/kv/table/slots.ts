@@ -11,6 +11,8 @@ export const OWNER_BYTES = 4;
 const SLAB_BYTES = 8 * 1_024 * 1_024;
 /** A slab grows and shrinks by about this much. */
 const STEP_BYTES = 64 * 1_024;
+/** Up to this many words, a loop is faster than creating a view for `set`. */
+const MAX_LOOP_WORDS = 64;
 
 interface Slab {
   readonly buffer: ArrayBuffer;
@@ -61,6 +63,27 @@ export class Slots {
 
   bytesOf(slot: number, sizeBytes: number): Uint8Array {
     return new Uint8Array(this.#slabOf(slot).buffer, this.offsetOf(slot), sizeBytes);
+  }
+
+  /** Returns a word of the slot's value. */
+  wordAt(slot: number, index: number): number {
+    return this.#slabOf(slot).words[this.#wordOf(slot) + 1 + index]!;
+  }
+
+  /** Copies the first words of the slot's value to an index of `target`. */
+  readWords(slot: number, count: number, target: Uint32Array, to: number): void {
+    const { words } = this.#slabOf(slot);
+    const from = this.#wordOf(slot) + 1;
+    if (count > MAX_LOOP_WORDS) target.set(words.subarray(from, from + count), to);
+    else for (let at = 0; at < count; at++) target[to + at] = words[from + at]!;
+  }
+
+  /** Copies the first words of `source` into the slot's value. */
+  writeWords(slot: number, count: number, source: Uint32Array): void {
+    const { words } = this.#slabOf(slot);
+    const to = this.#wordOf(slot) + 1;
+    if (count > MAX_LOOP_WORDS) words.set(source.subarray(0, count), to);
+    else for (let at = 0; at < count; at++) words[to + at] = source[at]!;
   }
 
   slabOf(slot: number): Uint8Array {

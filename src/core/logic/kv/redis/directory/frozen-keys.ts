@@ -6,7 +6,12 @@
 
 import { compareNamed, type Named } from '../collections/name-index.js';
 import { END } from './hash-order.js';
-import { KeyDirectory, type DirectoryWatcher, type StoredKey } from './key-directory.js';
+import {
+  KeyDirectory,
+  type DirectoryWatcher,
+  type RecordSink,
+  type StoredKey,
+} from './key-directory.js';
 
 export class FrozenKeys implements DirectoryWatcher, Iterable<StoredKey> {
   readonly #live: KeyDirectory;
@@ -48,6 +53,20 @@ export class FrozenKeys implements DirectoryWatcher, Iterable<StoredKey> {
   *[Symbol.iterator](): Generator<StoredKey, void> {
     for (let key = this.#next(); key !== undefined; key = this.#next()) yield key;
     this.thaw();
+  }
+
+  /**
+   * Advances the iteration over the next keys for as long as they are unchanged records that the sink
+   * takes. That is much faster than iterating.
+   */
+  offerRecords(sink: RecordSink): void {
+    const { order } = this.#saved;
+    const savedHash = order.first === END ? Infinity : order.hashAt(order.first);
+    const from = this.#position ?? this.#positionAfterLast();
+    const last = this.#live.offerRecords(from, savedHash, this.#generation, sink);
+    if (last === END) return;
+    this.#lastPosition = last;
+    this.#position = this.#live.order.after(last);
   }
 
   #next(): StoredKey | undefined {

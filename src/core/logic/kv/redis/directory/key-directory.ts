@@ -6,10 +6,11 @@
 import { assert } from '../../../../base/assert.js';
 import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import { RowBlock } from '../../table/row-block.js';
-import { RowValues } from '../../table/row-values.js';
+import { MAX_SLOT_VALUE_BYTES, RowValues } from '../../table/row-values.js';
+import { ValueBuffer } from '../../table/value-buffer.js';
 import type { Named, Page } from '../collections/name-index.js';
 import type { CollectionOf, RedisValue } from '../model/effect.js';
-import { isCollection } from '../model/values.js';
+import { isCollection, isString } from '../model/values.js';
 import type { Stream } from '../stream/stream.js';
 import { END, HashOrder } from './hash-order.js';
 import {
@@ -35,6 +36,11 @@ export interface DirectoryWatcher {
   beforeChange(key: Named, position: number): void;
 }
 
+export interface RecordSink {
+  /** The bytes are valid only during the call. Returns false if the sink cannot take this record. */
+  addRecord(bytes: Uint8Array, at: number, sizeBytes: number): boolean;
+}
+
 /** A key in which jobs can wait. */
 export interface QueueCandidate {
   readonly key: ByteString;
@@ -51,6 +57,8 @@ export interface QueuePage extends Page<QueueCandidate> {
 const LARGE_ROW_COUNT = 1_024;
 const PAGE_BITS = 8;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
+
+const gathered = new ValueBuffer(2 * MAX_SLOT_VALUE_BYTES);
 
 export class KeyDirectory {
   readonly order = new HashOrder((row, name) => this.#compare(row, name));
@@ -110,6 +118,28 @@ export class KeyDirectory {
     return this.#records.encodedOf(row)?.bytes ?? this.#objectOf(row);
   }
 
+  /**
+   * Hands the records from a position on to the sink. It stops before a key that has no record, is of
+   * `endGeneration` or later, or has at least `endHash`. Returns the last position that the sink took, or END.
+   */
+  offerRecords(from: number, endHash: number, endGeneration: number, sink: RecordSink): number {
+    const { order } = this;
+    const { rows, bytes, offsets, sizes } = gathered;
+    for (let at = from, last = END; ;) {
+      let count = 0;
+      for (let next = at; next !== END && count < rows.length; next = order.after(next)) {
+        if (order.hashAt(next) >= endHash || order.generationAt(next) >= endGeneration) break;
+        rows[count++] = order.rowAt(next);
+      }
+      count = this.#records.gather(gathered, count);
+      if (count === 0) return last;
+      for (let index = 0; index < count; index++, at = order.after(at)) {
+        if (!sink.addRecord(bytes, offsets[index]!, sizes[index]!)) return last;
+        last = at;
+      }
+    }
+  }
+
   /** Returns a key that has no record, for a number from 0 up to 1. Undefined if there is none. */
   sampleObject(random: number): StoredEntry | undefined {
     const counts = this.#objectCounts;
@@ -125,6 +155,22 @@ export class KeyDirectory {
     for (let at = found < 0 ? order.atOrAfter(~found) : found; at !== END; at = order.after(at)) {
       yield this.namedAt(at);
     }
+  }
+
+  /** Like a page of a scan that passes about `count` keys, but returns only the strings. */
+  stringPage(fromHash: number, count: number): Page<ByteString> {
+    const { order } = this;
+    const items: ByteString[] = [];
+    const found = order.find(fromHash, '');
+    let left = count;
+    let lastHash = -1;
+    for (let at = found < 0 ? order.atOrAfter(~found) : found; at !== END; at = order.after(at)) {
+      const hash = order.hashAt(at);
+      if (left-- <= 0 && hash !== lastHash) return { items, cursor: hash };
+      lastHash = hash;
+      if (this.#isString(order.rowAt(at))) items.push(this.namedAt(at).name);
+    }
+    return { items, cursor: 0 };
   }
 
   /** Like a page of a scan, but only of the keys in which jobs can wait. */
@@ -172,13 +218,13 @@ export class KeyDirectory {
     else this.put(stored);
   }
 
-  /** Adds a record, unless its hash is not above all others. No watcher may exist. */
-  append(hash: number, record: Uint8Array): boolean {
+  /** Adds the record at the buffer's start, unless its hash is not above all others. No watcher may exist. */
+  append(hash: number, record: ValueBuffer, sizeBytes: number): boolean {
     if (hash <= this.order.lastHash) return false;
     const row = this.#takeRow();
     this.order.append(hash, row, this.#generation);
-    if (isQueueType(typeOfRecord(record, 0))) this.#queueOrder.append(hash, row, 0);
-    this.#setRecord(row, record);
+    if (isQueueType(typeOfRecord(record.bytes, 0))) this.#queueOrder.append(hash, row, 0);
+    this.#records.setFrom(row, record, sizeBytes);
     return true;
   }
 
@@ -193,6 +239,12 @@ export class KeyDirectory {
     else this.#records.remove(row);
     if (this.#freeRows.at(-1)?.isFull !== false) this.#freeRows.push(new RowBlock());
     this.#freeRows.at(-1)!.push(row);
+  }
+
+  #isString(row: number): boolean {
+    const records = this.#records;
+    if (records.sizeOf(row) === 0) return isString(this.#objectOf(row).value);
+    return typeOfRecord(records.slabOf(row), records.offsetOf(row)) === 'string';
   }
 
   #isQueue(row: number): boolean {
