@@ -25,6 +25,8 @@ import { isString } from './redis/model/values.js';
 type Steps = Generator<number, void>;
 
 const PAGE_KEYS = 256;
+/** Checking the types of a page's keys takes about as long as copying this much. */
+const PASSED_PAGE_BYTES = 64 * 1_024;
 
 export class ExchangeApplier {
   readonly #store: Store;
@@ -52,11 +54,26 @@ export class ExchangeApplier {
     if (isWhole) this.#redis.swap(db, stagingOf(db));
     else yield* this.#takeRedisKeys();
     if (db === 0) yield* this.#takeNativeKeys();
-    else if (isWhole) return;
+    if (!isWhole) yield* this.#putStagedKeys();
+    else if (db === 0) yield* this.#putNativeKeys();
+  }
+
+  *#putStagedKeys(): Steps {
     for (const key of namesOf(this.#incoming)) {
       if (!this.#isSelected(key)) yield 0;
-      else yield this.#putNative(key) ?? (isWhole ? 0 : move(key, this.#incoming, this.#live()));
+      else yield this.#putNative(key) ?? move(key, this.#incoming, this.#live());
     }
+  }
+
+  /** After a swap, only the strings that belong in the native table have to move. */
+  *#putNativeKeys(): Steps {
+    let cursor = 0;
+    do {
+      const page = this.#incoming.stringPage(cursor, PAGE_KEYS);
+      for (const key of page.items) yield this.#putNative(key) ?? 0;
+      yield PASSED_PAGE_BYTES;
+      ({ cursor } = page);
+    } while (cursor !== 0);
   }
 
   *#takeRedisKeys(): Steps {
