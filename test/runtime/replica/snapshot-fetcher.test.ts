@@ -311,6 +311,7 @@ describe('an offer', () => {
       isOccupied: () => false,
       ...{ pid: 1, consensus, stateMachine: new KvStateMachine(), connected: new Set([2, leader]) },
       settings: { store: STORE, clusterId: '0'.repeat(32) },
+      requestCount: () => 0,
       roundTripMs: () => 0,
       ports: {
         clock: { nowMs: () => 0 },

@@ -25,6 +25,11 @@ function begun(
   /** The indices of the snapshots that have begun. */
   readonly created: readonly number[];
   readonly disk: { freeBytes: number; writeCount: number; abandonedCount: number };
+  /** Each disk write takes `writeMs`, during which `requestsPerWrite` requests arrive. */
+  readonly load: { writeMs: number; requestsPerWrite: number };
+  readonly pauseCount: () => number;
+  /** Applies one more entry, and returns the applied index. */
+  readonly apply: () => number;
 } {
   const stateMachine = new KvStateMachine();
   stateMachine.apply(0, { kind: 'configure', sessionLimit: 1, oneShotLimit: 1 });
@@ -37,6 +42,7 @@ function begun(
   const pauses: { readonly ms: number; readonly run: () => void }[] = [];
   const created: number[] = [];
   const disk = { freeBytes: Infinity, writeCount: 0, abandonedCount: 0 };
+  const load = { writeMs: 0, requestsPerWrite: 0 };
   const store: Pick<SnapshotStore, 'create' | 'reserve' | 'hasRoomFor'> = {
     reserve: () => undefined,
     hasRoomFor: (sizeBytes) => sizeBytes <= disk.freeBytes,
@@ -60,7 +66,7 @@ function begun(
     store: store as SnapshotStore,
     distances: { pointBytes: POINT_BYTES, keptBytes: POINT_BYTES },
     ports: {
-      clock: { nowMs: () => 0 },
+      clock: { nowMs: () => disk.writeCount * load.writeMs },
       scheduler: {
         defer: (run) => run(),
         after: (ms, run) => {
@@ -73,6 +79,7 @@ function begun(
     isOnHold,
     isFetched: isOnHold,
     isShortOfMemory,
+    requestCount: () => disk.writeCount * load.requestsPerWrite,
     onFinished: () => undefined,
     onFailure: (error) => {
       throw error;
@@ -84,7 +91,16 @@ function begun(
     run();
     return ms;
   };
-  return { snapshotter, next, created, disk };
+  const apply = (): number => {
+    stateMachine.apply(stateMachine.appliedIdx, {
+      kind: 'configure',
+      sessionLimit: 1,
+      oneShotLimit: 1,
+    });
+    snapshotter.applied(1);
+    return stateMachine.appliedIdx;
+  };
+  return { snapshotter, next, created, disk, load, pauseCount: () => pauses.length, apply };
 }
 
 describe('taking a snapshot', () => {
@@ -119,6 +135,35 @@ describe('taking a snapshot', () => {
     snapshotter.request({ atLeastIdx: 1, done: () => undefined });
     while (snapshotter.isWaiting) next();
     expect(disk.writeCount).toBe(4);
+  });
+
+  it.each([
+    ['stops pausing for a request once the node has no clients', 0, 2],
+    ['keeps pausing for a request while clients are active', 1, 3],
+  ])('%s', (_name, requestsPerWrite, expected) => {
+    const { snapshotter, next, load } = begun();
+    Object.assign(load, { writeMs: 50, requestsPerWrite });
+    snapshotter.request({ atLeastIdx: 1, done: () => undefined });
+    let count = 0;
+    for (; snapshotter.isWaiting; count++) next();
+    expect(count).toBe(expected);
+  });
+
+  it('is replaced for a request that it is too old for', () => {
+    const { snapshotter, created, disk, apply } = begun();
+    snapshotter.request({ atLeastIdx: apply(), done: () => undefined });
+    expect([created, disk.abandonedCount]).toEqual([[21, 22], 1]);
+  });
+
+  it('finishes although newer requests keep arriving, so that the log is compacted', () => {
+    const { snapshotter, next, disk, apply, pauseCount } = begun();
+    const answers: (number | undefined)[] = [];
+    for (let step = 0; step < 20 && pauseCount() > 0; step++) {
+      snapshotter.request({ atLeastIdx: apply(), done: (idx) => answers.push(idx) });
+      next();
+    }
+    expect(disk.abandonedCount).toBe(1);
+    expect(new Set(answers).size).toBeGreaterThan(3);
   });
 
   it('is aborted if a peer starts to fetch the previous one, and restarts afterwards (X9)', () => {

@@ -57,6 +57,8 @@ export interface PartsOwner {
 }
 
 export class ReplicaParts {
+  /** The requests that clients have submitted. */
+  requestCount = 0;
   readonly options: ReplicaOptions;
   readonly consensus: Consensus;
   readonly proposer: Proposer;
@@ -428,6 +430,7 @@ export class ReplicaParts {
       send: (to, message) => handlers.onRelay(to, message),
       isOccupied: (peer) => this.transfers.isOccupied(peer),
       isShortOfMemory: () => this.memoryGuard?.isSqueezed === true,
+      requestCount: () => this.requestCount,
       onFailure: this.#owner.fail,
       input: this.#owner.input,
       onSkipped: () => {

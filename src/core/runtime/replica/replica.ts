@@ -251,6 +251,7 @@ export class Replica {
    */
   submit(sink: ReplySink, request: ReplicaRequest): void {
     if (this.#state === 'stopped') return;
+    this.#parts.requestCount += 1;
     const arrivedAtMs = (this.#arrivedAtMs ??= this.#parts.nowMs());
     const { body, serial } = request;
     const graceMs = body.kind === 'execute' ? this.#slowDisks.graceMsOf(body.command) : 0;

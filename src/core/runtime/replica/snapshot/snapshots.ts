@@ -52,6 +52,8 @@ export interface SnapshotsOptions {
   readonly isOccupied: (pid: number) => boolean;
   /** See `SnapshotterOptions.isShortOfMemory`. */
   readonly isShortOfMemory?: () => boolean;
+  /** Counts the requests of clients. */
+  readonly requestCount: () => number;
   readonly roundTripMs: () => number;
   readonly canSendTo: (to: number) => boolean;
   readonly send: (to: number, message: ChunkMessage | ChunkRequest) => void;
@@ -120,6 +122,7 @@ export class Snapshots {
       consensus: options.consensus,
       stateMachine: options.stateMachine,
       isShortOfMemory: options.isShortOfMemory,
+      requestCount: options.requestCount,
       isOnHold: (loggedBytes, canWait) => {
         if (this.#fetcher !== undefined || this.isLoading) return true;
         if (!canWait) return false;

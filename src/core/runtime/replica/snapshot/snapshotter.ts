@@ -12,7 +12,7 @@
  * (D42).
  *
  * Normally one chunk is written at a time, followed by a pause, so that clients hardly notice. An
- * urgent snapshot writes several. A full disk aborts the snapshot but not the node (D35).
+ * urgent snapshot writes several, and pauses only while the node has clients. A full disk aborts the snapshot but not the node (D35).
  */
 
 import { errorIdOf } from '../../../base/errors.js';
@@ -63,6 +63,8 @@ export interface SnapshotterOptions {
   readonly isFetched: (loggedBytes: number) => boolean;
   /** Whether the old values of the snapshot take memory that writes are waiting for. */
   readonly isShortOfMemory?: (() => boolean) | undefined;
+  /** Counts the requests of clients. */
+  readonly requestCount: () => number;
   /** Called when a snapshot is durable. Entries from `keptFromIdx` on must stay in the log. */
   readonly onFinished: (snapshot: FinishedSnapshot, keptFromIdx: number) => void;
   /** Called with a disk error, which must stop the node (D17). */
@@ -96,6 +98,9 @@ interface Mark {
  */
 export const RECLAIM_DELAY_MS = 1_000;
 
+/** A node counts as idle when it has had no request and no entry for this long. */
+const IDLE_MS = 20;
+
 const START: Mark = { idx: 0, loggedBytes: 0 };
 
 interface Making {
@@ -111,6 +116,9 @@ interface Making {
   readonly keptFrom: Mark;
   readonly positions: number[];
   sizeBytes: number;
+  /** The sum of the node's requests and entries at the last step, and when that sum last grew. */
+  activity: number;
+  activeAtMs: number;
 }
 
 export class Snapshotter {
@@ -197,10 +205,13 @@ export class Snapshotter {
   }
 
   /**
-   * Answers once a recent enough snapshot exists. If the one in progress is too old, another starts
-   * after it.
+   * Answers once a recent enough snapshot exists. If the one in progress is too old, a new one replaces
+   * it, or follows it if it is awaited too. A requested snapshot thus always finishes, and requests
+   * cannot starve compaction.
    */
   request(requested: Requested): void {
+    const isTooOld = (this.#making?.frozen.snapshotIdx ?? Infinity) < requested.atLeastIdx;
+    if (isTooOld && !this.#isAwaited()) this.end();
     this.#requests = [...this.#requests, requested];
     this.answerRequests();
   }
@@ -399,6 +410,8 @@ export class Snapshotter {
       keptFrom: this.#marks[0],
       positions: [],
       sizeBytes: 0,
+      activity: 0,
+      activeAtMs: 0,
     };
     this.#writeNext(this.#making);
   }
@@ -420,12 +433,22 @@ export class Snapshotter {
       if (this.#making !== making) return;
       if (error !== undefined) this.#giveUp(error);
       else if (isLast) this.#finish(making);
+      else if (isInHurry && this.#isIdle(making)) this.#writeNext(making);
       else {
         scheduler.after(pauseMs, () => {
           if (this.#making === making) this.#writeNext(making);
         });
       }
     });
+  }
+
+  #isIdle(making: Making): boolean {
+    const { requestCount, stateMachine, ports } = this.#options;
+    const activity = requestCount() + stateMachine.appliedIdx;
+    const nowMs = ports.clock.nowMs();
+    if (activity !== making.activity) making.activeAtMs = nowMs;
+    making.activity = activity;
+    return nowMs - making.activeAtMs > IDLE_MS;
   }
 
   /** Encodes the next chunk. Returns true if it was the last one. */
