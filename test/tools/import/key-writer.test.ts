@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
+import { pack, unpack } from '../../../src/core/tools/import/packed-key.js';
 import type { Content } from '../../../src/core/tools/redis-transfer/key-piece.js';
 import { LARGE_LENGTH, largeList, LocalImport } from './local-import.js';
 
@@ -118,6 +119,60 @@ it('keeps existing keys of every size, even one that appears during the import',
   expect([keyCount, local.number('DBSIZE'), local.number('TTL', 'new-set')]).toEqual([3, 7, -1]);
 });
 
+describe('small keys, which share transactions,', () => {
+  const hashes = (count: number) =>
+    Array.from({ length: count }, (_, at) =>
+      whole(`app:${at}`, { type: 'hash', value: [['n', `${at}`]] }),
+    );
+
+  it('are counted one by one if some of them are kept', async () => {
+    const local = new LocalImport();
+    local.redis.run('MSET', 'app:3', 'old', 'app:200', 'old');
+    const { kept, keyCount } = await local.write(hashes(300), { keepsExisting: true });
+    expect([kept.named.map(({ key }) => key), keyCount]).toEqual([['app:3', 'app:200'], 298]);
+    expect(local.number('DBSIZE')).toBe(300);
+  });
+
+  it('are stored beside one that the user may not write, which the error names', async () => {
+    const local = new LocalImport();
+    local.redis.rights = { mayWrite: true, prefixes: ['app:'], db: 0 };
+    const pieces = hashes(10).toSpliced(5, 0, whole('other', { type: 'string', value: 'v' }));
+    await expect(local.write(pieces)).rejects.toThrow('cannot store the key "other" in database 0');
+    expect(local.number('EXISTS', ...hashes(10).map(({ key }) => key))).toBe(10);
+  });
+
+  it('fill a store up to its quota', async () => {
+    const local = new LocalImport();
+    const { redis } = local;
+    local.onRequest = () => {
+      const sizeBytes = 5_000 - redis.store.usedBytes;
+      redis.freeSpace = { sizeBytes, isOnlyForDeletes: false, error: 'OOM full' };
+    };
+    await expect(local.write(hashes(120))).rejects.toMatchObject({ code: 'OMNIKV_QUOTA_EXCEEDED' });
+    expect(5_000 - redis.store.usedBytes).toBeLessThan(
+      redis.store.usedBytes / local.number('DBSIZE') + 2,
+    );
+  });
+
+  it('keep their own databases and deadlines', async () => {
+    const local = new LocalImport();
+    const expiresAtMs = local.redis.wallMs + 5_000;
+    const pieces = hashes(6).map((piece, at) => ({
+      ...piece,
+      db: at >> 2,
+      ...(at === 1 && { expiresAtMs }),
+    }));
+    await local.write(pieces.map((piece) => pack(piece)!));
+    expect([0, 1, 2, 4].map((at) => local.number('PEXPIRETIME', `app:${at}`))).toEqual([
+      -1,
+      expiresAtMs,
+      -1,
+      -2,
+    ]);
+    expect(local.redis.store.redis.database(1).size).toBe(2);
+  });
+});
+
 describe('packed values', () => {
   it('give the same keys as the commands of level 5', async () => {
     const values = [1, 128, 129, 700].map((length) =>
@@ -139,11 +194,14 @@ describe('packed values', () => {
         const { redis } = local;
         redis.level = level;
         redis.run('HSET', 'hash0', 'old', 'field');
-        await local.write(pieces);
+        await local.write(pieces.map((piece) => pack(piece) ?? piece));
         return [redis.store.usedBytes, ...pieces.map(({ key }) => redis.run('DUMP', key))];
       }),
     );
     expect(packed).toEqual(old);
+    const small = pieces.filter((piece) => pack(piece) !== undefined);
+    expect(small.length).toBe(10);
+    expect(small.map((piece) => unpack(pack(piece)!))).toEqual(small);
   });
 
   it.each(['', '\x01f', '\x01f\x05v', '\x81\x00f\x01v', '\x01f\x80', '\0\0'.repeat(129)])(

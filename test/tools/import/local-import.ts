@@ -1,7 +1,7 @@
 /** Imports keys into a `LocalRedis`, and lets a test act between the requests. */
 
 import { KeyWriter, type WriterOptions } from '../../../src/core/tools/import/key-writer.js';
-import type { KeyPiece } from '../../../src/core/tools/redis-transfer/index.js';
+import type { KeyPiece, PackedKey } from '../../../src/core/tools/redis-transfer/index.js';
 import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 import { localClient } from '../redis-transfer/local-client.js';
 
@@ -21,7 +21,10 @@ export class LocalImport {
   /** Is called before each request, with its number from 0. */
   onRequest: (number: number) => void = () => undefined;
 
-  async write(pieces: readonly KeyPiece[], options: WriterOptions = {}): Promise<KeyWriter> {
+  async write(
+    pieces: readonly (KeyPiece | PackedKey)[],
+    options: WriterOptions = {},
+  ): Promise<KeyWriter> {
     let count = 0;
     const writer = new KeyWriter(
       localClient(this.redis, () => this.onRequest(count++)),

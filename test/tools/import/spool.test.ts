@@ -6,6 +6,6 @@ it('returns its items in order from memory and from its file, as often as it is 
   const spool = new Spool<string>(60);
   const items = Array.from({ length: 20 }, (_, at) => `\xff\0${at}`);
   for (const item of items) spool.add(item, 100_000);
-  expect([[...spool.items()], [...spool.items()]]).toEqual([items, items]);
+  expect([[...spool.runs()].flat(), [...spool.runs()].flat()]).toEqual([items, items]);
   spool.close();
 });

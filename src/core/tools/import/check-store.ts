@@ -18,13 +18,15 @@ import {
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import { checkLibrary } from '../../logic/redis-commands/functions/library.js';
 import {
+  endsKey,
   placeOf,
   sizeOf,
   type ImportData,
   type ImportItem,
   type ImportScope,
 } from './import-data.js';
-import { Spool } from './spool.js';
+import { pack } from './packed-key.js';
+import { PlaceSpool, Spool } from './spool.js';
 
 export interface CheckOptions {
   readonly format: string;
@@ -38,7 +40,6 @@ export interface CheckOptions {
 
 /** Further obstacles are only counted, so that the output stays bounded. */
 const MAX_NAMED_OBSTACLES = 1_000;
-const PLACE_BYTES = 96;
 
 /** Closing the result closes the source, and so does a failure. */
 export async function checkStore(source: ImportSource, options: CheckOptions): Promise<ImportData> {
@@ -71,8 +72,8 @@ class CheckedStore implements ImportData {
   readonly #source: ImportSource;
   readonly #options: CheckOptions;
   readonly #items: Spool<ImportItem> | undefined;
-  readonly #keys = new Spool<KeyPlace>();
-  readonly #skipped = new Spool<KeyPlace>();
+  readonly #keys = new PlaceSpool();
+  readonly #skipped = new PlaceSpool();
   /** The keys that have some pieces, but no last one. */
   readonly #unfinished = new Set<ByteString>();
 
@@ -107,11 +108,11 @@ class CheckedStore implements ImportData {
   }
 
   keys(): Iterable<KeyPlace> {
-    return this.#keys.items();
+    return this.#keys.places();
   }
 
   skippedKeys(): Iterable<KeyPlace> {
-    return this.#skipped.items();
+    return this.#skipped.places();
   }
 
   changeWarning(): Promise<string | undefined> {
@@ -130,17 +131,20 @@ class CheckedStore implements ImportData {
 
   #addItem(found: ImportItem): void {
     const item = this.#prefixed(found);
-    const isLast = !('content' in found) || found.isLast;
+    const isLast = endsKey(found);
     if (item === undefined) {
       if (isLast)
         this.#skip({ ...placeOf(found), reason: 'the prefix makes it too long', pieceCount: 0 });
       return;
     }
-    this.#items?.add(item, sizeOf(item));
-    this.work += 'content' in item ? workOf(item) : 1;
+    if (this.#items !== undefined) {
+      const spooled = ('content' in item ? pack(item) : undefined) ?? item;
+      this.#items.add(spooled, sizeOf(spooled));
+    }
+    this.work += 'db' in item ? workOf(item) : 1;
     if (!isLast) return;
     this.keyCount += 1;
-    this.#keys.add(placeOf(item), PLACE_BYTES + item.key.length);
+    this.#keys.add(placeOf(item));
   }
 
   #skip(found: Unfinished): void {
@@ -149,14 +153,15 @@ class CheckedStore implements ImportData {
     if (found.reason === undefined) return;
     this.isDamaged ||= found.isDamaged === true;
     this.#report(`${describeKey(found)}: ${found.reason}`);
-    if (place.key.length <= MAX_REDIS_KEY_BYTES)
-      this.#skipped.add(place, PLACE_BYTES + place.key.length);
+    if (place.key.length <= MAX_REDIS_KEY_BYTES) this.#skipped.add(place);
   }
 
   async *#readAgain(): AsyncGenerator<readonly ImportItem[], void> {
     for await (const findings of this.#source.read()) {
       yield findings
-        .map((each) => ('content' in each || 'value' in each ? this.#prefixed(each) : undefined))
+        .map((each) =>
+          'leaf' in each || 'content' in each || 'value' in each ? this.#prefixed(each) : undefined,
+        )
         .filter((item) => item !== undefined);
     }
   }
@@ -164,7 +169,7 @@ class CheckedStore implements ImportData {
   /** Returns undefined if the name becomes too long. */
   #prefixed(item: ImportItem): ImportItem | undefined {
     if (this.scope.prefix === '') return item;
-    const isPiece = 'content' in item;
+    const isPiece = 'db' in item;
     const key = (isPiece ? this.scope.prefix : this.#options.prefix) + item.key;
     const fits = isPiece ? key.length <= MAX_REDIS_KEY_BYTES : checkKey(key) === undefined;
     return fits ? { ...item, key } : undefined;

@@ -11,59 +11,54 @@ import {
   hasFieldTtls,
   type Content,
   type KeyPiece,
+  type KeyPlace,
   type StreamItem,
 } from '../redis-transfer/key-piece.js';
 import { readKey, UncopyableError } from '../redis-transfer/read-key.js';
-import { KeyTally } from './compare.js';
+import { KeyTally, type NameComparison } from './compare.js';
 import { placeOf, type ImportData, type ImportItem } from './import-data.js';
+import { unpack } from './packed-key.js';
 
 /** The pieces of one key. */
 type WholeKey = readonly KeyPiece[];
 
-const GROUP_KEYS = 2_000;
 /** This many keys are read at once, each in pages. */
 const READ_KEYS = 200;
 /** A deadline is computed from a TTL, which has run down a little by the time it is read. */
 const DEADLINE_TOLERANCE_MS = 2_000;
 
-/** Adds the keys that the cluster lacks to `missing`. A key that cannot be compared counts as changed. */
+/** Compares the keys that exist in the cluster. A key that cannot be compared counts as changed. */
 export async function compareValues(
   cluster: Exchange,
   data: ImportData,
-  missing: KeyTally,
+  exists: NameComparison['exists'],
 ): Promise<{ readonly changed: KeyTally; readonly unchangedCount: number }> {
   const changed = new KeyTally();
   let unchangedCount = 0;
-  for await (const group of groupsOf(data)) {
-    const reader = new DatabaseReader(cluster, group[0]![0]!.db);
-    const answers = await reader.callAll(group.map(([first]) => ['EXISTS', first!.key]));
-    const existing = group.filter(([first], at) => {
-      if (answers[at] instanceof Error) throw answers[at];
-      if (answers[at] === 0) missing.add(first!);
-      return answers[at] !== 0;
-    });
-    for (let from = 0; from < existing.length; from += READ_KEYS) {
-      const keys = existing.slice(from, from + READ_KEYS);
-      const facts = await reader.factsOf(keys.map(([first]) => first!.key));
-      const results = await Promise.all(keys.map((key, at) => isEqual(reader, key, facts[at])));
-      for (const [at, [first]] of keys.entries()) {
-        if (results[at]!) unchangedCount += 1;
-        else changed.add(first!);
-      }
+  for await (const keys of exists === undefined ? [] : groupsOf(data, exists)) {
+    const reader = new DatabaseReader(cluster, keys[0]![0]!.db);
+    const facts = await reader.factsOf(keys.map(([first]) => first!.key));
+    const results = await Promise.all(keys.map((key, at) => isEqual(reader, key, facts[at])));
+    for (const [at, [first]] of keys.entries()) {
+      if (results[at]!) unchangedCount += 1;
+      else changed.add(first!);
     }
   }
   return { changed, unchangedCount };
 }
 
 /** The keys of a group are in one database. */
-async function* groupsOf(data: ImportData): AsyncGenerator<WholeKey[], void> {
+async function* groupsOf(
+  data: ImportData,
+  isSelected: (place: KeyPlace) => boolean,
+): AsyncGenerator<WholeKey[], void> {
   let group: WholeKey[] = [];
   let pieces: KeyPiece[] = [];
   for await (const run of data.read()) {
-    for (const piece of run.map(pieceOf)) {
+    for (const piece of run.filter((item) => isSelected(placeOf(item))).map(pieceOf)) {
       pieces.push(piece);
       if (!piece.isLast) continue;
-      if (group.length === GROUP_KEYS || (group[0]?.[0]!.db ?? piece.db) !== piece.db) {
+      if (group.length === READ_KEYS || (group[0]?.[0]!.db ?? piece.db) !== piece.db) {
         yield group;
         group = [];
       }
@@ -75,6 +70,7 @@ async function* groupsOf(data: ImportData): AsyncGenerator<WholeKey[], void> {
 }
 
 function pieceOf(item: ImportItem): KeyPiece {
+  if ('leaf' in item) return unpack(item);
   if ('content' in item) return item;
   const { ttlMs, expiresAtMs } = item;
   const content = { type: 'string', value: bytesOfValue(item.value) } as const;

@@ -20,28 +20,29 @@ export class KeyTally {
   }
 }
 
-/** Finds those of the keys that the cluster has, and adds the others to `missing`. */
-export async function findExisting(
-  cluster: Exchange,
-  keys: Iterable<KeyPlace>,
-  missing?: KeyTally,
-): Promise<KeyTally> {
+/** What one scan of a cluster shows about the keys in a source's scope. */
+export interface NameComparison {
+  /** The keys that only the cluster has. */
+  readonly extra: KeyTally;
+  /** Whether the cluster has a key of the source. Undefined if it has none of them. */
+  readonly exists: ((place: KeyPlace) => boolean) | undefined;
+}
+
+/** Finds those of the keys that the cluster has. Unlike a scan, this needs no right beyond them. */
+export async function findExisting(cluster: Exchange, keys: Iterable<KeyPlace>): Promise<KeyTally> {
   const tally = new KeyTally();
   const sizes = new Map<number, unknown>();
   for (const { db, names } of groupsOf(keys)) {
     // A user with a prefix may not count, and gets a rejection instead of a number.
     if (!sizes.has(db)) sizes.set(db, (await cluster(db, [['DBSIZE']]))[0]);
-    if (sizes.get(db) === 0) {
-      for (const key of names) missing?.add({ db, key });
-      continue;
-    }
+    if (sizes.get(db) === 0) continue;
     const answers = await cluster(
       db,
       names.map((key) => ['EXISTS', key]),
     );
     for (const [at, answer] of answers.entries()) {
       if (answer instanceof Error) throw answer;
-      (answer === 1 ? tally : missing)?.add({ db, key: names[at]! });
+      if (answer === 1) tally.add({ db, key: names[at]! });
     }
   }
   return tally;
@@ -66,20 +67,25 @@ export async function findCollections(
   return tally;
 }
 
-/** Finds the keys within the source's scope that only the cluster has. */
-export async function findExtra(cluster: Exchange, data: ImportData): Promise<KeyTally> {
-  const tally = new KeyTally();
-  // Eight bytes for each key stand in for its name. A collision only leaves a key out of a note.
+export async function compareNames(cluster: Exchange, data: ImportData): Promise<NameComparison> {
+  const extra = new KeyTally();
+  // Eight bytes for each key stand in for its name. A collision only changes a count in a note.
   let known: Float64Array | undefined;
+  let isLive: Uint8Array | undefined;
   for (const db of data.scope.databases) {
     for await (const names of scanKeys(new DatabaseReader(cluster, db), data.scope.prefix)) {
-      for (const key of data.scope.isNativeOnly ? await nativeOf(cluster, names) : names) {
+      const unknown: ByteString[] = [];
+      for (const key of names) {
         known ??= sortedHashes(data);
-        if (!includes(known, hashOf({ db, key }))) tally.add({ db, key });
+        const at = indexOf(known, hashOf({ db, key }));
+        if (at < 0) unknown.push(key);
+        else (isLive ??= new Uint8Array(known.length))[at] = 1;
       }
+      for (const key of data.scope.isNativeOnly ? await nativeOf(cluster, unknown) : unknown)
+        extra.add({ db, key });
     }
   }
-  return tally;
+  return { extra, exists: isLive && ((place) => isLive[indexOf(known!, hashOf(place))] === 1) };
 }
 
 async function nativeOf(cluster: Exchange, names: readonly ByteString[]): Promise<ByteString[]> {
@@ -129,12 +135,13 @@ function hashOf({ db, key }: KeyPlace): number {
   return (high >>> 11) * 2 ** 32 + (low >>> 0);
 }
 
-function includes(sorted: Float64Array, value: number): boolean {
+/** Returns the first position of the value, or -1. */
+function indexOf(sorted: Float64Array, value: number): number {
   let [from, to] = [0, sorted.length];
   while (from < to) {
     const middle = (from + to) >>> 1;
     if (sorted[middle]! < value) from = middle + 1;
     else to = middle;
   }
-  return sorted[from] === value;
+  return sorted[from] === value ? from : -1;
 }

@@ -12,9 +12,10 @@ import {
   type KeyPiece,
   type KeyPlace,
   type NativeKey,
+  type PackedKey,
 } from '../redis-transfer/index.js';
 
-export type ImportItem = KeyPiece | NativeKey;
+export type ImportItem = KeyPiece | PackedKey | NativeKey;
 
 /** The keys that a source can describe. The source says nothing about any other key. */
 export interface ImportScope {
@@ -65,11 +66,17 @@ const RUN_BYTES = 1_024 * 1_024;
 const ITEM_BYTES = 128;
 
 export function placeOf(item: ImportItem): KeyPlace {
-  return 'content' in item ? { db: item.db, key: item.key } : { db: 0, key: bytesOfText(item.key) };
+  return 'db' in item ? { db: item.db, key: item.key } : { db: 0, key: bytesOfText(item.key) };
+}
+
+/** Whether the item is a whole key, or its last piece. */
+export function endsKey(item: ImportItem): boolean {
+  return !('isLast' in item) || item.isLast;
 }
 
 /** Estimates the memory that the item uses. */
 export function sizeOf(item: ImportItem): number {
+  if ('leaf' in item) return ITEM_BYTES + item.key.length + item.leaf.length;
   const valueBytes = 'content' in item ? bytesIn(item.content.value) : valueSizeBytes(item.value);
   return ITEM_BYTES + item.key.length + valueBytes;
 }

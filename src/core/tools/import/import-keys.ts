@@ -4,7 +4,7 @@ import { OmnikvError, reasonOf } from '../../base/errors.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import type { Client } from '../../runtime/client/index.js';
 import { clusterExchange, lacksRedisReads, RejectionError } from '../redis-transfer/index.js';
-import { findCollections, findExisting, findExtra, type KeyTally } from './compare.js';
+import { compareNames, findCollections, findExisting, type KeyTally } from './compare.js';
 import type { ImportData } from './import-data.js';
 import { compareLibraries, storeLibraries } from './libraries.js';
 import { PlainImport, type PlainOptions } from './plain-import.js';
@@ -102,7 +102,8 @@ async function compare(
     options.onExisting(existing, collections);
   }
   if (!data.isStore) return { existing };
-  return { existing, extra: await attempt('extra', () => findExtra(cluster, data)) };
+  const extra = await attempt('extra', async () => (await compareNames(cluster, data)).extra);
+  return { existing, extra };
 }
 
 /** A prefix puts a copy beside the live keys, so it must not replace the live code either. */

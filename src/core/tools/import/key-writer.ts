@@ -1,6 +1,6 @@
 /**
- * Writes Redis keys to a cluster, each whole or not at all (G52). A small key is one transaction, and
- * shares a batch with others. A large one is built as a draft.
+ * Writes Redis keys to a cluster, each whole or not at all (G52). Small keys share a transaction, and
+ * several transactions share a batch. A large key is built as a draft.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -24,11 +24,14 @@ import {
   type Answer,
   type KeyPiece,
   type KeyPlace,
+  type PackedKey,
 } from '../redis-transfer/index.js';
 import { KeyTally } from './compare.js';
 import { additionOf, KeyDraft } from './key-draft.js';
+import { unpack } from './packed-key.js';
 import {
   commandsOf,
+  commandsOfPacked,
   effectBytesOf,
   expiryCommands,
   transactionsOf,
@@ -44,12 +47,22 @@ export interface WriterOptions extends Pick<SendOptions, 'deadlineMs'> {
 
 type PiecePlace = Pick<KeyPiece, 'db' | 'key' | 'part'>;
 
-interface Write {
-  readonly unit: Unit;
+/** The commands that store one key. */
+interface KeyWrite {
+  readonly commands: readonly Arguments[];
   readonly place: KeyPlace;
   readonly work: number;
 }
 
+/** A unit that ends with the commands of its keys. */
+interface Run {
+  readonly unit: Unit;
+  readonly keys: readonly KeyWrite[];
+}
+
+/** A run this long makes the cost of a transaction negligible, and still delays no other client. */
+const RUN_KEYS = 128;
+const RUN_BYTES = 32 * 1_024;
 const BATCH_BYTES = 128 * 1_024;
 /** The leader executes one batch while the nodes store another. */
 const BATCHES_IN_FLIGHT = 3;
@@ -78,7 +91,11 @@ export class KeyWriter {
   #previous: PiecePlace | undefined;
   #keyBytes = 0;
   #draft: KeyDraft | 'kept' | undefined;
-  #writes: Write[] = [];
+  /** The keys of the next run, which are all in one database, and the estimated size of their effects. */
+  #keys: KeyWrite[] = [];
+  #runBytes = 0;
+  /** The next batch. */
+  #runs: Run[] = [];
   #sizeBytes = 0;
   readonly #inFlight: Promise<void>[] = [];
   #failure: Error | undefined;
@@ -89,8 +106,41 @@ export class KeyWriter {
     this.#unitOf = options.stage ?? ((db, commands) => unitOf(db, commands, true));
   }
 
-  async write(piece: KeyPiece): Promise<void> {
+  async write(item: KeyPiece | PackedKey): Promise<void> {
     const mode = (this.#mode ??= await this.#askForMode());
+    if ('leaf' in item && mode.isPacked && !mode.keepsExisting) {
+      this.#previous = undefined;
+      this.#add(item, commandsOfPacked(item), workOf(item), item.leaf.length);
+    } else await this.#writePiece('leaf' in item ? unpack(item) : item, mode);
+    if (this.#sizeBytes >= BATCH_BYTES) await this.#dispatchFull();
+  }
+
+  /** Adds a unit that concerns one key. Units may run in any order until the next `flush`. */
+  async send(unit: Unit, place: KeyPlace): Promise<void> {
+    this.#addRun({ unit, keys: [{ commands: unit.commands, place, work: 1 }] });
+    if (this.#sizeBytes >= BATCH_BYTES) await this.#dispatchFull();
+  }
+
+  /** Resolves when everything is stored. */
+  async flush(): Promise<void> {
+    this.#endRun();
+    await this.#dispatch(0);
+  }
+
+  /** Ends a failed or interrupted import: the counts become final, and no draft remains. */
+  async settle(): Promise<void> {
+    await Promise.all(this.#inFlight);
+    if (typeof this.#draft === 'object') await this.#draft.discard();
+  }
+
+  async #askForMode(): Promise<WriteMode> {
+    // An older leader does not know the command.
+    const [answer] = await this.#run([unitOf(0, [HIDDEN.canLoad.encode([])])], 0);
+    const isPacked = HIDDEN.canLoad.tryDecode(answer) === true;
+    return { keepsExisting: this.#options.keepsExisting === true, isPacked };
+  }
+
+  async #writePiece(piece: KeyPiece, mode: WriteMode): Promise<void> {
     checkSequence(this.#previous, piece);
     this.#previous = piece.isLast ? undefined : { db: piece.db, key: piece.key, part: piece.part };
     if (piece.part === 0) {
@@ -110,35 +160,39 @@ export class KeyWriter {
           ? additionOf(held, await this.#nameOfDraft(piece), mode.isPacked)
           : commandsOf(held, mode);
       const work = held.reduce((sum, each) => sum + workOf(each), 0);
-      await this.send(this.#unitOf(piece.db, commands), piece, work);
+      this.#add(piece, commands, work, isString ? piece.content.value.length : this.#keyBytes);
     }
   }
 
-  /** Adds a unit that stores one key. Units may run in any order until the next `flush`. */
-  async send(unit: Unit, place: KeyPlace, work = 1): Promise<void> {
-    this.#writes.push({ unit, place, work });
-    this.#sizeBytes += unitBytes(unit);
-    if (this.#sizeBytes < BATCH_BYTES) return;
-    // Only one large value is in flight at a time.
-    await this.#dispatch(this.#sizeBytes < BYTES_PER_EXTRA_SECOND ? BATCHES_IN_FLIGHT - 1 : 0);
+  /** A key that would fill a run by itself gets one of its own. */
+  #add(
+    { db, key }: KeyPlace,
+    commands: readonly Arguments[],
+    work: number,
+    valueBytes: number,
+  ): void {
+    const sizeBytes = key.length + valueBytes;
+    if (this.#keys[0]?.place.db !== db || this.#runBytes + sizeBytes > RUN_BYTES) this.#endRun();
+    this.#keys.push({ commands, place: { db, key }, work });
+    this.#runBytes += sizeBytes;
+    if (this.#keys.length === RUN_KEYS || this.#runBytes >= RUN_BYTES) this.#endRun();
   }
 
-  /** Resolves when everything is stored. */
-  async flush(): Promise<void> {
-    await this.#dispatch(0);
+  #endRun(): void {
+    if (this.#keys.length > 0) this.#addRun(this.#runOf(this.#keys));
+    this.#keys = [];
+    this.#runBytes = 0;
   }
 
-  /** Ends a failed or interrupted import: the counts become final, and no draft remains. */
-  async settle(): Promise<void> {
-    await Promise.all(this.#inFlight);
-    if (typeof this.#draft === 'object') await this.#draft.discard();
+  #runOf(keys: readonly KeyWrite[]): Run {
+    const commands: Arguments[] = [];
+    for (const key of keys) for (const command of key.commands) commands.push(command);
+    return { unit: this.#unitOf(keys[0]!.place.db, commands), keys };
   }
 
-  async #askForMode(): Promise<WriteMode> {
-    // An older leader does not know the command.
-    const [answer] = await this.#run([unitOf(0, [HIDDEN.canLoad.encode([])])], 0);
-    const isPacked = HIDDEN.canLoad.tryDecode(answer) === true;
-    return { keepsExisting: this.#options.keepsExisting === true, isPacked };
+  #addRun(run: Run): void {
+    this.#runs.push(run);
+    this.#sizeBytes += unitBytes(run.unit);
   }
 
   async #writeLarge(piece: KeyPiece, mode: WriteMode): Promise<void> {
@@ -189,32 +243,52 @@ export class KeyWriter {
     return this.#isRestricted ? `${key.slice(0, MAX_GRANT_PREFIX_BYTES)}:${name}` : name;
   }
 
+  /** Only one large value is in flight at a time. */
+  #dispatchFull(): Promise<void> {
+    return this.#dispatch(this.#sizeBytes < BYTES_PER_EXTRA_SECOND ? BATCHES_IN_FLIGHT - 1 : 0);
+  }
+
   /** Sends the batch, and waits until at most `maxInFlight` are unanswered. */
   async #dispatch(maxInFlight: number): Promise<void> {
     const inFlight = this.#inFlight;
     if (this.#failure === undefined) {
       inFlight.push(
-        this.#runBatch(this.#writes, this.#sizeBytes).catch((error: unknown) => this.#fail(error)),
+        this.#runBatch(this.#runs, this.#sizeBytes).catch((error: unknown) => this.#fail(error)),
       );
     }
-    this.#writes = [];
+    this.#runs = [];
     this.#sizeBytes = 0;
     while (inFlight.length > (this.#failure === undefined ? maxInFlight : 0))
       await inFlight.shift();
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  async #runBatch(writes: readonly Write[], sizeBytes: number): Promise<void> {
+  /** The keys of a rejected run are sent again one by one, so that the error names the key that causes it. */
+  async #runBatch(runs: readonly Run[], sizeBytes: number): Promise<void> {
     const answers = await this.#run(
-      writes.map(({ unit }) => unit),
+      runs.map(({ unit }) => unit),
       sizeBytes,
     );
-    for (const [at, { place, work }] of writes.entries()) {
-      const outcome = outcomeOf(answers[at]!);
-      if (outcome instanceof RejectionError) this.#failure ??= cannotStore(place, outcome);
-      else this.#count(place, outcome);
-      this.doneWork += work;
+    const singles: Run[] = [];
+    for (const [at, run] of runs.entries()) {
+      const answer = answers[at]!;
+      if (run.keys.length === 1) this.#settleKey(run.keys[0]!, outcomeOf(answer));
+      else if (Array.isArray(answer)) this.#settleRun(run, answer as readonly Answer[]);
+      else for (const key of run.keys) singles.push(this.#runOf([key]));
     }
+    if (singles.length > 0) await this.#runBatch(singles, sizeBytes);
+  }
+
+  #settleRun({ keys }: Run, answers: readonly Answer[]): void {
+    let at = keys.reduce((from, { commands }) => from - commands.length, answers.length);
+    for (const key of keys)
+      this.#settleKey(key, outcomeOf(answers.slice(at, (at += key.commands.length))));
+  }
+
+  #settleKey({ place, work }: KeyWrite, outcome: Answer): void {
+    if (outcome instanceof RejectionError) this.#failure ??= cannotStore(place, outcome);
+    else this.#count(place, outcome);
+    this.doneWork += work;
   }
 
   async #runAlone(place: KeyPlace, commands: readonly Arguments[]): Promise<Answer> {

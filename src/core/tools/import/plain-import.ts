@@ -49,8 +49,8 @@ export class PlainImport {
         const puts: NativeKey[] = [];
         for (const found of run) {
           this.#options.signal.throwIfAborted();
-          const item = 'content' in found ? found : withExactDeadline(found);
-          if ('content' in item) await writer.write(item);
+          const item = 'db' in found ? found : withExactDeadline(found);
+          if ('db' in item) await writer.write(item);
           else puts.push(item);
         }
         if (puts.length > 0) await this.#putAll(puts, !data.scope.isNativeOnly);

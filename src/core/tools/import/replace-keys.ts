@@ -12,7 +12,7 @@ import type { Scheduler } from '../../io/platform/ports/index.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import type { Client, SendOptions } from '../../runtime/client/index.js';
 import { clusterExchange, RejectionError } from '../redis-transfer/index.js';
-import { findExisting, findExtra, KeyTally } from './compare.js';
+import { compareNames, KeyTally } from './compare.js';
 import { compareValues } from './compare-values.js';
 import type { ImportData } from './import-data.js';
 import { compareLibraries } from './libraries.js';
@@ -105,16 +105,13 @@ export async function previewReplacement(
   options: SendOptions,
 ): Promise<Preview> {
   const cluster = clusterExchange(client, options);
-  const add = new KeyTally();
-  const compare = async () =>
-    data.undo === undefined
-      ? { changed: await findExisting(cluster, data.keys(), add), unchangedCount: undefined }
-      : await compareValues(cluster, data, add);
-  const [{ changed, unchangedCount }, remove] = await Promise.all([
-    compare(),
-    findExtra(cluster, data),
-  ]);
+  const { extra: remove, exists } = await compareNames(cluster, data);
+  const [add, existing] = [new KeyTally(), new KeyTally()];
+  for (const place of data.keys()) (exists?.(place) === true ? existing : add).add(place);
   const libraries = await compareLibraries(cluster, data);
+  if (data.undo === undefined)
+    return { keys: { add, replace: existing, remove }, unchangedCount: undefined, libraries };
+  const { changed, unchangedCount } = await compareValues(cluster, data, exists);
   return { keys: { add, replace: changed, remove }, unchangedCount, libraries };
 }
 

@@ -25,7 +25,13 @@ import {
   type KeyPlace,
   type NativeKey,
 } from '../redis-transfer/index.js';
-import { placeOf, type ImportData, type ImportItem, type ImportScope } from './import-data.js';
+import {
+  endsKey,
+  placeOf,
+  type ImportData,
+  type ImportItem,
+  type ImportScope,
+} from './import-data.js';
 import { KeyWriter } from './key-writer.js';
 import { storeLibraries } from './libraries.js';
 
@@ -138,8 +144,8 @@ export class ReplacementClient {
       signal.throwIfAborted();
       for (const item of run) {
         assertRule(isInScope(item, data.scope), 'G48', 'a staged key is outside the selection');
-        await ('content' in item ? writer.write(item) : writeNative(item));
-        if (!('content' in item) || item.isLast) this.stagedCount += 1;
+        await ('db' in item ? writer.write(item) : writeNative(item));
+        if (endsKey(item)) this.stagedCount += 1;
       }
     }
     await writer.flush();

@@ -1,9 +1,12 @@
 import { deserialize, serialize } from 'node:v8';
 
+import type { ByteString } from '../../base/codec/byte-string.js';
 import { TemporaryFile } from '../files/index.js';
+import type { KeyPlace } from '../redis-transfer/index.js';
 
 const RUN_BYTES = 256 * 1_024;
 const MEMORY_BYTES = 24 * 1_024 * 1_024;
+const STRING_BYTES = 32;
 
 /** Keeps a sequence for later: its beginning in memory, and the rest in a temporary file. */
 export class Spool<Item> {
@@ -45,12 +48,26 @@ export class Spool<Item> {
     yield this.#run;
   }
 
-  *items(): Generator<Item, void> {
-    for (const run of this.runs()) yield* run;
-  }
-
   close(): void {
     this.#file?.close();
     this.#file = undefined;
+  }
+}
+
+/** Keeps the names of keys. Each is one string after its database, because objects serialise much slower. */
+export class PlaceSpool {
+  readonly #spool = new Spool<ByteString>();
+
+  add({ db, key }: KeyPlace): void {
+    this.#spool.add(String.fromCharCode(db) + key, STRING_BYTES + key.length);
+  }
+
+  *places(): Generator<KeyPlace, void> {
+    for (const run of this.#spool.runs())
+      for (const place of run) yield { db: place.charCodeAt(0), key: place.slice(1) };
+  }
+
+  close(): void {
+    this.#spool.close();
   }
 }

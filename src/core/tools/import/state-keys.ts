@@ -2,6 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 
+import { fastViewOf } from '../../base/codec/byte-string.js';
 import {
   isDue,
   NO_EXPIRY,
@@ -9,9 +10,11 @@ import {
   unixDeadlineOf,
   type Lifetime,
 } from '../../logic/kv/model/expiry.js';
-import { SAVED_NOTES_DATABASE } from '../../logic/kv/model/format-constants.js';
+import { REDIS_DATABASES, SAVED_NOTES_DATABASE } from '../../logic/kv/model/format-constants.js';
+import { SmallKeyReader } from '../../logic/kv/redis/packed-keys.js';
 import { RedisData } from '../../logic/kv/redis/redis-data.js';
-import { loadRedisPart } from '../../logic/kv/redis/snapshot-parts.js';
+import { loadRedisPart, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
+import { MAX_SLOT_VALUE_BYTES } from '../../logic/kv/table/row-values.js';
 import { ageingOf, FieldCounts, NO_AGEING } from '../backup/ageing.js';
 import { SnapshotPieces } from '../backup/redis-pieces.js';
 import { rowsOf } from '../backup/sort-records.js';
@@ -21,6 +24,8 @@ import type { Times } from '../redis-transfer/key-piece.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import { librariesIn } from '../backup/libraries.js';
 import type { ImportItem } from './import-data.js';
+
+type Run = (ImportItem | OwnedLibrary)[];
 
 const NO_TIMES: Times = { ttlMs: undefined };
 
@@ -37,6 +42,7 @@ export class StateKeys implements ImportSource {
   readonly notes = new RedisData();
   readonly #state: StateSource;
   readonly #wallMs: number | undefined;
+  readonly #scratch = fastViewOf(new Uint8Array(MAX_SLOT_VALUE_BYTES));
 
   /**
    * Keys that expired before `wallMs` are left out. Without it, each key gets the time that it had
@@ -51,7 +57,7 @@ export class StateKeys implements ImportSource {
     this.expiringKeyCount = this.overdueKeyCount = 0;
     this.fields = new FieldCounts();
     this.notes.clear(SAVED_NOTES_DATABASE);
-    const run: (ImportItem | OwnedLibrary)[] = [];
+    const run: Run = [];
     const clock = { isOverdue: this.#isOverdue.bind(this), timesOf: this.#timesOf.bind(this) };
     const pieces = new SnapshotPieces(clock, ({ expiry, unixMs, ...piece }) => {
       if (piece.isLast) this.#count({ expiry, unixMs });
@@ -61,7 +67,7 @@ export class StateKeys implements ImportSource {
     for (const part of this.#state.parts()) {
       if (part.kind === 'head') this.ageing = ageingOf(part.coordination, this.#wallMs);
       if (part.kind === 'redisKeys') {
-        pieces.add(part);
+        if (part.db < REDIS_DATABASES) this.#addKeys(part, pieces, run);
         this.fields.add(part, clock.isOverdue);
         run.push(...librariesIn(part));
       }
@@ -85,6 +91,37 @@ export class StateKeys implements ImportSource {
 
   close(): void {
     this.#state.close();
+  }
+
+  /** Adds the small strings, hashes and lists to the run without decoding their elements, and leaves other keys to `pieces`. */
+  #addKeys(part: RedisKeysPart, pieces: SnapshotPieces, run: Run): void {
+    const { db } = part;
+    for (const piece of part.pieces) {
+      if (!('bytes' in piece)) {
+        pieces.add({ ...part, pieces: [piece] });
+        continue;
+      }
+      const small = new SmallKeyReader(piece.bytes);
+      for (let from = 0; small.next(); from = small.end) {
+        const { type, size } = small;
+        // The last key may be the first piece of a large collection.
+        if (type === 'set' || type === 'zset' || small.end === piece.bytes.length) {
+          const bytes = piece.bytes.subarray(from, small.end);
+          pieces.add({ ...part, pieces: [{ bytes, expiries: [small.expiry] }] });
+          continue;
+        }
+        pieces.end();
+        this.#count(small);
+        if (this.#isOverdue(small)) continue;
+        const { ttlMs, expiresAtMs } = this.#timesOf(small);
+        const [key, body] = [small.key, small.bodyOf(this.#scratch)];
+        if (type !== 'string') run.push({ db, key, ttlMs, expiresAtMs, type, size, leaf: body });
+        else {
+          const content = { type, value: body };
+          run.push({ db, key, part: 0, isLast: true, ttlMs, expiresAtMs, content });
+        }
+      }
+    }
   }
 
   /** A TTL that has not started can still have an absolute time that has passed. */

@@ -2,21 +2,21 @@
 
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { MAX_FIELD_UNIX_MS } from '../../logic/kv/model/format-constants.js';
-import { isSmall, itemOf } from '../../logic/kv/redis/collections/leaf.js';
-import { smallFormatOf } from '../../logic/kv/redis/model/values.js';
 import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import {
   bytesIn,
-  hasFieldTtls,
   rankOfId,
   type Content,
   type Field,
   type KeyPiece,
+  type KeyPlace,
+  type PackedKey,
   type Pair,
   type StreamItem,
   type Times,
 } from '../redis-transfer/key-piece.js';
+import { leavesOf } from './packed-key.js';
 
 export interface WriteMode {
   /** Leaves the keys alone that the cluster has. */
@@ -35,7 +35,7 @@ const LATEST: Times = { ttlMs: undefined, expiresAtMs: MAX_FIELD_UNIX_MS };
 const ADDING = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as const;
 
 /**
- * Returns one transaction that replaces a key by these pieces, which are all that it has. With
+ * Returns the commands that replace a key by these pieces, which are all that it has. With
  * `keepsExisting`, a string is stored only if its key is missing.
  */
 export function commandsOf(
@@ -57,6 +57,12 @@ export function commandsOf(
       commands.push(args);
   commands.push(...expiryCommands(last));
   return commands;
+}
+
+/** Like `commandsOf`, in a mode that takes packed values and replaces existing keys. */
+export function commandsOfPacked(packed: PackedKey): Arguments[] {
+  const { key, type, leaf } = packed;
+  return [HIDDEN.load.encode([key, type, 'new', leaf]), ...expiryCommands(packed)];
 }
 
 /**
@@ -93,7 +99,7 @@ export function expiryOf({ ttlMs, expiresAtMs }: Times) {
     : { command: 'PEXPIRE', option: 'PX', time: String(ttlMs) };
 }
 
-export function expiryCommands(piece: KeyPiece): Arguments[] {
+export function expiryCommands(piece: KeyPlace & Times): Arguments[] {
   const expiry = expiryOf(piece);
   return expiry === undefined ? [] : [[expiry.command, piece.key, expiry.time]];
 }
@@ -104,37 +110,13 @@ function contentCommands(
   isFirst: boolean,
   isPacked: boolean,
 ): Arguments[] {
-  const leaves = isPacked && !hasFieldTtls(content) ? leavesOf(content) : undefined;
+  const leaves = isPacked ? leavesOf(content) : undefined;
   // A larger hash has an index, which a node must build field by field.
   if (leaves === undefined || (content.type === 'hash' && (leaves.length > 1 || !isFirst)))
     return (isFirst ? creation(key, content) : []).concat(additions(key, content));
   return leaves.map((leaf, at) =>
     HIDDEN.load.encode([key, content.type, isFirst && at === 0 ? 'new' : 'more', leaf]),
   );
-}
-
-/** Returns undefined unless the content is of a hash or a list, and each element fits a small leaf. */
-function leavesOf({ type, value }: Content): ByteString[] | undefined {
-  if ((type !== 'hash' && type !== 'list') || value.length === 0) return undefined;
-  const format = smallFormatOf(type);
-  const leaves: ByteString[] = [];
-  let leaf = '';
-  let size = 0;
-  let contentBytes = 0;
-  for (const element of value) {
-    const item = typeof element === 'string' ? itemOf(element) : itemOf(element[0], element[1]);
-    const itemBytes = item.name.length + item.value.length;
-    if (!isSmall(1, itemBytes)) return undefined;
-    if (!isSmall(size + 1, contentBytes + itemBytes)) {
-      leaves.push(leaf);
-      [leaf, size, contentBytes] = ['', 0, 0];
-    }
-    leaf += format.encode(item);
-    size += 1;
-    contentBytes += itemBytes;
-  }
-  leaves.push(leaf);
-  return leaves;
 }
 
 function creation(key: ByteString, { type }: Content): Arguments[] {

@@ -4,7 +4,7 @@ import type { ByteString } from '../../base/codec/byte-string.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import type { Value } from '../../logic/kv/model/value.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import type { KeyPiece } from './key-piece.js';
+import type { KeyPiece, PackedKey } from './key-piece.js';
 
 export const ALL_DATABASES: readonly number[] = Array.from(
   { length: REDIS_DATABASES },
@@ -31,6 +31,7 @@ export type KeyFinding = KeyPiece | Unfinished;
 
 export type Finding =
   | KeyFinding
+  | PackedKey
   | NativeKey
   | OwnedLibrary
   /** Something other than a single key that cannot be copied. */

@@ -24,6 +24,7 @@ export {
   type KeyPiece,
   type KeyPlace,
   type KeyType,
+  type PackedKey,
 } from './key-piece.js';
 export {
   ALL_DATABASES,

@@ -31,6 +31,14 @@ export interface KeyPiece extends KeyPlace, Times {
   readonly content: Content;
 }
 
+/** A whole small hash or list in the form that nodes store, which an import can pass on without decoding it. */
+export interface PackedKey extends KeyPlace, Times {
+  readonly type: 'hash' | 'list';
+  /** The number of elements. */
+  readonly size: number;
+  readonly leaf: ByteString;
+}
+
 export type Pair = readonly [ByteString, ByteString];
 export type Field = readonly [name: ByteString, value: ByteString, times?: Times];
 
@@ -102,8 +110,9 @@ export function bytesIn(value: unknown): number {
 }
 
 /** The measure of progress: a piece counts once, and once more for each element. */
-export function workOf({ content }: KeyPiece): number {
-  return 1 + (content.type === 'string' ? 0 : content.value.length);
+export function workOf(piece: KeyPiece | PackedKey): number {
+  if ('leaf' in piece) return 1 + piece.size;
+  return 1 + (piece.content.type === 'string' ? 0 : piece.content.value.length);
 }
 
 /** Says which of omnikv's limits the piece exceeds, if any. */
