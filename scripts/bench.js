@@ -18,6 +18,7 @@ const USERS_OF_REDIS_CLIENTS = [
   'cloud',
   'dashboard',
   'import',
+  'undo',
   'large-store',
   'redis',
   'redis-demo',

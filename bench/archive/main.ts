@@ -1,42 +1,17 @@
 /** What a running archive costs BullMQ: in the rate of jobs, and in stored bytes for each job. */
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { readArguments } from '../harness/arguments.js';
 import { compareInPairs } from '../harness/feature-cost.js';
 import { reportRows, rowOf, type Row } from '../harness/rows.js';
 import { runScript, withStarted } from '../harness/script.js';
-import { BIN, runOmnikv } from '../omnikv/omnikv-system.js';
-import { startProcess, stopProcess, untilReady } from '../processes.js';
 import { withRedis } from '../redis/ioredis.js';
 import { jobRate } from '../redis/jobs.js';
 import { startOmnikv, type Endpoint } from '../redis/servers.js';
+import { whileArchived } from './while-archived.js';
 
 const PRODUCER_COUNT = 50;
 const ROUND_MS = 2_000;
 const WARM_UP_MS = 10_000;
-
-/** Runs `work` while the cluster in `directory` is archived, and also returns the archive's size. */
-async function whileArchived<R>(
-  directory: string,
-  work: () => Promise<R>,
-): Promise<{ result: R; sizeBytes: number }> {
-  const [archive, log] = [join(directory, 'archive'), join(directory, 'archiver.log')];
-  const words = [BIN, 'backup', archive, '--follow', '--dir', directory];
-  const archiver = startProcess(process.execPath, words, log);
-  let result: R;
-  try {
-    const isCurrent = () => Promise.resolve(readFileSync(log, 'utf8').includes('is up to date'));
-    await untilReady('the archive', isCurrent, 60_000);
-    result = await work();
-  } finally {
-    await stopProcess(archiver);
-  }
-  const answer = await runOmnikv(directory, 'entries', archive, '--check', '--json');
-  const { sizeBytes, ranges } = JSON.parse(answer) as { sizeBytes: number; ranges: unknown[] };
-  if (archiver.exitCode !== 0 || ranges.length !== 1) throw new Error('the archive is incomplete');
-  return { result, sizeBytes };
-}
 
 await runScript('archive', async () => {
   const options = readArguments({ pairs: '12' });

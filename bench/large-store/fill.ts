@@ -13,22 +13,46 @@ const PROBE_PAUSE_MS = 5;
 const NEWLINE = 0x0a;
 const MINUS = 0x2d;
 
+/** The command that writes a user's hash of five fields. `padding` is added to each value. */
+export function hashOf(n: number, padding = ''): readonly string[] {
+  const fields = {
+    name: `user${n}`,
+    email: `${n}@example.com`,
+    plan: 'free',
+    visits: `${n % 997}`,
+    created: `${1_700_000_000 + n}`,
+  };
+  return [
+    'HSET',
+    `user:${n}`,
+    ...Object.entries(fields).flatMap(([name, value]) => [name, value + padding]),
+  ];
+}
+
 /** Returns the longest time that another client has waited for a GET meanwhile. */
-export async function fill(path: string, count: number, commandOf: CommandOf): Promise<number> {
+export function fill(path: string, count: number, commandOf: CommandOf): Promise<number> {
+  return longestWaitDuring(path, () => send(path, count, commandOf));
+}
+
+/** Returns the longest time that a client has waited for a GET while `work` ran. */
+export async function longestWaitDuring(
+  path: string,
+  work: () => Promise<unknown>,
+): Promise<number> {
   return await withRedis({ path }, async (client) => {
     await client.get('probe');
     let longestMs = 0;
-    const state = { isFilling: true };
+    const state = { isWorking: true };
     const probe = async (): Promise<void> => {
-      while (state.isFilling) {
+      while (state.isWorking) {
         const startMs = performance.now();
         await client.get('probe');
         longestMs = Math.max(longestMs, performance.now() - startMs);
         await sleep(PROBE_PAUSE_MS);
       }
     };
-    const sent = send(path, count, commandOf).finally(() => (state.isFilling = false));
-    await Promise.all([sent, probe()]);
+    const done = work().finally(() => (state.isWorking = false));
+    await Promise.all([done, probe()]);
     return longestMs;
   });
 }

@@ -15,7 +15,7 @@ import { runScript, withStarted } from '../harness/script.js';
 import { say } from '../harness/targets.js';
 import { residentMb, untilReady } from '../processes.js';
 import { withRedis } from '../redis/ioredis.js';
-import { fill, type CommandOf } from './fill.js';
+import { fill, hashOf, type CommandOf } from './fill.js';
 import { startOmnikv, startRedis, type Store } from './stores.js';
 
 interface Figures {
@@ -44,20 +44,7 @@ function commandsOf(kind: string, padding: string): CommandOf {
     const rest = `"roles":["member"],"locale":"en","token":"${paddingOf(40)}${padding}"`;
     return (n) => ['SET', `session:${n}`, `{"user":${n},${rest}}`];
   }
-  return (n) => {
-    const fields = {
-      name: `user${n}`,
-      email: `${n}@example.com`,
-      plan: 'free',
-      visits: `${n % 997}`,
-      created: `${1_700_000_000 + n}`,
-    };
-    return [
-      'HSET',
-      `user:${n}`,
-      ...Object.entries(fields).flatMap(([name, value]) => [name, value + padding]),
-    ];
-  };
+  return (n) => hashOf(n, padding);
 }
 
 async function timeMs(run: () => Promise<void>): Promise<number> {

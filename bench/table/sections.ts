@@ -96,7 +96,7 @@ export const SECTIONS: readonly Section[] = [
   },
   {
     name: 'tools',
-    title: 'Archive, import and dashboard',
+    title: 'Archive, import, undo and dashboard',
     repeatedLoads: /^BullMQ jobs/,
     measure: async ({ repetitions, durationSeconds }) => [
       ...(await figuresOf<Row[]>(
@@ -104,6 +104,7 @@ export const SECTIONS: readonly Section[] = [
         `--pairs ${PAIRS_PER_REPETITION * repetitions}`,
       )),
       ...(await figuresOf<Row[]>('import/main.js', `--repetitions ${repetitions}`)),
+      ...(await figuresOf<Row[]>('undo/main.js', '--keys 300000')),
       ...(await figuresOf<Row[]>(
         'dashboard/main.js',
         `--pairs ${PAIRS_PER_REPETITION * repetitions} --seconds ${durationSeconds}`,
