@@ -6,6 +6,8 @@
  * callers check lengths first.
  */
 
+import { Buffer } from 'node:buffer';
+
 import { readU32, writeU32 } from '../../../base/codec/fixed-width.js';
 
 export { readU32, writeU32 };
@@ -28,8 +30,15 @@ export function readU64(bytes: Uint8Array, offset: number): number {
   return readU32(bytes, offset) + readU32(bytes, offset + 4) * 2 ** 32;
 }
 
+const MAX_LOOP_BYTES = 256;
+
 /** Whether [from, to) holds nothing but zero bytes. */
 export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
+  // A long range, such as the unused end of a segment, is zero if its first byte is, and each byte equals the next.
+  if (to - from > MAX_LOOP_BYTES && to <= bytes.length) {
+    const [head, tail] = [bytes.subarray(from, to - 1), bytes.subarray(from + 1, to)];
+    return bytes[from] === 0 && Buffer.compare(head, tail) === 0;
+  }
   for (let i = from; i < to; i++) if (bytes[i] !== 0) return false;
   return true;
 }
