@@ -18,6 +18,7 @@ import { restored, START_MS } from './archived-world.js';
 const FIXTURE = join(import.meta.dirname, '../../fixtures/archive-1');
 const FORMAT_2 = join(import.meta.dirname, '../../fixtures/archive-2');
 const FORMAT_3 = join(import.meta.dirname, '../../fixtures/archive-3');
+const MIXED = join(import.meta.dirname, '../../fixtures/archive-2-and-3');
 const POINTERS = join(import.meta.dirname, '../../fixtures/archive-pointers');
 
 it('reads an archive of version 1, with its gap', async () => {
@@ -111,6 +112,18 @@ it("reads an archive of version 3, with a slow leader and a step of the archiver
   expect(await noteAt(13)).toEqual(['at 12', true]);
   await expect(noteAt(23)).rejects.toThrow("behind the archiver's");
   expect(await noteAt(29)).toEqual(['at 28', true]);
+});
+
+it('reads an object that merges versions 2 and 3, and confirms only the times that have a reading', async () => {
+  const catalog = await openCatalog(MIXED);
+  expect([...catalog.warnings, ...(await checkArchive(catalog, true))]).toEqual([]);
+  const noteAt = async (timeMs: number) => {
+    const source = await archiveSource(catalog, { kind: 'at', timeMs });
+    return [load(source).store.get('note')?.value.value, source.isTimeConfirmed];
+  };
+  expect(await noteAt(1_798_641_807_000)).toEqual(['0.5.0 1', false]);
+  expect(await noteAt(1_798_641_824_056)).toEqual(['0.6.0 2', true]);
+  expect(await noteAt(1_798_641_828_000)).toEqual(['0.6.0 3', true]);
 });
 
 it('follows the pointers to the archives of restored clusters, below and beside', async () => {

@@ -6,7 +6,15 @@
  * rotation finished.
  */
 
-import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -196,6 +204,30 @@ describe('the directory of replicate', () => {
     const node = await replicate(lenient, { dir, node: 1, peers, deadlineMs: 60_000 });
     onTestFinished(() => node.close());
     expect(await node.read((state) => state)).toEqual({ items: ['first', 'second'], count: 2 });
+  });
+
+  it('opens from a snapshot, and replays only the log after it', async () => {
+    const dir = join(root, 'machine-snapshot');
+    for (const name of readdirSync(join(dir, 'data/log'))) {
+      const path = join(dir, 'data/log', name);
+      writeFileSync(path.slice(0, -'.gz'.length), gunzipSync(readFileSync(path)));
+      rmSync(path);
+    }
+    chmodSync(join(dir, 'data'), 0o700);
+    const marking: typeof notes = {
+      ...notes,
+      apply: (state, command, context) =>
+        notes.apply(
+          state,
+          { add: ['replayed', 'add' in command ? command.add : 'failed'] },
+          context,
+        ),
+    };
+    const peers = { 1: join(root, 'snapshot.sock') };
+    const node = await replicate(marking, { dir, node: 1, peers, deadlineMs: 60_000 });
+    onTestFinished(() => node.close());
+    const items = [new Set(['é']), 0, 1, 2, 3, 4, 5, 6, 7, 8, ['replayed', 'last']];
+    expect(await node.read((state) => state)).toEqual({ items, count: 11 });
   });
 });
 
