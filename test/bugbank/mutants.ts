@@ -47,6 +47,7 @@ import { REPLACEMENT_MUTANTS } from './mutants/replacement.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { SUCCESSOR_MUTANTS } from './mutants/successors.js';
+import { RESCUE_MUTANTS } from './mutants/rescue.js';
 import { RESTORE_MUTANTS } from './mutants/restore.js';
 import { SEVERAL_ARCHIVES_MUTANTS } from './mutants/several-archives.js';
 import { RIDER_MUTANTS } from './mutants/riders.js';
@@ -96,6 +97,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FIELD_EXPIRY_MUTANTS,
   ...FUNCTION_MUTANTS,
   ...REPLACEMENT_MUTANTS,
+  ...RESCUE_MUTANTS,
   ...RESTORE_MUTANTS,
   ...SEVERAL_ARCHIVES_MUTANTS,
   ...SUCCESSOR_MUTANTS,

@@ -17,12 +17,13 @@ async function snapshotShowsItsMoment(load: Load): Promise<void> {
   const { add, chunksOf, loadChunks, RedisState } = await load<typeof RedisStateModule>(
     'test/logic/kv/redis/redis-state.ts',
   );
+  const sets = (name: string) => Array.from({ length: 20 }, (_, at) => add(`${name} ${at}`, 'a'));
   // A digest writes all records, so it comes from a second state.
   const [state, twin] = [new RedisState(), new RedisState()];
-  for (const each of [state, twin]) each.run([add('a', 'old')]);
+  for (const each of [state, twin]) each.run([add('a', 'old'), ...sets('old')]);
   const digest = twin.machine.digest();
   const change = (): void => {
-    state.run([add('a', 'new'), add('b', 'new')]);
+    state.run([add('a', 'new'), add('b', 'new'), ...sets('new')]);
     state.writeRecords();
   };
   assert.equal(loadChunks(chunksOf(state.machine.freeze(), change)).digest(), digest);
@@ -81,6 +82,20 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
       {
         file: 'src/core/logic/kv/redis/directory/frozen-keys.ts',
         find: 'this.#saved.add(key, live.storedAt(position));',
+        replace: '',
+      },
+    ],
+    firstSeed,
+    kill: snapshotShowsItsMoment,
+  },
+  {
+    id: 395,
+    title: 'a snapshot that copies records in bulk takes keys that are newer than itself',
+    takenFrom: 'rule D38',
+    edits: [
+      {
+        file: 'src/core/logic/kv/redis/directory/key-directory.ts',
+        find: ' || order.generationAt(next) >= endGeneration',
         replace: '',
       },
     ],

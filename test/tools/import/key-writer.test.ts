@@ -128,7 +128,10 @@ describe('small keys, which share transactions,', () => {
   it('are counted one by one if some of them are kept', async () => {
     const local = new LocalImport();
     local.redis.run('MSET', 'app:3', 'old', 'app:200', 'old');
-    const { kept, keyCount } = await local.write(hashes(300), { keepsExisting: true });
+    const { kept, keyCount } = await local.write(
+      hashes(300).map((piece) => pack(piece)!),
+      { keepsExisting: true },
+    );
     expect([kept.named.map(({ key }) => key), keyCount]).toEqual([['app:3', 'app:200'], 298]);
     expect(local.number('DBSIZE')).toBe(300);
   });
@@ -153,6 +156,16 @@ describe('small keys, which share transactions,', () => {
       redis.store.usedBytes / local.number('DBSIZE') + 2,
     );
   });
+
+  it.each([false, true])(
+    'are stored once if a scan repeats them (keeping: %s)',
+    async (keepsExisting) => {
+      const local = new LocalImport();
+      const list = whole('k', { type: 'list', value: ['a', 'b'] });
+      await local.write([list, pack(list)!, list], { keepsExisting });
+      expect([local.number('LLEN', 'k'), local.number('DBSIZE')]).toEqual([2, 1]);
+    },
+  );
 
   it('keep their own databases and deadlines', async () => {
     const local = new LocalImport();
