@@ -195,12 +195,15 @@ export class Release {
 
   /** Lists the nodes' pods as they are deleted, and those that were ready then while another was not. */
   async watchDeletions() {
-    const url = `${this.#podsUrl}?watch=true&labelSelector=app.kubernetes.io/name=${this.name}`;
+    // Without a version, the watch can time out, because the lab's etcd is too old to report its progress.
+    const query = `watch=true&resourceVersion=0&labelSelector=app.kubernetes.io/name=${this.name}`;
+    const url = `${this.#podsUrl}?${query}`;
     const { body } = await fetch(url, { signal: this.#closed.signal });
     const [pods, deleted, secondLosses] = [new Map(), [], []];
     const lines = createInterface({ input: Readable.fromWeb(body) }).on('error', () => undefined);
     lines.on('line', (line) => {
-      const pod = JSON.parse(line).object;
+      const { type, object: pod } = JSON.parse(line);
+      assert.notEqual(type, 'ERROR', line);
       const { name, deletionTimestamp } = pod.metadata;
       const before = pods.get(name);
       if (deletionTimestamp !== undefined && before?.metadata.deletionTimestamp === undefined) {

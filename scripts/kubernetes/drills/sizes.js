@@ -13,7 +13,8 @@ export async function* sizes() {
   await release.type(`openssl req -x509 -keyout tls.key -out tls.crt -nodes -subj /CN=cache \\
       -newkey ec -pkeyopt ec_paramgen_curve:P-256 -addext subjectAltName=DNS:cache-redis
     kubectl create secret tls tls --cert=tls.crt --key=tls.key`);
-  await release.install(['replicas=1', 'tls.secret=tls', 'spread=zones', 'memory=64Mi'], '');
+  // With a little more, the node only crawls, because the kernel keeps evicting its code.
+  await release.install(['replicas=1', 'tls.secret=tls', 'spread=zones', 'memory=40Mi'], '');
   await until('the kernel to kill the node', async () => {
     const { terminated } = (await release.pod(0)).status.containerStatuses[0].lastState;
     return terminated.reason === 'OOMKilled' && terminated.message.includes('memory-too-small');
