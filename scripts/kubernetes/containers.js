@@ -1,7 +1,7 @@
 /** The nodes of deploy/compose.yaml on the machine `docker`, and an application beside them. */
 
 import { Jobs, RECIPE } from './jobs.js';
-import { IMAGE, linesOfManual, LOAD_IMAGE, on } from './lab.js';
+import { IMAGE, lab, linesOfManual, LOAD_IMAGE, on, until } from './lab.js';
 
 export const COMPOSE = 'docker compose -f deploy/compose.yaml';
 
@@ -17,6 +17,32 @@ export function removeContainers() {
 export async function startNodes() {
   await removeContainers();
   return await type(linesOfManual('deploy.md', 'compose.yaml up').join('\n'));
+}
+
+/** Deletes the containers of these nodes, with their volumes. */
+export function destroy(names) {
+  return type(`docker rm --force ${names.map((name) => `omnikv-${name}-1`).join(' ')}
+    docker volume rm ${names.map((name) => `omnikv_${name}`).join(' ')}`);
+}
+
+/** Starts an archiver with a bucket, and copies the authority to saved/tls. */
+export async function startArchiver() {
+  const archive = `s3://acme-backups/compose-${Date.now()}`;
+  await lab('bucket');
+  await type(`mkdir saved && ${COMPOSE} exec db1 tar -c tls | tar -C saved -x
+    docker run --detach --name backup --network omnikv_default --env-file deploy/.env --env-file /shared/bucket.env \\
+      ${IMAGE} backup ${archive} --follow --members db1,db2,db3`);
+  /** Waits until the archive has every write from before this call. */
+  const untilArchived = () => {
+    const sinceMs = Date.now();
+    return until('the archive', async () => {
+      const askedMs = Date.now();
+      const status = await type(`${COMPOSE} exec db1 omnikv status || true`);
+      const [, age, unit] = /archive: had every write ([\d.]+) ?(m?s) ago/.exec(status);
+      return askedMs - age * (unit === 's' ? 1_000 : 1) > sinceMs;
+    });
+  };
+  return { archive, untilArchived };
 }
 
 /** The application shares the network of its gateway's container, as it does in a pod. */

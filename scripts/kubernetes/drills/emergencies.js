@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 
 import { jobsOfShop, startShop } from '../application.js';
 import * as docker from '../containers.js';
-import { converse, IMAGE, lab, linesOfManual, until } from '../lab.js';
+import { converse, lab, linesOfManual, until } from '../lab.js';
 import { Release } from '../release.js';
 
 const PAGE = 'kubernetes-emergency.md';
@@ -23,7 +23,7 @@ function rescueOfWhy(why, program) {
 }
 
 /** An archive that spans a rescue has two clusters. The command lists them, and the page says to name the first. */
-async function typeRescue(type, line) {
+export async function typeRescue(type, line) {
   await type(line).catch((error) => {
     const [, id] = /--cluster (\S+) selects/.exec(error.stderr) ?? [];
     if (id === undefined) throw error;
@@ -86,29 +86,17 @@ export async function* emergencies() {
 }
 
 export async function* containerEmergencies() {
-  const { COMPOSE, type } = docker;
+  const { COMPOSE, destroy, type } = docker;
   const up = `${COMPOSE} up --detach`;
-  const destroy = (names) =>
-    type(`docker rm --force ${names.map((name) => `omnikv-${name}-1`).join(' ')}
-      docker volume rm ${names.map((name) => `omnikv_${name}`).join(' ')}`);
   const checkMembers = () =>
     until('three members', async () => {
       const list = await type(`${COMPOSE} exec db3 omnikv member list --json`);
       return JSON.parse(list).members.length === 3;
     });
   const variables = readFileSync(await lab('bucket'), 'utf8');
-  const archive = `s3://acme-backups/compose-${Date.now()}`;
   await docker.startNodes();
-  await type(`mkdir saved && ${COMPOSE} exec db1 tar -c tls | tar -C saved -x
-    docker run --detach --name backup --network omnikv_default --env-file deploy/.env --env-file /shared/bucket.env \\
-      ${IMAGE} backup ${archive} --follow --members db1,db2,db3`);
+  const { archive, untilArchived } = await docker.startArchiver();
   const jobs = await docker.startShop();
-  const untilArchived = () =>
-    until('the archive', async () =>
-      /archive: had every write [\d.]+ ?m?s ago/.test(
-        await type(`${COMPOSE} exec db1 omnikv status || true`),
-      ),
-    );
   await untilArchived();
 
   await destroy(['db2', 'db3']);

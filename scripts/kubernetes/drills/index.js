@@ -3,6 +3,7 @@
 import { compose } from './compose.js';
 import { emergencies, containerEmergencies } from './emergencies.js';
 import { failures } from './failures.js';
+import { fullStore } from './full-store.js';
 import { lifecycle } from './lifecycle.js';
 import { sizes } from './sizes.js';
 import { systemd } from './systemd.js';
@@ -20,5 +21,6 @@ export const DRILLS = {
   emergencies,
   compose,
   'compose-emergencies': containerEmergencies,
+  'full-store': fullStore,
   systemd,
 };
