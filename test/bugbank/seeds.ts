@@ -140,4 +140,5 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [362, 6011n],
   [364, 20002n],
   [367, 5061n],
+  [395, 1011n],
 ]);
