@@ -103,7 +103,7 @@ function bundleEsm() {
   );
 }
 
-/** The command line is CommonJS, because Node's ES module loader would take a third of a command's start. */
+/** The command line is CommonJS, because Node's ES module loader is slow to start. */
 function bundleCli() {
   const commands = sourcesIn('src/commands').map((path) => [/^src\/(.*)\.ts$/.exec(path)[1], path]);
   const output = {
