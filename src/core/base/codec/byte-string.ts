@@ -31,11 +31,6 @@ export function isUtf8Array(bytes: Uint8Array): boolean {
   return isUtf8(bytes);
 }
 
-/** Compares in native code, which is the fastest way for long arrays. */
-export function areEqualArrays(a: Uint8Array, b: Uint8Array): boolean {
-  return Buffer.compare(a, b) === 0;
-}
-
 /** Returns `bytes[from, to)` as a flat string that shares no memory with anything else. */
 export function readByteString(bytes: Uint8Array, from = 0, to = bytes.length): ByteString {
   if (to - from <= MAX_SHORT_ASCII) return shortAscii(bytes, from, to - from);

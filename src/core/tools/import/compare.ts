@@ -69,7 +69,7 @@ export async function findCollections(
 
 export async function compareNames(cluster: Exchange, data: ImportData): Promise<NameComparison> {
   const extra = new KeyTally();
-  // Eight bytes for each key stand in for its name. A collision only changes a count in a note.
+  // A hash of eight bytes represents each name. A collision can change only the reported counts.
   let known: Float64Array | undefined;
   let isLive: Uint8Array | undefined;
   for (const db of data.scope.databases) {

@@ -6,7 +6,7 @@
  * callers check lengths first.
  */
 
-import { areEqualArrays } from '../../../base/codec/byte-string.js';
+import { hasEqualBytes } from '../../../base/bytes.js';
 import { readU32, writeU32 } from '../../../base/codec/fixed-width.js';
 
 export { readU32, writeU32 };
@@ -36,7 +36,7 @@ export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
   // A long range, such as the unused end of a segment, is zero if its first byte is, and each byte equals the next.
   if (to - from > MAX_LOOP_BYTES && to <= bytes.length) {
     const [head, tail] = [bytes.subarray(from, to - 1), bytes.subarray(from + 1, to)];
-    return bytes[from] === 0 && areEqualArrays(head, tail);
+    return bytes[from] === 0 && hasEqualBytes(head, tail);
   }
   for (let i = from; i < to; i++) if (bytes[i] !== 0) return false;
   return true;

@@ -12,7 +12,8 @@
  * (D42).
  *
  * Normally one chunk is written at a time, followed by a pause, so that clients hardly notice. An
- * urgent snapshot writes several, and pauses only while the node has clients. A full disk aborts the snapshot but not the node (D35).
+ * urgent snapshot writes several, and pauses only while the node has clients. A full disk aborts
+ * the snapshot but not the node (D35).
  */
 
 import { errorIdOf } from '../../../base/errors.js';
