@@ -27,7 +27,7 @@ function loadShortPath() {
 async function run(given) {
   const isShort = SHORT_VERBS.includes(given[0]);
   const argv = isShort ? await loadShortPath().runShortPath(given) : given;
-  const { main } = require('../dist/cli/main.cjs');
+  const { main } = await import('../dist/esm/cli/main.js');
   await main(argv, ROOT);
 }
 

@@ -19,15 +19,11 @@ export const LIBRARY = {
   testing: 'src/core/entry-points/testing/index.ts',
 };
 
-/** What bin/run.js and oclif load, besides the commands. */
-const CLI = {
-  main: 'src/cli/main.ts',
-  help: 'src/cli/help.ts',
-  'command-not-found': 'src/cli/command-not-found.ts',
-};
-
-/** The scripts that omnikv starts as a thread or a process. */
+/** What bin/run.js and oclif load, and the scripts that omnikv starts as a thread or a process. */
 const PROGRAMS = {
+  'cli/main': 'src/cli/main.ts',
+  'cli/help': 'src/cli/help.ts',
+  'cli/command-not-found': 'src/cli/command-not-found.ts',
   'simulation-worker': 'src/cli/proof/simulation-worker.ts',
   'redis-gateway': 'src/core/services/redis-gateway/process/main.ts',
   'kill-job': 'src/cli/job/kill-job.ts',
@@ -97,25 +93,11 @@ async function bundleForNode(input, output, { plugins = [], hasSideEffects = fal
 }
 
 function bundleEsm() {
+  const commands = sourcesIn('src/commands').map((path) => [/^src\/(.*)\.ts$/.exec(path)[1], path]);
   return bundleForNode(
-    { ...LIBRARY, ...PROGRAMS },
+    { ...LIBRARY, ...PROGRAMS, ...Object.fromEntries(commands) },
     { format: 'esm', dir: 'dist/esm', chunkFileNames: 'chunks/[name]-[hash].js' },
   );
-}
-
-/** The command line is CommonJS, because Node's ES module loader is slow to start. */
-function bundleCli() {
-  const commands = sourcesIn('src/commands').map((path) => [/^src\/(.*)\.ts$/.exec(path)[1], path]);
-  const output = {
-    format: 'cjs',
-    dir: 'dist/cli',
-    exports: 'named',
-    entryFileNames: '[name].cjs',
-    chunkFileNames: 'chunks/[name]-[hash].cjs',
-    strict: true,
-    dynamicImportInCjs: false,
-  };
-  return bundleForNode({ ...CLI, ...Object.fromEntries(commands) }, output);
 }
 
 /**
@@ -187,13 +169,6 @@ async function bundlePage() {
 
 /** Returns the ids of all bundled modules. */
 export async function writeBundles() {
-  const bundles = [
-    bundleEsm(),
-    bundleCli(),
-    bundleCjs(),
-    bundleShortPath(),
-    bundleIssuer(),
-    bundlePage(),
-  ];
+  const bundles = [bundleEsm(), bundleCjs(), bundleShortPath(), bundleIssuer(), bundlePage()];
   return (await Promise.all(bundles)).flat();
 }
