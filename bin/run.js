@@ -27,7 +27,7 @@ function loadShortPath() {
 async function run(given) {
   const isShort = SHORT_VERBS.includes(given[0]);
   const argv = isShort ? await loadShortPath().runShortPath(given) : given;
-  const { main } = await import('../dist/esm/cli/main.js');
+  const { main } = require('../dist/cjs/cli/main.cjs');
   await main(argv, ROOT);
 }
 

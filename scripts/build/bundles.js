@@ -19,11 +19,15 @@ export const LIBRARY = {
   testing: 'src/core/entry-points/testing/index.ts',
 };
 
-/** What bin/run.js and oclif load, and the scripts that omnikv starts as a thread or a process. */
-const PROGRAMS = {
+/** What bin/run.js and oclif load, besides the commands. */
+const CLI = {
   'cli/main': 'src/cli/main.ts',
   'cli/help': 'src/cli/help.ts',
   'cli/command-not-found': 'src/cli/command-not-found.ts',
+};
+
+/** The scripts that omnikv starts as a thread or a process. */
+const PROGRAMS = {
   'simulation-worker': 'src/cli/proof/simulation-worker.ts',
   'redis-gateway': 'src/core/services/redis-gateway/process/main.ts',
   'kill-job': 'src/cli/job/kill-job.ts',
@@ -93,30 +97,32 @@ async function bundleForNode(input, output, { plugins = [], hasSideEffects = fal
 }
 
 function bundleEsm() {
-  const commands = sourcesIn('src/commands').map((path) => [/^src\/(.*)\.ts$/.exec(path)[1], path]);
   return bundleForNode(
-    { ...LIBRARY, ...PROGRAMS, ...Object.fromEntries(commands) },
+    { ...LIBRARY, ...PROGRAMS },
     { format: 'esm', dir: 'dist/esm', chunkFileNames: 'chunks/[name]-[hash].js' },
   );
 }
 
 /**
  * Jest and CommonJS projects need the library in this format. The node uses it too, because Node
- * loads CommonJS without starting its thread pool (S14).
+ * loads CommonJS without starting its thread pool (S14), and the command line, which starts sooner.
  */
 function bundleCjs() {
-  const library = Object.entries(LIBRARY).map(([name, path]) => [`cjs/${name}`, path]);
+  const commands = sourcesIn('src/commands').map((path) => [/^src\/(.*)\.ts$/.exec(path)[1], path]);
+  const entries = [...Object.entries({ ...LIBRARY, ...CLI }), ...commands];
+  const shared = entries.map(([name, path]) => [`cjs/${name}`, path]);
   const node = ['core/server/main.bundle', `src/core/runtime/server/main.ts${NODE_COPY}`];
   const output = {
     format: 'cjs',
     dir: 'dist',
+    exports: 'named',
     entryFileNames: '[name].cjs',
     chunkFileNames: 'cjs/chunks/[name]-[hash].cjs',
     strict: true,
     // Jest rejects import() in a CommonJS file.
     dynamicImportInCjs: false,
   };
-  return bundleForNode(Object.fromEntries([...library, node]), output, { plugins: [nodeCopy] });
+  return bundleForNode(Object.fromEntries([...shared, node]), output, { plugins: [nodeCopy] });
 }
 
 /** Plain forms of `get`, `put` and similar commands load this single file instead of oclif. */

@@ -150,15 +150,16 @@ describe('the published package', () => {
     const copiesIn = (format: RegExp) =>
       installedFiles(format).filter((path) => readInstalled(path).includes(marker));
     expect(copiesIn(/^dist.*[.]js$/)).toHaveLength(1);
-    // CommonJS has only the library, which does not need every package.
-    expect(copiesIn(/^dist.*[.]cjs$/).length).toBeLessThanOrEqual(1);
+    expect(copiesIn(/^dist.*[.]cjs$/)).toHaveLength(1);
   });
 
   it('keeps the S3 client out of the library, and in a file that is loaded on demand', () => {
     const code = installedFiles(/^dist.*[.]c?js$/);
     const copies = code.filter((path) => readInstalled(path).includes('ListObjectsV2Command'));
-    expect(copies).toEqual([expect.stringContaining('esm/chunks/bucket-store')]);
-    const importers = code.filter((path) => /from "[^"]*bucket-store/.test(readInstalled(path)));
+    expect(copies).toEqual([expect.stringContaining('cjs/chunks/bucket-store')]);
+    const importers = code.filter((path) =>
+      /^(const \w+ = )?require\("[^"]*bucket-store/m.test(readInstalled(path)),
+    );
     expect(importers).toEqual([]);
     expect(readInstalled('dist/LICENCES.txt')).toMatch(
       /^@aws-sdk\/client-s3 [^]*^age-encryption /m,

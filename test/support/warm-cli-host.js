@@ -8,7 +8,7 @@
 
 import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { main } from '../../dist/esm/cli/main.js';
+import { main } from '../../dist/cjs/cli/main.cjs';
 
 const BIN = new URL('../../bin/run.js', import.meta.url);
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGUSR1'];
