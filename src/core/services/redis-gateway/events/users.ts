@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { OmnikvError } from '../../../base/errors.js';
-import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
+import { lastAnswerOf, RejectionError } from '../../../logic/redis-commands/batch/answers.js';
 import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import { checkName } from '../../../logic/kv/model/access.js';
@@ -62,6 +62,12 @@ interface Entry {
 
 /** Clients take this code for a failed connection, and try again or ask the next Sentinel. */
 const NO_QUORUM = 'LOADING omnikv cannot verify the password, because it has no quorum';
+
+/**
+ * The leader waits a second for the hash of a chosen password, and then answers `LOADING`. The gateway
+ * asks again, because a client such as ioredis fails its queued commands when a login fails.
+ */
+const MAX_LOGIN_ATTEMPTS = 5;
 
 export class Users {
   readonly #scheduler: Scheduler;
@@ -144,7 +150,11 @@ export class Users {
   async #logIn(name: ByteString, hash: ByteString) {
     const ask = async (command: typeof HIDDEN.logIn) => {
       const unit = commandUnit(command.encode([name, hash]), GATEWAY);
-      return lastAnswerOf((await this.#batcher.execute(unit, true)).result);
+      for (let attempt = 1; ; attempt++) {
+        const answer = lastAnswerOf((await this.#batcher.execute(unit, true)).result);
+        const isPending = answer instanceof RejectionError && answer.code === 'LOADING';
+        if (!isPending || attempt === MAX_LOGIN_ATTEMPTS) return answer;
+      }
     };
     const login = HIDDEN.logInWithPrefixes.decodeIfKnown(await ask(HIDDEN.logInWithPrefixes));
     return login === undefined ? HIDDEN.logIn.decode(await ask(HIDDEN.logIn)) : login;
