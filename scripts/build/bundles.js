@@ -105,7 +105,8 @@ function bundleEsm() {
 
 /**
  * Jest and CommonJS projects need the library in this format. The node uses it too, because Node
- * loads CommonJS without starting its thread pool (S14), and the command line, which starts sooner.
+ * loads CommonJS without starting its thread pool (S14). The command line shares the library's
+ * chunks, because it starts sooner without the ES module loader.
  */
 function bundleCjs() {
   const commands = sourcesIn('src/commands').map((path) => [/^src\/(.*)\.ts$/.exec(path)[1], path]);

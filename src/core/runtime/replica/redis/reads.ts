@@ -57,7 +57,7 @@ export const MEMORY_SHARE = 1 / 4;
 /** An answer that holds no more than this never waits for memory. */
 const SMALL_ANSWER_BYTES = 2 * PART_BYTES;
 
-/** A batch waits this long for its logins. Those that are left then tell their gateway to ask again. */
+/** A batch waits this long for its logins. A pending login then gets `LOADING`, and its gateway asks again. */
 const LOGIN_WAIT_MS = 1_000;
 
 const TOO_MANY_WAITING: Refusal = {
