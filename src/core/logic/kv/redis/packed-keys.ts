@@ -12,6 +12,7 @@ import type { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { copyBytes } from '../../../base/codec/copy-bytes.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 import { isSmall, MAX_SMALL_SIZE } from './collections/leaf.js';
+import { hashOfBytes } from './collections/name-index.js';
 import {
   bodyOffsetOf,
   KEY_AT,
@@ -121,17 +122,25 @@ export class SmallKeyReader implements RecordHead {
     return readByteString(this.#bytes, this.#keyAt, this.#keyAt + this.keyLength);
   }
 
-  /** Returns the key's string, or the leaf of its collection. `scratch` must have space for a record. */
-  bodyOf(scratch: Uint8Array): ByteString {
-    return readByteString(scratch, bodyOffsetOf(this), this.writeRecord(scratch));
+  get hash(): number {
+    return hashOfBytes(this.#bytes, this.#keyAt, this.#keyAt + this.keyLength);
   }
 
-  /** Writes the key's record at the start of `target`, and returns its size. */
-  writeRecord(target: Uint8Array): number {
+  get recordBytes(): number {
+    return bodyOffsetOf(this) + this.bodyBytes;
+  }
+
+  /** Returns the key's string, or the leaf of its collection. `scratch` must have space for a record. */
+  bodyOf(scratch: Uint8Array): ByteString {
+    this.writeRecord(scratch, 0);
+    return readByteString(scratch, bodyOffsetOf(this), this.recordBytes);
+  }
+
+  writeRecord(target: Uint8Array, start: number): void {
     const bytes = this.#bytes;
-    const bodyAt = bodyOffsetOf(this);
-    writeHead(target, 0, this);
-    copyBytes(bytes, this.#keyAt, this.#keyAt + this.keyLength, target, KEY_AT);
+    const bodyAt = start + bodyOffsetOf(this);
+    writeHead(target, start, this);
+    copyBytes(bytes, this.#keyAt, this.#keyAt + this.keyLength, target, start + KEY_AT);
     if (this.type === 'string') copyBytes(bytes, this.#contentAt, this.end, target, bodyAt);
     const tag = tagOf(this.type);
     for (let left = this.size, at = this.#contentAt, to = bodyAt; left > 0; left--) {
@@ -141,7 +150,6 @@ export class SmallKeyReader implements RecordHead {
       to += end - at;
       at = end;
     }
-    return bodyAt + this.bodyBytes;
   }
 
   /** Returns the end of the string. */
