@@ -83,7 +83,7 @@ function memoryCluster(): Cluster {
 }
 
 describe('creating a node', () => {
-  test('Z3: on node 2 of {1, 2, 3}, a config with defaults and a MemoryStorage', () => {
+  test('on node 2 of {1, 2, 3}, a config with defaults and a MemoryStorage', () => {
     const configurationId = 1;
     const myPid = 2;
     const myPeers = [1, 3];
@@ -194,7 +194,7 @@ describe('Z2: the replicated log', () => {
   });
 });
 
-describe('Z7: fail recovery', () => {
+describe('fail recovery', () => {
   const logOptions = new LogOptions({ segmentBytes: 64 * 1024 });
 
   function persistentConfig(pid: number) {

@@ -16,7 +16,7 @@ export function keyFileFlag() {
 
 /**
  * A command calls this once, because the file may be a pipe. With `output`, a source that is not
- * encrypted causes a warning (Y42).
+ * encrypted causes a warning.
  */
 export async function keyOf(
   flags: KeyFileFlags,

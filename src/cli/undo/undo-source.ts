@@ -115,7 +115,7 @@ export async function openUndoSource(
   };
 }
 
-/** A flush leaves the other databases and all function libraries alone, and so does its undo (Y34). */
+/** A flush leaves the other databases and all function libraries alone, and so does its undo. */
 function narrowTo(databases: readonly number[], state: ImportData): ImportData {
   const data = narrow(state, { databases, prefix: '', isNativeOnly: false });
   return { ...data, libraries: [], libraryOwners: [] };

@@ -99,7 +99,7 @@ describe('writes', () => {
     expect(await cluster.time.until(kv.get('a'))).toBe('second');
   });
 
-  it('reject malformed or misspelled options instead of ignoring the condition (C8)', async () => {
+  it('reject malformed or misspelled options instead of ignoring the condition', async () => {
     const { cluster, kv } = opened();
     const slips = [
       { ifVersion: undefined },

@@ -55,7 +55,7 @@ it('all gateways describe the same shard, in which each has an id of its own', a
   expect(await ask(c, 'cluster info')).toMatch(/^cluster_state:ok\r\n.*known_nodes:3\r\n/s);
 });
 
-it('a replica executes writes across slots, and every gateway reads them at once (G91)', async () => {
+it('a replica executes writes across slots, and every gateway reads them at once', async () => {
   const { a, b, c } = await threeGateways('slots');
   const client = b.connect('app');
   const [early] = await client.run('cluster slots');

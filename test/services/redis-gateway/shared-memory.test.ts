@@ -72,14 +72,14 @@ function isEchoed({ received }: TestSocket): boolean {
   return received.startsWith(`$${1_024 * KiB}\r\n`);
 }
 
-it('serves large commands in turn that would not fit its memory together (G74)', async () => {
+it('serves large commands in turn that would not fit its memory together', async () => {
   const harness = withLimits({ incompleteBytes: 3_000 * KiB });
   const sockets = Array.from({ length: 8 }, () => harness.connect());
   await sendTogether(harness, sockets, LARGE_ECHO);
   expect(sockets.map(isEchoed)).not.toContain(false);
 });
 
-it('lets a large command pass those whose clients have stopped sending (G74)', async () => {
+it('lets a large command pass those whose clients have stopped sending', async () => {
   const harness = withLimits({ incompleteBytes: 4_800 * KiB });
   const [stalled, eager] = [[harness.connect(), harness.connect()], harness.connect()];
   await sendTogether(harness, stalled, LARGE_ECHO.slice(0, 850 * KiB));

@@ -14,7 +14,7 @@ import { KEY_STORIES } from './key-stories.js';
 
 it.each(Object.entries(KEY_STORIES))('%s', (_, story) => story());
 
-it('warns of a source that is not encrypted although a key was given (Y42)', async () => {
+it('warns of a source that is not encrypted although a key was given', async () => {
   const root = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   await createKeyFile(join(root, 'key'));

@@ -16,7 +16,7 @@ function newWorld(): ArchivedWorld {
   return world;
 }
 
-it('the latest flushes have their users and the databases that they emptied (Y34)', async () => {
+it('the latest flushes have their users and the databases that they emptied', async () => {
   const cluster = newWorld();
   const { world } = cluster;
   const flush = (db: number, command: string, afterMs: number): void => {

@@ -104,7 +104,7 @@ function issue(keyId: string): void {
 }
 
 const BEHAVIOURS: Record<string, [Behaviour, (bucket: MockBucket) => Promise<void>]> = {
-  'renews the credentials file: the new key is used without an error (Y25)': [
+  'renews the credentials file: the new key is used without an error': [
     { validKeyId: 'morning' },
     async ({ behaviour }) => {
       vi.stubEnv('AWS_ACCESS_KEY_ID', undefined);
@@ -119,7 +119,7 @@ const BEHAVIOURS: Record<string, [Behaviour, (bucket: MockBucket) => Promise<voi
       expect(await store.list()).toHaveLength(3);
     },
   ],
-  'lets the credentials in variables expire: a supervised archiver exits (Y25)': [
+  'lets the credentials in variables expire: a supervised archiver exits': [
     {},
     async ({ behaviour, calls }) => {
       const expire = async (): Promise<void> => {

@@ -119,7 +119,7 @@ it.each<[string, (a: Node, b: Node) => void]>([
       a.onScan = () => (a.slots += ' [5->-b]');
     },
   ],
-])('the import fails if a slot %s (G92)', async (_case, prepare) => {
+])('the import fails if a slot %s', async (_case, prepare) => {
   const { a, b, read } = twoNodes();
   prepare(a, b);
   await expect(read()).rejects.toMatchObject({ code: 'OMNIKV_SOURCE_CHANGED' });

@@ -1,5 +1,5 @@
 /**
- * The configuration from which an OmniPaxos instance is built (Z3, Z4).
+ * The configuration from which an OmniPaxos instance is built (Z4).
  *
  * A configuration is immutable and always valid: the constructor and `withToml` reject invalid
  * options. The constructor reports all problems at once. `withToml` checks the keys before the

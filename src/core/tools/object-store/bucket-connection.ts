@@ -130,7 +130,7 @@ export class Connection {
     }
   }
 
-  /** Replaces the client if other credentials can be found now, as after an agent renewed a file (Y25). */
+  /** Replaces the client if other credentials can be found now, as after an agent renewed a file. */
   async #renew(): Promise<void> {
     const old = await keysOf(this.#client);
     const isRole = old?.expiration !== undefined;

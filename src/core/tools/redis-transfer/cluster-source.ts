@@ -1,7 +1,7 @@
 /**
  * A Redis Cluster as the source of an import. Its primaries are read one after the other. A slot that
  * moved meanwhile could be missed at both of its owners, so each primary must claim the same slots,
- * in the same epoch, before the first key is read and after the last one (G92).
+ * in the same epoch, before the first key is read and after the last one.
  */
 
 import { isIP } from 'node:net';

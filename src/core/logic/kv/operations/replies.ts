@@ -154,7 +154,7 @@ const ELEMENT_BYTES = 32;
 
 /**
  * The part of a reply's size that is not constant. It bounds the memory of stored replies and the
- * size of snapshot chunks (O11), and decides evictions, so it must never change.
+ * size of snapshot chunks, and decides evictions, so it must never change.
  */
 export function replySizeBytes(reply: CommandReply | undefined): number {
   return reply?.kind === 'executed' ? operationReplyBytes(reply.reply) : 0;

@@ -1,5 +1,5 @@
 /**
- * Restarts nodes from their data and waits until they have caught up (Z7).
+ * Restarts nodes from their data and waits until they have caught up.
  *
  * A node has caught up when it has decided everything that the leader had decided when a poll first
  * found it serving. Without a quorum there is no leader, so the report says only that the node is

@@ -1,7 +1,7 @@
 /**
- * Keeps all tickets of a handle alive, with one log entry for every 1,024 of them (B3). A ticket is
+ * Keeps all tickets of a handle alive, with one log entry for every 1,024 of them. A ticket is
  * one client's place in a lock's queue, as a holder or a waiter. It expires unless it is renewed
- * within its TTL.
+ * within its TTL, so a dead waiter leaves the queue too.
  */
 
 import { MAX_TICKETS_PER_OPERATION } from '../../../logic/kv/model/format-constants.js';

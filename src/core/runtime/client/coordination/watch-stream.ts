@@ -119,7 +119,7 @@ export class WatchStream {
     const { since, isFromState } = this.#request;
     const hasState = since !== undefined && since !== NO_CURSOR && since <= readIdx;
     if (!isFromState && since !== undefined && since > readIdx) {
-      // Such a cursor comes from another cluster. Waiting for it would skip changes silently (W8).
+      // Such a cursor comes from another cluster. Waiting for it would skip changes silently.
       const message = `index ${since} is beyond the end of this cluster's log, which is at ${readIdx}`;
       this.stop(new OmnikvError('OMNIKV_HISTORY_GONE', message));
       return;

@@ -1,6 +1,7 @@
 /**
- * Validates arguments at run time, before anything is sent (C8). Types cannot express every limit,
- * and JavaScript callers have no types.
+ * Validates arguments at run time, before anything is sent. Types cannot express every limit,
+ * and JavaScript callers have no types. An unknown option or an undefined condition is an error,
+ * because a put that was meant to be conditional could otherwise overwrite data.
  */
 
 import { OmnikvError } from '../../../base/errors.js';

@@ -6,7 +6,7 @@
  * Invariant: a TTL lasts at least its length in the leader's monotonic time. The reading that
  * starts a TTL is taken after the write arrived, and log time never advances faster than real time
  * (V4). A reading is taken and appended in one step, and is never buffered or forwarded, because a
- * stale reading could end keys that were renewed since (V3).
+ * stale reading could end keys that were renewed since.
  *
  * If downtime counts, the clock starts where `Downtime` says, and never stops within its ballot:
  * a suspension of the host ends the ballot.

@@ -3,7 +3,7 @@
  * the master of Sentinel discovery is its primary, and the other gateways are its replicas.
  *
  * The roles only give clients a place to start and addresses to fall back on. Every gateway serves
- * every command, so a client with an old view is never redirected, and reads nothing stale (G91).
+ * every command, so a client with an old view is never redirected, and reads nothing stale.
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';

@@ -118,7 +118,7 @@ export class MemoryBudget {
 
   /**
    * Many large commands that arrive together would all stay incomplete until one is rejected. They are
-   * therefore read one after another, oldest first (G74). If this returns false, `user.wake` is called
+   * therefore read one after another, oldest first. If this returns false, `user.wake` is called
    * when the connection's turn has come.
    */
   hasTurn(user: MemoryUser): boolean {
