@@ -69,7 +69,7 @@ metadata:
     app.kubernetes.io/instance: "omnikv"
     app.kubernetes.io/part-of: omnikv
   annotations:
-    omnikv/template: "466a970d86946a25"
+    omnikv/template: "d06db022b62d253b"
 spec:
   serviceName: "omnikv"
   # --members must list exactly this many pods.
@@ -121,7 +121,7 @@ spec:
                     app.kubernetes.io/name: "omnikv"
       containers:
         - name: omnikv
-          image: "registry.example/omnikv:0.6.0"
+          image: "registry.example/omnikv:0.7.0"
           args:
             - run
             - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc
