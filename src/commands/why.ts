@@ -13,6 +13,7 @@ import { whyLeaderCommandToJson, whyLines, whyToJson } from '../cli/views/render
 import { whyError } from '../cli/views/why-error.js';
 import {
   explainCluster,
+  hasRetired,
   pastEventToJson,
   type ClusterExplanation,
 } from '../core/management/admin/index.js';
@@ -85,8 +86,7 @@ export default class Why extends ClusterCommand {
   #adviseOnLostHosts(why: ClusterExplanation): readonly RenderedStep[] {
     const { output } = this;
     // The hosts of a retired cluster are not lost, and another restore would create a third cluster.
-    if (why.deadNodes?.some(({ failure }) => failure?.code === 'OMNIKV_CLUSTER_REPLACED'))
-      return [];
+    if (why.deadNodes?.some(hasRetired)) return [];
     const remedies = stepsInsteadOfRestore(why) ?? stepsForLostHosts(why);
     const steps = renderSteps([...stepsForDamagedNodes(why), ...remedies], output.audience);
     printSteps(output, steps);

@@ -5,6 +5,7 @@ import { OmnikvError } from '../../core/base/errors.js';
 import {
   adviceIn,
   blockedWritesError,
+  hasRetired,
   withImpact,
 } from '../../core/management/admin/findings/findings.js';
 import { checkHosts } from '../../core/management/admin/findings/readings/members.js';
@@ -16,7 +17,7 @@ const MOVED =
   'If the addresses have changed, give the new ones in --members, or as seeds in config/cluster.toml, and restart the nodes.';
 
 export function whyError(
-  { stuck, findings = [], damaged = [], connections, lostHalf }: ClusterExplanation,
+  { stuck, findings = [], damaged = [], connections, lostHalf, deadNodes }: ClusterExplanation,
   dataDirectory: string | undefined,
 ): OmnikvError | undefined {
   switch (stuck.kind) {
@@ -37,10 +38,13 @@ export function whyError(
       const silent = unreachable.filter((pid) => !damaged.includes(pid));
       const dials = (connections?.dials ?? []).filter(({ to }) => !damaged.includes(to));
       const check = silent.length > 0 ? checkHosts(silent) : showLogs();
-      const suggestions = [
-        ...adviceIn(withImpact(findings, 'sickness')),
+      const remedies = [
         ...(smallest === undefined ? [check] : commandsOf(smallest.remedies)),
         ...(silent.length + dials.length > 0 ? [MOVED] : []),
+      ];
+      const suggestions = [
+        ...adviceIn(withImpact(findings, 'sickness')),
+        ...(deadNodes?.some(hasRetired) === true ? [] : remedies),
       ];
       const message = `no ${unreachable.length > 0 ? 'reachable ' : ''}node reaches a quorum of ${needed}`;
       return new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions });

@@ -29,6 +29,7 @@ import {
   allSay,
   EXAMPLES,
   inZones,
+  thirdIs,
   three,
   withGateway,
   withStore,
@@ -247,4 +248,12 @@ describe('the warnings of a node', () => {
     });
     expect(renderAll(finding!.actions)).toEqual([expect.not.stringMatching(/invite|Stop/)]);
   });
+});
+
+it('advises nothing but the remedies of its retirement on the host of a retired node', () => {
+  const failure = { code: 'OMNIKV_CLUSTER_REPLACED', message: 'retired', suggestions: ['Join.'] };
+  const status = thirdIs({ failure } as never, three({ leader: undefined, down: [2, 3] }));
+  const findings = findingsOf(status);
+  expect(findings.map(({ id }) => id)).toContain('noQuorum');
+  expect(healthError(status, findings, undefined)?.suggestions).toEqual(['Join.']);
 });

@@ -13,7 +13,7 @@ import {
   quorumSize,
   type ClusterOverview,
 } from '../status/cluster-overview.js';
-import type { ClusterStatus } from '../status/cluster-status.js';
+import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
 import {
   CONDITIONS,
   type Condition,
@@ -33,12 +33,19 @@ export function findingsOf(status: ClusterStatus, overview = overviewOf(status))
   const diagnosis = diagnose(overview);
   const leader = diagnosis.kind === 'leads' ? nodeIn(overview, diagnosis.pid) : undefined;
   const facts = { status, overview, diagnosis, leader };
+  // A retired node would only retire again, and a rescue would create a third cluster.
+  const isSuperseded = leader === undefined && status.nodes.some(hasRetired);
   return (Object.keys(CONDITIONS) as FindingId[]).flatMap((id) => {
     const { severity, impact, read }: Condition = CONDITIONS[id];
     return read(facts).map(({ nodes = [], sentence, details = [], actions = [] }) => {
-      return { id, severity, impact, nodes, sentence, details, actions };
+      const advice = isSuperseded && id !== 'nodeDied' ? [] : actions;
+      return { id, severity, impact, nodes, sentence, details, actions: advice };
     });
   });
+}
+
+export function hasRetired({ failure }: Pick<NodeView, 'failure'>): boolean {
+  return failure?.code === 'OMNIKV_CLUSTER_REPLACED';
 }
 
 export function isAllWell(findings: readonly Pick<Finding, 'severity'>[]): boolean {
