@@ -7,8 +7,8 @@ export default class Clusters extends BaseCommand {
   static override readonly effect = 'reads';
   static override summary = 'List the running clusters on this machine and their paths.';
   static override description =
-    'Clusters of other users and clusters without a running node are omitted. Other commands accept ' +
-    'a directory of the list as --dir.';
+    'Clusters of other users, in containers, or without a running node are omitted. Other commands ' +
+    'accept a directory of the list as --dir.';
   static override examples = ['<%= config.bin %> clusters', '<%= config.bin %> clusters --json'];
   static override flags = { timeout: timeoutFlag() };
 

@@ -1,7 +1,10 @@
 /** `omnikv clusters` finds running clusters from any directory, even if theirs has been moved. */
 
-import { renameSync } from 'node:fs';
-import { afterAll, expect, it } from 'vitest';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, renameSync } from 'node:fs';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { lacksHosts } from '../support/hosts.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 const first = new TempCluster('one');
@@ -45,4 +48,17 @@ it('names the processes of a cluster whose directory was moved away', async () =
   } finally {
     renameSync(moved, second.directory);
   }
+});
+
+it.skipIf(lacksHosts())('omits a node in a container, instead of advising to kill it', async () => {
+  const directory = first.path('volume');
+  mkdirSync(directory);
+  const script = `mount -t tmpfs volume "$1" && cd "$1" && mkdir config && touch config/cluster.toml &&
+    exec "$0" --eval 'console.log(); process.stdin.resume()' -- --node 1 --dir "$1"`;
+  const node = spawn('unshare', ['--mount', 'sh', '-c', script, process.execPath, directory]);
+  onTestFinished(() => void node.kill());
+  await once(node.stdout, 'data');
+  const { stdout, stderr } = await first.run(['clusters']);
+  expect(stdout).toContain(first.directory);
+  expect(stdout + stderr).not.toContain(directory);
 });

@@ -146,12 +146,20 @@ function readNode(osPid: number): NodeCommand | undefined {
     identity,
     pid,
     isSpawned: words.includes('--place'),
-    directory: isAbsolute(directory) ? directory : `${workingDirectory}/${directory}`,
+    directory: isAbsolute(directory)
+      ? unlessPrivate(osPid, directory)
+      : `${workingDirectory}/${directory}`,
     place: {
       identity: identityOf(workingDirectory),
       isCluster: identityOf(`${workingDirectory}/config/cluster.toml`) !== undefined,
     },
   };
+}
+
+/** In a container, a path names another directory than it does here. */
+function unlessPrivate(osPid: number, path: string): string | undefined {
+  const theirs = identityOf(`/proc/${osPid}/root${path}`);
+  return theirs === undefined || theirs === identityOf(path) ? path : undefined;
 }
 
 function targetOf(link: string): string | undefined {
