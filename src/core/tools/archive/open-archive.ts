@@ -1,6 +1,6 @@
 /** Opens the state of one moment in an archive, for a restore or an export. */
 
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
@@ -67,6 +67,11 @@ async function openPlace(location: string, key: EncryptionKey | undefined): Prom
   await runTask(catalog.open());
   if (catalog.names.some(isArchiveName)) return catalog;
   const isBucket = store.kind === 'bucket';
+  if (!isBucket && !existsSync(store.location)) {
+    throw new OmnikvError('OMNIKV_DATA_MISSING', `${store.location} does not exist`, {
+      suggestions: ['Check the name, and that its disk is mounted.'],
+    });
+  }
   const what = isBucket ? 'neither a file nor an archive' : 'a directory, but not an archive';
   throw new OmnikvError('OMNIKV_DATA_MISSING', `${store.location} is ${what}`, {
     suggestions: (isBucket ? undefined : adviceForDirectory(store.location)) ?? [

@@ -28,6 +28,8 @@ export interface UnreadableSource {
   readonly name: string;
   readonly problem: string;
   readonly advice: readonly Advice[];
+  /** Set for a directory without encryption. */
+  readonly needsNoSecret?: boolean;
   /** Set for a directory on another host. */
   readonly remote?: ArchiveLocation | undefined;
 }
@@ -129,15 +131,19 @@ export class ArchiveWatch {
 
   async #tryToAdd(location: ArchiveLocation): Promise<UnreadableSource | undefined> {
     const name = `the archive ${location.path}`;
-    if (!isBucketUrl(location.path) && location.host !== hostname())
-      return { name, problem: `it is on the host ${location.host}`, advice: [], remote: location };
+    const isDirectory = !isBucketUrl(location.path);
+    const needsNoSecret = isDirectory && !location.isEncrypted;
+    if (isDirectory && location.host !== hostname()) {
+      const problem = `it is on the host ${location.host}`;
+      return { name, problem, advice: [], needsNoSecret, remote: location };
+    }
     try {
       await this.#add(location.path);
       return undefined;
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       const advice = errorIdOf(error) === 'OMNIKV_KEY_FILE' ? [] : adviceOf(error);
-      return { name, problem: reasonOf(error), advice };
+      return { name, problem: reasonOf(error), advice, needsNoSecret };
     }
   }
 

@@ -73,10 +73,11 @@ export function lacksSources(sources: readonly UnreadableSource[], directory: st
     const { host, path } = remote;
     return [{ kind: 'copyArchive', host, path, copy }, omnikv`rescue ${copy}`];
   });
+  const paste = advice`An archive's key and a bucket's AWS_ variables can be pasted at a terminal, or piped into ${omnikv`rescue --stdin`}. Neither is stored.`;
   return notRescued(
     problems.join('; '),
     ...remedies,
-    advice`An archive's key and a bucket's AWS_ variables can be pasted at a terminal, or piped into ${omnikv`rescue --stdin`}. Neither is stored.`,
+    ...(sources.every(({ needsNoSecret }) => needsNoSecret) ? [] : [paste]),
     advice`If what cannot be read is lost too, go on without it: ${omnikv`rescue --skip-unreadable`}`,
   );
 }
