@@ -95,13 +95,16 @@ function openLog({ layout, pids }: Cluster): FileLogger {
   return writing(layout.redisLogFile, () => new FileLogger({ path: layout.redisLogFile }));
 }
 
+/** These are shown like warnings, so that the last line of a gateway that serves is no lockout. */
+const ENDS_OF_LOCKOUT = new Set(['locked-out-ended', 'successor-followed']);
+
 /** A gateway without a log file writes its audit lines to standard error. */
 function withWarnings(file: Logger | undefined, onWarning: (text: string) => void): Logger {
   const log = (level: keyof Logger): Logger['warn'] => {
     return (event, fields = {}) => {
       file?.[level](event, fields);
       if (file === undefined && event === 'audit') streamLogger(process.stderr).info(event, fields);
-      if (level === 'info') return;
+      if (level === 'info' && !ENDS_OF_LOCKOUT.has(event)) return;
       const details = Object.entries(fields).map(([name, value]) => {
         return `${name}=${JSON.stringify(reasonOf(value))}`;
       });
