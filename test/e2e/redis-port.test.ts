@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
+  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -345,16 +346,14 @@ describe('the first minute', () => {
     await cluster.ok('init', '--nodes', '1');
     await cluster.ok('init', '--force', '--nodes', '1', '--listen', `127.0.0.50:${port}`);
     expect(await cluster.ok('start', '--redis', address)).toContain(`@${address}`);
-    await cluster.ok('stop');
+    await until(() => existsSync(cluster.path('run/redis.report')), "the gateway's report");
+    await cluster.ok('authority', 'rotate');
     for (const path of [...own, '.env']) writeFileSync(cluster.path(path), '');
     const git = (...words: string[]) =>
       execFileSync('git', words, { cwd: cluster.directory, encoding: 'utf8', stdio: 'pipe' });
     git('init');
-    expect(git('ls-files', '--others', '--exclude-standard').split('\n')).toEqual([
-      '.gitignore',
-      ...own,
-      '',
-    ]);
+    const seen = git('ls-files', '--others', '--exclude-standard').split('\n');
+    expect(seen).toEqual(['.gitignore', ...own, '']);
   });
 });
 
