@@ -2,7 +2,7 @@
 
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { expect, it } from 'vitest';
+import { beforeEach, expect, it, vi, type MockInstance } from 'vitest';
 
 import type { Edit, Effect } from '../../src/core/logic/kv/redis/model/effect.js';
 import { packEntry } from '../../src/core/logic/kv/redis/stream/entry.js';
@@ -17,12 +17,21 @@ const SLACK_BYTES = MILLION;
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
+/** Node.js does not count resizable buffers, so the tests find the slabs as they are resized. */
+let resize: MockInstance<ArrayBuffer['resize']>;
+beforeEach(() => {
+  resize = vi.spyOn(ArrayBuffer.prototype, 'resize');
+  return () => resize.mockRestore();
+});
+
 function memoryNow(): { heapBytes: number; totalBytes: number } {
   // The second collection waits until the buffers that the first has found are freed.
   collectGarbage();
   collectGarbage();
   const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return { heapBytes: heapUsed, totalBytes: heapUsed + arrayBuffers };
+  const slabs = [...new Set(resize.mock.contexts as ArrayBuffer[])];
+  const slabBytes = slabs.reduce((sum, { byteLength }) => sum + byteLength, 0);
+  return { heapBytes: heapUsed, totalBytes: heapUsed + arrayBuffers + slabBytes };
 }
 
 let valueCount = 0;

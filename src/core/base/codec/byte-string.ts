@@ -61,7 +61,14 @@ export function fastViewOf(bytes: Uint8Array): Uint8Array {
 /** This is not exported, because the package's types must not need those of Node. */
 function bufferOf(bytes: Uint8Array): Buffer {
   if (bytes instanceof Buffer) return bytes;
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const { buffer, byteOffset, length } = bytes;
+  if (!(buffer as ArrayBuffer).resizable) return Buffer.from(buffer, byteOffset, length);
+  // In Node 20, `Buffer.from` gives each view of a resizable buffer a hidden class of its own, which
+  // slows down every function that accesses such views.
+  return Object.setPrototypeOf(
+    new Uint8Array(buffer, byteOffset, length),
+    Buffer.prototype as Buffer,
+  ) as Buffer;
 }
 
 function isAscii(text: string): boolean {

@@ -11,5 +11,5 @@ export function copyBytes(
 ): void {
   if (to - from > SHORT_LENGTH) {
     target.set(new Uint8Array(source.buffer, source.byteOffset + from, to - from), offset);
-  } else for (let at = from, next = offset; at < to;) target[next++] = source[at++]!;
+  } else for (let at = from; at < to; at++) target[offset + at - from] = source[at]!;
 }

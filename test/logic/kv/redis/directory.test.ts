@@ -9,10 +9,10 @@ import {
 import {
   entryOfRecord,
   keyOfRecord,
-  typeOfRecord,
   type StoredEntry,
 } from '../../../../src/core/logic/kv/redis/directory/record.js';
 import { createCollection } from '../../../../src/core/logic/kv/redis/model/values.js';
+import { ValueBuffer } from '../../../../src/core/logic/kv/table/value-buffer.js';
 import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
 import { sweep } from '../../../support/sweep.js';
 
@@ -26,12 +26,6 @@ function textOf(stored: StoredKey): string {
   const text = value as string;
   return `${name.slice(0, 8)} ${text.length} ${text.at(-1)} ${expiry} ${unixMs}`;
 }
-
-const sourceOf = (record: Uint8Array) => ({
-  type: typeOfRecord(record, 0),
-  recordBytes: record.length,
-  writeRecord: (target: Uint8Array, at: number) => target.set(record, at),
-});
 
 /** A directory and its model. With few distinct hashes, equal ones span several blocks. */
 class Subject {
@@ -160,8 +154,12 @@ it.each(SEEDS)(
       const entries = [...model.values()].sort(compareNamed);
       // A snapshot is loaded in this way.
       const loaded = new KeyDirectory();
+      const buffer = new ValueBuffer(1_024);
       for (const [at, stored] of [...directory.storedKeys()].entries()) {
-        if (!(stored instanceof Uint8Array && loaded.append(entries[at]!.hash, sourceOf(stored))))
+        if (stored instanceof Uint8Array) buffer.bytes.set(stored);
+        if (!(
+          stored instanceof Uint8Array && loaded.append(entries[at]!.hash, buffer, stored.length)
+        ))
           loaded.add(entries[at]!, stored);
       }
       const expected = entries

@@ -1,8 +1,8 @@
 /**
  * Keeps the memory that this process really holds below a ceiling (R13).
  *
- * V8 schedules its collections by the size of the heap, and knows nothing of malloc or of the
- * other processes in a container. This class samples the process, and collects when garbage has
+ * V8 schedules its collections by the size of the heap, and knows nothing of the slabs, of malloc or
+ * of the other processes in a container. This class samples the process, and collects when garbage has
  * taken its share of the space below the ceiling. What a collection leaves besides the data is the
  * overhead: code, buffers, the old values of a snapshot, and gaps. Garbage thus never counts as overhead.
  */

@@ -3,8 +3,10 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { KeyPool } from '../model/eviction.js';
 import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../model/expiry.js';
+import { MAX_SLOT_VALUE_BYTES } from '../table/row-values.js';
+import { ValueBuffer } from '../table/value-buffer.js';
 import type { Page } from './collections/collection.js';
-import { hashOfName, nameOf, pageOf } from './collections/name-index.js';
+import { hashOfBytes, hashOfName, nameOf, pageOf } from './collections/name-index.js';
 import { ExpiryIndex, type Expiring } from './directory/expiry-index.js';
 import { FrozenKeys } from './directory/frozen-keys.js';
 import { KeyDirectory, type QueuePage, type StoredKey } from './directory/key-directory.js';
@@ -18,6 +20,7 @@ import {
 import {
   entryOfRecord,
   isQueueType,
+  KEY_AT,
   smallContentOf,
   type RedisEntry,
   type StoredEntry,
@@ -57,6 +60,8 @@ export interface RedisDatabase {
 const SHARED = 0;
 /** The sums do not count the copies of these keys on the heap, which take up to about 1 MiB. */
 const MAX_CHANGED_KEYS = 64;
+
+const loaded = new ValueBuffer(MAX_SLOT_VALUE_BYTES);
 
 export class Database implements RedisDatabase {
   #keys = new KeyDirectory();
@@ -199,15 +204,17 @@ export class Database implements RedisDatabase {
 
   /** Stores consecutive small keys of a snapshot. */
   load(pieces: Uint8Array): void {
+    const { bytes } = loaded;
     for (const head = new SmallKeyReader(pieces); head.next();) {
-      const { type, expiry, hash } = head;
-      if (this.#flush().append(hash, head)) {
+      const sizeBytes = head.writeRecord(bytes);
+      const hash = hashOfBytes(bytes, KEY_AT, KEY_AT + head.keyLength);
+      const { type, expiry } = head;
+      if (this.#flush().append(hash, loaded, sizeBytes)) {
         this.#count(type, sizesOfRecord(head), expiry, 1);
         if (expiry !== NO_EXPIRY) this.#expiring.move(head.key, NO_EXPIRY, expiry);
       } else {
-        const [name, record] = [head.key, new Uint8Array(head.recordBytes)];
-        head.writeRecord(record, 0);
-        this.put(name, entryOfRecord(record, 0, record.length, { hash, name }, SHARED).value, head);
+        const name = head.key;
+        this.put(name, entryOfRecord(bytes, 0, sizeBytes, { hash, name }, SHARED).value, head);
       }
     }
   }

@@ -12,7 +12,6 @@ import type { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { copyBytes } from '../../../base/codec/copy-bytes.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 import { isSmall, MAX_SMALL_SIZE } from './collections/leaf.js';
-import { hashOfBytes } from './collections/name-index.js';
 import {
   bodyOffsetOf,
   KEY_AT,
@@ -122,25 +121,17 @@ export class SmallKeyReader implements RecordHead {
     return readByteString(this.#bytes, this.#keyAt, this.#keyAt + this.keyLength);
   }
 
-  get hash(): number {
-    return hashOfBytes(this.#bytes, this.#keyAt, this.#keyAt + this.keyLength);
-  }
-
-  get recordBytes(): number {
-    return bodyOffsetOf(this) + this.bodyBytes;
-  }
-
   /** Returns the key's string, or the leaf of its collection. `scratch` must have space for a record. */
   bodyOf(scratch: Uint8Array): ByteString {
-    this.writeRecord(scratch, 0);
-    return readByteString(scratch, bodyOffsetOf(this), this.recordBytes);
+    return readByteString(scratch, bodyOffsetOf(this), this.writeRecord(scratch));
   }
 
-  writeRecord(target: Uint8Array, start: number): void {
+  /** Writes the key's record at the start of `target`, and returns its size. */
+  writeRecord(target: Uint8Array): number {
     const bytes = this.#bytes;
-    const bodyAt = start + bodyOffsetOf(this);
-    writeHead(target, start, this);
-    copyBytes(bytes, this.#keyAt, this.#keyAt + this.keyLength, target, start + KEY_AT);
+    const bodyAt = bodyOffsetOf(this);
+    writeHead(target, 0, this);
+    copyBytes(bytes, this.#keyAt, this.#keyAt + this.keyLength, target, KEY_AT);
     if (this.type === 'string') copyBytes(bytes, this.#contentAt, this.end, target, bodyAt);
     const tag = tagOf(this.type);
     for (let left = this.size, at = this.#contentAt, to = bodyAt; left > 0; left--) {
@@ -150,6 +141,7 @@ export class SmallKeyReader implements RecordHead {
       to += end - at;
       at = end;
     }
+    return bodyAt + this.bodyBytes;
   }
 
   /** Returns the end of the string. */

@@ -9,9 +9,8 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { MAX_SNAPSHOT_REDIS_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import type { ValueSink } from '../table/row-values.js';
 import { FrozenKeys } from './directory/frozen-keys.js';
-import type { StoredKey } from './directory/key-directory.js';
+import type { RecordSink, StoredKey } from './directory/key-directory.js';
 import { entryOfRecord, keyOfRecord, readHead, type StoredEntry } from './directory/record.js';
 import { readDatabase } from './effect-codec.js';
 import type { Edit } from './model/effect.js';
@@ -44,7 +43,7 @@ export function* redisParts(databases: readonly Iterable<StoredKey>[]): Generato
     const builder = new PartBuilder(db);
     for (const key of keys) {
       if (!(key instanceof Uint8Array)) yield* builder.add(key);
-      else if (!builder.addValue(key, 0, key.length)) {
+      else if (!builder.addRecord(key, 0, key.length)) {
         const named = { hash: 0, name: keyOfRecord(key, 0) };
         yield* builder.add(entryOfRecord(key, 0, key.length, named, 0));
       } else if (keys instanceof FrozenKeys) keys.offerRecords(builder);
@@ -54,7 +53,7 @@ export function* redisParts(databases: readonly Iterable<StoredKey>[]): Generato
 }
 
 /** Ends a part before the string or edit that would make it too large. */
-class PartBuilder implements ValueSink {
+class PartBuilder implements RecordSink {
   readonly #db: number;
   readonly #scratch = new ByteWriter(new Uint8Array(0));
   /** The small keys since the last of `#pieces`. */
@@ -73,7 +72,7 @@ class PartBuilder implements ValueSink {
   }
 
   /** Adds a record as `add` would add its key, unless the part would have to end first or in it. */
-  addValue(bytes: Uint8Array, at: number, recordBytes: number): boolean {
+  addRecord(bytes: Uint8Array, at: number, recordBytes: number): boolean {
     const head = readHead(bytes, at);
     if (head.hasFieldExpiries === true) return false;
     const itemCount = this.#itemCount + Math.max(1, head.size);

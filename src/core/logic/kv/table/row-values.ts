@@ -19,6 +19,7 @@ import { valueSizeBytes, type Value } from '../model/value.js';
 import { Arena } from './arena.js';
 import { PagedString, type StringValue } from '../model/paged-string.js';
 import { OWNER_BYTES, Slots } from './slots.js';
+import { wordCountOf, type ValueBuffer } from './value-buffer.js';
 
 export type TextOrBytes = Exclude<Value, { readonly kind: 'u64' }>;
 
@@ -26,11 +27,6 @@ export type TextOrBytes = Exclude<Value, { readonly kind: 'u64' }>;
 export interface EncodedValue {
   readonly kind: TextOrBytes['kind'];
   readonly bytes: Uint8Array;
-}
-
-export interface ValueSink {
-  /** The bytes are valid only during the call. Returns false if the sink cannot take this value. */
-  addValue(bytes: Uint8Array, at: number, sizeBytes: number): boolean;
 }
 
 /** Longer ASCII text is a string on the heap. */
@@ -46,15 +42,6 @@ const TEXT = 1;
 const BYTES = 2;
 /** The value is an object, which knows its kind. */
 const LARGE = 3;
-
-/** The most rows that one call of `offer` takes. */
-export const MAX_RUN_ROWS = 32;
-const run = {
-  forms: new Int32Array(MAX_RUN_ROWS),
-  offsets: new Int32Array(MAX_RUN_ROWS),
-  /** Keeps the compiler from removing reads that only fill the CPU's cache. */
-  touched: new Int32Array(MAX_RUN_ROWS),
-};
 
 export class RowValues {
   /** Two numbers per row: the form of its value, and its slot. */
@@ -173,32 +160,41 @@ export class RowValues {
     this.#allocate(row, formOf('bytes', sizeBytes));
   }
 
+  /** Gives the row the first bytes of the buffer, at most `MAX_SLOT_VALUE_BYTES`, as a binary value. */
+  setFrom(row: number, buffer: ValueBuffer, sizeBytes: number): void {
+    const form = formOf('bytes', sizeBytes);
+    this.#allocate(row, form);
+    this.#slotsFor(form).writeWords(this.#slotOf(row), wordCountOf(sizeBytes), buffer.words);
+  }
+
   /**
-   * Hands the values of the first `rowCount` rows to the sink, and returns how many it has taken. It stops
-   * at a row without a value in a slot.
+   * Copies the values of the buffer's first rows into it, and returns how many it has copied. It stops
+   * at a row without a value in a slot, and when the buffer is full.
    *
-   * The rows may be anywhere in memory. Each loop has few branches, so the CPU waits for the cache
+   * The rows may lie anywhere in memory. Each loop has few branches, so the CPU waits for the cache
    * misses of all rows at once.
    */
-  offer(rows: Int32Array, rowCount: number, sink: ValueSink): number {
-    const { forms, offsets, touched } = run;
-    for (let at = 0; at < rowCount; at++) forms[at] = this.#formOf(rows[at]!);
-    const slabs: Uint8Array[] = [];
-    for (let at = 0; at < rowCount && forms[at] !== 0 && !isLarge(forms[at]!); at++) {
-      const slots = this.#slotsFor(forms[at]!);
-      const slot = this.#slotOf(rows[at]!);
-      offsets[at] = slots.offsetOf(slot);
-      slabs.push(slots.slabOf(slot));
+  gather(buffer: ValueBuffer, rowCount: number): number {
+    const { rows, offsets, sizes, words } = buffer;
+    for (let at = 0; at < rowCount; at++) sizes[at] = this.#formOf(rows[at]!);
+    let count = 0;
+    for (let to = 0; count < rowCount; count++) {
+      const form = sizes[count]!;
+      const end = to + wordCountOf(form >> KIND_BITS);
+      if (end === to || isLarge(form) || end > words.length) break;
+      const slots = this.#slotsFor(form);
+      const slot = this.#slotOf(rows[count]!);
+      words[to] = slots.wordAt(slot, 0);
+      words[end - 1] = slots.wordAt(slot, end - to - 1);
+      offsets[count] = to << 2;
+      to = end;
     }
-    for (let at = 0; at < slabs.length; at++) {
-      const slab = slabs[at]!;
-      const first = offsets[at]!;
-      const last = first + (forms[at]! >> KIND_BITS) - 1;
-      touched[at] = slab[first]! + slab[(first + last) >> 1]! + slab[last]!;
+    for (let at = 0; at < count; at++) {
+      const form = sizes[at]!;
+      const wordCount = wordCountOf((sizes[at] = form >> KIND_BITS));
+      this.#slotsFor(form).readWords(this.#slotOf(rows[at]!), wordCount, words, offsets[at]! >> 2);
     }
-    for (let at = 0; at < slabs.length; at++)
-      if (!sink.addValue(slabs[at]!, offsets[at]!, forms[at]! >> KIND_BITS)) return at;
-    return slabs.length;
+    return count;
   }
 
   slabOf(row: number): Uint8Array {

@@ -4,10 +4,14 @@
  * key. It thus holds memory only for keys that have changed, and only until it has passed them.
  */
 
-import type { ValueSink } from '../../table/row-values.js';
 import { compareNamed, type Named } from '../collections/name-index.js';
 import { END } from './hash-order.js';
-import { KeyDirectory, type DirectoryWatcher, type StoredKey } from './key-directory.js';
+import {
+  KeyDirectory,
+  type DirectoryWatcher,
+  type RecordSink,
+  type StoredKey,
+} from './key-directory.js';
 
 export class FrozenKeys implements DirectoryWatcher, Iterable<StoredKey> {
   readonly #live: KeyDirectory;
@@ -55,7 +59,7 @@ export class FrozenKeys implements DirectoryWatcher, Iterable<StoredKey> {
    * Advances the iteration over the next keys for as long as they are unchanged records that the sink
    * takes. That is much faster than iterating.
    */
-  offerRecords(sink: ValueSink): void {
+  offerRecords(sink: RecordSink): void {
     const { order } = this.#saved;
     const savedHash = order.first === END ? Infinity : order.hashAt(order.first);
     const from = this.#position ?? this.#positionAfterLast();

@@ -6,7 +6,8 @@
 import { assert } from '../../../../base/assert.js';
 import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import { RowBlock } from '../../table/row-block.js';
-import { MAX_RUN_ROWS, RowValues, type ValueSink } from '../../table/row-values.js';
+import { MAX_SLOT_VALUE_BYTES, RowValues } from '../../table/row-values.js';
+import { ValueBuffer } from '../../table/value-buffer.js';
 import type { Named, Page } from '../collections/name-index.js';
 import type { CollectionOf, RedisValue } from '../model/effect.js';
 import { isCollection, isString } from '../model/values.js';
@@ -24,7 +25,6 @@ import {
   typeOfRecord,
   writeRecord,
   type QueueType,
-  type RecordType,
   type StoredEntry,
 } from './record.js';
 
@@ -36,10 +36,9 @@ export interface DirectoryWatcher {
   beforeChange(key: Named, position: number): void;
 }
 
-export interface RecordSource {
-  readonly type: RecordType;
-  readonly recordBytes: number;
-  writeRecord(target: Uint8Array, at: number): void;
+export interface RecordSink {
+  /** The bytes are valid only during the call. Returns false if the sink cannot take this record. */
+  addRecord(bytes: Uint8Array, at: number, sizeBytes: number): boolean;
 }
 
 /** A key in which jobs can wait. */
@@ -59,8 +58,7 @@ const LARGE_ROW_COUNT = 1_024;
 const PAGE_BITS = 8;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
 
-/** The rows of the keys that `offerRecords` fetches from memory together. */
-const run = new Int32Array(MAX_RUN_ROWS);
+const gathered = new ValueBuffer(2 * MAX_SLOT_VALUE_BYTES);
 
 export class KeyDirectory {
   readonly order = new HashOrder((row, name) => this.#compare(row, name));
@@ -124,17 +122,21 @@ export class KeyDirectory {
    * Hands the records from a position on to the sink. It stops before a key that has no record, is of
    * `endGeneration` or later, or has at least `endHash`. Returns the last position that the sink took, or END.
    */
-  offerRecords(from: number, endHash: number, endGeneration: number, sink: ValueSink): number {
+  offerRecords(from: number, endHash: number, endGeneration: number, sink: RecordSink): number {
     const { order } = this;
+    const { rows, bytes, offsets, sizes } = gathered;
     for (let at = from, last = END; ;) {
       let count = 0;
-      for (let next = at; next !== END && count < run.length; next = order.after(next)) {
+      for (let next = at; next !== END && count < rows.length; next = order.after(next)) {
         if (order.hashAt(next) >= endHash || order.generationAt(next) >= endGeneration) break;
-        run[count++] = order.rowAt(next);
+        rows[count++] = order.rowAt(next);
       }
-      const takenCount = this.#records.offer(run, count, sink);
-      for (let left = takenCount; left > 0; left--, at = order.after(at)) last = at;
-      if (takenCount < run.length) return last;
+      count = this.#records.gather(gathered, count);
+      if (count === 0) return last;
+      for (let index = 0; index < count; index++, at = order.after(at)) {
+        if (!sink.addRecord(bytes, offsets[index]!, sizes[index]!)) return last;
+        last = at;
+      }
     }
   }
 
@@ -216,15 +218,13 @@ export class KeyDirectory {
     else this.put(stored);
   }
 
-  /** Adds a record, unless its hash is not above all others. No watcher may exist. */
-  append(hash: number, record: RecordSource): boolean {
+  /** Adds the record at the buffer's start, unless its hash is not above all others. No watcher may exist. */
+  append(hash: number, record: ValueBuffer, sizeBytes: number): boolean {
     if (hash <= this.order.lastHash) return false;
     const row = this.#takeRow();
-    const records = this.#records;
     this.order.append(hash, row, this.#generation);
-    if (isQueueType(record.type)) this.#queueOrder.append(hash, row, 0);
-    records.resize(row, record.recordBytes);
-    record.writeRecord(records.slabOf(row), records.offsetOf(row));
+    if (isQueueType(typeOfRecord(record.bytes, 0))) this.#queueOrder.append(hash, row, 0);
+    this.#records.setFrom(row, record, sizeBytes);
     return true;
   }
 
