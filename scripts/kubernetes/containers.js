@@ -14,9 +14,11 @@ export function removeContainers() {
     rm -rf deploy/.env saved && docker image rm --force omnikv`);
 }
 
+export const linesToStart = () => linesOfManual('deploy.md', 'compose.yaml up').join('\n');
+
 export async function startNodes() {
   await removeContainers();
-  return await type(linesOfManual('deploy.md', 'compose.yaml up').join('\n'));
+  return await type(linesToStart());
 }
 
 /** Deletes the containers of these nodes, with their volumes. */
@@ -26,12 +28,12 @@ export function destroy(names) {
 }
 
 /** Starts an archiver with a bucket, and copies the authority to saved/tls. */
-export async function startArchiver() {
+export async function startArchiver(members = ['db1', 'db2', 'db3']) {
   const archive = `s3://acme-backups/compose-${Date.now()}`;
   await lab('bucket');
   await type(`mkdir saved && ${COMPOSE} exec db1 tar -c tls | tar -C saved -x
     docker run --detach --name backup --network omnikv_default --env-file deploy/.env --env-file /shared/bucket.env \\
-      ${IMAGE} backup ${archive} --follow --members db1,db2,db3`);
+      ${IMAGE} backup ${archive} --follow --members ${members.join()}`);
   /** Waits until the archive has every write from before this call. */
   const untilArchived = () => {
     const sinceMs = Date.now();

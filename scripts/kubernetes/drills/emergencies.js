@@ -8,12 +8,12 @@ import * as docker from '../containers.js';
 import { converse, lab, linesOfManual, until } from '../lab.js';
 import { Release } from '../release.js';
 
-const PAGE = 'kubernetes-emergency.md';
+export const PAGE = 'kubernetes-emergency.md';
 const YES = [/\[y\/N\]/, 'y\n'];
-const pasting = (secrets) => [[/Paste them now/, `${secrets}\n\u0004`], YES];
+export const pasting = (secrets) => [[/Paste them now/, `${secrets}\n\u0004`], YES];
 
 /** The lines of an output that begin with this program. */
-const commandsIn = (output, program) =>
+export const commandsIn = (output, program) =>
   output.match(new RegExp(`(?<=^[\\s$]*)${program} .*`, 'gm')) ?? [];
 
 function rescueOfWhy(why, program) {

@@ -1,6 +1,7 @@
 /** The drills of `npm run check:kubernetes`. Each is a generator of the things that it has shown. */
 
 import { compose } from './compose.js';
+import { containerDisasters, podDisasters } from './disasters.js';
 import { emergencies, containerEmergencies } from './emergencies.js';
 import { failures } from './failures.js';
 import { fullStore } from './full-store.js';
@@ -19,8 +20,10 @@ export const DRILLS = {
   manifests,
   sizes,
   emergencies,
+  disasters: podDisasters,
   compose,
   'compose-emergencies': containerEmergencies,
+  'compose-disasters': containerDisasters,
   'full-store': fullStore,
   systemd,
 };
