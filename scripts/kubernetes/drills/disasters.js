@@ -22,6 +22,8 @@ class Disasters {
   #site;
   #jobs;
   #members = ALL;
+  /** Workers leave no backlog, so these keys show that a rescue keeps the data. */
+  #keys = [];
 
   constructor(site, jobs) {
     this.#site = site;
@@ -30,6 +32,7 @@ class Disasters {
 
   async *loseMajority(survivorCount) {
     const survivors = await this.#withArchiver(survivorCount);
+    await this.#addKey(survivors[0]);
     await this.#site.lose(without(ALL, survivors));
     const { rescuer, output } = yield* this.#rescue(survivors, Date.now());
     yield* this.#rebuild(rescuer, without(ALL, survivors), output);
@@ -40,7 +43,7 @@ class Disasters {
     const [other, stale] = await this.#withArchiver(2);
     await site.lose([stale]);
     await this.#jobs.untilWorking();
-    await this.#untilArchived(other);
+    await this.#addKey(other);
     await site.lose(without(ALL, [stale]));
     const lostAtMs = Date.now();
     await site.bringBack([stale]);
@@ -53,6 +56,7 @@ class Disasters {
   async *loseAll() {
     const site = this.#site;
     await site.saveAuthority();
+    await this.#addKey(0);
     await site.lose(ALL);
     const lostAtMs = Date.now();
     const { commandCount, returning } = await site.restoreArchive();
@@ -67,6 +71,7 @@ class Disasters {
     const [removed, ...lost] = without(ALL, survivors);
     await site.omnikv(survivors[0], `member remove ${site.hostOf(removed)}`);
     this.#members = without(ALL, [removed]);
+    await this.#addKey(survivors[0]);
     await site.lose(lost);
     // No acknowledged job may be lost.
     const { rescuer, output } = yield* this.#rescue(survivors, 0);
@@ -86,6 +91,12 @@ class Disasters {
   async #withArchiver(count) {
     const first = await this.#site.placeOfArchiver();
     return [first, ...without(ALL, [first])].slice(0, count);
+  }
+
+  async #addKey(place) {
+    this.#keys.push(`before-disaster-${this.#keys.length + 1}`);
+    await this.#site.omnikv(place, `put ${this.#keys.at(-1)} kept`);
+    await this.#untilArchived(place);
   }
 
   #why(place) {
@@ -132,7 +143,8 @@ class Disasters {
       return runningCount === this.#members.length;
     });
     await this.#untilArchived(rescuer);
-    yield `all nodes are back, and the archiver follows ${await this.#jobs.check()}`;
+    for (const key of this.#keys) assert.equal(await site.omnikv(places[0], `get ${key}`), 'kept');
+    yield `all nodes are back with every key, and the archiver follows ${await this.#jobs.check()}`;
   }
 
   /** Waits until the archive has every write from before this call. */
