@@ -80,7 +80,8 @@ class Disasters {
     await site.bringBack(lost);
     // After a rotation, these nodes cannot learn that they were removed.
     for (const place of lost) {
-      await until('the old node to run', async () => /omnikv rescue/.test(await this.#why(place)));
+      const isWarned = async () => /A host that answers is not lost/.test(await this.#why(place));
+      await until('omnikv why to point to the other half', isWarned);
       await assert.rejects(site.omnikv(place, 'put late 1 --timeout 5s'), /OMNIKV_/);
     }
     yield 'the authority is rotated, and the old half takes no write';
