@@ -13,7 +13,8 @@
  * node scripts/upgrade.js --from 22742a1d --concurrency 16 --pause-ms 0
  */
 
-import { existsSync } from 'node:fs';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { builtCommit, resolveCommit } from './lab/built-commit.js';
@@ -75,12 +76,23 @@ async function expectGatewayToStay(lab) {
   if (!stderr.includes('OMNIKV_UPGRADE_PENDING')) throw new Error(`restart redis said: ${stderr}`);
 }
 
+/** A socket's file exists a moment before its server listens. */
+async function isListening(path) {
+  const socket = connect(path);
+  const isConnected = await once(socket, 'connect').then(
+    () => true,
+    () => false,
+  );
+  socket.destroy();
+  return isConnected;
+}
+
 /** Runs `work` beside a further gateway, which `restart redis` leaves alone like one on another host. */
 async function withFurtherGateway(lab, bin, work) {
   const path = join(lab.directory, 'further.sock');
   let answer;
   const exited = lab.run(['redis', '--socket', path], bin).then((result) => (answer = result));
-  while (!existsSync(path)) {
+  while (!(await isListening(path))) {
     if (answer !== undefined) throw new Error(`the gateway did not start: ${answer.stderr}`);
     await sleep(20);
   }
