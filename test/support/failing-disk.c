@@ -28,3 +28,8 @@ ssize_t pwrite64(int descriptor, const void *bytes, size_t count, off64_t positi
   int isSynced = (fcntl(descriptor, F_GETFL) & O_DSYNC) != 0;
   return isSynced && is_failing() ? -1 : real(descriptor, bytes, count, position);
 }
+
+/* Some builds of libuv, such as conda-forge's, call it by this name. */
+ssize_t pwrite(int descriptor, const void *bytes, size_t count, off_t position) {
+  return pwrite64(descriptor, bytes, count, position);
+}
