@@ -21,10 +21,18 @@ import { archiveUnderWrongClocks, LATEST, Scenario, STORIES, YEAR_MS } from './s
 describe('the archiver', () => {
   it.each(Object.entries(STORIES))('%s', (_, story) => story(new Scenario()));
 
-  it('keeps the invariants of the simulator under random faults', () => {
-    for (let seed = 1; seed <= sweep({ part: 1, whole: 2_000 }); seed++)
-      expect(() => new ArchiveRun({ prng: new Prng(seed) }).run(), `seed ${seed}`).not.toThrow();
-  });
+  const seedCount = sweep({ part: 1, whole: 100 });
+  const firstSeeds = Array.from(
+    { length: sweep({ part: 1, whole: 20 }) },
+    (_, at) => 1 + at * seedCount,
+  );
+  it.each(firstSeeds)(
+    'keeps the invariants of the simulator under random faults, from seed %i',
+    (first) => {
+      for (let seed = first; seed < first + seedCount; seed++)
+        expect(() => new ArchiveRun({ prng: new Prng(seed) }).run(), `seed ${seed}`).not.toThrow();
+    },
+  );
 
   it('has no gap if a snapshot appears after its put has failed and its log was dropped', () => {
     const s = new Scenario();
