@@ -41,7 +41,7 @@ it('nodes and commands of 0.6.0 and of this release import and undo the same key
     execa(process.execPath, [program, ...words, '--timeout', '90s'], options);
   const redis = async (...words: string[]) =>
     (await execa('redis-cli', ['-e', '-s', cluster.path('run/redis.sock'), ...words])).stdout;
-  await run(programs.old, 'init', '--nodes', '3', '--redis');
+  await execa(process.execPath, [programs.old, 'init', '--nodes', '3', '--redis'], options);
   await run(programs.old, 'start');
   const archiver = run(programs.old, 'backup', '../archive', '--follow');
   const ended = archiver.catch(() => undefined);
