@@ -95,7 +95,7 @@ function openLog({ layout, pids }: Cluster): FileLogger {
   return writing(layout.redisLogFile, () => new FileLogger({ path: layout.redisLogFile }));
 }
 
-/** These are shown like warnings, so that the last line of a gateway that serves is no lockout. */
+/** These events are printed like warnings, so that a user who has seen a lockout also sees its end. */
 const ENDS_OF_LOCKOUT = new Set(['locked-out-ended', 'successor-followed']);
 
 /** A gateway without a log file writes its audit lines to standard error. */

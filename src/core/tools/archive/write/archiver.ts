@@ -457,6 +457,7 @@ export class Archiver {
       const isMisconfigured = failureOf(error) === 'rejected' || id === 'OMNIKV_UNSUPPORTED_FORMAT';
       // Nodes that have lost their disks know no certificate, and the archive is needed most then.
       const isUnknown = id === 'OMNIKV_CERTIFICATE' && this.#copier.history === undefined;
+      // Credentials in variables cannot change, so only a restart can renew them.
       const needsRestart = failureOf(error) === 'expired' && this.#context.isSupervised === true;
       if (FATAL.has(id) || needsRestart || isUnknown || (isMisconfigured && !this.#isOpen))
         throw error;
