@@ -60,5 +60,6 @@ it('a worker gets no new error, and an archiver with an empty archive does not e
   expect(await script).toMatch(/^(?::1|closed)$/);
   await until(async () => (await send(socket, 'get a')) === '$1\r\n1', 'the gateway to follow');
   await archiver.upToDate();
+  expect(await db.ok('status')).not.toContain('locked out');
   expect(await archiver.stop('SIGTERM')).toBe(0);
 }, 300_000);

@@ -61,3 +61,20 @@ it('a rejected caller causes a warning only while it keeps trying', () => {
   nowMs += 15_000;
   expect(lockouts.list()).toEqual([]);
 });
+
+it('a lockout ends when its client returns with a new certificate, unless a namesake keeps trying', () => {
+  const lockouts = new Lockouts(clock);
+  const shop = { clusterId: 'new', role: 'writer', name: 'shop', serial: 9 } as const;
+  const reject = () =>
+    lockouts.record('a caller', 'old', 'restored', { ...shop, clusterId: 'old' });
+  reject();
+  nowMs += 5_000;
+  reject();
+  lockouts.noteAccepted({ ...shop, name: 'billing' });
+  expect(lockouts.list()).toHaveLength(1);
+  lockouts.noteAccepted(shop);
+  expect(lockouts.list()).toEqual([]);
+  reject();
+  lockouts.noteAccepted(shop);
+  expect(lockouts.list()).toHaveLength(1);
+});

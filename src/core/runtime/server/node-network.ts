@@ -14,7 +14,7 @@ import type { ClusterLayout } from '../../io/config/cluster-layout.js';
 import type { NetworkConfig } from '../../io/config/network-config.js';
 import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.js';
 import { reasonOf } from '../../base/errors.js';
-import type { Credentials } from '../../base/identity.js';
+import type { Credentials, Identity } from '../../base/identity.js';
 import { LastReason } from '../../base/last-reason.js';
 import { CREDENTIALS_CHECK_MS, SUCCESSOR_CALL_TIMEOUT_MS } from '../../base/limits.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
@@ -45,6 +45,7 @@ export interface NodeNetworkOptions {
   readonly routeTo: ForwarderOptions['routeTo'];
   readonly callServices: readonly CallService[];
   readonly onLockedOut: (caller: string, problem: CertificateProblem) => void;
+  readonly onAccepted: (identity: Identity) => void;
   readonly logger: Logger;
 }
 
@@ -90,7 +91,10 @@ export class NodeNetwork {
       endpoint: config.listen,
       node: {
         credentials: this.#credentials!,
-        onAuthenticated: (socket, identity) => socketServer.acceptAuthenticated(socket, identity),
+        onAuthenticated: (socket, identity) => {
+          this.#options.onAccepted(identity);
+          socketServer.acceptAuthenticated(socket, identity);
+        },
         routeTo: this.#options.routeTo,
         callServices: this.#options.callServices,
         onLockedOut: this.#options.onLockedOut,

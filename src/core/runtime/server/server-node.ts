@@ -552,7 +552,8 @@ export class ServerNode {
       routeTo: (pid, caller) => this.access.routeTo(pid, caller),
       callServices: [...this.#authority.services, ...this.#succession!.services],
       onLockedOut: (caller, { detail, claimed }) =>
-        this.#lockouts.record(caller, detail, causeOfLockout(claimed, this.#stateMachine)),
+        this.#lockouts.record(caller, detail, causeOfLockout(claimed, this.#stateMachine), claimed),
+      onAccepted: (identity) => this.#lockouts.noteAccepted(identity),
       logger,
     });
   }

@@ -1,5 +1,6 @@
 /** The callers whose certificates a node keeps rejecting, as after a restore or a revocation. */
 
+import type { Identity } from '../../../base/identity.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
 import type { Lockout } from '../../../logic/wire/node-conditions.js';
 
@@ -14,7 +15,15 @@ interface Entry {
   readonly lockout: Lockout;
   readonly firstMs: number;
   readonly lastMs: number;
+  /** The name in the rejected certificate. */
+  readonly name: string | undefined;
+  /** The serials of the certificates with that name that the node has accepted since `firstMs`. */
+  readonly accepted: Set<number>;
+  mayHaveEnded: boolean;
 }
+
+const nameOf = (identity: Identity | undefined): string | undefined =>
+  identity?.role === 'node' ? undefined : identity?.name;
 
 export class Lockouts {
   readonly #clock: Clock;
@@ -24,22 +33,47 @@ export class Lockouts {
     this.#clock = clock;
   }
 
-  record(caller: string, fullReason: string, cause: Lockout['cause'] = 'invalid'): void {
+  record(
+    caller: string,
+    fullReason: string,
+    cause: Lockout['cause'] = 'invalid',
+    claimed?: Identity,
+  ): void {
     this.#expire();
     const reason = fullReason.slice(0, MAX_TEXT_LENGTH);
     const key = `${caller} ${reason}`;
     const nowMs = this.#clock.nowMs();
     const known = this.#callers.get(key);
     if (known === undefined && this.#callers.size >= MAX_CALLERS) return;
-    const lockout = { caller, reason, cause };
-    this.#callers.set(key, { lockout, firstMs: known?.firstMs ?? nowMs, lastMs: nowMs });
+    this.#callers.set(key, {
+      lockout: { caller, reason, cause },
+      firstMs: known?.firstMs ?? nowMs,
+      lastMs: nowMs,
+      name: nameOf(claimed),
+      accepted: known?.accepted ?? new Set(),
+      mayHaveEnded: false,
+    });
+  }
+
+  /**
+   * A client that has followed a restore, or has joined again, returns with a new certificate. Others may
+   * share its name, so each certificate hides their lockout only once, and only until their next attempt.
+   */
+  noteAccepted(identity: Identity): void {
+    for (const entry of this.#callers.values()) {
+      if (entry.name === undefined || entry.name !== nameOf(identity)) continue;
+      entry.mayHaveEnded ||= !entry.accepted.has(identity.serial);
+      entry.accepted.add(identity.serial);
+    }
   }
 
   /** Returns the callers that have kept trying. */
   list(): Lockout[] {
     this.#expire();
     return [...this.#callers.values()]
-      .filter(({ firstMs, lastMs }) => lastMs - firstMs >= PERSISTENT_MS)
+      .filter(
+        ({ firstMs, lastMs, mayHaveEnded }) => !mayHaveEnded && lastMs - firstMs >= PERSISTENT_MS,
+      )
       .map(({ lockout }) => lockout);
   }
 
