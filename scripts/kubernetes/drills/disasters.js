@@ -67,10 +67,10 @@ class Disasters {
   /** Five nodes have no half, so one leaves first. */
   async *loseHalf() {
     const site = this.#site;
+    await site.removeLast();
+    this.#members = ALL.slice(0, -1);
     const survivors = await this.#withArchiver(2);
-    const [removed, ...lost] = without(ALL, survivors);
-    await site.omnikv(survivors[0], `member remove ${site.hostOf(removed)}`);
-    this.#members = without(ALL, [removed]);
+    const lost = without(this.#members, survivors);
     await this.#addKey(survivors[0]);
     await site.lose(lost);
     // No acknowledged job may be lost.
@@ -88,10 +88,10 @@ class Disasters {
     yield* this.#addAgain(rescuer, lost, output);
   }
 
-  /** Returns this many places, of which the first shares the archiver's fate. */
+  /** Returns this many places, which include that of the archiver's machine if it has a member. */
   async #withArchiver(count) {
     const first = await this.#site.placeOfArchiver();
-    return [first, ...without(ALL, [first])].slice(0, count);
+    return this.#members.toSorted((a, b) => (b === first) - (a === first)).slice(0, count);
   }
 
   async #addKey(place) {

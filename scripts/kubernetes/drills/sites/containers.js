@@ -65,6 +65,10 @@ export class ContainerSite {
 
   moveLostArchiver() {}
 
+  removeLast() {
+    return this.omnikv(0, `member remove ${HOSTS.at(-1)}`);
+  }
+
   lose(places) {
     return type(`docker kill ${containersOf(places)}`);
   }

@@ -44,7 +44,7 @@ export class PodSite {
   }
 
   async #machineOf(suffix) {
-    return (await this.#release.pod(suffix)).spec.nodeName;
+    return (await this.#release.pod(suffix))?.spec.nodeName;
   }
 
   async placeOfArchiver() {
@@ -58,6 +58,15 @@ export class PodSite {
       return /kubectl [^\n]*? delete pod jobs-backup-0 --force/.exec(status)?.[0];
     });
     await this.#release.type(line);
+  }
+
+  /** These are the guide's steps for shrinking. */
+  async removeLast() {
+    const { nodes } = await this.#release.omnikv(0, 'member list');
+    const { pid } = nodes.findLast(({ address }) => address.startsWith('jobs-4.'));
+    await this.omnikv(0, `member remove ${pid}`);
+    await this.#release.upgrade(['replicas=4', 'membersRemoved=true']);
+    await this.#release.type('kubectl delete pvc data-jobs-4');
   }
 
   async lose(places) {
