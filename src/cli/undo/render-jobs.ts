@@ -100,17 +100,25 @@ export function forecastToJson(forecast: Forecast): JsonObject[] {
   });
 }
 
-/** `newerJobs` says whether the jobs that can be carried are kept, could be kept, or leave in any case. */
+interface Circumstances {
+  /** The jobs that can be carried are kept, could be kept, or leave in any case. */
+  readonly newerJobs: 'kept' | 'offered' | 'leave';
+  /** Without a flush, the restored jobs that no worker has started are still in their queue. */
+  readonly isAfterFlush: boolean;
+}
+
 export function noteForecast(
   output: Output,
   forecast: Forecast,
-  newerJobs: 'kept' | 'offered' | 'leave',
+  { newerJobs, isAfterFlush }: Circumstances,
 ): void {
   for (const rows of rowsOf(forecast)) {
     const { returning, mayRunAgain, newer, keepable, running } = countsOf(rows);
     const keptCount = newerJobs === 'kept' ? keepable : 0;
     const parts = [
-      counted(returning, 'job returns', 'jobs return'),
+      isAfterFlush
+        ? counted(returning, 'job returns', 'jobs return')
+        : counted(returning, 'job stays', 'jobs stay'),
       ...(newerJobs === 'kept'
         ? [counted(keptCount, 'newer one is kept', 'newer ones are kept')]
         : []),

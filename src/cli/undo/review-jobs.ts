@@ -56,7 +56,7 @@ export async function reviewJobs(
   const { flags, output, interruption } = context;
   const isAsked = flags['keep-jobs'] === true;
   const target = isAsked ? await checkAgain(chosen, context) : chosen;
-  const { flush, databases, changes, catalog } = target;
+  const { flush, databases, changes } = target;
   const interval = flush && changes && intervalOf(flush, databases, changes);
   const counts = await runStep(output, 'counting the jobs', () =>
     count(target, interval, source, context),
@@ -67,14 +67,11 @@ export async function reviewJobs(
     return undefined;
   });
   if (counts === undefined) return { mayKeepJobs: false, keepsJobs: false, answer: {} };
-  const { forecast, unrecognised, hasQueues } = counts;
+  const { forecast, unrecognised, hasQueues, isAfterFlush } = counts;
   // The producers may add jobs until the exchange, so a queue without newer ones counts too.
-  const mayKeepJobs =
-    hasQueues &&
-    flags.only === undefined &&
-    interval !== undefined &&
-    obstacleToCarrying(interval, catalog) === undefined;
-  noteForecast(output, forecast, isAsked ? 'kept' : mayKeepJobs ? 'offered' : 'leave');
+  const mayKeepJobs = hasQueues && flags.only === undefined && isAfterFlush;
+  const newerJobs = isAsked ? 'kept' : mayKeepJobs ? 'offered' : 'leave';
+  noteForecast(output, forecast, { newerJobs, isAfterFlush });
   noteUnrecognised(output, unrecognised);
   const isOffered =
     mayKeepJobs && !isAsked && canAsk(output) && flags.yes !== true && flags['dry-run'] !== true;
@@ -109,7 +106,12 @@ async function count(
   interval: Interval | undefined,
   { data: { scope }, state }: UndoSource,
   context: UndoContext,
-): Promise<{ forecast: Forecast; unrecognised: Listing['unrecognised']; hasQueues: boolean }> {
+): Promise<{
+  forecast: Forecast;
+  unrecognised: Listing['unrecognised'];
+  hasQueues: boolean;
+  isAfterFlush: boolean;
+}> {
   const selected = (listing: Listing): Listing => ({
     ...listing,
     jobs: listing.jobs.filter(({ store }) => store.key.startsWith(scope.prefix)),
@@ -140,5 +142,6 @@ async function count(
     forecast: forecastJobs(restored, newer, isAfterFlush),
     unrecognised: newer.flatMap((each) => each.unrecognised),
     hasQueues: [restored, ...newer].some(({ jobs, counters }) => jobs.length + counters.length > 0),
+    isAfterFlush,
   };
 }
