@@ -11,6 +11,7 @@ import {
 import { counted } from '../cli/terminal/counted.js';
 import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.js';
 import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.js';
+import { warnIfGitWouldAdd } from '../cli/base/git-warning.js';
 import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { parseRetention, parseSize } from '../cli/base/units.js';
@@ -29,7 +30,7 @@ import {
 } from '../core/tools/archive/index.js';
 import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
-import { resolveLocation } from '../core/tools/object-store/index.js';
+import { isBucketUrl, resolveLocation } from '../core/tools/object-store/index.js';
 
 const DEFAULT_KEEP = '7d';
 
@@ -160,6 +161,7 @@ export default class Backup extends ClusterCommand {
       this.output.line(
         `${args.file}: ${summary}${/\.gz(?:\.age)?$/.test(file) ? ' before compression' : ''}`,
       );
+    if (!isPiped && key === undefined) await this.#warnOfGit(file);
     this.output.success({ ...report });
   }
 
@@ -205,6 +207,7 @@ export default class Backup extends ClusterCommand {
       onEvent: (event) => renderArchiveEvent(this.output, event),
       onClusterError: 'enrolment' in source ? outageIfLockedOut : undefined,
     };
+    if (options.key === undefined) await this.#warnOfGit(`${directory}/`);
     const logger = {
       info: (event: string) => this.output.note(CREDENTIAL_NOTES[event] ?? event),
       warn: (_event: string, fields = {}) =>
@@ -215,6 +218,11 @@ export default class Backup extends ClusterCommand {
       continueArchive(cluster, { ...options, signal }),
     ).finally(() => this.interruption.end());
     this.output.success({ directory });
+  }
+
+  async #warnOfGit(location: string): Promise<void> {
+    if (!isBucketUrl(location))
+      await warnIfGitWouldAdd(this.output, location, "the cluster's data");
   }
 
   /** As for `run --members`, the parents of the directory are not searched. */

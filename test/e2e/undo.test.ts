@@ -11,6 +11,7 @@ import { ArchiverProcess } from '../support/archiver-process.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { patiently } from '../support/patient-timeout.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { wallClockMs } from '../support/until.js';
 
 const cluster = new TempCluster();
 const archive = cluster.path('archive');
@@ -149,6 +150,15 @@ it('offers a terminal to keep the newer jobs, but not after a swap', async () =>
   expect(error?.message).toContain('database 3 was swapped');
 });
 
+it('does not say that a job returns which has never left', async () => {
+  const job = JSON.stringify({ class: 'Work', args: [], queue: 'mail', jid: 'waiting' });
+  redis(7, 'LPUSH', 'queue:mail', job);
+  const time = new Date(await archiver.passed(wallClockMs() + 20)).toISOString();
+  redis(7, 'SET', 'later', '1');
+  const { stderr } = await cluster.run(['undo', '--db', '7', '--at', time, '--dry-run']);
+  expect(stderr).toContain('1 job stays, 0 leave without running');
+});
+
 it('counts a key as unchanged only if its value and its TTL are', async () => {
   const write = (changed: string) => {
     for (const [key, value] of Object.entries({ same: '1', changed })) {
@@ -176,7 +186,7 @@ it('sets all databases back to a time', async () => {
   expect([redis(0, 'GET', 'later'), redis(5, 'EXISTS', 'new')]).toEqual(['1', '0']);
 });
 
-it('keygen and the undo warn only about a file that git would add', async () => {
+it('keygen, the undo and the backups warn only about a file that git would add', async () => {
   const warns = async (...words: string[]) =>
     (await cluster.run(words)).stderr.includes('git does not ignore');
   expect(await warns('keygen', 'outside.key')).toBe(false);
@@ -189,4 +199,12 @@ it('keygen and the undo warn only about a file that git would add', async () => 
   const undo = [...UNDO, '--before', String((changes as { index: number }[])[0]!.index), '--yes'];
   expect(await warns(...undo)).toBe(false);
   expect(await warns(...undo, '--save', 'out')).toBe(true);
+  expect(await warns('backup', 'plain.omnikv')).toBe(true);
+  expect(await warns('backup', 'encrypted.omnikv', '--key-file', 'backup.key')).toBe(false);
+  appendFileSync(cluster.path('.gitignore'), 'ignored/\n');
+  for (const name of ['ignored', 'added']) {
+    const other = new ArchiverProcess(cluster.path(name), ['--dir', cluster.directory]);
+    await other.upToDate().finally(() => other.stop());
+    expect(other.output.includes('git does not ignore'), name).toBe(name === 'added');
+  }
 });

@@ -1,4 +1,4 @@
-/** Warns about a secret file that git would commit. */
+/** Warns about a secret file or directory that git would commit. */
 
 import { basename, dirname, resolve } from 'node:path';
 
@@ -8,7 +8,7 @@ import type { Output } from '../terminal/output.js';
 const NOT_IGNORED = 1;
 const TIMEOUT_MS = 5_000;
 
-/** Says nothing if git is not installed. `content` names what the file holds. */
+/** Says nothing if git is not installed. `content` names what the file holds. A directory, which need not exist yet, ends with a slash. */
 export async function warnIfGitWouldAdd(
   output: Output,
   file: string,
@@ -16,8 +16,9 @@ export async function warnIfGitWouldAdd(
 ): Promise<void> {
   const { execa } = await import('execa');
   const path = resolve(file);
+  const name = `./${basename(path)}${file.endsWith('/') ? '/' : ''}`;
   // A repository can name a program as its file monitor, which git would run.
-  const args = ['-c', 'core.fsmonitor=', 'check-ignore', '--quiet', '--', `./${basename(path)}`];
+  const args = ['-c', 'core.fsmonitor=', 'check-ignore', '--quiet', '--', name];
   const { exitCode } = await execa('git', args, {
     cwd: dirname(path),
     reject: false,
@@ -27,6 +28,6 @@ export async function warnIfGitWouldAdd(
   if (exitCode !== NOT_IGNORED) return;
   output.warn(
     `git does not ignore ${file}, so a commit could publish ${content}: ` +
-      'move the file out of the repository, or list it in .gitignore',
+      'move it out of the repository, or list it in .gitignore',
   );
 }
