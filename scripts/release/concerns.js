@@ -28,6 +28,8 @@ const BACKUPS = [
   named(/^test\/tools\/(archive|backup|formats|import)\/|undo|large-values/),
   named(/^test\/long\/(abandon-hosts|alerts|authority)\./),
 ];
+/** Other tests may find a fixture by its folder, which `uses` does not show. */
+const WITHOUT_FIXTURES = ['power-cuts', 'explore', 'seeds'];
 const MANUAL = named(/^test\/(style|bench|tutorial|system)\//);
 
 /**
@@ -83,6 +85,8 @@ export const RULES = [
   [['deploy/'], [MANUAL, named(/alerts/)]],
   [['bench/'], [named(/^test\/bench\//)]],
   [['scripts/kubernetes/', 'scripts/check-kubernetes.js', 'test/vm/', '.ci/run'], []],
+  [['scripts/release/concerns.js', 'scripts/upgrade.js'], []],
+  [['test/fixtures/'], [({ part }) => !WITHOUT_FIXTURES.includes(part)]],
   [['scripts/power-cuts/'], [inParts('power-cuts')]],
   [['test/screens/'], [COMMAND_LINE]],
   [['test/explore/', 'scripts/explore.js'], [named(/explore/)]],

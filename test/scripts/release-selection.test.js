@@ -26,6 +26,7 @@ describe('a change', () => {
     ['src/core/tools/kubernetes/update-pods.ts', ['update']],
     ['docs/operate/undo.md', ['s3']],
     ['docs/redis/moving.md', []],
+    ['test/fixtures/protocol-9.txt', ['drill', 's3', 'memory', 'screens', 'update']],
     ['test/long/memory.test.ts', ['memory']],
     [SITE_DRILL, ['drill']],
   ])('of %s concerns only %j', (path, names) => {
