@@ -24,7 +24,10 @@ interface Host extends HostAddress {
 
 const PAGE = 'docs/operate/emergency.md';
 
-type Explanation = Pick<ClusterExplanation, 'stuck' | 'members' | 'damaged' | 'deadNodes'>;
+type Explanation = Pick<
+  ClusterExplanation,
+  'stuck' | 'members' | 'damaged' | 'deadNodes' | 'newestPid'
+>;
 
 /** Comes before all other steps, some of which empty the directories of missing nodes. */
 export function stepsForDamagedNodes({ stuck, damaged = [] }: Explanation): RecoveryStep[] {
@@ -42,6 +45,7 @@ export function stepsForLostHosts({
   members = [],
   damaged = [],
   deadNodes = [],
+  newestPid,
 }: Explanation): readonly RecoveryStep[] {
   const silent = members.filter(({ pid, state, isRemote }) => {
     return (
@@ -64,7 +68,11 @@ export function stepsForLostHosts({
   if (left.length >= stuck.needed) return [];
   const warning = `${namesOf(lost)} may only be cut off from this host, and may still be serving. If enough hosts return, nothing is lost. Otherwise stop them for good first, or two clusters could accept writes.`;
   const mayServe = lost.some(({ pid }) => !damaged.includes(pid));
-  return [...(mayServe ? [{ text: warning }] : []), rescueStep(hostsOf(left))];
+  // Only `rescue` reads the log of a stopped node, which may be the newest one.
+  const candidates = left.filter(({ pid, state }) => {
+    return newestPid === undefined || pid === newestPid || state === 'down';
+  });
+  return [...(mayServe ? [{ text: warning }] : []), rescueStep(hostsOf(candidates))];
 }
 
 function hostsOf(members: NonNullable<ClusterExplanation['members']>): Host[] {

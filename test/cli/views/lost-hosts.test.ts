@@ -11,7 +11,7 @@ import {
 import type { ClusterExplanation } from '../../../src/core/management/admin/index.js';
 
 /** The steps for a stuck cluster whose node 1 is on this host. */
-function stepsFor(states: string, supervisor?: Supervision['supervisor']) {
+function stepsFor(states: string, supervisor?: Supervision['supervisor'], newestPid?: number) {
   const members = states.split(' ').map((state, at) => {
     return {
       pid: at + 1,
@@ -24,7 +24,7 @@ function stepsFor(states: string, supervisor?: Supervision['supervisor']) {
   });
   const stuck = { kind: 'stuck', needed: Math.floor(members.length / 2) + 1 };
   const supervision = supervisor && { supervisor, name: 'db-0', hasMembers: true };
-  const steps = stepsForLostHosts({ stuck, members } as unknown as ClusterExplanation);
+  const steps = stepsForLostHosts({ stuck, members, newestPid } as unknown as ClusterExplanation);
   return renderSteps(steps, supervision ?? SHELL);
 }
 
@@ -54,6 +54,20 @@ it.each([
 ] as const)('advises one command after a lost majority: %s', (supervisor, command) => {
   expect(commandsFor('running unreachable unreachable', supervisor)).toEqual([command]);
 });
+
+it.each([
+  ['running', 1, 'db-0'],
+  ['running', 2, 'db-1'],
+  ['down', 2, 'db-0'],
+])(
+  'names the pod whose rescue would go on: %s here, and the newest is %i',
+  (own, newestPid, pod) => {
+    const states = `${own} running unreachable unreachable unreachable`;
+    expect(commandsFor(states, 'kubernetes', newestPid)).toEqual([
+      `kubectl exec -it ${pod} -- omnikv rescue`,
+    ]);
+  },
+);
 
 it('names a pod that has survived if this one has no data', () => {
   expect(commandsFor('empty running unreachable', 'kubernetes')).toEqual([

@@ -82,5 +82,6 @@ export { collectStatus, type ClusterStatus, type NodeView } from './status/clust
 export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/verify-cluster.js';
 export { watchCluster, type ClusterSample } from './status/watch-cluster.js';
 export * as typedNames from './typed-names.js';
+export { logPositionOf, newestSurvivor, type LogPosition } from './diagnosis/newest-survivor.js';
 export { findingsOf, hasRetired, summaryOf } from './findings/findings.js';
 export { archiveLines } from './status/archive-health.js';

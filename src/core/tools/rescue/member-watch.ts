@@ -4,8 +4,12 @@ import { parseTcpEndpoint } from '../../base/endpoint.js';
 import { errorIdOf, reasonOf } from '../../base/errors.js';
 import { nowMs, realScheduler } from '../../io/platform/node/real-time.js';
 import { presentsCertificate } from '../../io/transport/port/probe.js';
-import { parseBallot, ZERO_BALLOT } from '../../logic/omnipaxos/model/ballot.js';
-import { collectStatus, type ClusterStatus, type NodeView } from '../../management/admin/index.js';
+import {
+  collectStatus,
+  logPositionOf,
+  type ClusterStatus,
+  type NodeView,
+} from '../../management/admin/index.js';
 import type { LocalCluster } from '../../management/cluster/index.js';
 import { readNode } from '../backup/node-source.js';
 import type { NodeFacts, Survey } from './plan.js';
@@ -53,11 +57,8 @@ export class MemberWatch {
   /** Undefined for a node that no survivor hears. */
   async #factsOf(pid: number, view: NodeView | undefined): Promise<NodeFacts | undefined> {
     const isHere = this.#cluster.pids.includes(pid);
-    if (view?.status !== undefined) {
-      const { acceptedIdx, decidedIdx } = view.status;
-      const acceptedRound = parseBallot(view.status.acceptedRound) ?? ZERO_BALLOT;
-      return { pid, isHere, state: 'running', log: { acceptedRound, acceptedIdx, decidedIdx } };
-    }
+    if (view?.status !== undefined)
+      return { pid, isHere, state: 'running', log: logPositionOf(view.status) };
     if (view === undefined || view.state === 'unreachable') return undefined;
     if (view.state !== 'down') return { pid, isHere, state: 'busy' };
     try {

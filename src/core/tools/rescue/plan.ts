@@ -5,11 +5,7 @@
  */
 
 import { meetsEveryQuorum, type Membership } from '../../base/membership.js';
-import { compareLogs, type AcceptedLength } from '../../logic/omnipaxos/model/ballot.js';
-
-export interface LogPosition extends AcceptedLength {
-  readonly decidedIdx: number;
-}
+import { newestSurvivor, type LogPosition } from '../../management/admin/index.js';
 
 export type NodeFacts = { readonly pid: number; readonly isHere: boolean } & (
   | { readonly state: 'running'; readonly log: LogPosition }
@@ -109,14 +105,4 @@ function signOfLife({ nodes, archives }: Survey): RescuePlan | undefined {
     if (hasGrown) return { kind: 'growing', location };
   }
   return undefined;
-}
-
-/** Orders the logs as `newestOf` does. The lowest id wins a tie, so that all survivors name one host. */
-function newestSurvivor<Node extends { readonly pid: number; readonly log: LogPosition }>(
-  survivors: readonly Node[],
-): Node {
-  const sorted = survivors.toSorted((a, b) => a.pid - b.pid);
-  const best = sorted.reduce((a, b) => (compareLogs(b.log, a.log) > 0 ? b : a));
-  const surest = sorted.reduce((a, b) => (b.log.decidedIdx > a.log.decidedIdx ? b : a));
-  return surest.log.decidedIdx > best.log.acceptedIdx ? surest : best;
 }

@@ -23,6 +23,7 @@ import type { ManagedCluster } from '../nodes/managed-cluster.js';
 import { failedDialsOf, type FailedDial } from '../diagnosis/connections.js';
 import type { DeadNode } from '../diagnosis/failures.js';
 import { lostHalfOf, type LostHalf } from '../diagnosis/lost-half.js';
+import { newestRunningMember } from '../diagnosis/newest-survivor.js';
 import { findingsOf, type Finding } from './findings.js';
 
 export interface StatusOptions {
@@ -70,6 +71,8 @@ export interface ClusterExplanation {
   readonly lostHalf?: LostHalf | undefined;
   /** The members that have damaged data, and have asked a running node to replace them. */
   readonly damaged?: readonly number[];
+  /** The running member with the newest log, on whose host a rescue belongs. */
+  readonly newestPid?: number | undefined;
   readonly members?: ClusterOverview['nodes'];
   /** Undefined if no node says whether the cluster has an archive, and null if it has none. */
   readonly archive?: ClusterOverview['archive'];
@@ -103,6 +106,7 @@ export function explainStatus(
     connections: { dials: failedDialsOf(status.nodes) },
     lostHalf: lostHalfOf(status),
     damaged,
+    newestPid: newestRunningMember(status.nodes),
     members: overview.nodes,
     archive: overview.archive ?? (isArchiveKnown ? null : undefined),
   };
