@@ -1,9 +1,11 @@
 /** `omnikv backup --follow --members` gets its own credential with the nodes' token (N61). */
 
-import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { keyOfToken, parseMemberList, SMOKE_TEST_OFFER } from '../../src/core/io/founding/index.js';
+import { enrol } from '../../src/core/management/cluster/enrol.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -131,4 +133,24 @@ it('continues below its location after a restore that replaces the cluster', asy
     async () => (await root.run(words)).stdout.includes('restored'),
     () => archiver.output,
   );
+});
+
+it('the credential that helm test leaves holds up no rotation, and the next test gets a new one', async () => {
+  const enrolAsTest = (directory: string) =>
+    enrol(
+      {
+        directory: root.path(directory),
+        members: parseMemberList(members),
+        key: keyOfToken(readFileSync(root.path('token'), 'utf8')),
+        name: SMOKE_TEST_OFFER.name,
+      },
+      { signal: new AbortController().signal, onWait: () => undefined },
+    );
+  await enrolAsTest('first-test');
+  await onNode('authority', 'rotate');
+  expect(await onNode('authority')).not.toContain(SMOKE_TEST_OFFER.name);
+  await onNode('authority', 'switch', '--yes');
+  await onNode('authority', 'finish');
+  await enrolAsTest('second-test');
+  await root.ok('put', `${SMOKE_TEST_OFFER.prefix}a`, '1', `--dir=${root.path('second-test')}`);
 });

@@ -2,6 +2,7 @@
 
 import { advice, elsewhere, omnikv, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
+import { SMOKE_TEST_OFFER } from '../../../io/founding/index.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import {
   formerHolders,
@@ -9,6 +10,7 @@ import {
   nodesBehind,
 } from '../../../logic/kv/execute/execute-authority.js';
 import { NEVER_ROTATED, type Phase } from '../../../logic/kv/model/authority.js';
+import type { AccessChange } from '../../../logic/kv/operations/access.js';
 import type { AuthorityStep } from '../../../logic/kv/operations/authority.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { nodeStatus } from '../../../runtime/client/results.js';
@@ -26,6 +28,8 @@ export interface AuthorityOverview {
   readonly nodesBehind: readonly number[];
   /** The names of the credentials that do not count as renewed. */
   readonly clientsBehind: readonly string[];
+  /** Whether `helm test` has left a credential. No program holds it, so the switch revokes it. */
+  readonly hasSmokeTest: boolean;
   readonly unusedInvitationCount: number;
   /** The former nodes that had the key of the current authority. */
   readonly formerKeyHolders: readonly number[];
@@ -57,12 +61,14 @@ export async function readAuthorityOverview(client: Client): Promise<AuthorityOv
   const unused = state.invitations.filter(({ redemption, expiresAtMs }) => {
     return redemption === undefined && expiresAtMs > Date.now();
   });
+  const behind = grantsBehind(state).map(({ name }) => name);
   return {
     phase,
     startedAtMs: rotation?.startedAtMs,
     isReady: rotation?.isReady === true,
     nodesBehind: nodesBehind(state),
-    clientsBehind: grantsBehind(state).map(({ name }) => name),
+    clientsBehind: behind.filter((name) => name !== SMOKE_TEST_OFFER.name),
+    hasSmokeTest: behind.includes(SMOKE_TEST_OFFER.name),
     unusedInvitationCount: unused.length,
     formerKeyHolders: formerHolders(state, keyHolders),
     isInherited: inheritedId !== undefined,
@@ -115,6 +121,8 @@ export async function switchAuthority(
     const overview = await awaitSwitchable(client, options);
     const { name, idx } = overview.phase!;
     if (name === 'switched') break;
+    if (overview.hasSmokeTest)
+      await change(client, { kind: 'revoke', name: SMOKE_TEST_OFFER.name });
     const step = { kind: 'switch', phaseIdx: idx, isForced: options.isForced } as const;
     if (await take(client, step)) before = overview;
   }
@@ -152,10 +160,13 @@ export async function finishRotation(client: Client, options: StepOptions): Prom
   return { before, after: await awaitNodes(client, 'the rotation is finished', options) };
 }
 
-/** Resolves to false if the log has denied the step. */
-async function take(client: Client, step: AuthorityStep): Promise<boolean> {
-  const change = { kind: 'authority', step } as const;
-  const reply = await client.send({ kind: 'access', change }, { isOneShot: true });
+function take(client: Client, step: AuthorityStep): Promise<boolean> {
+  return change(client, { kind: 'authority', step });
+}
+
+/** Resolves to false if the log has denied it. */
+async function change(client: Client, wanted: AccessChange): Promise<boolean> {
+  const reply = await client.send({ kind: 'access', change: wanted }, { isOneShot: true });
   return reply.kind !== 'accessDenied';
 }
 
