@@ -60,6 +60,11 @@ cmd_publish() {
   cmd_on docker docker save --output /shared/images.tar localhost/pause:1 "$@"
   [ -e "$SHARED/load.tar" ] || cmd_on docker docker save --output /shared/load.tar localhost/load:1
   for machine in m{1..8}; do
-    ! cmd_is-on "$machine" || cmd_on "$machine" ctr --namespace k8s.io images import /shared/images.tar >/dev/null
+    if cmd_is-on "$machine"; then
+      cmd_on "$machine" ctr --namespace k8s.io images import /shared/images.tar >/dev/null
+    else
+      # It then imports them when it boots.
+      rm -f "${STATE:?}/machines/$machine/root/etc/imported"
+    fi
   done
 }
