@@ -60,13 +60,11 @@ export class PodSite {
     await this.#release.type(line);
   }
 
-  /** These are the guide's steps for shrinking. */
+  /** The chart has no even size, so a release has a half only while it shrinks. This is the guide's first step. */
   async removeLast() {
     const { nodes } = await this.#release.omnikv(0, 'member list');
     const { pid } = nodes.findLast(({ address }) => address.startsWith('jobs-4.'));
     await this.omnikv(0, `member remove ${pid}`);
-    await this.#release.upgrade(['replicas=4', 'membersRemoved=true']);
-    await this.#release.type('kubectl delete pvc data-jobs-4');
   }
 
   async lose(places) {
