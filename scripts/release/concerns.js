@@ -51,6 +51,10 @@ export const RULES = [
   [['src/core/tools/survey/'], [COMMAND_LINE, DASHBOARD, named(/usage|job-queues|queue-counts/)]],
   [['src/core/tools/kubernetes/'], []],
   [
+    ['src/core/tools/rescue/', 'src/core/tools/undo/'],
+    [COMMAND_LINE, PROCESSES, named(/bugbank/)],
+  ],
+  [
     ['src/core/tools/archive/', 'src/core/tools/object-store/'],
     [...BACKUPS, SIMULATIONS],
   ],

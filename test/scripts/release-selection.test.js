@@ -24,6 +24,7 @@ describe('a change', () => {
     ['src/cli/base/flags.ts', ['drill', 's3', 'memory', 'screens']],
     ['src/core/tools/archive/read/replay.ts', ['seeds', 'drill', 's3']],
     ['src/core/tools/kubernetes/update-pods.ts', ['update']],
+    ['src/core/tools/rescue/plan.ts', ['drill', 's3', 'memory', 'screens']],
     ['docs/operate/undo.md', ['s3']],
     ['docs/redis/moving.md', []],
     ['test/fixtures/protocol-9.txt', ['drill', 's3', 'memory', 'screens', 'update']],
