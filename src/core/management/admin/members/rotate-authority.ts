@@ -2,7 +2,6 @@
 
 import { advice, elsewhere, omnikv, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
-import { SMOKE_TEST_OFFER } from '../../../io/founding/index.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import {
   formerHolders,
@@ -51,6 +50,8 @@ export interface StepReport {
   readonly after: AuthorityOverview;
 }
 
+/** The name with which `helm test` enrols, which is part of protocol 13. */
+const SMOKE_TEST = 'omnikv-smoke-test';
 const POLL_MS = 100;
 const STATUS_TIMEOUT_MS = 2_000;
 
@@ -67,8 +68,8 @@ export async function readAuthorityOverview(client: Client): Promise<AuthorityOv
     startedAtMs: rotation?.startedAtMs,
     isReady: rotation?.isReady === true,
     nodesBehind: nodesBehind(state),
-    clientsBehind: behind.filter((name) => name !== SMOKE_TEST_OFFER.name),
-    hasSmokeTest: behind.includes(SMOKE_TEST_OFFER.name),
+    clientsBehind: behind.filter((name) => name !== SMOKE_TEST),
+    hasSmokeTest: behind.includes(SMOKE_TEST),
     unusedInvitationCount: unused.length,
     formerKeyHolders: formerHolders(state, keyHolders),
     isInherited: inheritedId !== undefined,
@@ -121,8 +122,7 @@ export async function switchAuthority(
     const overview = await awaitSwitchable(client, options);
     const { name, idx } = overview.phase!;
     if (name === 'switched') break;
-    if (overview.hasSmokeTest)
-      await change(client, { kind: 'revoke', name: SMOKE_TEST_OFFER.name });
+    if (overview.hasSmokeTest) await change(client, { kind: 'revoke', name: SMOKE_TEST });
     const step = { kind: 'switch', phaseIdx: idx, isForced: options.isForced } as const;
     if (await take(client, step)) before = overview;
   }
