@@ -28,7 +28,7 @@ const BACKUPS = [
   named(/^test\/tools\/(archive|backup|formats|import)\/|undo|large-values/),
   named(/^test\/long\/(abandon-hosts|alerts|authority)\./),
 ];
-/** Other tests may find a fixture by its folder, which `uses` does not show. */
+/** These parts read no fixture. Any other test may find one by its folder, which `uses` does not show. */
 const WITHOUT_FIXTURES = ['power-cuts', 'explore', 'seeds'];
 const MANUAL = named(/^test\/(style|bench|tutorial|system)\//);
 
