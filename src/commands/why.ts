@@ -58,18 +58,19 @@ export default class Why extends ClusterCommand {
     for (const line of renderPast(past, shownCount)) this.output.prose(line, AGO_INDENT);
     const shown = past.events.slice(-shownCount);
     const lately = shown.map(pastEventToJson);
-    // A second undo of the same flush would take back the writes since the first one.
-    if (shown.some((event) => event.kind === 'flushed' && !event.isReplacedSince))
-      this.#adviseOnFlush(why);
+    const flush = shown.find((event) => event.kind === 'flushed');
+    if (flush !== undefined) this.#adviseOnFlush(why, flush.isReplacedSince === true);
     const answer = (flags['as-leader'] ? whyLeaderCommandToJson : whyToJson)(why, audience);
     const recovery = this.#adviseOnLostHosts(why);
     this.conclude({ ...answer, lately, recovery }, whyError(why, dataDirectoryOf(cluster)));
   }
 
-  #adviseOnFlush({ archive }: ClusterExplanation): void {
+  /** Only the archive shows whether a later replacement has undone the flush, or has changed other keys. */
+  #adviseOnFlush({ archive }: ClusterExplanation, isReplacedSince: boolean): void {
     const { output } = this;
-    output.line('');
     if (archive === null || archive === undefined || archive.isInherited) {
+      if (isReplacedSince) return;
+      output.line('');
       output.prose(
         advice`${omnikv`undo ARCHIVE`} takes a flush back if the cluster has an archive. Without one, ${omnikv`import FILE --replace`} goes back to a backup file.`,
       );
@@ -78,8 +79,13 @@ export default class Why extends ClusterCommand {
     const { path = 'ARCHIVE', host = hostname(), isEncrypted = false } = archive.location ?? {};
     // Only the archiver's host is known to have a bucket's credentials and the key file.
     const where = host === hostname() ? '' : ` on ${host}`;
-    const command = omnikv`undo ${path} ${isEncrypted ? ['--key-file', 'FILE'] : []}`;
-    output.prose(printable(`If that flush was a mistake, take it back${where}:`));
+    const key = isEncrypted ? ['--key-file', 'FILE'] : [];
+    const command = omnikv`undo ${path} ${key} ${isReplacedSince ? ['--dry-run'] : []}`;
+    const sentence = isReplacedSince
+      ? `If keys are still missing, check${where} whether that flush has been undone:`
+      : `If that flush was a mistake, take it back${where}:`;
+    output.line('');
+    output.prose(printable(sentence));
     output.line(printable(`  ${output.advise(where === '' ? command : elsewhere(command))}`));
   }
 

@@ -105,8 +105,10 @@ it('gives a script the command with the moment, which leaves the other databases
 });
 
 it('neither undo nor why proposes a flush that has been undone', async () => {
-  expect(await cluster.ok('why')).toMatch(/FLUSHDB; an undo or import has replaced keys since/);
-  expect(await cluster.ok('why')).not.toContain('omnikv undo');
+  const why = await cluster.ok('why');
+  expect(why).toMatch(/FLUSHDB; an undo or import has replaced keys since/);
+  // The replacement may have been of other keys, which only the archive shows.
+  expect(why.match(/omnikv undo.*/g)).toEqual([expect.stringContaining('--dry-run')]);
   const { error, flushes } = await cluster.json('undo', '--dry-run');
   expect(error?.message).toContain('was undone at');
   expect(flushes).toMatchObject([{ undoneDatabases: [1] }]);
