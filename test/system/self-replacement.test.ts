@@ -70,6 +70,7 @@ it('one damaged node returns under load with a new id, its settings and every wr
   await underLoad(async () => {
     await hosts.stop(0);
     hosts.flip(0, 'log');
+    writeFileSync(join(hosts.directoryOf(0), 'data', 'node1', 'former.pem'), '');
     const settings = readFileSync(join(config, 'node1.toml'), 'utf8')
       .replace(/^# zone = .*$/m, 'zone = "west"')
       .replace(/^\[http\]$/m, '$&\nlisten = "127.0.0.1:0"');
@@ -80,6 +81,7 @@ it('one damaged node returns under load with a new id, its settings and every wr
   const node = hosts.running.get(0)!;
   const { movedTo, ...ids } = await node.logged('replaced-itself');
   expect(ids).toMatchObject({ node: 4, replaces: 1 });
+  expect((await node.logged('retiring-ends')).reason).toContain('keep the old hosts off');
   expect(readdirSync(join(String(movedTo), 'node1', 'log'))).not.toEqual([]);
   expect(readFileSync(join(config, 'node4.toml'), 'utf8')).toMatch(
     /^zone = "west"$.*^\[http\]$.*^listen = "127.0.0.1:0"$/ms,

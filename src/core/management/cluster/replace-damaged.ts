@@ -77,6 +77,9 @@ export interface ReplaceDamagedOptions extends MemberOptions {
 
 const WAITING_ADVICE =
   'Keep the files of this node, which may hold the last copy of a write. While its process waits, the node replaces itself as soon as a quorum of the other members runs.';
+/** The new node has only the certificate of the current authority (N63). */
+const RETIRING_ENDS =
+  'the nodes of a replaced cluster no longer stop when they reach this host; keep the old hosts off';
 
 /**
  * Resolves when the directory holds a node without known damage. Waits for as long as the other
@@ -207,6 +210,7 @@ class WaitingDamagedNode implements WaitingNode {
   async #join(invitation: string): Promise<boolean> {
     const { cluster, own, config } = this.#finding;
     const { directory, network, logger } = this.#options;
+    const hasFormerCertificates = existsSync(cluster.layout.formerCertificatesFile(own.pid));
     try {
       const { pid, movedTo } = await joinCluster({
         directory,
@@ -220,6 +224,7 @@ class WaitingDamagedNode implements WaitingNode {
       });
       forgetNode(cluster, own.pid);
       logger.warn('replaced-itself', { node: pid, replaces: own.pid, movedTo });
+      if (hasFormerCertificates) logger.warn('retiring-ends', { reason: RETIRING_ENDS });
       return true;
     } catch (error) {
       if (errorIdOf(error) === 'OMNIKV_CLUSTER_EXISTS' && this.isSuperseded()) return true;
