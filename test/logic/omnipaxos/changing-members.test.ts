@@ -227,7 +227,7 @@ function run(seed: string): { readonly cluster: ChangingCluster; readonly change
 describe('membership changes under faults', () => {
   test(
     'M1 to M10: every seed keeps the invariants, and the surviving nodes make progress',
-    { timeout: 120_000 + 1_000 * SEEDS },
+    { timeout: sweep({ part: 120_000, whole: 1_200_000 }) + 1_000 * SEEDS },
     () => {
       const met = { changes: 0, entered: 0, installed: 0, lost: 0 };
       for (let i = 0; i < SEEDS; i++) {

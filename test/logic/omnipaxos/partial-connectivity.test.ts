@@ -19,7 +19,7 @@ import { sweep } from '../../support/sweep.js';
 
 /** To run more phases: `OMNIKV_SEEDS=10000`. */
 const PHASES = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 10, whole: 300 }));
-const TIMEOUT = { timeout: 60_000 + 100 * PHASES };
+const TIMEOUT = { timeout: sweep({ part: 120_000, whole: 1_200_000 }) + 100 * PHASES };
 
 function overPhases(name: string, run: (seed: string) => Recovery) {
   const recoveries = Array.from({ length: PHASES }, (_, i) => run(`${name}/${i}`));

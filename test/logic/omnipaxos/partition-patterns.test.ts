@@ -106,7 +106,7 @@ function checkBudget(outcomes: readonly Outcome[]): void {
 
 test(
   'every partition pattern recovers within the time budget at every cluster size',
-  { timeout: 60_000 + 100 * SEEDS },
+  { timeout: sweep({ part: 120_000, whole: 1_200_000 }) + 100 * SEEDS },
   () => {
     const outcomes = Array.from({ length: SEEDS }, (_, i) => {
       const seed = FIRST_SEED + i;

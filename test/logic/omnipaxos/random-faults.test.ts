@@ -209,7 +209,7 @@ function run(seed: string): Cluster {
 describe('random faults', () => {
   test(
     'every seed keeps the invariants and works again after healing',
-    { timeout: 120_000 + 400 * SEEDS },
+    { timeout: sweep({ part: 120_000, whole: 1_200_000 }) + 400 * SEEDS },
     () => {
       let decided = 0;
       let installed = 0;

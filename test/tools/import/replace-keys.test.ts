@@ -9,7 +9,6 @@ const MIN_STEP_COUNT = 25;
 describe.each(FAULTS)('a replacement with the fault %s', (fault) => {
   it.each(ENDINGS)(
     'reports the truth at any step, and its repeat loses no write (G78, G79): %s',
-    { timeout: 120_000 },
     async (ending) => {
       const isPlainKill = fault === 'none' && ending === 'killed';
       const stride = isPlainKill ? 1 : sweep({ part: 13, whole: 1 });

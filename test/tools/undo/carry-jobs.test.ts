@@ -9,7 +9,6 @@ const MIN_STEP_COUNT = 30;
 describe.each(FAULTS)('carrying jobs with the fault %s', (fault) => {
   it.each(ENDINGS)(
     'writes each job exactly once, wherever the command is disturbed (G95): %s',
-    { timeout: 120_000 },
     async (ending) => {
       const stride = fault === 'none' && ending === 'killed' ? 1 : sweep({ part: 17, whole: 1 });
       // The combinations begin at different steps, so that a part of the sweep meets most of them.
