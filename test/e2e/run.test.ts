@@ -144,6 +144,9 @@ describe('omnikv run', () => {
       const node = run([], { program });
       await node.logged('started');
       expect(startOf(node.child.pid)).toEqual(spawned);
+      // A rescue reads this to know whether the node returns by itself.
+      const runFile = readFileSync(cluster.path('run', 'node1.json'), 'utf8');
+      expect(JSON.parse(runFile)).toMatchObject({ restartsInPlace: 'execve' in process });
       expect(await node.stop('SIGTERM')).toBe(0);
     }
   });

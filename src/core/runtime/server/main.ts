@@ -137,7 +137,8 @@ async function run(): Promise<void> {
     onFatal: fatal.end,
     founding,
     replacedAtMs: args.replacedAtMs,
-    restartsInPlace: restart !== undefined,
+    // `omnikv run` calls `allowRestart` only after this module has been evaluated up to here.
+    restartsInPlace: () => restart !== undefined,
     audience: supervision ? nodeAudience(supervision, directory) : SHELL,
     seeds: [
       ...(args.members ?? []).map((member) => parseTcpEndpoint(member)),

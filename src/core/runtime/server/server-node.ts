@@ -85,7 +85,7 @@ export interface ServerNodeOptions {
   /** The Unix time at which this node replaced a damaged one in its directory. */
   readonly replacedAtMs?: number | undefined;
   /** Whether the process can start its program again. */
-  readonly restartsInPlace?: boolean | undefined;
+  readonly restartsInPlace?: (() => boolean) | undefined;
   /** Set if the node was started with `omnikv run`. */
   readonly audience: Audience;
   /** Where to look for peers that do not answer at their known addresses. */
@@ -639,7 +639,7 @@ export class ServerNode {
       configDigest: config.digest,
       readsReportFile: true,
       stopsForRescue: true,
-      restartsInPlace: this.#options.restartsInPlace,
+      restartsInPlace: this.#options.restartsInPlace?.(),
     });
   }
 
