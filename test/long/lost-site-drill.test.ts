@@ -215,7 +215,7 @@ describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_
     });
 
     const tls = ['ca.pem', 'ca.key'].map((name) => join(db3.disk, 'tls', name));
-    const line = `${rescueOfManual(db2)} --cluster ${clusterIdOf(db3)}`;
+    const line = rescueOfManual(db2);
     await disasters.survive({
       name: 'a lost cluster',
       lost: drill.nodes,

@@ -11,7 +11,6 @@ import {
   type,
 } from '../containers.js';
 import { IMAGE, until } from '../lab.js';
-import { typeRescue } from './emergencies.js';
 
 const CONTAINER = 'omnikv-db1-1';
 const LIMIT = 'docker update --memory 1g --memory-swap 1g';
@@ -66,8 +65,7 @@ export async function* fullStore() {
   await type('docker rm --force backup');
   await destroy(['db1']);
   await type(`${COMPOSE} create db1 && ${LIMIT} ${CONTAINER} && docker start ${CONTAINER}`);
-  await typeRescue(
-    type,
+  await type(
     `cat saved/tls/ca.{pem,key} /shared/bucket.env | ${rescue} ${archive} --advertise db1`,
   );
   assert.equal(await countKeys(), count);

@@ -1,7 +1,10 @@
-/** The archive of an idle cluster gains no entries, but still shows that its leader lives (M31). */
+/** Which archive a rescue opens (Y37), and how an idle one shows that its leader lives (M31). */
 
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { storePointer } from '../../../src/core/tools/archive/successor-places.js';
 import { ArchiveWatch } from '../../../src/core/tools/rescue/archive-watch.js';
 import { until, wallClockMs } from '../../support/until.js';
 import { ArchivedWorld } from '../archive/archived-world.js';
@@ -30,4 +33,30 @@ it('takes a later end of an idle archive for a sign of life, unless that end is 
     },
     { intervalMs: 2 },
   );
+});
+
+it('opens the continuation that no other has superseded, and does not guess between two', async () => {
+  const world = new ArchivedWorld();
+  onTestFinished(() => world.dispose());
+  await world.follow(() => world.put('order', 'paid'));
+  const objects = join(world.root, 'objects');
+  cpSync(world.directory, objects, { recursive: true });
+  const continueAs = async (clusterId: string) => {
+    await storePointer(world.directory, { clusterId, isBeside: false }, {});
+    const location = join(world.directory, clusterId);
+    cpSync(objects, location, { recursive: true });
+    return location;
+  };
+  const open = async () => {
+    const watch = new ArchiveWatch({ key: undefined, clusterId: undefined, ignored: [] });
+    await watch.open({ locations: [], hasUnlocated: false }, world.directory);
+    return watch.newest!.store.location;
+  };
+  const [second, third] = ['b'.repeat(32), 'a'.repeat(32)];
+  const secondPlace = await continueAs(second);
+  expect(await open()).toBe(secondPlace);
+  const thirdPlace = await continueAs(third);
+  await expect(open()).rejects.toThrow('--cluster must select one');
+  await storePointer(secondPlace, { clusterId: third, isBeside: true }, {});
+  expect(await open()).toBe(thirdPlace);
 });

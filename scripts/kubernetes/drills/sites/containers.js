@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs';
 
 import * as docker from '../../containers.js';
 import { converse, lab } from '../../lab.js';
-import { typeRescue } from '../emergencies.js';
 
 const { COMPOSE, type } = docker;
 const HOSTS = ['db1', 'db2', 'db3', 'db4', 'db5'];
@@ -98,7 +97,7 @@ export class ContainerSite {
     await this.addAgain([0]);
     const secrets = 'saved/tls/ca.pem saved/tls/ca.key /shared/bucket.env';
     const rescue = `omnikv rescue ${this.#archive} --advertise db1 --stdin --yes`;
-    await typeRescue(type, `cat ${secrets} | docker exec -i ${containersOf([0])} ${rescue}`);
+    await type(`cat ${secrets} | docker exec -i ${containersOf([0])} ${rescue}`);
     return { commandCount: 2, returning: [1, 2, 3, 4] };
   }
 

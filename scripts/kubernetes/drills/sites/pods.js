@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { startShop } from '../../application.js';
 import { lab, linesOfManual, until } from '../../lab.js';
 import { Release } from '../../release.js';
-import { commandsIn, PAGE, typeRescue } from '../emergencies.js';
+import { commandsIn, PAGE } from '../emergencies.js';
 
 const PLACES = [0, 1, 2, 3, 4];
 
@@ -109,7 +109,7 @@ export class PodSite {
     );
     await lab('volumes');
     for (const line of lines) {
-      await typeRescue((each) => release.type(each), line);
+      await release.type(line);
       if (line.includes('delete pvc')) await this.bringBack(PLACES);
     }
     return { commandCount: lines.length, returning: [] };

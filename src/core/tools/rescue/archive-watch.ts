@@ -14,7 +14,8 @@ import { latestPlace } from '../archive/model/plan-restore.js';
 import { isArchive, openCatalog } from '../archive/open-archive.js';
 import type { Catalog } from '../archive/read/catalog.js';
 import { runTask } from '../archive/real-store.js';
-import { isBucketUrl, type EncryptionKey } from '../object-store/index.js';
+import { isBucketUrl, openStore, type EncryptionKey } from '../object-store/index.js';
+import { listAll } from '../object-store/store.js';
 import type { ArchiveFacts } from './plan.js';
 
 export interface KnownArchives {
@@ -149,12 +150,34 @@ export class ArchiveWatch {
 
   async #add(location: string): Promise<void> {
     const { key, clusterId } = this.#selection;
-    const catalog = await openCatalog(location, key, clusterId);
+    const latest = clusterId === undefined ? await openLatest(location, key) : undefined;
+    const catalog = latest ?? (await openCatalog(location, key, clusterId));
     const { idx } = latestPlace(catalog.contents);
     if (this.#watched.some((each) => each.catalog.store.location === catalog.store.location))
       return;
     const aliveAfterMs = Math.max(epochMs(), endTimeOf(catalog));
     this.#watched.push({ catalog, firstIdx: idx, openedAtMs: nowMs(), aliveAfterMs });
+  }
+}
+
+/**
+ * Opens the one continuation of the location that no other has superseded (Y37). Returns undefined
+ * if there is none or if that is in doubt, in which case `openCatalog` asks for `--cluster`.
+ */
+async function openLatest(
+  location: string,
+  key: EncryptionKey | undefined,
+): Promise<Catalog | undefined> {
+  try {
+    const pointers = pointersIn(await listAll(await openStore(location)));
+    const catalogs = await Promise.all(
+      pointers.map(({ clusterId }) => openCatalog(location, key, clusterId)),
+    );
+    const latest = catalogs.filter(({ otherNames }) => pointersIn(otherNames).length === 0);
+    return latest.length === 1 ? latest[0] : undefined;
+  } catch (error) {
+    if (!(error instanceof OmnikvError)) throw error;
+    return undefined;
   }
 }
 
