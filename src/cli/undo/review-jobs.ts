@@ -72,6 +72,8 @@ export async function reviewJobs(
   const mayKeepJobs = hasQueues && flags.only === undefined && isAfterFlush;
   const newerJobs = isAsked ? 'kept' : mayKeepJobs ? 'offered' : 'leave';
   noteForecast(output, forecast, { newerJobs, isAfterFlush });
+  if (hasQueues && forecastToJson(forecast).length === 0)
+    output.note('the job queues have no unfinished job, before or after');
   noteUnrecognised(output, unrecognised);
   const isOffered =
     mayKeepJobs && !isAsked && canAsk(output) && flags.yes !== true && flags['dry-run'] !== true;
