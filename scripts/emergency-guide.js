@@ -45,14 +45,14 @@ function lostPods() {
   const [first, pods] = [pod('jobs-0'), ['jobs-0', 'jobs-1', 'jobs-2']];
   const isRunning = waitForPod(first, 'jobs-0', 'jsonpath={.status.phase}=Running', '5m');
   const rescue = omnikv`rescue ${JOBS} --advertise ${podHostOf(0).host} --stdin --yes`;
+  const others = { kind: 'joinAgain', hosts: [1, 2].map(podHostOf), areGone: true };
   return [
     scale(first, 0),
     kubectl(first, 'delete', 'pod', ...pods, '--force', '--ignore-not-found'),
     kubectl(first, 'delete', 'pvc', ...pods.map((name) => `data-${name}`)),
     scale(first, 1),
     `${waitForPod(first, 'jobs-0', 'create')} && ${isRunning}`,
-    intoPod('jobs-0', `${AUTHORITY} ${SECRETS}`, rescue),
-    scale(first, pods.length),
+    `${intoPod('jobs-0', `${AUTHORITY} ${SECRETS}`, rescue)} && ${inPod('jobs-0', others)[0]}`,
   ];
 }
 
@@ -62,10 +62,12 @@ const ARCHIVER = '/var/lib/omnikv-backup';
 
 const BLOCKS = {
   undo: on('backup', omnikv`undo ${ARCHIVER}/archive --dir ${ARCHIVER} --save ${ARCHIVER}`),
-  'undo in a pod': inPod(
-    'jobs-backup-0',
-    omnikv`undo ${JOBS} --key-file /etc/omnikv/backup.key --save /tmp`,
-  ),
+  'undo in a pod': inPod('jobs-0', {
+    kind: 'undo',
+    path: JOBS,
+    isEncrypted: true,
+    host: 'jobs-backup-0',
+  }),
   'one lost host': on('db1', joinOf('db4', 2)),
   rescue: on('db1', omnikv`rescue`),
   'rescue through ssh': [throughSsh(SECRETS, omnikv`rescue --stdin --yes`)],

@@ -90,6 +90,8 @@ export const RULES = [
   [['bench/'], [named(/^test\/bench\//)]],
   [['scripts/kubernetes/', 'scripts/check-kubernetes.js', 'test/vm/', '.ci/run'], []],
   [['scripts/release/concerns.js', 'scripts/upgrade.js'], []],
+  [['scripts/emergency-guide.js'], [MANUAL]],
+  [['test/compat/api.json'], [named(/^test\/compat\//)]],
   [['test/fixtures/'], [({ part }) => !WITHOUT_FIXTURES.includes(part)]],
   [['scripts/power-cuts/'], [inParts('power-cuts')]],
   [['test/screens/'], [COMMAND_LINE]],

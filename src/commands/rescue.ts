@@ -26,6 +26,7 @@ import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { hostsOf, nodesWithHosts } from '../core/management/admin/index.js';
 import { completeRescue, type LocalCluster } from '../core/management/cluster/index.js';
 import { readSavedAuthority } from '../core/tools/backup/index.js';
+import { isBucketUrl } from '../core/tools/object-store/index.js';
 import {
   awaitLeader,
   crowdsOutNode,
@@ -138,7 +139,8 @@ export default class Rescue extends ClusterCommand {
       this.interruption.end();
       for (const undo of this.#undo.toReversed()) undo();
     });
-    await this.#conclude(outcome, { directory, hosts, timeoutMs: flags.timeout });
+    const wasEmpty = cluster === undefined;
+    await this.#conclude(outcome, { directory, hosts, wasEmpty, timeoutMs: flags.timeout });
   }
 
   #findNode(flags: { readonly dir?: string | undefined }): LocalCluster | undefined {
@@ -175,8 +177,11 @@ export default class Rescue extends ClusterCommand {
     return {
       askForAccess: async (locations) => {
         if (flags.stdin || !canAsk(this.output)) return undefined;
+        const needs = locations.some(isBucketUrl)
+          ? " if it is encrypted, and the bucket's AWS_ variables unless this host has a role for it"
+          : '';
         this.output.note(
-          `Reading ${locations.join(' and ')} needs the lines of the key file if it is encrypted, and a bucket's AWS_ variables unless this host has a role for it.`,
+          `Reading ${locations.join(' and ')} needs the lines of the key file${needs}.`,
         );
         return (await this.#readSecrets()).key;
       },
@@ -206,7 +211,10 @@ export default class Rescue extends ClusterCommand {
     });
   }
 
-  async #conclude(outcome: RescueOutcome, { directory, hosts, timeoutMs }: Place): Promise<void> {
+  async #conclude(
+    outcome: RescueOutcome,
+    { directory, hosts, wasEmpty, timeoutMs }: Place,
+  ): Promise<void> {
     const { output } = this;
     if (outcome.kind === 'unneeded' || outcome.kind === 'started') {
       const done =
@@ -233,7 +241,8 @@ export default class Rescue extends ClusterCommand {
     const isServing =
       isAwaited && (await this.step('starting the node', () => awaitLeader(directory, timeoutMs)));
     if (isServing) output.line('the cluster serves again, without a spare node');
-    const answer = { ...fields, isServing, recovery: renderRebuilding(output, outcome.others) };
+    const recovery = renderRebuilding(output, outcome.others, wasEmpty);
+    const answer = { ...fields, isServing, recovery };
     const late = new OmnikvError('OMNIKV_WAIT_TIMEOUT', 'the rescued node does not serve yet', {
       suggestions: [advice`The rescue is complete. ${omnikv`why`} says what the node is doing.`],
     });
@@ -244,6 +253,8 @@ export default class Rescue extends ClusterCommand {
 interface Place {
   readonly directory: string;
   readonly hosts: ReadonlyMap<number, string>;
+  /** Whether the directory had no node. */
+  readonly wasEmpty: boolean;
   readonly timeoutMs: number;
 }
 

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 
 import { boolean } from '@oclif/core/flags';
-import { advice, elsewhere, omnikv } from '../core/base/advice/index.js';
+import { advice, omnikv, renderLines } from '../core/base/advice/index.js';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
 import { timeoutFlag } from '../cli/base/flags.js';
@@ -77,16 +77,22 @@ export default class Why extends ClusterCommand {
       return;
     }
     const { path = 'ARCHIVE', host = hostname(), isEncrypted = false } = archive.location ?? {};
-    // Only the archiver's host is known to have a bucket's credentials and the key file.
-    const where = host === hostname() ? '' : ` on ${host}`;
-    const key = isEncrypted ? ['--key-file', 'FILE'] : [];
-    const command = omnikv`undo ${path} ${key} ${isReplacedSince ? ['--dry-run'] : []}`;
+    const other = host === hostname() ? undefined : host;
+    const undo = {
+      kind: 'undo',
+      path,
+      isEncrypted,
+      isDryRun: isReplacedSince,
+      host: other,
+    } as const;
+    const { text, place } = renderLines([undo], output.audience)[0]!;
+    const where = place === undefined ? '' : ` ${place}`;
     const sentence = isReplacedSince
       ? `If keys are still missing, check${where} whether that flush has been undone:`
       : `If that flush was a mistake, take it back${where}:`;
     output.line('');
     output.prose(printable(sentence));
-    output.line(printable(`  ${output.advise(where === '' ? command : elsewhere(command))}`));
+    output.line(printable(`  ${text}`));
   }
 
   #adviseOnLostHosts(why: ClusterExplanation): readonly RenderedStep[] {

@@ -105,6 +105,7 @@ function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
     makePrivate: [{ kind: 'makePrivate', path: value }],
     joinHost: [{ kind: 'joinHost', host: 'kv-2.kv', addressFlags: ADDRESS, replaces: 3 }],
     joinAgain: [{ kind: 'joinAgain', hosts: [{ host: 'kv-2.kv', addressFlags: ADDRESS }] }],
+    undo: [{ kind: 'undo', path: value, isEncrypted: true, isDryRun: false, host: 'kv-backup-0' }],
     rescueOn: [{ kind: 'rescueOn', host: 'kv-2.kv' }],
     copyArchive: [{ kind: 'copyArchive', host: 'backup', path: value, copy: value }],
   };
@@ -138,6 +139,31 @@ it("moves the archiver's pod off a lost machine, which Kubernetes does not do by
   expect(commandsOf([{ kind: 'startArchiver' }], audiencesOf('/kv').pod!)).toEqual([
     'kubectl -n shop delete pod kv-backup-0 --force',
   ]);
+});
+
+it("runs an undo in the archiver's pod, with its key and a writable place for the saved keys", () => {
+  const undo = { kind: 'undo', path: 's3://b/kv', isEncrypted: true, isDryRun: false } as const;
+  expect(commandsOf([{ ...undo, host: 'kv-backup-0' }], audiencesOf('/kv').pod!)).toEqual([
+    'kubectl -n shop exec -it kv-backup-0 -- omnikv undo s3://b/kv --key-file /etc/omnikv/backup.key --save /tmp',
+  ]);
+});
+
+it.each([
+  [[1, 2], 3],
+  [[1], 3],
+  [[0, 1, 2], 3],
+  [[4, 1, 3], 5],
+])('after a lost cluster, scales up for the pods %j and deletes no volume', (ordinals, count) => {
+  const hosts = ordinals.map((at) => ({ host: `kv-${at}.kv`, addressFlags: ADDRESS }));
+  const action = { kind: 'joinAgain', hosts, areGone: true } as const;
+  expect(
+    commandsOf([action], {
+      supervisor: 'kubernetes',
+      name: 'kv-0',
+      namespace: 'shop',
+      hasMembers: true,
+    }),
+  ).toEqual([`kubectl -n shop scale statefulset kv --replicas=${count}`]);
 });
 
 it('gives a login shell no word that sudo -i would change', () => {

@@ -44,6 +44,7 @@ const SAMPLES: Readonly<Record<string, readonly Value[]>> = {
   'carry-command.ts keyFlagOf(flags)': [['--key-file', 'FILE']],
   'undo-source.ts flags.cluster': ['0'.repeat(32)],
   "undo-source.ts argv.filter((word) => word !== '--json')": [['ARCHIVE']],
+  'procedures.ts saving': [['--save', '/tmp']],
   'rescue.ts this.argv': [['--stdin']],
   'refusals.ts plan.successorId': ['0'.repeat(32)],
   'verb.ts verb': ['get'],

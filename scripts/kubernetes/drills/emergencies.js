@@ -22,15 +22,6 @@ function rescueOfWhy(why, program) {
   );
 }
 
-/** An archive that spans a rescue has two clusters. The command lists them, and the page says to name the first. */
-export async function typeRescue(type, line) {
-  await type(line).catch((error) => {
-    const [, id] = /--cluster (\S+) selects/.exec(error.stderr) ?? [];
-    if (id === undefined) throw error;
-    return type(`${line} --cluster ${id}`);
-  });
-}
-
 export async function* emergencies() {
   const release = await Release.create('jobs', 'shop');
   const ofPage = (text) =>
@@ -49,7 +40,12 @@ export async function* emergencies() {
   await release.type('kubectl exec jobs-0 -- tar -c tls | tar -x');
   await release.redis('set flushed yes');
   await release.redis('flushall');
-  await release.converse(ofPage('omnikv undo')[0], [YES]);
+  const [undo] = ofPage('omnikv undo');
+  await until('omnikv why to advise the undo of the page', async () => {
+    const reports = await Promise.all([0, 1, 2].map((ordinal) => release.report(ordinal, 'why')));
+    return reports.some((report) => commandsIn(report, 'kubectl').includes(undo));
+  });
+  await release.converse(undo, [YES]);
   assert.match(await release.redis('get flushed'), /yes/);
   yield "the page's undo takes back a flush";
 
@@ -74,7 +70,7 @@ export async function* emergencies() {
   await Promise.all(machines.map((machine) => lab('power-off', machine)));
   lostAtMs = Date.now();
   for (const line of ofPage('--replicas=0')) {
-    await typeRescue((each) => release.type(each), line);
+    await release.type(line);
     if (line.includes('delete pvc')) for (const machine of machines) await lab('power-on', machine);
   }
   await checkMembers();
@@ -117,10 +113,7 @@ export async function* containerEmergencies() {
   await type(`${up} db1`);
   const secrets = 'saved/tls/ca.pem saved/tls/ca.key /shared/bucket.env';
   const flags = '--advertise db1 --stdin --yes';
-  await typeRescue(
-    type,
-    `cat ${secrets} | docker exec -i omnikv-db1-1 omnikv rescue ${archive} ${flags}`,
-  );
+  await type(`cat ${secrets} | docker exec -i omnikv-db1-1 omnikv rescue ${archive} ${flags}`);
   await type(up);
   await checkMembers();
   yield `after three lost containers, a rescue restores the archive ${await jobs.checkAfterRescue(lostAtMs)}`;

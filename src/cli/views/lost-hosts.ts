@@ -91,8 +91,8 @@ function hostAt(address: string): HostAddress[] {
 }
 
 /** Lets new hosts join at the addresses of former members. */
-export function joinAgain(addresses: readonly string[]): Action {
-  return { kind: 'joinAgain', hosts: addresses.flatMap(hostAt) };
+export function joinAgain(addresses: readonly string[], areGone = false): Action {
+  return { kind: 'joinAgain', hosts: addresses.flatMap(hostAt), areGone };
 }
 
 function namesOf(hosts: readonly Host[]): string {

@@ -12,11 +12,12 @@ interface AgedKeys {
   readonly fields: FieldCounts;
 }
 
-/** `fate` says what happens to the keys and hash fields that have expired. */
+/** `fate` says what happens to the keys and hash fields that have expired. `hasFlag` says whether the command has `--keep-deadlines`. */
 export function noteAgeing(
   output: Output,
   { ageing, expiringKeyCount, overdueKeyCount, fields }: AgedKeys,
   fate: string,
+  { hasFlag } = { hasFlag: true },
 ): void {
   const shares: string[] = [];
   if (expiringKeyCount > 0)
@@ -31,7 +32,7 @@ export function noteAgeing(
     const consequence =
       overdueKeyCount + fields.overdueCount === 0
         ? ''
-        : ` and ${fate}; --keep-deadlines keeps all of them`;
+        : ` and ${fate}${hasFlag ? '; --keep-deadlines keeps all of them' : ''}`;
     output.note(`the data is ${formatDuration(ageing.ageMs)} old: ${expired}${consequence}`);
   }
 }

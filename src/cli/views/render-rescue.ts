@@ -50,7 +50,7 @@ export function renderRestored(output: Output, outcome: Restored): JsonObject {
   const { clusterId, directory, movedTo, state } = report;
   output.line(`${directory} holds the new cluster ${clusterId}, with the data of ${sources.path}`);
   for (const warning of warnings) output.warn(warning);
-  noteAgeing(output, state, 'will be removed when the cluster starts');
+  noteAgeing(output, state, 'will be removed when the cluster starts', { hasFlag: false });
   if (state.droppedTicketCount > 0) output.note('all locks are free');
   notePredecessors(output, report);
   if (report.authorityMatch === 'other' || report.authorityMatch === 'unknown') {
@@ -63,7 +63,8 @@ export function renderRestored(output: Output, outcome: Restored): JsonObject {
     );
   }
   if (movedTo !== undefined) output.note(`the old data is in ${movedTo}`);
-  if (sources.copied !== undefined) output.note('the copy of the archive is not needed any more');
+  if (sources.copied !== undefined)
+    output.note('you can now delete the copy of the archive that you named');
   if (restart === 'withContainer') output.note('the container now restarts with the new node');
   if (restart === 'byOperator')
     output.note(advice`next: ${movedTo === undefined ? START_NEW_NODE : startNodes()}`);
@@ -78,10 +79,10 @@ export function renderRestored(output: Output, outcome: Restored): JsonObject {
 }
 
 /** Prints the commands that give the cluster its spare nodes back, and returns them for the JSON. */
-export function renderRebuilding(output: Output, addresses: readonly string[]) {
+export function renderRebuilding(output: Output, addresses: readonly string[], areGone = false) {
   const text = 'Keep the lost hosts off until they are added again, each as a new node.';
   const steps = renderSteps(
-    addresses.length === 0 ? [] : [{ text, actions: [joinAgain(addresses)] }],
+    addresses.length === 0 ? [] : [{ text, actions: [joinAgain(addresses, areGone)] }],
     output.audience,
   );
   printSteps(output, steps);

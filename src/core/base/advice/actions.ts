@@ -83,6 +83,18 @@ export interface JoinHostAction extends HostAddress {
 export interface JoinAgainAction {
   readonly kind: 'joinAgain';
   readonly hosts: readonly HostAddress[];
+  /** Set after the loss of all nodes, when the other pods and their claims have been deleted already. */
+  readonly areGone?: boolean | undefined;
+}
+
+/** Runs `omnikv undo` where the archiver does, which alone is known to have the archive's secrets. */
+export interface UndoAction {
+  readonly kind: 'undo';
+  readonly path: string;
+  readonly isEncrypted: boolean;
+  readonly isDryRun: boolean;
+  /** The archiver's host, unless it is the reader's. */
+  readonly host?: string | undefined;
 }
 
 /** Runs `omnikv rescue` on another survivor. */
@@ -110,6 +122,7 @@ export type Action =
   | MakePrivateAction
   | JoinHostAction
   | JoinAgainAction
+  | UndoAction
   | RescueOnAction
   | CopyArchiveAction;
 

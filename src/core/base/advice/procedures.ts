@@ -1,12 +1,14 @@
-/** The renderings that involve another host: letting it join, rescuing there, and copying from it. */
+/** The renderings that involve another host: letting it join, running a command there, and copying from it. */
 
 import { commandLine } from '../text/escape.js';
-import type {
-  Action,
-  CopyArchiveAction,
-  JoinAgainAction,
-  JoinHostAction,
-  RescueOnAction,
+import {
+  omnikv,
+  type Action,
+  type CopyArchiveAction,
+  type JoinAgainAction,
+  type JoinHostAction,
+  type RescueOnAction,
+  type UndoAction,
 } from './actions.js';
 import type { Audience } from './audience.js';
 import {
@@ -16,6 +18,8 @@ import {
   kubectl,
   onAnotherHost,
   prose,
+  scale,
+  statefulSetOf,
   withoutFlag,
   type Line,
 } from './command-lines.js';
@@ -61,10 +65,33 @@ function podOf(host: string): string {
  * Kubernetes cannot confirm that the pods of lost machines have stopped, so only a forced deletion
  * frees their claims. The StatefulSet then creates both again.
  */
-export function joinAgain({ hosts }: JoinAgainAction, audience: Audience): readonly Step[] {
+export function joinAgain(
+  { hosts, areGone }: JoinAgainAction,
+  audience: Audience,
+): readonly Step[] {
   if (audience.supervisor !== 'kubernetes' || !audience.hasMembers)
     return hosts.map((host) => ({ kind: 'joinHost', ...host }));
-  return emptyPods(hosts.map(({ host }) => podOf(host)).sort(), audience, '--force');
+  const pods = hosts.map(({ host }) => podOf(host)).sort();
+  if (areGone !== true) return emptyPods(pods, audience, '--force');
+  const count = 1 + Math.max(...pods.map((pod) => Number(/\d+$/.exec(pod)?.[0] ?? 0)));
+  // The chart has an odd number of pods, of which the last may not have been a member.
+  return [scale(audience, count % 2 === 0 ? count + 1 : count)];
+}
+
+/** The chart's archiver has its key in a known file, and can write only to /tmp. */
+export function undo({ path, isEncrypted, isDryRun, host }: UndoAction, audience: Audience): Line {
+  const wordsOf = (keyFile: string, ...saving: readonly string[]) => {
+    const key = isEncrypted ? ['--key-file', keyFile] : [];
+    return omnikv`undo ${path} ${key} ${isDryRun ? ['--dry-run'] : saving}`.words;
+  };
+  if (audience.supervisor === 'kubernetes' && host === `${statefulSetOf(audience)}-backup-0`) {
+    const archiver = { ...withoutFlag(audience), name: host, hasExited: false };
+    return command(wordsOf('/etc/omnikv/backup.key', '--save', '/tmp'), archiver);
+  }
+  const words = wordsOf('FILE');
+  return host === undefined
+    ? command(words, audience)
+    : { ...onAnotherHost(words, audience), place: `on ${host}`, host };
 }
 
 export function rescueOn({ host }: RescueOnAction, audience: Audience): Line {

@@ -34,7 +34,7 @@ import {
   withoutFlag,
   type Line,
 } from './command-lines.js';
-import { copyArchive, joinAgain, joinHost, rescueOn, type Step } from './procedures.js';
+import { copyArchive, joinAgain, joinHost, rescueOn, undo, type Step } from './procedures.js';
 
 type Kind = Action['kind'];
 type Reader = Audience['supervisor'];
@@ -242,6 +242,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
   },
   joinHost: everyone((action: JoinHostAction, audience) => joinHost(action, audience, linesOf)),
   joinAgain: everyone(joinAgain),
+  undo: everyone(undo),
   rescueOn: everyone(rescueOn),
   copyArchive: everyone(copyArchive),
 };

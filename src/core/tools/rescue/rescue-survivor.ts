@@ -140,7 +140,9 @@ export class SurvivorRescue {
     const locked = known.locations
       .filter((each) => isReachable(each) || named !== undefined)
       .filter(({ path, isEncrypted }) => isLocked(path, isEncrypted));
-    const lockedPaths = locked.map(({ path }) => path);
+    const lockedPaths = [
+      ...new Set(locked.map((each) => (isReachable(each) ? each.path : named!))),
+    ];
     if (named !== undefined && locked.length === 0 && isLocked(named, false))
       lockedPaths.push(named);
     if (areNeeded && lockedPaths.length > 0)
