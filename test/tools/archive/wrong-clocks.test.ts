@@ -143,9 +143,13 @@ function checkSeeds(setup: Setup, seedCount: number): number {
   return placed / all;
 }
 
-it('places every kept time exactly if the clocks are right (Y7)', () => {
-  expect(checkSeeds('none', sweep({ part: 10, whole: 500 }))).toBeGreaterThan(0.5);
-}, 600_000);
+it(
+  'places every kept time exactly if the clocks are right (Y7)',
+  () => {
+    expect(checkSeeds('none', sweep({ part: 10, whole: 500 }))).toBeGreaterThan(0.5);
+  },
+  sweep({ part: 600_000, whole: 2_400_000 }),
+);
 
 it.each(SETUPS.slice(1))(
   'places a time within 2 s or not at all, with a wrong clock: %s (Y20 to Y23)',
