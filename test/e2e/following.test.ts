@@ -2,10 +2,12 @@
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { execaNode } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -24,10 +26,11 @@ async function send(path: string, command: string): Promise<string> {
 
 it('a worker gets no new error, and an archiver with an empty archive does not exit', async () => {
   const [db, app, backup] = [new TempCluster(), new TempCluster(), new TempCluster()];
+  const other = new TempCluster();
   const archivers: ArchiverProcess[] = [];
   onTestFinished(async () => {
     await Promise.all([app.run(['stop']), ...archivers.map((archiver) => archiver.stop())]);
-    await Promise.all([db, app, backup].map((host) => host.dispose()));
+    await Promise.all([db, app, backup, other].map((host) => host.dispose()));
   });
   const node = ['--nodes', '1', '--listen', `${HOST}:${(await freePorts(1))[0]}`];
   const invite = async (...offer: string[]) =>
@@ -36,7 +39,22 @@ it('a worker gets no new error, and an archiver with an empty archive does not e
   await db.ok('start');
   await backup.ok('join', await invite('admin', 'archive'));
   await app.ok('join', await invite('writer', 'shop'), '--redis');
+  await other.ok('join', await invite('writer', 'sidecar'));
   await app.ok('start');
+  const sidecar = execaNode(RUN_JS, ['redis', '--socket', other.path('redis.sock')], {
+    cwd: other.directory,
+    env: cliEnvironment(),
+    extendEnv: false,
+    nodeOptions: [],
+    reject: false,
+  });
+  onTestFinished(async () => {
+    sidecar.kill();
+    await sidecar;
+  });
+  let printed = '';
+  sidecar.stderr.on('data', (chunk: Buffer) => (printed += chunk.toString()));
+  await until(async () => (await send(other.path('redis.sock'), 'get b')) === '$-1', 'the sidecar');
   const socket = app.path('run', 'redis.sock');
   await until(async () => (await send(socket, 'set a 1')) === '+OK', 'the gateway');
 
@@ -59,6 +77,11 @@ it('a worker gets no new error, and an archiver with an empty archive does not e
   expect(await write).toMatch(/^(?:-NOREPLICAS |\+OK$|closed$)/);
   expect(await script).toMatch(/^(?::1|closed)$/);
   await until(async () => (await send(socket, 'get a')) === '$1\r\n1', 'the gateway to follow');
+  // Otherwise the last line of a gateway that serves could be its lockout.
+  await until(
+    () => printed.includes('successor-followed'),
+    () => printed,
+  );
   await archiver.upToDate();
   expect(await db.ok('status')).not.toContain('locked out');
   expect(await archiver.stop('SIGTERM')).toBe(0);

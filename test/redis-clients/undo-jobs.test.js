@@ -146,6 +146,16 @@ it("keeps BullMQ's order, priorities and delays, and saves what it cannot carry"
   await until(() => others.includes('parent'), 'the flow');
 });
 
+it('says so if the queues have only finished jobs', async () => {
+  const connection = { path: socket, db: 1 };
+  const job = await openQueue('mail', connection).add('done', {});
+  startWorker('mail', connection);
+  await until(() => job.isCompleted(), 'the job');
+  await flush(1);
+  const { stderr } = await cluster.run([...(await proposedUndo(1)), '--dry-run']);
+  expect(stderr).toContain('the job queues have no unfinished job');
+});
+
 /** Each library returns a function that adds a job, and resolves to the job's id. */
 function bullmq(clients, runLog, isReleased) {
   const connection = { path: socket };

@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { storePointer } from '../../../src/core/tools/archive/successor-places.js';
 import { ArchiveWatch } from '../../../src/core/tools/rescue/archive-watch.js';
+import { lacksSources } from '../../../src/core/tools/rescue/refusals.js';
 import { until, wallClockMs } from '../../support/until.js';
 import { ArchivedWorld } from '../archive/archived-world.js';
 
@@ -59,4 +60,15 @@ it('opens the continuation that no other has superseded, and does not guess betw
   await expect(open()).rejects.toThrow('--cluster must select one');
   await storePointer(secondPlace, { clusterId: third, isBeside: true }, {});
   expect(await open()).toBe(thirdPlace);
+});
+
+it.for([
+  { isEncrypted: false, isOffered: false },
+  { isEncrypted: true, isOffered: true },
+])('offers to take a key only if the unreadable archive needs one: %o', async (row) => {
+  const watch = new ArchiveWatch({ key: undefined, clusterId: undefined, ignored: [] });
+  const location = { host: 'another-host', path: '/backups', isEncrypted: row.isEncrypted };
+  await watch.open({ locations: [location], hasUnlocated: false }, undefined);
+  const { suggestions } = lacksSources(watch.unreadable, '/cluster');
+  expect(suggestions.some((line) => line.includes('rescue --stdin'))).toBe(row.isOffered);
 });
