@@ -10,12 +10,14 @@ import { startCluster } from '../../src/core/entry-points/testing/index.js';
 const FIELD_COUNT = 1_000_000;
 const FILL_COUNT = 10_000;
 const POLL = { timeout: 300_000, interval: 200 };
+/** The wait for the deadline grows with the time that the machine needs to write the fields. */
+const TIMEOUT = { timeout: 1_800_000 };
 
 it.each([
   ['one hash', "'HSETEX', 'h1', 'PXAT', ARGV[2], 'FIELDS', 1, id, 'v'"],
   // A copy costs less than a new TTL, and has exactly the deadline of its original.
   ['a hash each', "'COPY', 'original', 'h' .. id, 'REPLACE'"],
-])('fields in %s expire together, and cause no election', { timeout: 600_000 }, async (_, call) => {
+])('fields in %s expire together, and cause no election', TIMEOUT, async (_, call) => {
   const cluster = await startCluster({ redis: true });
   const redis = new Redis(cluster.redisUrl!);
   onTestFinished(async () => {
@@ -45,6 +47,7 @@ it.each([
   const firstCount = electionCount();
   expect(firstCount).toBeGreaterThan(0);
 
+  await expect.poll(nowMs, { ...POLL, ...TIMEOUT }).toBeGreaterThanOrEqual(deadlineMs);
   await expect.poll(() => redis.hlen('h1'), POLL).toBe(1);
   expect(await redis.hgetall('h1')).toEqual({ kept: 'v' });
   expect(await redis.hincrby('h1', '1', 1)).toBe(1);
