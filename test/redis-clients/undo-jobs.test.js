@@ -156,6 +156,27 @@ it('says so if the queues have only finished jobs', async () => {
   expect(stderr).toContain('the job queues have no unfinished job');
 });
 
+it.for(IS_WHOLE_SWEEP ? ['Laravel'] : [])("keeps %s's order, delays and wake-ups", async () => {
+  const clients = new Clients(`unix://${socket}`, cluster.directory);
+  const redis = new Redis({ path: socket });
+  onTestFinished(() => clients.close().finally(() => redis.disconnect()));
+  const env = { RUN_LOG: cluster.path('runs'), REDIS_SOCKET: socket };
+  const run = startRounds(clients, ['php', 'php/laravel_jobs.php'], env);
+  const key = 'shop_database_queues:default';
+  for (const line of ['push old-1', 'push old-2']) await run(line);
+  await flush(0);
+  for (const line of ['push running', 'reserve', 'push new-1', 'push zoë']) await run(line);
+  for (const line of ['later overdue -60', 'later parked 3600']) await run(line);
+  const delayed = await redis.zrange(`${key}:delayed`, 0, -1, 'WITHSCORES');
+
+  const { jobs } = await cluster.json(...(await proposedUndo(0)), '--keep-jobs');
+  expect([jobs.carried.length, jobs.running.length, jobs.left.length]).toEqual([4, 1, 0]);
+  expect(await redis.zrange(`${key}:delayed`, 0, -1, 'WITHSCORES')).toEqual(delayed);
+  expect(await redis.llen(`${key}:notify`)).toBe(4);
+  await run('work');
+  expect(readFileSync(env.RUN_LOG, 'utf8')).toBe('old-1\nold-2\nnew-1\nzoë\noverdue\n');
+});
+
 /** Each library returns a function that adds a job, and resolves to the job's id. */
 function bullmq(clients, runLog, isReleased) {
   const connection = { path: socket };

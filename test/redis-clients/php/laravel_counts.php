@@ -1,18 +1,7 @@
 <?php
 // Fills Laravel queues for each line of input, and writes Laravel's counts to COUNTS_FILE.
 
-require 'Illuminate/Queue/autoload.php';
-require 'Illuminate/Redis/autoload.php';
-
-const PREFIX = 'shop_database_';
-
-$container = new Illuminate\Container\Container();
-$redis = new Illuminate\Redis\RedisManager($container, 'phpredis', [
-    'options' => ['prefix' => PREFIX],
-    'default' => ['url' => getenv('REDIS_URL')],
-]);
-$queue = new Illuminate\Queue\RedisQueue($redis, 'default', null, 3600);
-$queue->setContainer($container);
+$queue = require __DIR__ . '/laravel_queue.php';
 
 while (($line = fgets(STDIN)) !== false) {
     $counts = [];
