@@ -101,6 +101,13 @@ it("the oldest job is found among BullMQ's priorities, and its delay does not co
   expect((await find()).queues).toMatchObject([{ waitingCount: 5, oldestAgeMs: 7_000 }]);
 });
 
+it('a marker that a worker of BullMQ 4 has taken is no running job', async () => {
+  const { redis, bullmq, find } = setUp();
+  bullmq('bull:mail');
+  redis.run('LPUSH', 'bull:mail:active', '1', '0:0', '2', '0:1700000000000');
+  expect((await find()).queues).toMatchObject([{ runningCount: 2 }]);
+});
+
 it.each([
   ['seconds', NOW_MS / 1_000 - 4.5, 4_500],
   ['milliseconds', NOW_MS - 4_500, 4_500],

@@ -90,6 +90,9 @@ export async function detailsOf(
   return { isPaused, runningCount, oldestAgeMs };
 }
 
+/** A worker removes its marker with its next command, so few jobs start in between. */
+const MARKER_SEARCH_LENGTH = 32;
+
 async function countIn(queue: JobQueue, store: JobStore, keys: KeyReader, nowMs: number) {
   const { key, type, time } = store;
   const length = await keys.length(key, type);
@@ -102,9 +105,12 @@ async function countIn(queue: JobQueue, store: JobStore, keys: KeyReader, nowMs:
     ]);
     return Math.max(0, length - ended + endless);
   }
-  if (queue.hasMarkers !== true || type !== 'list' || store.state !== 'waiting') return length;
-  const [last] = await keys.range(key, type, -1, -1);
-  return last && (await queue.idOf(last.value, keys)) === undefined ? length - 1 : length;
+  if (queue.hasMarkers !== true || type !== 'list') return length;
+  // A marker waits at the tail. The worker that it wakes moves it to the head of the running jobs.
+  const [from, to] = store.state === 'running' ? [0, MARKER_SEARCH_LENGTH - 1] : [-1, -1];
+  const elements = await keys.range(key, type, from, to);
+  const ids = await Promise.all(elements.map(async ({ value }) => await queue.idOf(value, keys)));
+  return Math.max(0, length - ids.filter((id) => id === undefined).length);
 }
 
 function countUntil({ key, time }: JobStore, atMs: number, keys: KeyReader): Promise<number> {

@@ -46,7 +46,7 @@ export interface JobQueue {
     element: ByteString,
     keys: KeyReader,
   ) => ByteString | undefined | Promise<ByteString | undefined>;
-  /** Whether the last element of a list can be a marker, for which `idOf` returns undefined. */
+  /** Whether an element of a list can be a marker, for which `idOf` returns undefined. */
   readonly hasMarkers?: boolean;
 
   // The others are absent if the library does not record the fact, or if the stores tell it.
