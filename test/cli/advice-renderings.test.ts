@@ -166,6 +166,13 @@ it.each([
   ).toEqual([`kubectl -n shop scale statefulset kv --replicas=${count}`]);
 });
 
+it('after a lost cluster, says what to do with a claim that is left', () => {
+  const hosts = [{ host: 'kv-1.kv', addressFlags: ADDRESS }];
+  const pod = { supervisor: 'kubernetes', name: 'kv-0', hasMembers: true } as const;
+  const lines = renderLines([{ kind: 'joinAgain', hosts, areGone: true }], pod);
+  expect(lines.at(-1)!.text).toContain('still has its claim from before the loss');
+});
+
 it('gives a login shell no word that sudo -i would change', () => {
   const prefixOf = (value: string) =>
     commandsOf([omnikv`put key ${value}`], audiencesOf('/kv').login!)[0]!.split(' omnikv put')[0];

@@ -83,7 +83,7 @@ export interface JoinHostAction extends HostAddress {
 export interface JoinAgainAction {
   readonly kind: 'joinAgain';
   readonly hosts: readonly HostAddress[];
-  /** Set after the loss of all nodes, when the other pods and their claims have been deleted already. */
+  /** Set after the loss of all nodes, when the other pods and their claims have usually been deleted. */
   readonly areGone?: boolean | undefined;
 }
 

@@ -74,8 +74,14 @@ export function joinAgain(
   const pods = hosts.map(({ host }) => podOf(host)).sort();
   if (areGone !== true) return emptyPods(pods, audience, '--force');
   const count = 1 + Math.max(...pods.map((pod) => Number(/\d+$/.exec(pod)?.[0] ?? 0)));
-  // The chart has an odd number of pods, of which the last may not have been a member.
-  return [scale(audience, count % 2 === 0 ? count + 1 : count)];
+  return [
+    // The chart has an odd number of pods, of which the last may not have been a member.
+    scale(audience, count % 2 === 0 ? count + 1 : count),
+    // A node's pod may not read the claims, and a command that deletes them could hit new members.
+    prose(
+      'if another node still has its claim from before the loss, delete that claim and then its pod, or it cannot join',
+    ),
+  ];
 }
 
 /** The chart's archiver has its key in a known file, and can write only to /tmp. */
