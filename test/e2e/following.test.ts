@@ -1,6 +1,7 @@
 /** What a worker and an archiver see between a restore and the moment at which they have followed it (N48). */
 
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { execaNode } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
@@ -65,6 +66,7 @@ it('a worker gets no new error, and an archiver with an empty archive does not e
     'subscribe news',
   ];
   const waiting = workers.map((command) => send(socket, command));
+  const atSidecar = send(other.path('redis.sock'), workers[1]!);
   const keep = ['--keep-users', '--keep-authority', 'tls', '--replace-cluster', '--keep-clients'];
   await db.ok('restore', '--from', 'data', '--force', ...node, ...keep);
   await db.ok('start');
@@ -81,6 +83,12 @@ it('a worker gets no new error, and an archiver with an empty archive does not e
   await until(
     () => printed.includes('successor-followed'),
     () => printed,
+  );
+  // A gateway accepts no connection while it waits for the old cluster's replies, so it must not wait.
+  expect(await atSidecar).toBe('closed');
+  expect(printed).toMatch(/connections-cut .* graceMs="0"/);
+  expect(readFileSync(app.path('logs', 'redis.log'), 'utf8')).toMatch(
+    /connections-cut.*"graceMs":0/,
   );
   await archiver.upToDate();
   expect(await db.ok('status')).not.toContain('locked out');

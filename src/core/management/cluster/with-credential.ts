@@ -58,6 +58,13 @@ const PROBLEMS: Readonly<Record<Step, { readonly event: string; readonly remedy?
   enrol: { event: 'not-enrolled' },
 };
 
+const MOVED = new DOMException('the client has moved to another cluster', 'AbortError');
+
+/** Whether the work's signal has aborted because the work is about to start again at a successor. */
+export function hasMoved(signal: AbortSignal): boolean {
+  return signal.reason === MOVED;
+}
+
 export async function reachesQuorum(client: Client): Promise<boolean> {
   return await client.send(PROBE, PROBE_TIMING).then(
     () => true,
@@ -122,7 +129,7 @@ class Tenure {
         (next) => (outcome = { next }),
         (error: unknown) => (outcome = { failure: { error } }),
       )
-      .then(() => this.#ended.abort());
+      .then(({ next }: typeof outcome) => this.#ended.abort(next && MOVED));
     try {
       await this.#persist(work);
     } catch (error) {

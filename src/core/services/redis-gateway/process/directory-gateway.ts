@@ -18,6 +18,7 @@ import {
   writeGatewayRecord,
   type GatewayRecord,
 } from '../../../management/cluster/redis/gateway-record.js';
+import { hasMoved } from '../../../management/cluster/with-credential.js';
 import { readClusterConfig } from '../../../io/config/cluster-config.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { RUN_FILE_CHECK_MS } from '../../../base/limits.js';
@@ -51,7 +52,7 @@ export async function serveDirectory(options: DirectoryGatewayOptions): Promise<
   } finally {
     ending.abort();
     await reporting;
-    await server.close();
+    await server.close({ isFollowing: hasMoved(options.signal) });
     forgetGateway(cluster, process.pid);
   }
 }

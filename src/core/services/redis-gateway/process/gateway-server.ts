@@ -233,9 +233,11 @@ export class GatewayServer {
 
   /**
    * Accepts no more connections or commands, and answers the commands that it has accepted.
-   * Connections that are still open after `SHUTDOWN_GRACE_MS` are cut off.
+   * Connections that are still open after `SHUTDOWN_GRACE_MS` are cut off. A gateway that follows a
+   * successor cuts them off at once: the old cluster's replies no longer count, and no client can
+   * reconnect until this server has closed.
    */
-  async close(): Promise<void> {
+  async close({ isFollowing }: { readonly isFollowing: boolean }): Promise<void> {
     const { client, logger } = this.#options;
     this.#unix?.server.close();
     this.#tcp?.close();
@@ -244,10 +246,11 @@ export class GatewayServer {
     this.#network?.close();
     for (const files of this.#secrets ?? []) files.close();
     void this.#health?.close();
-    const cutCount = await this.#gateway.close(SHUTDOWN_GRACE_MS);
+    const graceMs = isFollowing ? 0 : SHUTDOWN_GRACE_MS;
+    const cutCount = await this.#gateway.close(graceMs);
     client.close();
     this.#held.stop();
-    if (cutCount > 0) logger.warn('connections-cut', { count: cutCount });
+    if (cutCount > 0) logger.warn('connections-cut', { count: cutCount, graceMs });
     logger.info('stopped');
   }
 }

@@ -13,7 +13,7 @@ import {
   type GatewayAddress,
 } from '../../../management/cluster/redis/gateway-record.js';
 import { gatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
-import { withCredential } from '../../../management/cluster/with-credential.js';
+import { hasMoved, withCredential } from '../../../management/cluster/with-credential.js';
 import { REDIS_SOCKET_NAME } from '../../../io/config/cluster-layout.js';
 import type { RedisConfig } from '../../../io/config/redis-config.js';
 import { reasonOf } from '../../../base/errors.js';
@@ -86,7 +86,7 @@ async function serveSocket(server: GatewayServer, options: RunGatewayOptions): P
     options.onReady({ socket, port: server.port, url: server.url, noPassword: server.noPassword });
     await server.report(signal);
   } finally {
-    await server.close();
+    await server.close({ isFollowing: hasMoved(signal) });
   }
 }
 
