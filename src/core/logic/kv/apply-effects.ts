@@ -40,6 +40,11 @@ const STEP_BYTES = 2_048;
 const STEP_WORK = workOfCopy(STEP_BYTES);
 /** What it takes to append the up to 128 elements of a packed leaf. */
 const LEAF_STEPS = 16;
+/**
+ * An exchange moves each key between two tables and their indexes, and can go on for many seconds. Its
+ * slices must be short, or one more pause for garbage collection makes clients give the node up (R8).
+ */
+const EXCHANGED_KEY_STEPS = 8;
 /** A longer range of a collection is removed in several steps. */
 const MAX_RANGE_COUNT = 256;
 
@@ -135,7 +140,7 @@ export class EffectApplier {
     this.#isFlushed = false;
     this.replayWork += this.#workOfExchange(effect);
     const applier = new ExchangeApplier(this.#store, this.#redis, effect, this.#index);
-    for (const copiedBytes of applier.steps()) yield 1 + copiedBytes / STEP_BYTES;
+    for (const copiedBytes of applier.steps()) yield EXCHANGED_KEY_STEPS + copiedBytes / STEP_BYTES;
   }
 
   #workOfExchange({ db }: Exchange): number {

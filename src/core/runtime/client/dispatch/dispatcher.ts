@@ -24,7 +24,14 @@ import { ReadExchange } from '../exchanges/read-exchange.js';
 import { MemberFollower } from './member-follower.js';
 import { NodeLink, REMOTE_CONNECT_TIMEOUT_MS, type LinkEnd, type LinkOwner } from './node-link.js';
 import { NodeSearch } from './node-search.js';
-import { abortedError, actionAfter, errorOf, isQuorumMissing, type Refusal } from './outcome.js';
+import {
+  abortedError,
+  actionAfter,
+  causeAfter,
+  errorOf,
+  isQuorumMissing,
+  type Refusal,
+} from './outcome.js';
 import { CONNECT_BACKOFF_MAX_MS, NO_NODE, Routing } from './routing.js';
 
 const TICK_MS = 10;
@@ -380,7 +387,8 @@ export class Dispatcher implements LinkOwner {
       this.#end(call, new OmnikvError(refusal.code, refusal.message));
       return;
     }
-    if (!isQuorumMissing(call.refusal)) call.refusal = refusal;
+    const cause = causeAfter(call.refusal, refusal);
+    if (!isQuorumMissing(call.refusal)) call.refusal = cause;
     this.#groupOf(call).dueAtMs = -Infinity;
     if (action !== 'askAnother') {
       this.#pause(call, undefined);
@@ -400,7 +408,7 @@ export class Dispatcher implements LinkOwner {
     }
     if (canBeAsked) {
       // The leader is known and reachable, so an earlier "no quorum" no longer applies.
-      call.refusal = refusal;
+      call.refusal = cause;
       if (call.hopCount < MAX_HOPS) {
         call.hopCount += 1;
         call.avoid = link.pid;

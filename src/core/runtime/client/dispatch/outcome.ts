@@ -49,6 +49,15 @@ export function isQuorumMissing(refusal: Refusal | undefined): boolean {
   return refusal.code === 'OMNIKV_NOT_LEADER' && refusal.leader === 0;
 }
 
+/**
+ * A call that has timed out at a busy leader tries a follower, which sends it back. That redirect must
+ * not become its error, or a gateway would report an outage for a command that only waits (G30).
+ */
+export function causeAfter(earlier: Refusal | undefined, latest: Refusal): Refusal {
+  const isRedirect = latest.code === 'OMNIKV_NOT_LEADER' && latest.leader !== 0;
+  return isRedirect && earlier?.code === 'OMNIKV_TIMEOUT' ? earlier : latest;
+}
+
 export interface Ending {
   readonly isInDoubt: boolean;
   readonly requestId: string | undefined;
