@@ -91,7 +91,8 @@ cmd_host() {
   printf 'prefix=/usr/local\noffline=true\nupdate-notifier=false\n' >"$root/opt/node/lib/node_modules/npm/npmrc"
   ln -s /opt/node/bin/{node,npm} "$root/usr/local/bin"
   # conda's Node.js looks for openssl.cnf below LAB_DIR, and exits if a unit's ProtectHome hides that path.
-  printf '[Manager]\nDefaultEnvironment=OPENSSL_CONF=/dev/null\n' >"$root/etc/systemd/system.conf"
+  # It accepts a missing file, so this copy gets a path of the same length that does not exist.
+  LC_ALL=C sed -i "s|$LAB_DIR/node/ssl|/_${LAB_DIR:2}/node/ssl|g" "$root/opt/node/lib/libcrypto.so.3"
   for other in {docker,containerd,systemd-sysctl,systemd-remount-fs,console-getty}.service docker.socket getty.target \
     {apt-daily,apt-daily-upgrade,fstrim}.timer {sys-kernel-{config,debug,tracing},sys-fs-fuse-connections,dev-hugepages}.mount; do
     ln -s /dev/null "$root/etc/systemd/system/$other"
