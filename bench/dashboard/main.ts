@@ -12,15 +12,17 @@ import { compareInPairs } from '../harness/feature-cost.js';
 import { reportRows, rowOf, type Row } from '../harness/rows.js';
 import { runScript, withStarted } from '../harness/script.js';
 import { fill } from '../large-store/fill.js';
-import { cpuMsOf } from '../processes.js';
+import { cpuMsOf, untilReady } from '../processes.js';
 import { jobRate } from '../redis/jobs.js';
 import { startOmnikv } from '../redis/servers.js';
+import { isWritingSnapshot } from '../snapshot-files.js';
 import { withDashboard } from './with-dashboard.js';
 
 const PRODUCER_COUNT = 50;
 const POLL_MS = 1_000;
 const WARM_UP_MS = 15_000;
 const SETTLE_MS = 4_000;
+const SNAPSHOT_TIMEOUT_MS = 300_000;
 const IDLE_SECONDS = 10;
 
 async function withOverview({ origin, hash }: URL, measuring: Promise<number>): Promise<number> {
@@ -54,7 +56,10 @@ async function whileRunning(
 }
 
 /** Rates vary by more than an overview costs, but this figure does not. */
-async function cpuMsPerSecond(osPids: readonly number[]): Promise<number> {
+async function cpuMsPerSecond(directory: string, osPids: readonly number[]): Promise<number> {
+  // A snapshot that began during the jobs outlasts them, and costs far more than an overview.
+  const isFinished = async (): Promise<boolean> => !(await isWritingSnapshot(directory));
+  await untilReady('the snapshot', isFinished, SNAPSHOT_TIMEOUT_MS);
   await sleep(SETTLE_MS);
   const beforeMs = cpuMsOf(osPids);
   await sleep(1_000 * IDLE_SECONDS);
@@ -84,7 +89,7 @@ await runScript('dashboard', async () => {
         });
         rows.push(rowOf(comparison));
       }
-      const idle = () => cpuMsPerSecond([...servers.osPids, dashboard.pid!]);
+      const idle = () => cpuMsPerSecond(directory, [...servers.osPids, dashboard.pid!]);
       const own = await whileRunning(dashboard, () => withOverview(url, idle()));
       const other = await whileRunning(dashboard, idle);
       const what = 'Without jobs: CPU time of all processes in each second, with the overview open';

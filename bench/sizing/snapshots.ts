@@ -1,9 +1,9 @@
 /** What the snapshots cost that the nodes take by themselves under full load. */
 
-import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { median } from '../harness/figures.js';
+import { isWritingSnapshot, snapshotFiles } from '../snapshot-files.js';
 import { nowMs, whileWriting, type Span } from './writes.js';
 
 const POLL_MS = 20;
@@ -58,19 +58,10 @@ export async function measureSnapshots(
   };
 }
 
-async function snapshotFiles(directory: string): Promise<readonly string[]> {
-  const paths: string[] = [];
-  for (const node of await readdir(join(directory, 'data'))) {
-    const folder = join(directory, 'data', node, 'snap');
-    for (const name of await readdir(folder).catch(() => [])) paths.push(join(folder, name));
-  }
-  return paths;
-}
-
 async function watch(directory: string, count: number): Promise<Cycles> {
   const deadlineMs = nowMs() + TIMEOUT_MS;
   const whenWritingIs = async (isWriting: boolean): Promise<number> => {
-    while ((await snapshotFiles(directory)).some((path) => path.endsWith('.tmp')) !== isWriting) {
+    while ((await isWritingSnapshot(directory)) !== isWriting) {
       if (nowMs() > deadlineMs) throw new Error(`the nodes took fewer than ${count} snapshots`);
       await sleep(POLL_MS);
     }
