@@ -31,11 +31,13 @@ const LOCK_TTL_SYNCS = 5;
 const SLOW_SYNCS = 7;
 /** An entry waits for the flush in progress and for its own. */
 const MAX_GAP_SYNCS = 2;
+/** A leader notices its stall after this many times the time that its followers take for an entry. */
+const NOTICE_FACTOR = 5;
 /**
- * Five syncs until a stall is noticed, one until a follower may run, two for each side's promise,
- * which may wait behind another flush, and two for the adopted log.
+ * After a stall is noticed, an election takes one sync until a follower may run, two for each side's
+ * promise, which may wait behind another flush, and two for the adopted log.
  */
-const ELECTION_SYNCS = 12;
+const ELECTION_SYNCS = NOTICE_FACTOR + 7;
 const ELECTION_ROUNDS = 10;
 const RELEASE_MS = 1_000;
 
@@ -47,11 +49,13 @@ class SlowDiskPhase {
   readonly #world: World;
   readonly #slow: SlowDiskPlan;
   readonly #roundMs: number;
+  readonly #maxGapMs: number;
 
   constructor(world: World, plan: RunPlan, slow: SlowDiskPlan) {
     this.#world = world;
     this.#slow = slow;
     this.#roundMs = roundMsOf(plan);
+    this.#maxGapMs = MAX_GAP_SYNCS * slow.syncMs + 5 * this.#roundMs;
   }
 
   run(): void {
@@ -81,7 +85,7 @@ class SlowDiskPhase {
     const { syncMs } = this.#slow;
     const ballot = consensus.getPromise();
     const untilUs = queue.nowUs + SLOW_SYNCS * (syncMs + this.#roundMs) * 1_000;
-    const maxGapMs = MAX_GAP_SYNCS * syncMs + 5 * this.#roundMs;
+    const maxGapMs = this.#maxGapMs;
     while (queue.nowUs < untilUs && this.#world.violation === undefined) {
       const decidedIdx = consensus.getDecidedIdx();
       const hasDecided = runFor(
@@ -115,8 +119,10 @@ class SlowDiskPhase {
       }
       return others.some(isServing);
     };
-    const budgetMs = Math.round(ELECTION_SYNCS * syncMs + ELECTION_ROUNDS * this.#roundMs);
-    if (!runFor(this.#world, budgetMs, isElected)) {
+    const servedMs = leaderFault === 'stall' ? this.#runWhileServing(old, isElected) : 0;
+    const lateMs = Math.max(0, servedMs - NOTICE_FACTOR * syncMs);
+    const budgetMs = Math.round(lateMs + ELECTION_SYNCS * syncMs + ELECTION_ROUNDS * this.#roundMs);
+    if (!runFor(this.#world, budgetMs - servedMs, isElected)) {
       this.#fail(`node ${old.pid} was not replaced within ${budgetMs} ms of its ${leaderFault}`);
     }
     world.marks.hit('leader replaced on slow disks');
@@ -124,6 +130,24 @@ class SlowDiskPhase {
     runFor(this.#world, RELEASE_MS);
     const { pendingCount, longPollCount } = old.replica;
     if (pendingCount + longPollCount > 0) this.#fail(`deposed node ${old.pid} holds its clients`);
+  }
+
+  /**
+   * Runs while a stalled leader is happy and decides entries, and returns that time. If entries wait
+   * behind the Mark of an idle follower, its disk looks half as fast, and the leader stays twice as long.
+   */
+  #runWhileServing({ consensus }: SimulatedNode, isElected: () => boolean): number {
+    const world = this.#world;
+    const startUs = world.queue.nowUs;
+    let decided = { idx: consensus.getDecidedIdx(), atUs: startUs };
+    runFor(world, NOTICE_FACTOR * MAX_GAP_SYNCS * this.#slow.syncMs, () => {
+      const { nowUs } = world.queue;
+      const idx = consensus.getDecidedIdx();
+      if (idx > decided.idx) decided = { idx, atUs: nowUs };
+      const isStuck = nowUs - decided.atUs > 1_000 * this.#maxGapMs;
+      return isElected() || isStuck || !consensus.status().election.isHappy;
+    });
+    return (world.queue.nowUs - startUs) / 1_000;
   }
 
   #fail(what: string): void {
