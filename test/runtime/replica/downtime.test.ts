@@ -338,6 +338,42 @@ describe('a frozen node', () => {
   });
 });
 
+describe("a follower whose leader's notices seem late (V17)", () => {
+  it.each([
+    { lost: 'clockQuery', lossMs: 600 },
+    { lost: 'clockReport', lossMs: 600 },
+    { lost: 'clockQuery', lossMs: 3_000 },
+  ])('can confirm an outage two notices after its link has healed: %o', ({ lost, lossMs }) => {
+    const { cluster, world } = started({ nodeCount: 2 });
+    cluster.run(600);
+    const { postRelay } = ReplicaWorld.prototype;
+    let hasAnnounced = false;
+    world.postRelay = (from, to, message) => {
+      hasAnnounced ||= message.kind === 'clockNotice';
+      if (!hasAnnounced || message.kind !== lost) postRelay.call(world, from, to, message);
+    };
+    // An interruption this short is not counted, so the next leader's notices seem late.
+    cluster.outage(3_000);
+    cluster.put('token', 60_000);
+    cluster.run(lossMs);
+    world.postRelay = postRelay;
+    cluster.run(1_100);
+    cluster.outage(HOUR_MS);
+    expect(cluster.leftMs('token')).toBeUndefined();
+  });
+
+  it('sends one query for all the notices that waited for it', () => {
+    const { cluster, world } = started();
+    cluster.run(600);
+    const { pid } = world.followers(world.elect())[0]!;
+    const resume = cluster.freeze(pid);
+    cluster.run(10_000);
+    world.relayed.length = 0;
+    resume();
+    expect(world.relayed.filter(({ message }) => message.kind === 'clockQuery')).toHaveLength(1);
+  });
+});
+
 describe('a suspension', () => {
   it.each([1, 2, 3, 5])('of all %i hosts counts before the first read', (nodeCount) => {
     const { cluster, expectOnTime } = started({ nodeCount });

@@ -185,7 +185,9 @@ export class Downtime {
     if (this.#last.supersedes(reading)) return;
     if (from !== pid && this.#last.seemsLate(reading)) {
       const { lastMs = -Infinity } = this.#queries.get(from) ?? {};
-      if (clock.nowMs() - lastMs > ANSWER_MS) this.#query(from);
+      // Until a report arrives, this node cannot confirm an outage. The next notice therefore repeats
+      // a lost query, while a burst of notices that have waited causes only one.
+      if (clock.nowMs() - lastMs > QUERY_MS) this.#query(from);
       return;
     }
     if (this.#last.hasSlept) this.#heardAtMs = -Infinity;
