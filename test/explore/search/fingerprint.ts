@@ -15,7 +15,7 @@ const NOT_STATE = new Set(
     '_storage _options _stopSigns _events _undecided _incoming _lastChunk',
     // Timers, and what decides only when a request is repeated.
     'asked _ticks _tick _resendTicks _askedAtTick _askedAtIdx _answeredAtTick _behindSince _hasGap',
-    '_lost _knownLeader _sources _silent _waitsSinceTick _unansweredCount',
+    '_reportedIdx _lost _knownLeader _sources _silent _waitsSinceTick _unansweredCount',
     // Flow control.
     'transferPace inflight inflightBytes windowBytes _fetchedBytes _fetchedPosition',
     // What only the real election and M6 read.

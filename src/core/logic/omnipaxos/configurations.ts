@@ -77,6 +77,7 @@ export class Configurations<T> {
   #participant: Participant<T> | undefined;
   /** Read outcomes from earlier configurations that the application has not collected yet. */
   #readOutcomes: ReadOutcome[] = [];
+  #priority: number;
   #ticks = 0;
   readonly #learners = new Map<Pid, LearnerProgress>();
   /** When this server last replied to each server that is in a different configuration. */
@@ -88,6 +89,7 @@ export class Configurations<T> {
   constructor(options: ConfigurationsOptions<T>) {
     this.#options = options;
     this.#log = options.log;
+    this.#priority = options.protocol.leaderPriority ?? 0;
     this.#electionTickTimeout =
       options.protocol.electionTickTimeout ?? DEFAULT_ELECTION_TICK_TIMEOUT;
     this.#roundTrips = new RoundTrips(this.#electionTickTimeout);
@@ -147,6 +149,19 @@ export class Configurations<T> {
   narrow(survivors: readonly Pid[], forTicks: number): void {
     this.#narrowing.begin(this.members.configurationId, survivors, forTicks);
     if (!this.members.isNarrowed) this.#restartPart();
+  }
+
+  get isSynchronised(): boolean {
+    return this.#participant?.isSynchronised === true;
+  }
+
+  tryBecomeLeader(): boolean {
+    return this.#participant?.tryBecomeLeader() === true;
+  }
+
+  setPriority(priority: number): void {
+    this.#priority = priority;
+    this.#context.election.priority = priority;
   }
 
   resign(): void {
@@ -331,7 +346,7 @@ export class Configurations<T> {
 
   #newContext(start: { readonly isHurried: boolean; readonly round?: number }): ProtocolContext<T> {
     const { protocol, log, outbox, emit } = this.#options;
-    const { pid, peers, leaderPriority } = protocol;
+    const { pid, peers } = protocol;
     // A joining server knows no configuration yet, only the peers that it can fetch the log from.
     const unknown: Membership = {
       configurationId: 0,
@@ -346,11 +361,10 @@ export class Configurations<T> {
     const roundTrips = this.#roundTrips;
     const resendTicks = protocol.resendMessageTickTimeout ?? DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT;
     outbox.configurationId = members.configurationId;
-    const priority = leaderPriority ?? 0;
     const election = new LeaderElection({
       pid,
       members,
-      priority,
+      priority: this.#priority,
       electionTickTimeout,
       roundTrips,
       promise: log.promise,

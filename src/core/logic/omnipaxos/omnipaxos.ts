@@ -12,6 +12,7 @@
  */
 
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
+import { MAX_PID } from '../../base/limits.js';
 import { membershipOf, type Configuration } from '../../base/membership.js';
 import type { Ballot, LogIndex, Pid, StoragePosition } from './model/ballot.js';
 import { Configurations } from './configurations.js';
@@ -248,6 +249,45 @@ export class OmniPaxos<T> {
         this.#configurations.members.peers.includes(pid) && this.#configurations.part.handOver(pid);
     });
     return hasBegun;
+  }
+
+  /**
+   * Starts an election now, with a ballot above every one that this server knows, even if the
+   * current leader works. The server wins once a quorum has promised, which `getCurrentLeader` shows
+   * as `isReady`. As in any election, undecided entries may be lost. On a server that already leads
+   * or tries to, the call changes nothing unless a higher ballot has appeared.
+   *
+   * Returns false, and changes nothing, if this server is not a member or has not caught up with a
+   * change of members.
+   */
+  tryBecomeLeader(): boolean {
+    let isTrying = false;
+    this.#input(() => {
+      isTrying = this.#configurations.tryBecomeLeader();
+    });
+    return isTrying;
+  }
+
+  /**
+   * Replaces `leaderPriority` for this server's future ballots, until it restarts. The priority
+   * decides between servers that try to lead at the same time, and starts no election. Throws
+   * OMNIKV_INVALID_INPUT unless it is an integer from 0 to 2^32 - 1.
+   */
+  setPriority(priority: number): void {
+    this.#assertAlive();
+    if (!Number.isInteger(priority) || priority < 0 || priority > MAX_PID) {
+      throw invalidInput(`a priority must be an integer from 0 to ${MAX_PID}`);
+    }
+    this.#configurations.setPriority(priority);
+  }
+
+  /**
+   * True on a follower that hears its leader and has decided every entry that the leader has
+   * reported as decided, and on a ready leader with a quorum. Newer entries may be on their way, so
+   * a linearizable read still needs `requestRead`.
+   */
+  get isSynchronised(): boolean {
+    return this.#configurations.isSynchronised;
   }
 
   /**

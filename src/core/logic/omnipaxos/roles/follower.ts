@@ -53,6 +53,8 @@ export class Follower<T> {
   #behindSince: { readonly tick: number; readonly decidedIdx: LogIndex } | undefined;
   /** The ballot of the last `leaderKnown` event, so that each ballot is announced only once. */
   #knownLeader: Ballot = ZERO_BALLOT;
+  /** The highest decided index that a leader has reported. No decision of the protocol uses it. */
+  #reportedIdx: LogIndex = 0;
 
   constructor(context: ProtocolContext<T>) {
     this.#context = context;
@@ -72,6 +74,11 @@ export class Follower<T> {
   get leaderPid(): Pid | undefined {
     const { promise } = this.#context.log;
     return this.phase === 'accept' && promise.pid !== this.#context.pid ? promise.pid : undefined;
+  }
+
+  /** Whether a leader has reported decided entries that this server has not decided yet. */
+  get isBehind(): boolean {
+    return this.#reportedIdx > this.#context.log.decidedIdx;
   }
 
   /**
@@ -100,6 +107,7 @@ export class Follower<T> {
       this.#context.outbox.send(from, { kind: 'notAccepted', promise: log.promise });
       return false;
     }
+    this.#noteDecided(prepare.decidedIdx);
     this.#prepare = prepare;
     this.#isRecovering = false;
     if (order > 0) {
@@ -147,6 +155,7 @@ export class Follower<T> {
    * if no further entries are replicated (H5).
    */
   handleProgress(from: Pid, progress: LeaderProgress): void {
+    this.#noteDecided(progress.decidedIdx);
     const { log, election } = this.#context;
     const order = compareBallots(progress.ballot, log.promise);
     if (order > 0) this.#askSoon('whoLeads', () => this.#requestPrepare(from));
@@ -278,6 +287,7 @@ export class Follower<T> {
    * one with a PrepareRequest (L5, L6).
    */
   #isPromised(from: Pid, ballot: Ballot, decidedIdx: LogIndex): boolean {
+    this.#noteDecided(decidedIdx);
     const { log } = this.#context;
     const order = compareBallots(ballot, log.promise);
     if (order < 0) {
@@ -288,6 +298,10 @@ export class Follower<T> {
     }
     if (order > 0) this.#askSoon('whoLeads', () => this.#requestPrepare(from));
     return order === 0;
+  }
+
+  #noteDecided(decidedIdx: LogIndex): void {
+    this.#reportedIdx = Math.max(this.#reportedIdx, decidedIdx);
   }
 
   #heardLeader(ballot: Ballot): void {

@@ -80,6 +80,8 @@ interface LeaderElectionOptions {
 
 export class LeaderElection {
   readonly backlogs = new Backlogs();
+  /** The priority of this server's next ballot. A ballot that is in use never changes. */
+  priority: number;
   readonly #options: LeaderElectionOptions;
   /** The replies of the current round, keyed by pid so that a duplicate counts only once (E2). */
   #replies = new Map<Pid, HeartbeatReply>();
@@ -125,6 +127,7 @@ export class LeaderElection {
     const { configurationId } = members;
     // Start with n = 0, so that a restarted leader must be elected again with a new ballot.
     this.#ballot = { configurationId, n: 0, priority, pid };
+    this.priority = priority;
     this.#followed = promise;
     this.#measure();
     if (options.isHurried) this.#hurry();
@@ -156,6 +159,11 @@ export class LeaderElection {
    */
   get hasAcceptQuorum(): boolean {
     return this.#hasAcceptQuorum;
+  }
+
+  /** Whether this server has heard of a ballot above its own. */
+  get isSuperseded(): boolean {
+    return this.#largestSeenN > this.#ballot.n || !ballotsEqual(this.#followed, this.#ballot);
   }
 
   isConnected(pid: Pid): boolean {
@@ -332,6 +340,11 @@ export class LeaderElection {
     return this.takeOver(view.promise);
   }
 
+  /** Whether this server could promise a new ballot of its own. */
+  canTakeOver(promise: Ballot): boolean {
+    return !this.#isOutdated({ promise });
+  }
+
   /** Starts leading with a new ballot above `promise`, and returns it. */
   takeOver(promise: Ballot): Ballot {
     this.noteBallot(promise);
@@ -502,7 +515,8 @@ export class LeaderElection {
   }
 
   #lead(n: number): Ballot {
-    const { pid, members, priority } = this.#options;
+    const { pid, members } = this.#options;
+    const { priority } = this;
     const { configurationId } = members;
     this.#strandedRounds = 0;
     this.#ballot = { configurationId, n, priority, pid };

@@ -83,6 +83,28 @@ export class Participant<T> {
   }
 
   /**
+   * Starts a ballot at the application's request (E20). A leader keeps its ballot unless that is
+   * superseded, so that repeated calls cannot keep it in the Prepare phase.
+   */
+  tryBecomeLeader(): boolean {
+    const { election, log } = this.#context;
+    if (!election.canTakeOver(log.promise)) return false;
+    if (this.#leadership === undefined || election.isSuperseded) this.lead({ isFirst: false });
+    return true;
+  }
+
+  get isSynchronised(): boolean {
+    if (this.#leadership === undefined) return this.#isLeaderHeard && !this.#follower.isBehind;
+    return this.#leadership.isReady && this.#context.election.hasAcceptQuorum;
+  }
+
+  get #isLeaderHeard(): boolean {
+    const { election } = this.#context;
+    const leader = this.#follower.leaderPid;
+    return leader !== undefined && (election.isHappy || election.hasAnsweredLately(leader));
+  }
+
+  /**
    * Ends this role once the stop sign is decided. A leader first sends its followers the Decide.
    */
   end(): EndedPart {
@@ -160,10 +182,7 @@ export class Participant<T> {
     if (members.isNarrowed) return undefined;
     // A leader without a quorum still looks for a route, because it may have been superseded.
     if (this.#leadership !== undefined && election.hasAcceptQuorum) return undefined;
-    const leader = this.#follower.leaderPid;
-    const isHeard =
-      leader !== undefined && (election.isHappy || election.hasAnsweredLately(leader));
-    return election.routesToLeader(isHeard ? log.promise : undefined);
+    return election.routesToLeader(this.#isLeaderHeard ? log.promise : undefined);
   }
 
   requestRead(id: number): void {
