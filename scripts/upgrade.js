@@ -35,7 +35,7 @@ const PREVIOUS = '22742a1d';
 const LEVELS = { '38d8db21': 4, '7d7b0918': 5, da5c3d9a: 6, [PREVIOUS]: 7 };
 /** `restart redis` raises the level this far, and only `upgrade finish` goes further. */
 const AUTOMATIC_LEVEL = 6;
-const HIGHEST_LEVEL = 7;
+const HIGHEST_LEVEL = 8;
 /** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
 const GATEWAY_SOCKET = 'run/redis.sock';
@@ -225,7 +225,7 @@ async function upgradeAndRollBack(lab, earlier) {
   await lab.ok(['restart', '--rolling']);
   await useNewOperations(lab);
   await lab.ok(['backup', 'upgraded.backup']);
-  if (level === AUTOMATIC_LEVEL) await restartGateway(lab, unchanged());
+  if (level >= AUTOMATIC_LEVEL) await restartGateway(lab, unchanged());
   await expectNoFinish(lab, [], /no terminal to ask on/);
   await expectOutput(lab, ['upgrade'], /A rollback is possible/);
   await expectCluster(lab, level);
@@ -234,8 +234,9 @@ async function upgradeAndRollBack(lab, earlier) {
 
   await lab.ok(['restart', '--rolling']);
   const warning = level < AUTOMATIC_LEVEL ? `[^]*this raises the feature level from ${level}` : '';
-  await restartGateway(lab, new RegExp(`is at feature level ${AUTOMATIC_LEVEL}${warning}`));
-  await expectCluster(lab, AUTOMATIC_LEVEL);
+  const reached = Math.max(level, AUTOMATIC_LEVEL);
+  await restartGateway(lab, new RegExp(`is at feature level ${reached}${warning}`));
+  await expectCluster(lab, reached);
   await finishUpgrade(lab, earlier);
   await writeLargeData(lab, '+OK');
   await lab.ok(['leader', 'move']);
@@ -250,24 +251,6 @@ async function rollBack(lab, earlier) {
   await lab.ok(['export', 'upgraded.backup', '--output', 'upgraded.ndjson'], earlier);
   await lab.ok(['verify'], earlier);
   await expectCluster(lab, LEVELS[options.from], earlier);
-}
-
-/** A release with the highest feature level can run the cluster again at any time. */
-async function upgradeAtSameLevel(lab, earlier) {
-  await lab.ok(['restart', '1']);
-  for (const leader of ['1', '2']) {
-    await lab.ok(['leader', 'move', leader]);
-    await restartGateway(lab, new RegExp(`at feature level ${HIGHEST_LEVEL}`));
-    await writeLargeData(lab, '+OK');
-  }
-  await lab.ok(['restart', '--rolling']);
-  await useNewOperations(lab);
-  await lab.ok(['backup', 'upgraded.backup']);
-  await expectCluster(lab, HIGHEST_LEVEL);
-  await rollBack(lab, earlier);
-  await lab.ok(['restart', '--rolling']);
-  await restartGateway(lab, new RegExp(`at feature level ${HIGHEST_LEVEL}`));
-  await expectCluster(lab, HIGHEST_LEVEL);
 }
 
 /** Runs `work` while clients use the earlier release's gateway at `path`. */
@@ -308,8 +291,7 @@ async function replaceNodes(lab, earlier) {
   const isRecent = options.from in LEVELS;
   const work = async () => {
     await sleep(1_000);
-    if (LEVELS[options.from] === HIGHEST_LEVEL) await upgradeAtSameLevel(lab, earlier);
-    else await (isRecent ? upgradeAndRollBack(lab, earlier) : upgradeOlderRelease(lab));
+    await (isRecent ? upgradeAndRollBack(lab, earlier) : upgradeOlderRelease(lab));
     await lab.ok(['member', 'replace', '3']);
     await sleep(1_000);
   };

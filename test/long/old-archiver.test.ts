@@ -115,7 +115,7 @@ it('an upgrade is not finished before the archiver of 0.5.0 is replaced', async 
   await archiverIs('current');
   await archive('in format 3');
   await expect(old('export', '../archive')).rejects.toThrow('version 3 of archives is not known');
-  expect(await cluster.json('upgrade', 'finish', '--yes')).toMatchObject({ from: 6, level: 7 });
-  await archive('at level 7');
+  expect(await cluster.json('upgrade', 'finish', '--yes')).toMatchObject({ from: 6, level: 8 });
+  await archive('at level 8');
   expect(await cluster.statusOnce(0)).toMatchObject({ archive: { error: null, gapCount: 0 } });
 }, 600_000);

@@ -13,7 +13,7 @@ import { labStatus, type Lab } from '../../support/lab-status.js';
 
 /** Three upgraded nodes at level 6, which all report `shared`. */
 function upgradeIn(lab: Partial<Lab> = {}, shared: object = {}) {
-  const upgraded = { version: '0.6.0', highestLevel: 7, store: { level: 6 }, ...shared };
+  const upgraded = { version: '0.8.0', highestLevel: 8, store: { level: 6 }, ...shared };
   const says = [1, 2, 3].map((pid) => [pid, { ...upgraded, ...lab.says?.[pid] }] as const);
   const all = Object.fromEntries(says) as Record<number, Partial<NodeStatus>>;
   return upgradeOf(labStatus({ nodes: 3, leader: 1, ...lab, says: all }));
@@ -22,8 +22,8 @@ function upgradeIn(lab: Partial<Lab> = {}, shared: object = {}) {
 it('an upgrade can be rolled back until it is finished', () => {
   expect(upgradeLines(upgradeIn()).at(-1)).toContain('possible, to release 0.5.0');
   expect(upgradeToJson(upgradeIn())).toMatchObject({ canRollBack: true, canFinish: true });
-  const finished = upgradeIn({}, { store: { level: 7 } });
-  expect(upgradeToJson(finished)).toMatchObject({ level: 7, canRollBack: false, canFinish: false });
+  const finished = upgradeIn({}, { store: { level: 8 } });
+  expect(upgradeToJson(finished)).toMatchObject({ level: 8, canRollBack: false, canFinish: false });
 });
 
 it('a rollback is not promised without a leader, because the nodes that answer may be behind', () => {

@@ -45,6 +45,21 @@ describe('the feature level', () => {
     for (const node of world.nodes) node.write(put('n', 1n));
     world.elect().write(put('n', 2n));
     world.ticks(20);
+    expect(world.nodes.map(({ stateMachine }) => stateMachine.level)).toEqual([8, 8, 8]);
+  });
+
+  it('is 7 in a new cluster with a member of 0.7.0, and stays there after its upgrade', () => {
+    const versions = { all: 14 };
+    const world = new ReplicaWorld(3, undefined, { versionOf: () => versions.all });
+    world.elect();
+    world.ticks(20);
+    versions.all = PROTOCOL_VERSIONS.highest;
+    for (const pid of [1, 2, 3]) {
+      world.crash(pid);
+      world.restart(pid);
+      world.elect();
+      world.ticks(20);
+    }
     expect(world.nodes.map(({ stateMachine }) => stateMachine.level)).toEqual([7, 7, 7]);
   });
 
@@ -63,7 +78,7 @@ describe('the feature level', () => {
     expect(world.nodes.map(({ stateMachine }) => stateMachine.level)).toEqual([6, 6, 6]);
   });
 
-  it('reaches 7 when an admin finishes the upgrade, unless a member is older', () => {
+  it('reaches 8 when an admin finishes the upgrade, unless a member is older', () => {
     const { world, versions, levels, restart } = olderCluster();
     const finish = (level = HIGHEST_LEVEL) => {
       const leader = world.elect();
@@ -83,7 +98,7 @@ describe('the feature level', () => {
     expect(levels()).toEqual([1, 1, 1]);
     expect(finish()).toMatchObject({ code: 'OMNIKV_OVERLOADED' });
     expect(finish()).toEqual({ kind: 'pong' });
-    expect(levels()).toEqual([7, 7, 7]);
+    expect(levels()).toEqual([8, 8, 8]);
   });
 
   it('is not raised while a member is older, and the error names that member', () => {

@@ -145,7 +145,7 @@ export class SimulatedGateway {
   async addUser(name: string, rights: Partial<UserOffer> = {}): Promise<string> {
     const user = { name, role: 'writer', prefix: '', db: undefined, ...rights } as const;
     if (user.prefixes !== undefined)
-      await this.cluster.until(this.client.send({ kind: 'finishUpgrade', level: 7 }));
+      await this.cluster.until(this.client.send({ kind: 'finishUpgrade', level: 8 }));
     return `AUTH ${name} ${await this.cluster.until(createUser(this.client, user))}`;
   }
 

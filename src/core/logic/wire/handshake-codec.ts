@@ -34,6 +34,7 @@ import {
   OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_LEVEL,
+  TABLE_SWAP_LEVEL,
 } from '../kv/model/format-constants.js';
 
 /**
@@ -50,8 +51,9 @@ import {
  * - 12: feature level 6
  * - 13: feature level 7, and the request that ends an upgrade
  * - 14: the login that a client claims
+ * - 15: feature level 8
  */
-export const PROTOCOL_VERSIONS = { lowest: 2, highest: 14 } as const;
+export const PROTOCOL_VERSIONS = { lowest: 2, highest: 15 } as const;
 export const HAND_OVER_VERSION = 3;
 export const RELAY_VERSION = 4;
 const MEMBERSHIP_VERSION = 5;
@@ -67,12 +69,14 @@ export const RECOVERY_VERSION = 12;
 export const OPERATOR_VERSION = 13;
 export const LOGIN_CLAIM_VERSION = 14;
 export const RESCUE_VERSION = 14;
+const TABLE_SWAP_VERSION = 15;
 
 /**
  * The first protocol version whose nodes can apply the entries of a feature level, which is the
  * version of the log's format.
  */
 export function versionOfLevel(level: number): number {
+  if (level >= TABLE_SWAP_LEVEL) return TABLE_SWAP_VERSION;
   if (level >= OPERATOR_LEVEL) return OPERATOR_VERSION;
   if (level >= RECOVERY_LEVEL) return RECOVERY_VERSION;
   if (level >= LARGE_DATA_LEVEL) return LARGE_DATA_VERSION;

@@ -70,6 +70,7 @@ import {
   OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_LEVEL,
+  TABLE_SWAP_LEVEL,
 } from '../kv/model/format-constants.js';
 import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
 import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
@@ -114,6 +115,7 @@ const LARGE_DATA_VERSION = 5;
 /** From feature level 6 on, each level has its own version, so that an older release rejects it by name. */
 const RECOVERY_VERSION = 6;
 const OPERATOR_VERSION = 7;
+const TABLE_SWAP_VERSION = 8;
 const CLUSTER_ID_BYTES = 16;
 const BODY_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
@@ -384,6 +386,7 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
 
 function versionOf(head: SnapshotHead): number {
   const level = head.coordination?.level ?? 0;
+  if (level >= TABLE_SWAP_LEVEL) return TABLE_SWAP_VERSION;
   if (level >= OPERATOR_LEVEL) return OPERATOR_VERSION;
   if (level >= RECOVERY_LEVEL) return RECOVERY_VERSION;
   if (level >= LARGE_DATA_LEVEL) return LARGE_DATA_VERSION;
@@ -432,7 +435,7 @@ function readHead(reader: ByteReader): SnapshotHead {
   const magic = reader.fixedBytes(MAGIC.length);
   if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('not a snapshot: wrong magic number');
   const version = reader.uint();
-  if (version < BASE_VERSION || version > OPERATOR_VERSION) {
+  if (version < BASE_VERSION || version > TABLE_SWAP_VERSION) {
     throw notKnown(`version ${version} of snapshots`);
   }
   return {

@@ -53,7 +53,8 @@ answers.metrics = outputOf('metrics', '1').match(/(?<=^# TYPE ).*/gm);
 for (const command of ['backup --no-archive', 'queues', 'queues shop: --db 0 --top 1', 'access list', 'access password both --role reader --prefix a: --prefix b:', 'upgrade', 'upgrade finish --yes', 'verify']) {
   record(`${command} --timeout 60s`);
 }
-assert.equal(recordOnceHealthy('status').store.level, 7);
+// `upgrade finish` reaches the highest level of the release under test.
+assert.equal(recordOnceHealthy('status').store.level, must('upgrade').highestLevel);
 record('member abandon 2,3 --yes');
 for (const command of ['crash zone:c', 'recover --timeout 60s', 'stop']) record(command);
 

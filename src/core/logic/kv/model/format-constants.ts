@@ -28,9 +28,11 @@ export const LARGE_DATA_LEVEL = 5;
 export const RECOVERY_LEVEL = 6;
 /** The level of release 0.6.0, and the first that only an operator gives an existing cluster (O8). */
 export const OPERATOR_LEVEL = 7;
+/** The level of release 0.8.0, at which a flush or a replacement swaps the whole table of native keys. */
+export const TABLE_SWAP_LEVEL = 8;
 /** The highest level that an existing cluster reaches by itself, when a request needs it. */
 export const HIGHEST_AUTOMATIC_LEVEL = 6;
-export const HIGHEST_LEVEL = 7;
+export const HIGHEST_LEVEL = 8;
 
 /** Ten years. Sums of the replicated time and a TTL stay far below 2^53. */
 export const MAX_TTL_MS = 3_650 * 86_400_000;

@@ -9,7 +9,7 @@ import { gatewaysOf } from './gateway-overview.js';
 import { storeOf } from './store-usage.js';
 
 /** The first release that reads the data of each feature level, from level 1 on. */
-const FIRST_RELEASES = ['0.1.0', '0.2.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'];
+const FIRST_RELEASES = ['0.1.0', '0.2.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.8.0'];
 
 export interface UpgradeOverview {
   /** Undefined unless a leader serves, because only then is no higher level on its way. */

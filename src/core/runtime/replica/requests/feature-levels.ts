@@ -20,6 +20,7 @@ import { assertRule } from '../../../base/assert.js';
 import {
   HIGHEST_AUTOMATIC_LEVEL,
   HIGHEST_LEVEL,
+  OPERATOR_LEVEL,
 } from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
@@ -67,16 +68,19 @@ export class FeatureLevels {
 
   /**
    * Returns the entries that follow the first one of a new log. A new cluster has no release to
-   * return to, so it starts at the highest level unless a member is known to be older. Only a leader
+   * return to, so it starts at the highest level that no member is known to lack. Only a leader
    * in the accept phase knows that the log is new, and is not just missing on this node.
    */
   entriesOfNewLog(): Uint8Array[] {
     const { consensus, versionOf } = this.#options;
     const { role, phase } = consensus.status();
     if (role !== 'leader' || phase !== 'accept' || versionOf === undefined) return [];
-    if (this.#olderPeer(HIGHEST_LEVEL) !== undefined) return [];
-    this.#raised = { level: HIGHEST_LEVEL, ballot: consensus.getCurrentLeader()?.ballot };
-    return [encodeCommand({ kind: 'level', level: HIGHEST_LEVEL })];
+    const level = [HIGHEST_LEVEL, OPERATOR_LEVEL].find(
+      (each) => this.#olderPeer(each) === undefined,
+    );
+    if (level === undefined) return [];
+    this.#raised = { level, ballot: consensus.getCurrentLeader()?.ballot };
+    return [encodeCommand({ kind: 'level', level })];
   }
 
   /**

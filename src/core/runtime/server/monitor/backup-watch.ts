@@ -23,6 +23,7 @@ import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { KeptSegments } from '../../../io/storage/kept/kept-segments.js';
 import { archiveStateOf } from '../../../logic/kv/archive-state.js';
 import type { KvStateMachine } from '../../../logic/kv/index.js';
+import { HIGHEST_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { lagOf, summarizeArchives, worstFirst } from '../../../logic/wire/archive-summary.js';
 import type {
   ArchiveName,
@@ -31,7 +32,6 @@ import type {
 } from '../../../logic/wire/client-messages.js';
 import {
   LARGE_DATA_VERSION,
-  OPERATOR_VERSION,
   PROTOCOL_VERSIONS,
   versionOfLevel,
 } from '../../../logic/wire/handshake-codec.js';
@@ -233,7 +233,7 @@ export class BackupWatch {
       windowStartMs: each.windowStartMs ?? null,
       gapCount: each.gapCount ?? null,
       error: each.error ?? null,
-      isArchiverOlder: (each.protocol ?? 0) < OPERATOR_VERSION,
+      isArchiverOlder: (each.protocol ?? 0) < versionOfLevel(HIGHEST_LEVEL),
       location: each.location,
       outdatedPlaces: this.#outdatedPlaces.get(each.id),
     }));
