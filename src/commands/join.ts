@@ -14,6 +14,7 @@ import { planGateway, setUpGateway, wantedPortOf } from '../cli/gateway-port.js'
 import { renderJoin } from '../cli/views/render-access.js';
 import { joinCluster, loopbackWarning } from '../core/management/cluster/index.js';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/base/limits.js';
+import { isOptionalValue } from '../cli/base/invocation.js';
 import { installedUnitAudience } from '../core/io/platform/supervisor.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 
@@ -58,7 +59,7 @@ export default class Join extends BaseCommand {
   async run(): Promise<void> {
     // oclif has no flags whose value is optional. Unlike an address, an invitation contains a slash.
     const argv = this.argv.filter((word, at) => {
-      return word !== '--redis' || /^[^-/][^/]*$/.test(this.argv[at + 1] ?? '');
+      return word !== '--redis' || isOptionalValue(this.argv[at + 1]);
     });
     const hasBareRedis = argv.length < this.argv.length;
     const { args, flags } = await this.parse(Join, argv);

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import {
+  again,
   elsewhere,
   launch,
   omnikv,
@@ -17,7 +18,7 @@ import {
   type Action,
   type Audience,
 } from '../../src/core/base/advice/index.js';
-import { AWKWARD_VALUES, parseCommand } from '../support/real-parser.js';
+import { AWKWARD_VALUES, parseCommand, typed } from '../support/real-parser.js';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-advice-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -82,6 +83,7 @@ function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
     [[], [2], [1, 3]].map((pids) => ({ kind, pids }));
   return {
     command: [omnikv`put ${value} ${value} --ttl 3s`, elsewhere(omnikv`import ${value} --replace`)],
+    retry: [again({ from: [value] }, { args: [value] })],
     start: forNodes('start'),
     recover: forNodes('recover'),
     stop: forNodes('stop'),
@@ -118,12 +120,18 @@ function commandsOf(actions: readonly Action[], audience: Audience): string[] {
 describe.each(Object.keys(audiencesOf('')))('for the audience %s', (name) => {
   it('omnikv accepts every command, and receives each value unchanged', async () => {
     for (const value of AWKWARD_VALUES) {
-      const audience = audiencesOf(value)[name]!;
+      const audience = {
+        ...audiencesOf(value)[name]!,
+        invocation: typed(['restore', '--key-file', value]),
+      };
       const calls = callsOf(commandsOf(Object.values(examplesOf(value)).flat(), audience));
       const parsed = await Promise.all(calls.map((words) => parseCommand(words)));
       const of = (command: string) => parsed.filter((each) => each.name === command);
       expect(of('put')).toMatchObject([{ args: { key: value, value } }]);
       expect(of('import').map(({ args }) => Object.values(args))).toEqual([[value]]);
+      expect(of('restore')).toMatchObject([
+        { args: { file: value }, flags: { from: [value], 'key-file': value } },
+      ]);
       expect(of('rescue')).toHaveLength(1);
       for (const { flags } of parsed) {
         expect([undefined, value]).toContain(flags.dir);

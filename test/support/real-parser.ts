@@ -7,6 +7,8 @@ import { normalizeArgv } from '@oclif/core/help';
 
 import { prepareArguments } from '../../src/cli/base/arguments.js';
 import { checkFlags } from '../../src/cli/base/check-flags.js';
+import { invocationOf } from '../../src/cli/base/invocation.js';
+import type { Invocation } from '../../src/core/base/advice/index.js';
 
 export interface Parsed {
   /** The command's name as it is typed, such as `member remove`. */
@@ -58,6 +60,14 @@ export async function parseCommand(words: readonly string[]): Promise<Parsed> {
     };
     command.run().catch(reject);
   });
+}
+
+/** Returns what a command records about a call with these words. */
+export function typed(words: readonly string[], isAtTerminal = false): Invocation {
+  const [id = '', ...argv] = normalizeArgv(CONFIG, [...prepareArguments(words)]);
+  const { baseFlags, flags, args } = COMMANDS.get(id)!;
+  const syntax = { flags: { ...baseFlags, ...flags }, args };
+  return invocationOf(id.replace(':', ' '), argv, syntax, isAtTerminal);
 }
 
 /** Values that a careless rendering would split, expand, or turn into a flag. */

@@ -20,6 +20,7 @@ import { Output, type JsonObject } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
 import { toOmnikvError } from './to-omnikv-error.js';
 import { checkFlags } from './check-flags.js';
+import { invocationOf } from './invocation.js';
 
 export abstract class BaseCommand extends Command {
   /**
@@ -61,7 +62,10 @@ export abstract class BaseCommand extends Command {
   override async init(): Promise<void> {
     await super.init();
     const { flags, baseFlags, args } = this.ctor;
-    checkFlags(this.argv, { flags: { ...baseFlags, ...flags }, args });
+    const syntax = { flags: { ...baseFlags, ...flags }, args };
+    checkFlags(this.argv, syntax);
+    const isAtTerminal = this.output.stderr.isTTY === true && !this.output.isJson;
+    this.output.invocation = invocationOf(this.commandName, this.argv, syntax, isAtTerminal);
     commandBegins((this.ctor as typeof BaseCommand).effect);
     process.on('SIGINT', () => {
       if (!this.interruption.interrupt()) this.interrupt();

@@ -14,34 +14,47 @@ interface FlagSyntax {
   readonly helpValue?: string | string[] | undefined;
 }
 
-interface Syntax {
+export interface Syntax {
   readonly flags: Readonly<Record<string, FlagSyntax>>;
   readonly args: Readonly<Record<string, { readonly multiple?: boolean }>>;
 }
 
-export function checkFlags(argv: readonly string[], { flags, args }: Syntax): void {
-  const types = new Map<string, string>();
-  for (const [name, { type, char, allowNo }] of Object.entries(flags)) {
-    types.set(`--${name}`, type);
-    if (char !== undefined) types.set(`-${char}`, type);
-    if (allowNo === true) types.set(`--no-${name}`, type);
+interface KnownFlag {
+  readonly name: string;
+  readonly type: string;
+  readonly isValueOptional: boolean;
+}
+
+/** Maps each way to write a flag, such as `-f` or `--no-wait`, to that flag. */
+export function spellingsOf({ flags }: Syntax): ReadonlyMap<string, KnownFlag> {
+  const spellings = new Map<string, KnownFlag>();
+  for (const [name, { type, char, allowNo, helpValue }] of Object.entries(flags)) {
+    const flag = { name, type, isValueOptional: String(helpValue).startsWith('[') };
+    spellings.set(`--${name}`, flag);
+    if (char !== undefined) spellings.set(`-${char}`, flag);
+    if (allowNo === true) spellings.set(`--no-${name}`, flag);
   }
-  const acceptsMany = Object.values(args).some(({ multiple }) => multiple);
+  return spellings;
+}
+
+export function checkFlags(argv: readonly string[], syntax: Syntax): void {
+  const spellings = spellingsOf(syntax);
+  const acceptsMany = Object.values(syntax.args).some(({ multiple }) => multiple);
   let hasArgument = false;
   for (let at = 0; at < argv.length && argv[at] !== '--'; at += 1) {
     const [word, next = ''] = [argv[at]!, argv[at + 1]];
-    const { flag, value } = splitFlag(word, types);
-    const type = types.get(flag);
-    if (type === undefined) hasArgument ||= !word.startsWith('-');
-    else if (type === 'boolean') {
+    const { flag, value } = splitFlag(word, spellings);
+    const known = spellings.get(flag);
+    if (known === undefined) hasArgument ||= !word.startsWith('-');
+    else if (known.type === 'boolean') {
       if (value !== undefined) throw takesNoValue(flag, value);
       // In `del a --json true`, nothing else would reject the extra word.
       if (acceptsMany && hasArgument && /^(?:true|false)$/.test(next)) {
         throw takesNoValue(flag, next, `if ${next} is an argument, write it before ${flag}`);
       }
-    } else if (value === undefined && !String(flags[flag.slice(2)]?.helpValue).startsWith('[')) {
+    } else if (value === undefined && !known.isValueOptional) {
       // oclif notices a missing value before `--dir DIR`, but not before `--dir=DIR`.
-      if (next.startsWith('--') && next.includes('=') && types.has(next.split('=', 1)[0]!)) {
+      if (next.startsWith('--') && next.includes('=') && spellings.has(next.split('=', 1)[0]!)) {
         throw new OmnikvError(
           'OMNIKV_USAGE',
           `${flag} needs a value, but is followed by the flag ${quoteForMessage(next)}`,
@@ -59,18 +72,18 @@ export function checkFlags(argv: readonly string[], { flags, args }: Syntax): vo
  * Splits a word into a flag and its value. For grouped short flags, as in `-fn5`, returns the last
  * flag.
  */
-function splitFlag(
+export function splitFlag(
   word: string,
-  types: ReadonlyMap<string, string>,
+  spellings: ReadonlyMap<string, KnownFlag>,
 ): { readonly flag: string; readonly value: string | undefined } {
   const [, flag = '', value] =
     /^(--[^=]+)(?:=(.*))?$/s.exec(word) ?? /^(-[^-])(.+)?$/s.exec(word) ?? [];
   const isGroup =
     flag.length === 2 &&
-    types.get(flag) === 'boolean' &&
+    spellings.get(flag)?.type === 'boolean' &&
     value !== undefined &&
-    types.has(`-${value[0]}`);
-  return isGroup ? splitFlag(`-${value}`, types) : { flag, value };
+    spellings.has(`-${value[0]}`);
+  return isGroup ? splitFlag(`-${value}`, spellings) : { flag, value };
 }
 
 function takesNoValue(flag: string, value: string, ...more: readonly string[]): OmnikvError {

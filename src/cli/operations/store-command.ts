@@ -7,7 +7,7 @@
  * is no such command for a write without a request id, or with an expired one.
  */
 
-import { omnikv, renderAdvice, type Advice } from '../../core/base/advice/index.js';
+import { again, type Advice } from '../../core/base/advice/index.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import { persistentClient } from '../../core/runtime/client/persistent-client.js';
 import { connectToCluster, type ClusterLocation } from '../../core/management/cluster/index.js';
@@ -105,17 +105,8 @@ export abstract class StoreCommand extends ClusterCommand {
 
   /** Returns the command as it was typed, with --request-id added. */
   #retryCommand(requestId: string): Advice {
-    const words: string[] = [];
-    const dashes = this.argv.indexOf('--');
-    const end = dashes === -1 ? this.argv.length : dashes;
-    for (let at = 0; at < end; at += 1) {
-      const word = this.argv[at] ?? '';
-      if (word === '--request-id') at += 1;
-      else if (!word.startsWith('--request-id=')) words.push(word);
-    }
-    words.push('--request-id', requestId, ...this.argv.slice(end));
-    const command = omnikv`${this.commandName.split(' ')} ${words}`;
-    if (renderAdvice(command).length <= MAX_SHOWN_COMMAND) return command;
+    const command = again({ 'request-id': requestId });
+    if (this.output.advise(command).length <= MAX_SHOWN_COMMAND) return command;
     return `the same command with --request-id ${requestId}`;
   }
 

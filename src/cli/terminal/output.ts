@@ -14,6 +14,7 @@ import {
   SHELL,
   type Advice,
   type Audience,
+  type Invocation,
   type SupervisedAudience,
 } from '../../core/base/advice/index.js';
 import { parseClusterUrl } from '../../core/base/cluster-url.js';
@@ -64,6 +65,8 @@ export class Output {
   readonly isJson: boolean;
   /** Returns the reader of advice, if a supervisor runs the cluster's node. */
   findSupervised: () => SupervisedAudience | undefined = () => undefined;
+  /** The command that advice to try again repeats. */
+  invocation: Invocation | undefined;
   readonly #options: Required<Omit<OutputOptions, 'directory' | 'url'>>;
   /** The flag that named the cluster, with its value. */
   readonly #clusterFlag: Audience['cluster'];
@@ -80,7 +83,8 @@ export class Output {
   /** The reader of this command's advice. */
   get audience(): Audience {
     const audience = this.findSupervised() ?? SHELL;
-    return { ...audience, cluster: audience.cluster ?? this.#clusterFlag };
+    const cluster = audience.cluster ?? this.#clusterFlag;
+    return { ...audience, cluster, invocation: this.invocation };
   }
 
   get isTerminal(): boolean {

@@ -12,6 +12,26 @@ export interface CommandAction {
   readonly isElsewhere?: boolean | undefined;
 }
 
+/**
+ * Values by the names of flags. `true` is a flag without a value, an array repeats the flag, `false`
+ * removes it, and undefined changes nothing.
+ */
+export type FlagChanges = Readonly<
+  Record<string, boolean | string | number | readonly string[] | undefined>
+>;
+
+/** The reader's own command once more. Whatever this does not name stays as it was typed. */
+export interface RetryAction {
+  readonly kind: 'retry';
+  /** Each of these replaces the typed flag of its name. */
+  readonly set: FlagChanges;
+  /** Further values of flags that can be repeated. */
+  readonly add?: FlagChanges | undefined;
+  /** These replace all positional arguments. */
+  readonly args?: readonly string[] | undefined;
+  readonly isElsewhere?: boolean | undefined;
+}
+
 /** A supervisor must start and stop its node itself, so these have another command under each. */
 export interface ProcessAction {
   readonly kind: 'start' | 'recover' | 'stop' | 'restart';
@@ -113,6 +133,7 @@ export interface CopyArchiveAction {
 
 export type Action =
   | CommandAction
+  | RetryAction
   | ProcessAction
   | LaunchAction
   | StopAsRootAction
@@ -183,13 +204,24 @@ function withArgumentsProtected(words: readonly string[], dashedValues: readonly
   return [...words.slice(0, first), ...flags, '--', ...moved];
 }
 
+/**
+ * Advises the command that is running, as in `again({ yes: true })`. An error omits a suggestion
+ * that would add a flag which that command lacks.
+ */
+export function again(
+  set: FlagChanges = {},
+  more: Pick<RetryAction, 'add' | 'args'> = {},
+): RetryAction {
+  return { kind: 'retry', set, ...more };
+}
+
 /** Marks a `start` or `run` that is advised for the sake of its arguments. */
 export function launch({ words }: CommandAction): Action {
   return { kind: 'launch', words };
 }
 
 /** Marks a command as one for another host, which the surrounding sentence names. */
-export function elsewhere(command: CommandAction): CommandAction {
+export function elsewhere<Command extends CommandAction | RetryAction>(command: Command): Command {
   return { ...command, isElsewhere: true };
 }
 

@@ -16,7 +16,25 @@ export interface Supervision {
   readonly pid?: number | undefined;
 }
 
+/** A flag with its value, a positional argument, or `--` with all that follows it. */
+export interface TypedPart {
+  /** The flag's name, without dashes. */
+  readonly flag?: string;
+  readonly words: readonly string[];
+}
+
+/** The command that the reader has run. Placeholders stand for its secrets. */
+export interface Invocation {
+  readonly name: readonly string[];
+  readonly parts: readonly TypedPart[];
+  /** All flags that the command accepts. */
+  readonly flagNames: readonly string[];
+  /** Whether the command could ask the reader a question. */
+  readonly isAtTerminal: boolean;
+}
+
 interface AnyAudience {
+  readonly invocation?: Invocation | undefined;
   /** The flag that makes a command act on the same cluster, with its value. */
   readonly cluster?: readonly ['--dir' | '--url', string] | undefined;
 }

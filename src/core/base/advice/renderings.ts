@@ -35,6 +35,7 @@ import {
   type Line,
 } from './command-lines.js';
 import { copyArchive, joinAgain, joinHost, rescueOn, undo, type Step } from './procedures.js';
+import { retry } from './retry.js';
 
 type Kind = Action['kind'];
 type Reader = Audience['supervisor'];
@@ -63,6 +64,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
   command: everyone(({ words, isElsewhere }: CommandAction, audience) =>
     isElsewhere ? onAnotherHost(words, audience) : command(words, audience),
   ),
+  retry: everyone(retry),
   start: startRow(),
   recover: startRow(),
   startNewNode: {
