@@ -46,7 +46,6 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
     isDemo,
     isReadOnly: options.isReadOnly === true,
     pageDirectory: join(root, 'dist', 'page'),
-    entry: join(root, 'bin', 'run.js'),
     readPast: await openPastEvents(cluster),
   });
   const { url, port } = dashboard;

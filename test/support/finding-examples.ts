@@ -122,6 +122,10 @@ export const EXAMPLES: Readonly<Record<FindingId, ClusterStatus>> = {
   snapshotDamaged: reports({ kind: 'snapshotDamaged', reason: 'a checksum' }),
   snapshotRewritten: reports({ kind: 'snapshotRewritten', reason: 'a checksum' }),
   nodeReplacedItself: reports({ kind: 'replacedItself', ageMs: 60_000 }),
+  installationGone: reports({
+    kind: 'installationGone',
+    reason: 'omnikv is no longer installed in /srv/releases/41',
+  }),
   assertionFailed: reports({ kind: 'assertionFailed', count: 1, rule: 'G7' }),
   nodeWarning: second({ warnings: ['the last snapshot failed'] }),
   archiveMissing: allSay(archive({ isInherited: true, ageMs: null, reportAgeMs: null })),

@@ -14,7 +14,7 @@ import {
   type Program,
 } from '../../core/io/platform/memory/start-flags.js';
 import { workingDirectory } from '../../core/io/platform/surroundings.js';
-import { systemKind } from '../../core/io/platform/system.js';
+import { otherRuntime, systemKind } from '../../core/io/platform/system.js';
 
 /** Node.js has `process.execve` since version 22.15. */
 type Execve = (file: string, words: readonly string[], environment: NodeJS.ProcessEnv) => never;
@@ -50,9 +50,11 @@ export function prepareRestart(): Restart | undefined {
   if (execve === undefined || argv.some((word) => word.endsWith('/dev/stdin'))) return undefined;
   const [environment, directory] = [{ ...process.env }, workingDirectory()];
   return (damage, gatewayPid) => {
+    // A failed `execve` aborts the process, whereas a supervisor finds the new installation.
+    if (![process.execPath, argv[0]!, directory].every((path) => existsSync(path))) return;
     process.chdir(directory);
     const words = afterReaping(gatewayPid, [process.execPath, ...process.execArgv, ...argv]);
-    return execve(words[0]!, words, {
+    execve(words[0]!, words, {
       ...environment,
       ...(damage === undefined ? {} : { [DAMAGE_VARIABLE]: damage }),
     });
@@ -79,7 +81,8 @@ function execveFor(argv: readonly string[]): Execve | undefined {
   // The new program would get no descriptors besides the standard streams.
   const needsDescriptor =
     process.channel !== undefined || argv.some((word) => /\/(?:dev|proc\/\w+)\/fd\//.test(word));
-  if (needsDescriptor || systemKind() === 'unsupported') return undefined;
+  if (needsDescriptor || systemKind() === 'unsupported' || otherRuntime() !== undefined)
+    return undefined;
   return (process as { execve?: Execve }).execve;
 }
 

@@ -10,7 +10,7 @@
 import { once } from 'node:events';
 
 import { spawn } from '../../core/io/platform/node/without-execa.js';
-import { packagePath } from '../../core/base/package-path.js';
+import { deferredProgram, EXEC_PROGRAM } from '../../core/io/platform/node/own-programs.js';
 import type { Job } from './job-processes.js';
 
 /** The paths are variables, so that `pkill -f omnikv` does not match the shell. */
@@ -20,7 +20,7 @@ if read -r target described; then
   JOB=$described
   kill -s STOP -- "$target"
 fi
-exec "$NODE" "$KILL_JOB" "$JOB"`;
+${EXEC_PROGRAM} "$JOB"`;
 
 const INHERITED = /^(?:PATH|LD_LIBRARY_PATH|OMNIKV_.*)$/;
 
@@ -39,8 +39,7 @@ export async function spawnGuard(unstarted: Job): Promise<JobGuard> {
     detached: true,
     env: {
       ...Object.fromEntries(inherited),
-      NODE: process.execPath,
-      KILL_JOB: packagePath('dist/esm/kill-job.js'),
+      ...(await deferredProgram('dist/esm/kill-job.js')),
       JOB: JSON.stringify(unstarted),
     },
     stdio: ['pipe', 'ignore', 'ignore'],

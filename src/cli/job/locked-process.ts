@@ -15,6 +15,7 @@ import { Alarm } from '../../core/runtime/client/coordination/alarm.js';
 import type { Lock } from '../../core/runtime/client/kv/kv.js';
 import { realPorts } from '../../core/runtime/client/real-ports.js';
 import { machine } from '../../core/io/platform/machine.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { systemError } from '../../core/base/system-error.js';
 import { GroupWitness } from './group-witness.js';
 import { spawnGuard, type JobGuard } from './job-guard.js';
@@ -49,6 +50,7 @@ export async function prepareJob(options: JobOptions): Promise<LockedJob> {
     usualVariable: `HOME=${process.env.HOME ?? ''}`,
   };
   const guard = await spawnGuard(job).catch((error: unknown) => {
+    if (error instanceof OmnikvError) throw error;
     throw systemError(error, 'starting /bin/sh, which ends the command if omnikv is killed');
   });
   return new LockedJob(job, guard, options);

@@ -246,8 +246,9 @@ const registry = {
   },
   OMNIKV_IO: {
     exit: EXIT.ioError,
-    meaning: 'A file could not be read or written. A node stops at once on such an error.',
-    next: advice`Check the path in the message and its disk (dmesg shows hardware errors). If a node has stopped, run ${recoverNodes()}.`,
+    meaning:
+      'A call to the operating system has failed. A node stops at once if it cannot read or write its data.',
+    next: advice`Correct the cause that the message names. If a node has stopped, run ${recoverNodes()}.`,
   },
   OMNIKV_PROCESS_LIMIT: {
     exit: EXIT.ioError,
@@ -290,8 +291,8 @@ const registry = {
   },
   OMNIKV_UNSUPPORTED_PLATFORM: {
     exit: EXIT.unavailable,
-    meaning: 'Clusters and PersistentStorage do not run on Windows.',
-    next: 'Use WSL 2, or the library with MemoryStorage or a storage of your own.',
+    meaning: 'Clusters and PersistentStorage need Node.js, and do not run on Windows.',
+    next: 'Under Bun, install Node.js. On Windows, use WSL 2, or the library with MemoryStorage or a storage of your own.',
   },
   OMNIKV_NO_QUORUM: {
     exit: EXIT.unavailable,

@@ -13,6 +13,7 @@ export interface GatewayCompanion {
 
 /**
  * Starts `omnikv run` again in this process, so that it replaces its damaged node or waits for a
- * rescue. `gatewayPid` names a child process that has yet to be reaped.
+ * rescue. `gatewayPid` names a child process that has yet to be reaped. Returns only if the program
+ * is no longer installed where it was.
  */
-export type Restart = (damage?: string, gatewayPid?: number) => never;
+export type Restart = (damage?: string, gatewayPid?: number) => void;

@@ -11,11 +11,12 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 
 import { spawn } from '../../io/platform/node/without-execa.js';
-import { packagePath } from '../../base/package-path.js';
+import { deferredProgram, EXEC_PROGRAM } from '../../io/platform/node/own-programs.js';
 import { systemError } from '../../base/system-error.js';
 
 const INHERITED = /^(?:PATH|LD_LIBRARY_PATH|OMNIKV_.*)$/;
-const SCRIPT = 'read -r line || exec "$@"';
+const SCRIPT = `read -r line && exit
+${EXEC_PROGRAM} "$@"`;
 
 export interface Reaper {
   /** Makes the reaper exit without cleaning up. Call this once the cluster has been discarded. */
@@ -23,13 +24,14 @@ export interface Reaper {
 }
 
 export async function spawnReaper(directory: string): Promise<Reaper> {
-  const entry = packagePath('dist/esm/reaper.js');
-  const child = spawn('/bin/sh', ['-c', SCRIPT, 'sh', process.execPath, entry, directory], {
+  const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name));
+  const program = await deferredProgram('dist/esm/reaper.js');
+  const child = spawn('/bin/sh', ['-c', SCRIPT, 'sh', directory], {
     cwd: '/',
     detached: true,
     // Do not inherit Node options, such as a debugger port or a loader, that were meant for the
     // test.
-    env: Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name))),
+    env: { ...Object.fromEntries(inherited), ...program },
     stdio: ['pipe', 'ignore', 'ignore'],
   });
   // The shell may have been killed, which is no reason to fail a test.

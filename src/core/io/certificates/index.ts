@@ -37,6 +37,7 @@ export {
   createAuthority,
   createKey,
   createNextAuthority,
+  findIssuer,
   firstNameOf,
   isPublicKey,
   issueCertificate,

@@ -16,7 +16,7 @@ import {
   parseIdentityUri,
   type Identity,
 } from '../../base/identity.js';
-import { packagePath } from '../../base/package-path.js';
+import { findProgram, type OwnProgram } from '../platform/node/own-programs.js';
 import { systemError } from '../../base/system-error.js';
 import { formatSerialNumber } from './certificate-fields.js';
 import type { CertificateOrder, SigningOrder } from './signing-order.js';
@@ -167,12 +167,16 @@ function sign(order: SigningOrder): Promise<readonly string[]> {
   return signed;
 }
 
-function runIssuer(order: SigningOrder): Promise<readonly string[]> {
-  return new Promise((resolve, reject) => {
+export function findIssuer(): Promise<OwnProgram> {
+  return findProgram('dist/issuer.cjs');
+}
+
+async function runIssuer(order: SigningOrder): Promise<readonly string[]> {
+  const { node, script } = await findIssuer();
+  return await new Promise((resolve, reject) => {
     // The environment is empty, because NODE_OPTIONS could open a debugger next to the key.
     const options = { env: {}, cwd: '/', timeout: ISSUER_TIMEOUT_MS };
-    const script = packagePath('dist/issuer.cjs');
-    const child = execFile(process.execPath, [script], options, (error, stdout, stderr) => {
+    const child = execFile(node, [script], options, (error, stdout, stderr) => {
       if (error === null) resolve(JSON.parse(stdout) as string[]);
       else if (stderr === '') reject(systemError(error, 'cannot issue a certificate'));
       else reject(new OmnikvError('OMNIKV_CERTIFICATE', `cannot issue a certificate: ${stderr}`));

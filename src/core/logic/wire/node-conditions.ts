@@ -3,7 +3,14 @@
  * also words each one as a warning, for commands that do not know its kind.
  */
 
-import { advice, elsewhere, omnikv, renderAdvice, type Advice } from '../../base/advice/index.js';
+import {
+  advice,
+  elsewhere,
+  omnikv,
+  renderAdvice,
+  UPGRADE_NODES,
+  type Advice,
+} from '../../base/advice/index.js';
 import { formatDuration } from '../../base/text.js';
 
 export interface MemoryLimit {
@@ -33,6 +40,7 @@ export type NodeCondition =
   | { readonly kind: 'notListening'; readonly reason: string }
   | ({ readonly kind: 'rival'; readonly ownId: string } & Rival)
   | { readonly kind: 'replacedItself'; readonly ageMs: number }
+  | { readonly kind: 'installationGone'; readonly reason: string }
   | { readonly kind: 'damagedPeer'; readonly pid: number }
   | ({ readonly kind: 'lockedOut' } & Lockout)
   | ({ readonly kind: 'memoryLow' | 'memoryFull' } & MemoryLimit)
@@ -70,6 +78,10 @@ const WORDINGS: { readonly [Kind in NodeCondition['kind']]: (it: ConditionOf<Kin
   replacedItself: ({ ageMs }) => ({
     text: `it replaced a node with damaged data ${formatDuration(ageMs)} ago`,
     remedy: 'Check its disk',
+  }),
+  installationGone: ({ reason }) => ({
+    text: `it cannot start a gateway or issue a certificate, because ${reason}`,
+    remedy: UPGRADE_NODES,
   }),
   damagedPeer: ({ pid }) => ({ text: `node ${pid} has damaged data, and waits to replace itself` }),
   lockedOut: ({ caller, reason, cause }) => ({

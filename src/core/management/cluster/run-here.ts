@@ -13,6 +13,7 @@ import type { PlacementFlags } from '../../io/config/placement.js';
 import type { RedisConfig } from '../../io/config/redis-config.js';
 import { formatEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
+import { packageVariables } from '../../io/platform/node/own-programs.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 import type { Logger } from '../../io/platform/ports/index.js';
 import type { GatewayCompanion, Restart } from '../../base/gateway-companion.js';
@@ -24,7 +25,7 @@ import { ignoreSuccessor } from './ignore-successor.js';
 import { checkCopy } from './processes/copied-cluster.js';
 import { dataError } from './processes/launch-nodes.js';
 import { inspectNodes, isLive } from './processes/node-process.js';
-import { serverEntryOf } from './processes/spawn-node.js';
+import { findServer } from './processes/spawn-node.js';
 
 export interface RunHereOptions {
   /** May be omitted if the directory holds only one node. */
@@ -66,12 +67,14 @@ const NODE_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
 export async function runHere(cluster: Cluster, options: RunHereOptions): Promise<never> {
   const { http, founding } = options;
   const pid = chooseNode(cluster, options.pid);
+  const { script: entry } = await findServer(cluster);
   await prepare(cluster, pid);
   ignoreSuccessor(cluster, [pid], options.ignoredSuccessor);
   if (founding !== undefined) await requireAddress(cluster, pid, founding.address);
   const gateway = options.redis && (await superviseGateway(cluster, pid, options.redis));
   const { directory } = cluster.layout;
-  const entry = serverEntryOf(cluster);
+  // The node's bundle cannot see how this process was started.
+  Object.assign(process.env, packageVariables());
   process.chdir(directory);
   process.argv = [process.execPath, entry, '--dir', directory, '--node', String(pid)];
   process.argv.push('--supervised', ...(http === undefined ? [] : [`--http=${http}`]));

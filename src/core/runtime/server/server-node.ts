@@ -21,6 +21,7 @@ import { predecessorsOf } from '../../logic/kv/predecessors.js';
 import { evictedKeyCountOf, policiesOf } from '../../logic/kv/redis/eviction.js';
 import { warningOf, type NodeCondition } from '../../logic/wire/node-conditions.js';
 import { replacementStatusOf } from '../../logic/kv/redis/replacement.js';
+import { findIssuer } from '../../io/certificates/index.js';
 import { machine } from '../../io/platform/machine.js';
 import { nodeAsyncFiles } from '../../io/platform/node/node-async-files.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
@@ -51,6 +52,7 @@ import { causeOfLockout, conditionsOf } from './monitor/own-conditions.js';
 import { DiskWatch } from './monitor/disk-watch.js';
 import { Histogram } from './monitor/exposition.js';
 import { GatewayWatch } from './monitor/gateway-watch.js';
+import { InstallationWatch } from './monitor/installation-watch.js';
 import { Lockouts } from './monitor/lockouts.js';
 import { NodeMonitor } from './monitor/node-monitor.js';
 import { QuorumWatch } from './monitor/quorum-watch.js';
@@ -123,6 +125,7 @@ export class ServerNode {
   readonly #founding: FoundingService | undefined;
   readonly #damage: DamageService | undefined;
   readonly #watchdog: RunFileWatchdog;
+  readonly #installation: InstallationWatch;
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
   readonly #requests = new RequestMeter(nodeClock);
   readonly #memory: NodeMemory;
@@ -189,6 +192,11 @@ export class ServerNode {
       compactedIdx: () => storage.state().compactedIdx,
       wallMs: () => Date.now(),
     });
+    this.#installation = new InstallationWatch({
+      find: findIssuer,
+      scheduler: nodeScheduler,
+      logger,
+    });
     this.#agreement = this.#buildAgreement();
     this.#host = this.#buildHost();
     this.#replica = this.#host.replica;
@@ -244,6 +252,7 @@ export class ServerNode {
     this.#writeRunFile();
     this.#watchdog.start();
     this.#authority.keeper.start();
+    if (this.#network !== undefined || this.gateway.isChild) this.#installation.start();
     return true;
   }
 
@@ -281,6 +290,7 @@ export class ServerNode {
     this.#disk.close();
     this.#watchdog.stop();
     this.#memory.held.stop();
+    this.#installation.stop();
     this.#search?.stop();
     this.#authority.keeper.stop();
     this.#succession?.stop();
@@ -687,6 +697,7 @@ export class ServerNode {
     const own = conditionsOf({
       clusterId,
       whyNotListening: this.#network?.whyWaiting,
+      whyNotInstalled: this.#installation.problem,
       rivals: this.#succession?.rivals ?? [],
       replacedAtMs,
       damagedPeers: this.#damage?.damagedPeers ?? [],

@@ -13,6 +13,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 
 import { openHandle, type Client } from '../../runtime/client/index.js';
+import { packageVariables } from '../../io/platform/node/own-programs.js';
 import { hasCode } from '../../management/cluster/directory/cluster-files.js';
 import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
 import { isRemote, type ReachedCluster } from '../../management/cluster/index.js';
@@ -72,8 +73,6 @@ export interface DashboardOptions {
   readonly port: number | undefined;
   /** The directory of the built page. */
   readonly pageDirectory: string;
-  /** The path of `bin/run.js`. */
-  readonly entry: string;
   /** Reads the events that the nodes have logged so far. */
   readonly readPast: () => Past;
   /** Shows the guided tour, and starts two writers. */
@@ -123,7 +122,8 @@ export class Dashboard {
     options: DashboardOptions,
     { server, token, left }: { server: Server; token: string; left: readonly number[] },
   ) {
-    const { cluster, entry, readPast, isDemo, isReadOnly } = options;
+    const { cluster, readPast, isDemo, isReadOnly } = options;
+    const variables = packageVariables();
     this.port = portOf(server);
     this.url = urlOf(this.port, token);
     this.#server = server;
@@ -135,7 +135,7 @@ export class Dashboard {
     this.#keyClient = connect(undefined);
     this.#writers = new Writers({ connect, onKeys: remember, left: isReadOnly ? [] : left });
     const actions = new ActionRunner({
-      run: async (words) => await runOmnikv({ entry, cluster }, words),
+      run: async (words) => await runOmnikv({ variables, cluster }, words),
       nowMs: Date.now,
     });
     const timeline = new Timeline();

@@ -8,6 +8,8 @@
 
 import { execa } from 'execa';
 
+import { reasonOf } from '../../base/errors.js';
+import { findProgram } from '../../io/platform/node/own-programs.js';
 import { isRemote, type ClusterLocation } from '../../management/cluster/index.js';
 import type { CommandResult } from './actions.js';
 
@@ -15,21 +17,23 @@ import type { CommandResult } from './actions.js';
 const TIMEOUT_MS = 120_000;
 
 export interface RunOptions {
-  /** The path of `bin/run.js`. */
-  readonly entry: string;
+  /** The result of `packageVariables` when the dashboard started. */
+  readonly variables: Readonly<Record<string, string>>;
   readonly cluster: ClusterLocation;
 }
 
 /** Never rejects. A process that cannot start is reported as a failed command. */
 export async function runOmnikv(
-  { entry, cluster }: RunOptions,
+  { variables, cluster }: RunOptions,
   words: readonly string[],
 ): Promise<CommandResult> {
   const directory = cluster.layout?.directory;
   const url = isRemote(cluster) ? cluster.url : undefined;
-  const result = await execa(process.execPath, [entry, ...words], {
+  const program = await findProgram('bin/run.js').catch(reasonOf);
+  if (typeof program === 'string') return notRun(program);
+  const result = await execa(program.node, [program.script, ...words], {
     cwd: directory,
-    env: { NO_COLOR: '1', OMNIKV_DIR: directory, OMNIKV_URL: url },
+    env: { ...variables, NO_COLOR: '1', OMNIKV_DIR: directory, OMNIKV_URL: url },
     stdin: 'ignore',
     detached: true,
     timeout: TIMEOUT_MS,
@@ -38,5 +42,9 @@ export async function runOmnikv(
   });
   const { exitCode: status, signal, stdout, stderr, originalMessage } = result;
   if (status !== undefined || signal !== undefined) return { status, stdout, stderr };
-  return { status, stdout: '', stderr: `omnikv cannot be run: ${originalMessage}` };
+  return notRun(String(originalMessage));
+}
+
+function notRun(reason: string): CommandResult {
+  return { status: undefined, stdout: '', stderr: `omnikv cannot be run: ${reason}` };
 }

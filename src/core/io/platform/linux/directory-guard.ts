@@ -12,10 +12,11 @@
 
 import { createServer, type Server } from 'node:net';
 
-import { OmnikvError } from '../../../base/errors.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import { systemError } from '../../../base/system-error.js';
 import { NamedDirectoryGuard } from '../portable/directory-guard.js';
 import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
+import { otherRuntime } from '../system.js';
 import { countAbstractGuards, GUARD_NAME } from './guard-holders.js';
 
 export const namedGuard = new NamedDirectoryGuard();
@@ -44,6 +45,16 @@ function inUse(directoryIdentity: string): OmnikvError {
   );
 }
 
+function cannotLock(cause: NodeJS.ErrnoException): OmnikvError {
+  const runtime = otherRuntime();
+  if (runtime === undefined || cause.code !== 'EINVAL')
+    return systemError(cause, 'cannot lock the data directory');
+  return new OmnikvError('OMNIKV_UNSUPPORTED_PLATFORM', `${runtime} cannot lock a data directory`, {
+    suggestions: ['Run this program with Node.js.'],
+    cause,
+  });
+}
+
 /** Resolves to undefined if the name is taken. */
 function listen(path: string): Promise<HeldGuard | undefined> {
   return new Promise((resolve, reject) => {
@@ -51,7 +62,7 @@ function listen(path: string): Promise<HeldGuard | undefined> {
     const server = createServer((socket) => socket.destroy());
     server.once('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'EADDRINUSE') resolve(undefined);
-      else reject(systemError(error, 'cannot lock the data directory'));
+      else reject(cannotLock(error));
     });
     server.listen({ path, exclusive: true }, () => {
       server.unref();
@@ -66,13 +77,22 @@ function listen(path: string): Promise<HeldGuard | undefined> {
  * it. The kernel's socket list tells which, and also shows an unpadded name, which Node 20 cannot
  * bind.
  */
-async function bindBothNames(identity: string, held: HeldGuard[]): Promise<void> {
+async function bindBothNames(
+  identity: string,
+  held: HeldGuard[],
+  isForData: boolean,
+): Promise<void> {
   // The leading zero byte makes the name abstract.
   const name = `\0${GUARD_NAME}${identity}`;
   const plain = await listen(name);
   if (plain === undefined) throw inUse(identity);
   held.push(plain);
-  const padded = await listen(name.padEnd(SOCKET_PATH_BYTES, '\0'));
+  const padded = await listen(name.padEnd(SOCKET_PATH_BYTES, '\0')).catch((error: unknown) => {
+    // Bun cannot bind the padded name. The list suffices there too, so a test can change the members,
+    // but storage stays closed, because its durability is tested only under Node.js.
+    if (isForData || errorIdOf(error) !== 'OMNIKV_UNSUPPORTED_PLATFORM') throw error;
+    return undefined;
+  });
   if (padded !== undefined) held.push(padded);
   else if (countAbstractGuards(identity) > 1) throw inUse(identity);
 }
@@ -97,7 +117,7 @@ export const linuxDirectoryGuard: DirectoryGuard = Object.freeze({
       for (const guard of held.toReversed()) await guard.release();
     };
     try {
-      await bindBothNames(directoryIdentity, held);
+      await bindBothNames(directoryIdentity, held, directory !== undefined);
       const named =
         directory === undefined ? undefined : await addNamed(directoryIdentity, directory);
       if (named !== undefined) held.push(named);

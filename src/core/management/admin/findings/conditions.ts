@@ -93,6 +93,7 @@ export const CONDITIONS = {
   snapshotDamaged:       { severity: 'warning',  read: reports.snapshotDamaged,          alerts: { none: 'The node writes a new snapshot at once.' } },
   snapshotRewritten:     { severity: 'warning',  read: reports.snapshotRewritten,        alerts: { none: 'The node has repaired the damage, and has lost nothing.' } },
   nodeReplacedItself:    { severity: 'warning',  read: reports.replacedItself,           alerts: ['OmnikvNodeReplacedItself'] },
+  installationGone:      { severity: 'warning',  read: reports.installationGone,         alerts: { none: 'The node keeps serving, and a gateway that stays down has an alert of its own.' } },
   assertionFailed:       { severity: 'warning',  read: reports.assertionFailed,          alerts: ['OmnikvAssertionFailed'] },
   nodeWarning:           { severity: 'warning',  read: reports.otherWarnings,            alerts: { none: 'The condition behind the sentence is unknown, and may have an alert of its own.' } },
 

@@ -13,6 +13,7 @@ export interface Detached {
 }
 
 export type Spawner = (
+  node: string,
   words: readonly string[],
   options: {
     readonly cwd: string;
@@ -30,8 +31,8 @@ export async function loadSpawner(): Promise<Spawner> {
     return spawnWithoutExeca;
   }
   const { execa } = await import('execa');
-  return (words, options) => {
-    const child = execa(process.execPath, words, {
+  return (node, words, options) => {
+    const child = execa(node, words, {
       // execa accepts any file descriptor, but its types list only the first ten.
       ...(options as Options),
       detached: true,
@@ -46,8 +47,8 @@ export async function loadSpawner(): Promise<Spawner> {
   };
 }
 
-export const spawnWithoutExeca: Spawner = (words, options) => {
-  const child = spawn(process.execPath, words, { ...options, detached: true });
+export const spawnWithoutExeca: Spawner = (node, words, options) => {
+  const child = spawn(node, words, { ...options, detached: true });
   const ended = new Promise<string>((resolve) => {
     child.on('error', (error) => resolve(error.message));
     child.on('exit', (status, signal) => resolve(signal ?? `exit status ${String(status)}`));

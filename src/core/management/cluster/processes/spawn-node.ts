@@ -12,7 +12,11 @@ import { dirname, relative } from 'node:path';
 
 import { encodeRunDirectoryFile, type SpawnRecord } from '../../../io/config/run-file.js';
 import { OmnikvError } from '../../../base/errors.js';
-import { packagePath } from '../../../base/package-path.js';
+import {
+  findProgram,
+  packageVariables,
+  type OwnProgram,
+} from '../../../io/platform/node/own-programs.js';
 import { machine } from '../../../io/platform/machine.js';
 import { flagsFor, MALLOC_ENVIRONMENT } from '../../../io/platform/memory/start-flags.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
@@ -58,6 +62,7 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
   const { fileSystem, layout } = cluster;
   const { pid, loggerFile } = options;
   const spawn = await loadSpawner();
+  const { node, script } = await findServer(cluster);
   removeIfThere(fileSystem, layout.failureFile(pid));
   removeIfThere(fileSystem, layout.runFile(pid));
   ensureDirectory(fileSystem, dirname(loggerFile));
@@ -66,7 +71,7 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
     const isForeground = options.channel === 'ipc';
     const { ino, size } = fstatSync(output, { bigint: true });
     const oomKillCount = machine.oomKillCount();
-    const { child, ended } = spawn(argumentsOf(cluster, options), {
+    const { child, ended } = spawn(node, argumentsOf(script, cluster, options), {
       cwd: layout.directory,
       env: nodeEnvironment(),
       stdio: ['ignore', output, output, ...(isForeground ? ['ipc' as const] : [])],
@@ -113,6 +118,7 @@ export function nodeEnvironment(): NodeJS.ProcessEnv {
   return {
     ...Object.fromEntries(inherited),
     ...MALLOC_ENVIRONMENT,
+    ...packageVariables(),
     // Options for the nodes, such as a larger heap, have their own variable.
     NODE_OPTIONS: process.env.OMNIKV_NODE_OPTIONS,
     // The child closes these descriptors (S10).
@@ -122,13 +128,13 @@ export function nodeEnvironment(): NodeJS.ProcessEnv {
   };
 }
 
-/** The path of the program that a node runs. */
-export function serverEntryOf({ environment }: Cluster): string {
-  return environment.serverEntry ?? packagePath('dist/core/server/main.bundle.cjs');
+/** Finds the program that a node runs. */
+export function findServer({ environment }: Cluster): Promise<OwnProgram> {
+  return findProgram(environment.serverEntry ?? 'dist/core/server/main.bundle.cjs');
 }
 
-function argumentsOf(cluster: Cluster, options: SpawnNodeOptions): string[] {
-  const words = [...flagsFor('node', process.env.OMNIKV_NODE_OPTIONS), serverEntryOf(cluster)];
+function argumentsOf(script: string, cluster: Cluster, options: SpawnNodeOptions): string[] {
+  const words = [...flagsFor('node', process.env.OMNIKV_NODE_OPTIONS), script];
   words.push('--dir', cluster.layout.directory, '--node', String(options.pid));
   // This identifies the directory even after a move. Not every platform reveals the working
   // directory of a process.

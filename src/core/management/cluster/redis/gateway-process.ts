@@ -12,7 +12,7 @@ import type { RedisConfig } from '../../../io/config/redis-config.js';
 import type { FailureFile } from '../../../io/config/run-file.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { DEFAULT_START_TIMEOUT_MS, SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
-import { packagePath } from '../../../base/package-path.js';
+import { findProgram, type OwnProgram } from '../../../io/platform/node/own-programs.js';
 import { requireOwner } from '../../../io/platform/node/ownership.js';
 import { realClock, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
 import { ensureDirectory, writing } from '../directory/cluster-files.js';
@@ -83,7 +83,7 @@ export async function startGateway(
   const running = await findGateway(cluster);
   if (running !== undefined) return { ...running, outcome: 'alreadyRunning' };
   const settings = options.settings ?? (await configuredSettings(cluster));
-  const gateway = spawnGateway(cluster, await loadSpawner());
+  const gateway = spawnGateway(cluster, await findGatewayProgram(), await loadSpawner());
   const { child } = gateway;
   try {
     const record = await awaitReady(gateway, { ...settings, isForeground }, timeoutMs);
@@ -101,9 +101,14 @@ export async function startGateway(
   }
 }
 
+export function findGatewayProgram(): Promise<OwnProgram> {
+  return findProgram('dist/esm/redis-gateway.js');
+}
+
 /** A supervised gateway shares the standard error of this process, which a supervisor collects. */
 export function spawnGateway(
   { layout, fileSystem, pids }: Cluster,
+  { node, script }: OwnProgram,
   spawn: Spawner,
   { isSupervised = false } = {},
 ): Detached {
@@ -111,9 +116,8 @@ export function spawnGateway(
   ensureDirectory(fileSystem, layout.logDirectory);
   const output = writing(layout.redisLogFile, () => openSync(layout.redisLogFile, 'a', 0o600));
   try {
-    const entry = packagePath('dist/esm/redis-gateway.js');
     const flags = flagsFor('gateway', process.env.OMNIKV_NODE_OPTIONS);
-    return spawn([...flags, entry, layout.directory], {
+    return spawn(node, [...flags, script, layout.directory], {
       cwd: layout.directory,
       env: nodeEnvironment(),
       stdio: ['ignore', output, isSupervised ? 'inherit' : output, 'ipc'],

@@ -15,7 +15,7 @@ import type { Logger } from '../../../io/platform/ports/index.js';
 import type { GatewayCompanion } from '../../../base/gateway-companion.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { waitUntilGone } from '../processes/node-process.js';
-import { awaitReady, spawnGateway } from './gateway-process.js';
+import { awaitReady, findGatewayProgram, spawnGateway } from './gateway-process.js';
 import { findGateway } from './gateway-record.js';
 import {
   gatewaySettings,
@@ -88,7 +88,9 @@ export class GatewaySupervisor implements GatewayCompanion {
   }
 
   async #spawn(): Promise<void> {
-    const gateway = spawnGateway(this.#cluster, spawnWithoutExeca, { isSupervised: true });
+    const program = await findGatewayProgram();
+    this.#stopping.signal.throwIfAborted();
+    const gateway = spawnGateway(this.#cluster, program, spawnWithoutExeca, { isSupervised: true });
     this.#child = gateway.child;
     this.#exit = gateway.ended;
     try {

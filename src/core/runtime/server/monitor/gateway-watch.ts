@@ -24,6 +24,10 @@ export class GatewayWatch {
     this.isExpected = existsSync(layout.redisConfigFile);
   }
 
+  get isChild(): boolean {
+    return this.#companion !== undefined;
+  }
+
   /** From now on, the node is ready only while this gateway is. */
   attach(companion: GatewayCompanion): void {
     this.#companion = companion;

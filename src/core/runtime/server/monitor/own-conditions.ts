@@ -9,6 +9,7 @@ import type { Lockout, NodeCondition, Rival } from '../../../logic/wire/node-con
 export function conditionsOf(known: {
   readonly clusterId: string;
   readonly whyNotListening: string | undefined;
+  readonly whyNotInstalled: string | undefined;
   readonly rivals: readonly Rival[];
   /** When this node replaced a damaged one in its directory. */
   readonly replacedAtMs: number | undefined;
@@ -20,6 +21,8 @@ export function conditionsOf(known: {
   const ageMs = Math.abs(known.nowMs - replacedAtMs);
   const conditions: NodeCondition[] = [];
   if (reason !== undefined) conditions.push({ kind: 'notListening', reason });
+  if (known.whyNotInstalled !== undefined)
+    conditions.push({ kind: 'installationGone', reason: known.whyNotInstalled });
   for (const rival of known.rivals) conditions.push({ kind: 'rival', ownId, ...rival });
   if (ageMs < REPEATED_DAMAGE_MS) conditions.push({ kind: 'replacedItself', ageMs });
   for (const pid of known.damagedPeers) conditions.push({ kind: 'damagedPeer', pid });

@@ -43,6 +43,9 @@ export const notListening = reported('notListening', (pids) => {
 export const replacedItself = reported('replacedItself', (pids) => {
   return `${withVerb(pids, 'has', 'have')} replaced a node with damaged data`;
 });
+export const installationGone = reported('installationGone', (pids) => {
+  return `${withVerb(pids, 'runs', 'run')} from an installation that was removed`;
+});
 export const memoryFull = reported('memoryFull', (pids) => `${withVerb(pids)} out of memory`);
 export const memoryLow = reported('memoryLow', (pids) => `${withVerb(pids)} low on memory`);
 export const snapshotDamaged = reported('snapshotDamaged', (pids) => {
