@@ -1,19 +1,27 @@
-/** Starts the programs of load/ in pods on the machine m8, which no drill harms. */
+/** Starts the programs of scripts/jobs/load/ in pods on the machine m8, which no drill harms. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { inRoot } from '../build/files.js';
-import { Jobs, RECIPE } from './jobs.js';
-import { IMAGE, linesOfManual, LOAD_IMAGE, until } from './lab.js';
+import { JobCounter } from '../jobs/counter.js';
+import { IMAGE, linesOfManual, LOAD_IMAGE, RECIPE, releaseLine, until } from './lab.js';
 
 const PLACEMENT = { nodeName: 'm8', terminationGracePeriodSeconds: 2 };
 const CODE = { name: 'load', configMap: { name: 'load' } };
 const CODE_MOUNT = { name: 'load', mountPath: '/app/load' };
 
 async function provideCode(release) {
-  const create = `kubectl create configmap load --from-file=${inRoot('scripts/kubernetes/load')}`;
+  const create = `kubectl create configmap load --from-file=${inRoot('scripts/jobs/load')}`;
   await release.type(`kubectl get configmap load || ${create}`);
+}
+
+function countJobs(release, names, pod, container) {
+  return new JobCounter(names, {
+    readLog: () => release.logOf(pod, `container=${container}`),
+    release: (count) =>
+      release.type(`kubectl exec ${pod} --container=${container} -- ${releaseLine(count)}`),
+  }).begin();
 }
 
 /** Follows the guide's first recipe, with one pod of deploy/kubernetes-sidecar.yaml. */
@@ -53,17 +61,20 @@ export async function jobsOfShop(release, names = RECIPE) {
   const { metadata } = await until('the pod of the shop', async () =>
     (await release.pods('shop')).find((pod) => pod.metadata.deletionTimestamp === undefined),
   );
-  return await new Jobs(names, () => release.logOf(metadata.name, 'container=shop')).begin();
+  return await countJobs(release, names, metadata.name, 'shop');
 }
 
 /** Starts loads that connect to the nodes' own gateways. They share a pod, and so the Service's affinity. */
 export async function startDirectClients(release, names) {
+  const pods = [0, 1, 2].map((ordinal) => `jobs-${ordinal}.jobs.${release.namespace}.svc`);
   const container = {
     name: 'direct',
     image: LOAD_IMAGE,
     command: ['sh', 'run.sh', ...names],
     env: [
-      { name: 'NAMESPACE', value: release.namespace },
+      { name: 'SERVICE', value: 'jobs-redis' },
+      { name: 'SEEDS', value: pods.join() },
+      { name: 'CA_FILE', value: '/etc/jobs/ca.pem' },
       { name: 'REDIS_PASSWORD', valueFrom: { secretKeyRef: { name: 'jobs', key: 'password' } } },
     ],
     volumeMounts: [CODE_MOUNT, { name: 'ca', mountPath: '/etc/jobs' }],
@@ -85,5 +96,5 @@ export async function startDirectClients(release, names) {
     spec,
   });
   await release.type('kubectl create --filename=-', { input });
-  return await new Jobs(names, () => release.logOf('direct')).begin();
+  return await countJobs(release, names, 'direct', 'direct');
 }

@@ -1,7 +1,16 @@
 /** The nodes of deploy/compose.yaml on the machine `docker`, and an application beside them. */
 
-import { Jobs, RECIPE } from './jobs.js';
-import { IMAGE, lab, linesOfManual, LOAD_IMAGE, on, until } from './lab.js';
+import { JobCounter } from '../jobs/counter.js';
+import {
+  IMAGE,
+  lab,
+  linesOfManual,
+  LOAD_IMAGE,
+  on,
+  RECIPE,
+  releaseLine,
+  untilSecured,
+} from './lab.js';
 
 export const COMPOSE = 'docker compose -f deploy/compose.yaml';
 
@@ -34,16 +43,7 @@ export async function startArchiver(members = ['db1', 'db2', 'db3']) {
   await type(`mkdir saved && ${COMPOSE} exec db1 tar -c tls | tar -C saved -x
     docker run --detach --name backup --network omnikv_default --env-file deploy/.env --env-file /shared/bucket.env \\
       ${IMAGE} backup ${archive} --follow --members ${members.join()}`);
-  /** Waits until the archive has every write from before this call. */
-  const untilArchived = () => {
-    const sinceMs = Date.now();
-    return until('the archive', async () => {
-      const askedMs = Date.now();
-      const status = await type(`${COMPOSE} exec db1 omnikv status || true`);
-      const [, age, unit] = /archive: had every write ([\d.]+) ?(m?s) ago/.exec(status);
-      return askedMs - age * (unit === 's' ? 1_000 : 1) > sinceMs;
-    });
-  };
+  const untilArchived = () => untilSecured(() => type(`${COMPOSE} exec db1 omnikv status || true`));
   return { archive, untilArchived };
 }
 
@@ -56,6 +56,9 @@ export async function startShop() {
     export REDIS_PASSWORD=$(docker exec gateway cat config/gateway.password)
     docker run --detach --name shop --network container:gateway --env REDIS_PASSWORD \\
       --env REDIS_URL=redis://default:$REDIS_PASSWORD@127.0.0.1:6379 \\
-      --volume /repo/scripts/kubernetes/load:/app/load:ro ${LOAD_IMAGE} sh run.sh ${RECIPE.join(' ')}`);
-  return await new Jobs(RECIPE, () => type('docker logs --timestamps shop')).begin();
+      --volume /repo/scripts/jobs/load:/app/load:ro ${LOAD_IMAGE} sh run.sh ${RECIPE.join(' ')}`);
+  return await new JobCounter(RECIPE, {
+    readLog: () => type('docker logs --timestamps shop'),
+    release: (count) => type(`docker exec shop ${releaseLine(count)}`),
+  }).begin();
 }

@@ -17,6 +17,10 @@ export const [IMAGE, NEXT, BROKEN, MISSING, PREVIOUS] = [
   'previous',
 ].map((tag) => `localhost/omnikv:${tag}`);
 export const LOAD_IMAGE = 'localhost/load:1';
+/** The loads of the guide's first recipe: a gateway beside the application. */
+export const RECIPE = ['bullmq:beside', 'celery:beside'];
+/** The command that lets the loads of a container or a host release their backlog. */
+export const releaseLine = (count) => `sh -c 'echo ${count} >/tmp/job-count'`;
 
 /** The machines have this folder as /shared. */
 export const SHARED = `${process.env.LAB_DIR}/state/shared`;
@@ -64,6 +68,18 @@ export async function until(what, check, timeoutMs = TIMEOUT_MS) {
     }
     if (Date.now() > endMs) throw new Error(`waited in vain for ${what}`, { cause });
   }
+}
+
+/** Waits until `omnikv status` says that the archive has every write from before this call, and returns that time. */
+export async function untilSecured(readStatus) {
+  const sinceMs = Date.now();
+  await until('the archive', async () => {
+    const askedMs = Date.now();
+    const [, age, unit] = /archive: had every write ([\d.]+) ?(m?s) ago/.exec(await readStatus());
+    // The age is rounded.
+    return askedMs - (Number(age) + 1) * (unit === 's' ? 1_000 : 1) > sinceMs;
+  });
+  return sinceMs;
 }
 
 /** The lines of the one code block of a page that contains `text`. */

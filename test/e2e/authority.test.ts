@@ -134,7 +134,7 @@ it('rotates with four commands, and closes the connections of the old authority'
   await ada.ok('authority', 'switch', '--yes');
   expect(await drill.verifiesGateway(bundle)).toBe(true);
   expect(await drill.verifiesGateway(oldTrust)).toBe(false);
-  await drill.moreJobs();
+  await drill.jobs.untilWorking();
   expect(await ada.json('authority', 'finish')).toMatchObject({
     phase: 'finished',
     revoked: [],
@@ -148,8 +148,7 @@ it('rotates with four commands, and closes the connections of the old authority'
     expect(readFileSync(node.path('tls', 'ca.key'), 'utf8')).not.toBe(oldKey);
     expect(trustOf(node)).not.toContain(oldTrust);
   }
-  await drill.moreJobs();
-  await drill.expectEveryJobOnce();
+  await drill.jobs.check({ failed: 0 });
 });
 
 it('gives a complete copy of the former node nothing, as a node or as a client', async () => {

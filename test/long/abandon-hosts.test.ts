@@ -4,35 +4,18 @@
  */
 
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { packagePath } from '../../src/core/base/package-path.js';
 import { Hosts, lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
+import { LONG_LOCKS, startLoad, urlBeside, type JobCounter } from '../support/job-load.js';
 import { PATIENT } from '../support/patient-timeout.js';
 import { OMNIKV } from '../support/run-process.js';
 import { until } from '../support/until.js';
 
 const WAIT_MS = 180_000;
-
-/** Prints `added N` for each acknowledged job, and `ran N` for each run. */
-const JOBS = `
-  const { Queue, Worker } = require(${JSON.stringify(packagePath('test/redis-clients/node_modules/bullmq'))});
-  const connection = { host: '127.0.0.1', port: 6379, password: process.argv[1] };
-  const report = (error) => console.log('error', error.message);
-  const queue = new Queue('jobs', { connection }).on('error', report);
-  const run = async ({ data }) => console.log('ran', data.n);
-  // A job whose lock expires in the outage would run again, as on Redis.
-  new Worker('jobs', run, { connection, lockDuration: 1_800_000 }).on('error', report);
-  (async () => {
-    for (let n = 0; ; n++) {
-      await queue.add('job', { n }).then(() => console.log('added', n), report);
-      await new Promise((done) => setTimeout(done, 200));
-    }
-  })();`;
 
 function linesOf({ child }: HostProcess): string[] {
   const lines: string[] = [];
@@ -44,7 +27,7 @@ function linesOf({ child }: HostProcess): string[] {
 /** Node N runs on the host `dbN`. The host `app` has a gateway, BullMQ and an admin's credentials. */
 class Sites {
   readonly nodes = new Map<number, HostProcess>();
-  #jobLines: readonly string[] = [];
+  jobs!: JobCounter;
 
   private constructor(readonly hosts: Hosts) {}
 
@@ -62,9 +45,8 @@ class Sites {
     for (let pid = 2; pid <= nodeCount; pid++) await sites.add(pid, 1);
     // The admin's directory learns the other addresses through this command.
     await app.ok('leader', 'move', '1');
-    const password = readFileSync(join(app.disk, 'gateway/config/gateway.password'), 'utf8');
-    sites.#jobLines = linesOf(app.spawn([process.execPath, '--eval', JOBS, password.trim()]));
-    await sites.expectJobsToRunOnce();
+    const variables = { REDIS_URL: urlBeside(join(app.disk, 'gateway')), ...LONG_LOCKS };
+    sites.jobs = await startLoad(app, ['bullmq:beside'], variables);
     return sites;
   }
 
@@ -151,29 +133,10 @@ class Sites {
     expect(printed).not.toContain('omnikv rescue');
     return command.split(' ');
   }
-
-  /** Waits for ten more jobs, and returns how many have been acknowledged in all. */
-  async expectJobsToRunOnce(): Promise<number> {
-    const numbers = (word: string) => {
-      return this.#jobLines.flatMap((line) => (line.startsWith(word) ? line.split(' ')[1]! : []));
-    };
-    const wanted = numbers('added').length + 10;
-    const describe = () => this.#jobLines.slice(-20).join('\n');
-    await until(() => numbers('added').length >= wanted, describe, WAIT_MS);
-    const added = numbers('added');
-    const missing = () => added.filter((n) => !numbers('ran').includes(n));
-    await until(
-      () => missing().length === 0,
-      () => `jobs ${missing().join()}\n${describe()}`,
-      WAIT_MS,
-    );
-    expect(numbers('ran')).toEqual([...new Set(numbers('ran'))]);
-    return added.length;
-  }
 }
 
-function report(drill: string, jobCount: number): void {
-  process.stderr.write(`${drill}: each of ${jobCount} acknowledged jobs ran once\n`);
+function report(drill: string, counts: string): void {
+  process.stderr.write(`${drill} ${counts}\n`);
 }
 
 describe.skipIf(lacksHosts())('a lost site', { timeout: 1_200_000 }, () => {
@@ -225,7 +188,7 @@ describe.skipIf(lacksHosts())('a lost site', { timeout: 1_200_000 }, () => {
     expect(status, stderr).toBe(0);
     expect(stdout).toContain(`the members are ${survivors.join(', ')}`);
     expect(stderr).toMatch(/omnikv invite node/);
-    await sites.expectJobsToRunOnce();
+    await sites.jobs.check();
     expect({ fence: await fences(), id: (await here.json('status')).clusterId }).toEqual(before);
     expect(await app.run(words)).toMatchObject({
       status: 0,
@@ -238,7 +201,7 @@ describe.skipIf(lacksHosts())('a lost site', { timeout: 1_200_000 }, () => {
     expect(exitCodes()).toEqual(lost.map(() => 78));
     for (const pid of added) await sites.add(pid, survivors[0]!);
     expect(await sites.membersAt(survivors[0]!)).toEqual([...survivors, ...added]);
-    report(`${lost.length} and ${lost.length} hosts`, await sites.expectJobsToRunOnce());
+    report(`${lost.length} and ${lost.length} hosts`, await sites.jobs.check());
 
     await app.ok('put', 'last', 'archived');
     const isArchived = async () => {
@@ -273,7 +236,7 @@ describe.skipIf(lacksHosts())('a lost site', { timeout: 1_200_000 }, () => {
     const finish = async () => (await app.run(command)).status === 0;
     await until(finish, 'the same command to finish the change', WAIT_MS);
     expect(await sites.membersAt(3)).toEqual([3, 4]);
-    report('kills at every step', await sites.expectJobsToRunOnce());
+    report('kills at every step', await sites.jobs.check());
   });
 
   it('is not abandoned by one survivor of three, and the cluster goes on when it returns', async () => {
@@ -288,7 +251,7 @@ describe.skipIf(lacksHosts())('a lost site', { timeout: 1_200_000 }, () => {
       stderr: expect.stringMatching(/nothing was changed: only 1 of 3 members.*omnikv rescue/s),
     });
     sites.hosts.heal();
-    report('one survivor of three', await sites.expectJobsToRunOnce());
+    report('one survivor of three', await sites.jobs.check());
     expect(await sites.membersAt(3)).toEqual([1, 2, 3]);
   });
 });

@@ -82,7 +82,7 @@ describe('on three hosts', { timeout: 600_000 }, () => {
       await old.ok('authority', 'renew');
       await step(...SWITCH);
       await step('finish');
-      await drill.moreJobs();
+      await drill.jobs.untilWorking();
       const put = background(program, ['put', 'round', String(round), ...PATIENT], old.directory);
       expect(await put.child).toMatchObject({ exitCode: 0 });
     }
@@ -115,7 +115,7 @@ describe('on three hosts', { timeout: 600_000 }, () => {
         const { error } = await tryStep(...tried);
         expect(error?.message).toContain('node 3 has not confirmed the phase (it does not answer)');
       }
-      await drill.moreJobs();
+      await drill.jobs.untilWorking();
       await db3.ok('start');
       expect(await drill.settled()).toMatchObject({ phase });
       await save(phase);
@@ -196,7 +196,7 @@ describe('on three hosts', { timeout: 600_000 }, () => {
       return status === 0 && `${stdout}${stderr}`.includes('node 2 holds up the rotation');
     }, 'a healthy status that names the node');
     await db2.ok('restart');
-    await drill.moreJobs();
+    await drill.jobs.untilWorking();
     rmSync(join(obstacle, '..'), { recursive: true });
     await drill.settled();
 
@@ -223,8 +223,7 @@ describe('on three hosts', { timeout: 600_000 }, () => {
   });
 
   it('has lost or repeated no job, and left no gap in the archive', async () => {
-    await drill.moreJobs();
-    await drill.expectEveryJobOnce();
+    await drill.jobs.check({ failed: 0 });
     await archiver.passed(wallClockMs());
     expect((await openCatalog(saved.path('archive'))).contents.ranges).toHaveLength(1);
   });
@@ -256,12 +255,12 @@ it('replaces a lost volume in each phase, under --members', { timeout: 600_000 }
     nodes[2] = start(2);
     await nodes[2].readiness(200);
     await drill.settled();
-    await drill.moreJobs();
+    await drill.jobs.untilWorking();
   }
   expect(existsSync(lost.path('data', 'node6'))).toBe(true);
   for (const name of ['ca.pem', 'ca.key'])
     expect(readFileSync(lost.path('tls', name))).toEqual(readFileSync(drill.db1.path('tls', name)));
-  await drill.expectEveryJobOnce();
+  await drill.jobs.check({ failed: 0 });
 });
 
 it('rotates three nodes that share a directory, and destroy removes all keys', async () => {
@@ -274,8 +273,7 @@ it('rotates three nodes that share a directory, and destroy removes all keys', a
   for (const words of [['rotate'], SWITCH, ['switch', '--back'], SWITCH, ['finish'], ['rotate']])
     await db1.ok('authority', ...words);
   await db1.ok('restart', '--rolling');
-  await drill.moreJobs();
-  await drill.expectEveryJobOnce();
+  await drill.jobs.check({ failed: 0 });
   await db1.ok('destroy', '--yes');
   expect(existsSync(db1.path('tls'))).toBe(false);
 }, 600_000);

@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { packagePath } from '../../src/core/base/package-path.js';
 import { HostCluster } from '../support/host-cluster.js';
 import { lacksHosts, type Host } from '../support/hosts.js';
-import { JobApplication, lacksLibraries, PYTHON } from '../support/job-application.js';
+import { IN_FLIGHT, lacksLibraries, PYTHON, startLists, startLoad } from '../support/job-load.js';
 import { until } from '../support/until.js';
 
 const APPS = packagePath('test/redis-clients/cluster');
@@ -21,7 +21,6 @@ async function buildApplications(app: Host): Promise<Record<string, string[]>> {
   const java = ['java', '-XX:TieredStopAtLevel=1', '-cp', readFileSync(classPath, 'utf8')];
   return {
     ioredis: [process.execPath, join(APPS, 'ioredis-app.js')],
-    bullmq: [process.execPath, join(APPS, 'ioredis-app.js'), 'bullmq'],
     'redis-py': [PYTHON, join(APPS, 'redis_py_app.py')],
     'go-redis': [join(app.directory, 'go-redis')],
     lettuce: [...java, join(APPS, 'LettuceApp.java')],
@@ -48,35 +47,32 @@ describe.skipIf(lacksHosts() || lacksLibraries())('cluster clients on a fourth h
       const knowsAll = async () => (await cluster.db(first).exec(ask)).stdout.includes('nodes:3');
       await until(knowsAll, 'the announcements of all gateways');
 
-      const applications = Object.entries(commands).map(([name, command]) => {
-        const environment = {
-          // A BullMQ worker sometimes starts anew from the addresses that it was given.
-          SEEDS: name === 'bullmq' ? 'db1,db2,db3' : `db${first}`,
-          REDIS_USER: 'jobs',
-          REDIS_PASSWORD: String(password),
-          CA_FILE: 'redis-ca.pem',
-          SSL_CERT_FILE: 'redis-ca.pem',
-        };
-        return new JobApplication(name, app.spawn(command, { environment }));
-      });
-      const progress = () => Promise.all(applications.map((each) => each.progress()));
-      await progress();
+      const login = {
+        REDIS_USER: 'jobs',
+        REDIS_PASSWORD: String(password),
+        CA_FILE: 'redis-ca.pem',
+        SSL_CERT_FILE: 'redis-ca.pem',
+      };
+      const [lists, jobs] = await Promise.all([
+        startLists(app, commands, { ...login, SEEDS: `db${first}` }),
+        // A BullMQ worker sometimes starts anew from the addresses that it was given.
+        startLoad(app, ['bullmq:cluster'], { ...login, SEEDS: 'db1,db2,db3' }),
+      ]);
 
       for (const name of ['app', `db${second}`, `db${third}`]) hosts.cut(`db${first}`, name);
-      await progress();
+      await Promise.all([lists.untilWorking(), jobs.untilWorking()]);
       hosts.heal();
       await cluster.healthy();
       await until(knowsAll, 'the return of the first gateway');
 
       await app.ok('leader', 'move', String(second));
       await hosts.destroy(`db${second}`);
-      const lastJobs = await progress();
+      // In each of the two failures, a cluster client may send its open write again.
+      await Promise.all([
+        lists.check({ repeated: 2 }),
+        jobs.check({ repeated: 2 * (1 + IN_FLIGHT) }),
+      ]);
 
-      const missing = () => applications.flatMap((each, at) => each.missing(lastJobs[at]!));
-      await until(
-        () => missing().length === 0,
-        () => `the jobs ${missing().join()}`,
-      );
       // Every gateway has all keys, so an import needs only one of them.
       const url = `rediss://jobs:${String(password)}@db${third}:6379`;
       const dryRun = await app.run(['import', url, '--redis-ca', 'redis-ca.pem', '--dry-run']);

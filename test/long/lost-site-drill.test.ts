@@ -1,6 +1,6 @@
 /**
  * Hosts are lost while BullMQ and Celery run, and an operator types what omnikv prints. Each drill
- * reports its commands, its pause and the acknowledged jobs that never ran.
+ * reports its commands, its pause and the jobs and sessions that it has cost.
  */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -10,15 +10,9 @@ import { describe, expect, it } from 'vitest';
 import { RUN_JS } from '../support/cli.js';
 import { codeBlocks } from '../support/console-examples.js';
 import { lacksHosts, type Host, type HostOptions } from '../support/hosts.js';
-import { lacksLibraries } from '../support/job-application.js';
+import { afterRestore, IN_FLIGHT, lacksLibraries, type JobCounter } from '../support/job-load.js';
 import { BUCKET, startS3OnHost } from '../support/s3-server.js';
-import {
-  clusterIdOf,
-  commandsIn,
-  PATIENCE_MS,
-  SiteDrill,
-  type Applications,
-} from '../support/site-drill.js';
+import { clusterIdOf, commandsIn, PATIENCE_MS, SiteDrill } from '../support/site-drill.js';
 import { during, until, wallClockMs } from '../support/until.js';
 
 const ARCHIVE = `s3://${BUCKET}/shop`;
@@ -70,44 +64,43 @@ interface Disaster {
   readonly secrets?: HostOptions;
   /** What the rescue must print. */
   readonly printed: RegExp;
-  /** Waits until the jobs so far are where the disaster cannot reach them. */
-  readonly secure: () => Promise<unknown>;
+  /** Waits until the jobs so far are where the disaster cannot reach them. Without it, no write may be lost. */
+  readonly secure?: () => Promise<unknown>;
 }
 
-/** Runs disasters one after another, and remembers which acknowledged jobs they may have cost. */
+/** Runs disasters one after another, and counts the jobs after each. */
 class Disasters {
-  readonly #doubtful = new Set<string>();
-  readonly #taskLimits: (readonly [first: number, last: number])[] = [];
-
   constructor(
     readonly drill: SiteDrill,
-    readonly applications: Applications,
+    readonly jobs: JobCounter,
     readonly otherHosts: readonly string[],
   ) {}
 
   /** Loses the hosts, rescues the cluster, rotates its authority, and lets the old hosts return. */
   async survive(disaster: Disaster): Promise<void> {
-    const { drill, applications } = this;
+    const { drill, jobs } = this;
     const { name, lost, rescuer, secrets } = disaster;
-    const { lastTask } = await applications.progress();
-    const safeCount = applications.bullmq.added.length;
-    await disaster.secure();
-    const [oldId, lostAtMs] = [clusterIdOf(rescuer), wallClockMs()];
+    await jobs.untilWorking();
+    const [oldId, securedAtMs] = [clusterIdOf(rescuer), wallClockMs()];
+    await disaster.secure?.();
     await drill.lose(lost, this.otherHosts);
+    // Even if no write is lost, the lock of a running job expires in the outage.
+    const allowance = disaster.secure
+      ? afterRestore(securedAtMs, wallClockMs())
+      : { repeated: IN_FLIGHT };
     const flags = secrets === undefined ? '--yes' : '--yes --stdin';
     const [line, ...others] = disaster.lines ?? [`${await drill.advice(rescuer)} ${flags}`];
     drill.typedCount = 0;
     if (lost.includes(rescuer)) drill.hosts.heal();
-    const doubtful = applications.bullmq.added.slice(safeCount);
     const { status, stdout, stderr } = await drill.type(rescuer, line!, secrets);
     expect(status, stdout + stderr).toBe(0);
     expect(stdout).toMatch(disaster.printed);
     await drill.paste(others.map((each) => ({ host: rescuer.name, line: each })));
-    const resumed = await applications.progress();
-    const pause = `${drill.typedCount} command(s) and ${Math.round((resumed.resumedAtMs - lostAtMs) / 1_000)} s until jobs ran again`;
+    const counts = await jobs.check(allowance);
+    process.stderr.write(
+      `${name}: jobs run again after ${drill.typedCount} command(s) ${counts}\n`,
+    );
     const isSame = clusterIdOf(rescuer) === oldId;
-    if (!isSame) for (const id of doubtful) this.#doubtful.add(id);
-    this.#taskLimits.push([lastTask, resumed.lastTask]);
 
     await drill.rotate(rescuer);
     drill.hosts.heal();
@@ -123,26 +116,8 @@ class Disasters {
     await drill.paste(rebuild);
     const isWhole = async () => (await rescuer.json('status')).runningCount === drill.nodes.length;
     await until(isWhole, 'all nodes', PATIENCE_MS);
-    process.stderr.write(
-      `${name}: ${pause}; ${drill.typedCount} with the rotation and all hosts\n`,
-    );
-  }
-
-  /** Only a job that was acknowledged in the last moments before a restore may be missing. */
-  async count(): Promise<void> {
-    const { bullmq, celery } = this.applications;
-    const { lastTask } = await this.applications.progress();
-    await bullmq.expectToRun(bullmq.added.filter((id) => !this.#doubtful.has(id)));
-    const [lostJobs, lostTasks] = [
-      [...this.#doubtful].filter((id) => !bullmq.ran.includes(id)),
-      celery.missing(lastTask),
-    ];
-    const isInDisaster = (n: number) => this.#taskLimits.some(([a, b]) => a < n && n < b);
-    expect(lostTasks.filter((n) => !isInDisaster(n))).toEqual([]);
-    const repeated = bullmq.ran.length - new Set(bullmq.ran).size;
-    process.stderr.write(
-      `BullMQ lost ${lostJobs.length} of ${bullmq.added.length} jobs and repeated ${repeated}; Celery lost ${lostTasks.length} of ${lastTask + 1}\n`,
-    );
+    await jobs.check();
+    process.stderr.write(`${name}: ${drill.typedCount} commands with the rotation and all hosts\n`);
   }
 }
 
@@ -154,7 +129,7 @@ function rescueOfManual(host: Host): string {
 }
 
 describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_000 }, () => {
-  it('survives a lost half', async () => {
+  it('survives a lost half, by a count that an emptied store fails', async () => {
     const drill = await SiteDrill.create(2);
     const disasters = new Disasters(drill, await drill.startApplications(), ['app']);
     await disasters.survive({
@@ -162,9 +137,9 @@ describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_
       lost: [drill.db(1)],
       rescuer: drill.db(2),
       printed: /every acknowledged write/,
-      secure: () => Promise.resolve(),
     });
-    await disasters.count();
+    const flush = ['redis-cli', '-s', 'run/redis.sock', 'flushall'];
+    await disasters.jobs.checkControl(() => drill.hosts.get('app').exec(flush));
   });
 
   it('survives with two of five hosts', async () => {
@@ -180,7 +155,6 @@ describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_
       printed: /other survivors retire/,
       secure: () => db1.ok('put', 'marker', '1'),
     });
-    await disasters.count();
   });
 
   it('survives a stale survivor, a current one, and the loss of all hosts', async () => {
@@ -225,14 +199,12 @@ describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_
       printed: /with the data of s3:/,
       secure: () => untilArchived(db3, backup),
     });
-    await disasters.count();
   });
 
   it('keeps serving beside a trial restore, and beside a host that was only cut off', async () => {
     const drill = await SiteDrill.create();
     const [{ hosts }, db1, db2, db3] = [drill, drill.db(1), drill.db(2), drill.db(3)];
-    const jobs = drill.startJobs(db1);
-    await jobs.progress(10);
+    const jobs = await drill.startJobs(db1);
 
     await db3.ok('stop');
     const trial = '--from data --nodes 1 --listen db3:16664 --keep-users --keep-authority tls';
@@ -241,7 +213,7 @@ describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_
     // A node that has just started would retire if the trial named its cluster.
     await db2.ok('stop');
     await db2.ok('start');
-    await during(5_000, () => jobs.progress(10));
+    await during(5_000, () => jobs.untilWorking());
     await db3.ok('stop', '--dir', 'trial');
     await db3.ok('start');
 
@@ -253,7 +225,7 @@ describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_
       const metrics = () => host.ok('metrics', String(at + 1));
       await until(async () => (await metrics()).includes(alert), alert, PATIENCE_MS);
     }
-    await during(5_000, () => jobs.progress(10));
+    await during(5_000, () => jobs.untilWorking());
 
     // A node that restarts now retires, and runs again once the operator has chosen its cluster.
     await db2.ok('stop');
@@ -262,7 +234,6 @@ describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_
     const ignore = ['--ignore-successor', clusterIdOf(db3)];
     await db2.ok('start', '--no-wait', ...ignore);
     await db1.ok('start', ...ignore);
-    await jobs.progress(10);
-    await jobs.expectToRun();
+    await jobs.check();
   });
 });

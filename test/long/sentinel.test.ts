@@ -2,15 +2,14 @@
 
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, it, onTestFinished } from 'vitest';
 
-import { packagePath } from '../../src/core/base/package-path.js';
 import { HostCluster } from '../support/host-cluster.js';
 import { lacksHosts, type Host } from '../support/hosts.js';
-import { JobApplication, lacksLibraries, PYTHON } from '../support/job-application.js';
-import { until } from '../support/until.js';
+import { IN_FLIGHT, lacksLibraries, startLoad } from '../support/job-load.js';
 
-const APPS = packagePath('test/redis-clients/sentinel');
+/** Celery's worker has one BRPOP open at a time, whose reply a lost host may never send. */
+const LOST_GATEWAY = { lost: { celery: 1 }, repeated: IN_FLIGHT };
 
 async function startGateway(host: Host): Promise<void> {
   writeFileSync(join(host.disk, 'config/redis.toml'), `listen = "${host.name}:6379"\n`);
@@ -31,46 +30,25 @@ describe.skipIf(lacksHosts() || lacksLibraries())('BullMQ and Celery on a fourth
       for (const pid of [first, second, third]) await startGateway(cluster.db(pid));
       const { password } = await app.json('access', 'password', 'jobs', '--role', 'writer');
       copyFileSync(join(cluster.db(1).disk, 'tls/ca.pem'), join(app.disk, 'redis-ca.pem'));
-      const environment = {
-        SENTINELS: 'db1,db2,db3',
+      const jobs = await startLoad(app, ['bullmq:sentinel', 'celery:sentinel'], {
+        SEEDS: 'db1,db2,db3',
         REDIS_USER: 'jobs',
         REDIS_PASSWORD: String(password),
         CA_FILE: 'redis-ca.pem',
-        PYTHONPATH: APPS,
-        PYTHONDONTWRITEBYTECODE: '1',
-        C_FORCE_ROOT: '1',
-      };
-      const start = (...command: string[]) => app.spawn(command, { environment });
-      const bullmq = new JobApplication(
-        'BullMQ',
-        start(process.execPath, join(APPS, 'bullmq-app.js')),
-      );
-      const celery = new JobApplication(
-        'Celery',
-        start(PYTHON, '-m', 'celery_app'),
-        start(PYTHON, '-m', 'celery', '-A', 'celery_app', 'worker', '--concurrency', '1'),
-      );
-      const progress = () => Promise.all([bullmq.progress(), celery.progress()]);
-      await progress();
+      });
 
       for (const name of ['app', `db${second}`, `db${third}`]) hosts.cut(`db${first}`, name);
-      await progress();
+      await jobs.untilWorking();
       hosts.heal();
       await cluster.healthy();
+      await jobs.check(LOST_GATEWAY);
 
       await app.ok('leader', 'move', String(second));
       await hosts.destroy(`db${second}`);
-      await progress();
+      await jobs.untilWorking();
       await cluster.addNode(4, cluster.db(third), '--replace', String(second));
       await startGateway(cluster.db(4));
-      const [lastJob, lastTask] = await progress();
-
-      await until(
-        () => bullmq.missing(lastJob).length === 0,
-        () => `the jobs ${bullmq.missing(lastJob).join()}`,
-      );
-      // The worker has one BRPOP open at a time, so each of the two failures can cost one task.
-      expect(celery.missing(lastTask).length).toBeLessThanOrEqual(2);
+      await jobs.check(LOST_GATEWAY);
     },
   );
 });

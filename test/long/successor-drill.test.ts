@@ -30,6 +30,7 @@ import {
 } from '../../src/core/logic/wire/index.js';
 import { PORT_SERVICES } from '../../src/core/io/port-services/index.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
+import { IN_FLIGHT } from '../support/job-load.js';
 import { RotationDrill } from '../support/rotation-drill.js';
 import type { TempCluster } from '../support/temp-cluster.js';
 import { until, wallClockMs } from '../support/until.js';
@@ -161,14 +162,15 @@ beforeAll(async () => {
   ];
   ids.push(clusterOf(ada));
   archiver = new ArchiverProcess(archive, ['--dir', backup.directory]);
-  app = await drill.startJobs();
+  // A restore can keep the start of a job without its reply, and only the lock's end frees that job.
+  app = await drill.startJobs({ hasLongLocks: false });
   await archiver.upToDate();
   beforeRevocation = new Date(wallClockMs()).toISOString();
   await archiver.passed(wallClockMs() + 1_000);
   await db1.ok('access', 'revoke', 'eve');
   await archiver.passed(wallClockMs());
   await db3.ok('crash', 'all');
-  await drill.moreJobs();
+  await drill.jobs.untilWorking();
   await db2.ok('crash', 'all');
 }, LONG);
 
@@ -228,7 +230,7 @@ it(
     const report = await restoreOnDb1(archive);
     expect(report.keptClients).toEqual(['ada', 'sleeper', 'archive', 'app']);
     await closed;
-    await drill.moreJobs();
+    await drill.jobs.untilWorking();
     await expectArchived('after-the-first-restore');
     expect([app, backup].map(clusterOf)).toEqual([ids[1], ids[1]]);
     expect(gatewayPid()).toBe(osPid);
@@ -321,7 +323,7 @@ it(
     // An operator need not wait: a running gateway notices that its files have moved.
     await app.ok('authority', 'renew');
     await until(() => gatewayLog().includes(`"to":"${ids[2]}"`), gatewayLog);
-    await drill.moreJobs();
+    await drill.jobs.untilWorking();
     await expectArchived('after-the-second-restore');
     for (const place of [archive, join(archive, ids[1]!)])
       expect((await scratch.run(['entries', place])).stderr).toContain(ids[2]);
@@ -330,19 +332,9 @@ it(
 );
 
 it(
-  'has run every acknowledged job, except one whose start a restore kept without its reply',
+  'has lost no job or session, and repeated only jobs that ran during the two restores',
   async () => {
-    const missing = await drill.endJobs();
-    const socket = connect(app.path('run', 'redis.sock'));
-    const lengthOf = async (list: string): Promise<number> => {
-      socket.write(`LLEN bull:jobs:${list}\r\n`);
-      return Number(String((await once(socket, 'data'))[0]).slice(1));
-    };
-    await until(
-      async () => (await lengthOf('wait')) === 0 && missing().length <= (await lengthOf('active')),
-      () => `the jobs ${missing().join()}`,
-    );
-    socket.destroy();
+    await drill.jobs.check({ repeated: 2 * IN_FLIGHT });
   },
   LONG,
 );

@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { packagePath } from '../../src/core/base/package-path.js';
 import { encodeLinksFile, NO_LINKS } from '../../src/core/io/config/links-file.js';
 import { NO_FAULT } from '../../src/core/logic/wire/link-fault.js';
 import type { ZoneOverview } from '../../src/core/management/admin/status/zone-overview.js';
 import { Hosts, lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
+import { LONG_LOCKS, startLoad, urlBeside, type JobCounter } from '../support/job-load.js';
 import { OMNIKV } from '../support/run-process.js';
 import { until } from '../support/until.js';
 
@@ -21,21 +21,6 @@ const ZONES = ['fra', 'ams', 'far-away'];
 const FAR = 3;
 const WAIT_MS = 180_000;
 const RETURN_MS = 60_000;
-
-/** Prints `added N` for each acknowledged job, and `ran N` for each run. */
-const JOBS = `
-  const { Queue, Worker } = require(${JSON.stringify(packagePath('test/redis-clients/node_modules/bullmq'))});
-  const connection = { host: '127.0.0.1', port: 6379, password: process.argv[1] };
-  const report = (error) => console.log('error', error.message);
-  const queue = new Queue('jobs', { connection }).on('error', report);
-  const run = async ({ data }) => console.log('ran', data.n);
-  new Worker('jobs', run, { connection, lockDuration: 600_000 }).on('error', report);
-  (async () => {
-    for (let n = 0; ; n++) {
-      await queue.add('job', { n }).then(() => console.log('added', n), report);
-      await new Promise((done) => setTimeout(done, 200));
-    }
-  })();`;
 
 interface Status {
   readonly health?: string;
@@ -54,7 +39,7 @@ function linesOf({ child }: HostProcess): string[] {
 /** Node N runs on the host `dbN`. The host `app` has a gateway and BullMQ. */
 class Zones {
   readonly #nodes = new Map<number, HostProcess>();
-  #jobLines: readonly string[] = [];
+  jobs!: JobCounter;
 
   constructor(readonly hosts: Hosts) {}
 
@@ -77,8 +62,8 @@ class Zones {
     }
     const app = this.hosts.get('app');
     await app.ok('join', await invite('writer', 'shop'), '--redis', '6379');
-    const password = readFileSync(join(app.disk, 'config/gateway.password'), 'utf8');
-    this.#jobLines = linesOf(app.spawn([process.execPath, '--eval', JOBS, password.trim()]));
+    const variables = { REDIS_URL: urlBeside(app.disk), ...LONG_LOCKS };
+    this.jobs = await startLoad(app, ['bullmq:beside'], variables);
   }
 
   /** All nodes have the same command line, and get their zones from the environment. */
@@ -103,20 +88,6 @@ class Zones {
       return isWanted(last) && last;
     };
     return await until(ask, () => JSON.stringify(last), timeoutMs);
-  }
-
-  /** Waits for further jobs, and returns how many have been acknowledged. */
-  async expectJobsToRunOnce(): Promise<number> {
-    const numbers = (word: string) =>
-      this.#jobLines.flatMap((line) => (line.startsWith(`${word} `) ? line.split(' ')[1]! : []));
-    const wanted = numbers('added').length + 10;
-    const lastLines = () => this.#jobLines.slice(-10).join('\n');
-    await until(() => numbers('added').length >= wanted, lastLines, WAIT_MS);
-    const added = numbers('added');
-    const haveAllRun = (ran = new Set(numbers('ran'))) => added.every((job) => ran.has(job));
-    await until(() => haveAllRun(), lastLines, WAIT_MS);
-    expect(numbers('ran')).toEqual([...new Set(numbers('ran'))]);
-    return added.length;
   }
 
   /**
@@ -155,8 +126,7 @@ describe.skipIf(lacksHosts())('three zones, one of them 40 ms away', () => {
           RETURN_MS,
         );
         expect(report?.zones.map(({ name }) => name)).toEqual([...ZONES].sort());
-        const count = await zones.expectJobsToRunOnce();
-        process.stdout.write(`after ${after}: ${count} acknowledged jobs, and each ran once\n`);
+        process.stdout.write(`after ${after} ${await zones.jobs.check()}\n`);
       };
       const expectLossOfFra = async (): Promise<void> => {
         const summary =
@@ -164,7 +134,7 @@ describe.skipIf(lacksHosts())('three zones, one of them 40 ms away', () => {
         await zones.statusOnce(2, (status) => {
           return status.health === 'degraded' && summary.test(status.zones?.summary ?? '');
         });
-        await zones.expectJobsToRunOnce();
+        await zones.jobs.check();
       };
       await zones.setUp();
       await expectReturn('the start');

@@ -3,18 +3,14 @@
  * application beside a gateway of its own.
  */
 
-import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:tls';
-import { fileURLToPath } from 'node:url';
-import { expect } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { LONG_LOCKS, spawnLocalLoad, type JobCounter, type LocalLoad } from './job-load.js';
 import { TempCluster } from './temp-cluster.js';
 import { until } from './until.js';
-
-const JOBS_PROGRAM = fileURLToPath(new URL('rotation-jobs.js', import.meta.url));
 
 export class RotationDrill {
   readonly db1: TempCluster;
@@ -24,8 +20,7 @@ export class RotationDrill {
   redisPort = 0;
   readonly #directories: TempCluster[] = [];
   readonly #addresses = new Map<TempCluster, string>();
-  #jobs: ChildProcess | undefined;
-  #printed = '';
+  #load: LocalLoad | undefined;
 
   /** `host` is a loopback address that no other test uses. */
   constructor(readonly host: string) {
@@ -79,40 +74,19 @@ export class RotationDrill {
   }
 
   /** Returns the directory of the application's gateway, whose credential is `app`. */
-  async startJobs(): Promise<TempCluster> {
+  async startJobs({ hasLongLocks = true } = {}): Promise<TempCluster> {
     const app = await this.addClient('writer', 'app', '--redis');
     await app.ok('start');
-    this.#jobs = spawn(process.execPath, [JOBS_PROGRAM, app.path('run', 'redis.sock')]);
-    for (const stream of [this.#jobs.stdout!, this.#jobs.stderr!])
-      stream.on('data', (chunk: Buffer) => (this.#printed += String(chunk)));
-    await this.moreJobs();
+    this.#load = spawnLocalLoad(app.directory, ['bullmq:beside'], {
+      REDIS_URL: `unix://${app.path('run', 'redis.sock')}`,
+      ...(hasLongLocks && LONG_LOCKS),
+    });
+    await this.jobs.begin();
     return app;
   }
 
-  /** Waits until BullMQ has run some more jobs. */
-  async moreJobs(): Promise<void> {
-    const total = this.#ids('ran').length + 3;
-    const what = () => `more jobs after ${this.#printed.slice(-500)}`;
-    await until(() => this.#ids('ran').length >= total, what);
-  }
-
-  /** Ends the adding. Every job must have been acknowledged, and must have run exactly once. */
-  async expectEveryJobOnce(): Promise<void> {
-    this.#jobs!.stdin!.write('\n');
-    await until(() => this.#printed.includes('ended\n'), 'the last job');
-    await until(() => this.#ids('ran').length >= this.#ids('added').length, 'all jobs to run');
-    expect(this.#ids('failed')).toEqual([]);
-    expect(this.#ids('ran').toSorted()).toEqual(this.#ids('added').toSorted());
-  }
-
-  /** Ends the adding, and returns a function that lists the acknowledged jobs which have not run. */
-  async endJobs(): Promise<() => string[]> {
-    this.#jobs!.stdin!.write('\n');
-    await until(() => this.#printed.includes('ended\n'), 'the last job');
-    return () => {
-      const ran = new Set(this.#ids('ran'));
-      return this.#ids('added').filter((id) => !ran.has(id));
-    };
+  get jobs(): JobCounter {
+    return this.#load!.jobs;
   }
 
   /** Whether a Redis client with these authorities accepts db1's gateway. */
@@ -127,17 +101,13 @@ export class RotationDrill {
   }
 
   async dispose(): Promise<void> {
-    this.#jobs?.kill('SIGKILL');
+    this.#load?.stop();
     await Promise.all(
       this.#directories.map(async (directory) => {
         await directory.run(['stop']);
         await directory.dispose();
       }),
     );
-  }
-
-  #ids(word: string): string[] {
-    return this.#printed.match(new RegExp(`(?<=^${word} ).*(?=\\n)`, 'gm')) ?? [];
   }
 
   async #newAddress(node: TempCluster): Promise<string> {

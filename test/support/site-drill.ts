@@ -1,17 +1,15 @@
 /** Hosts with nodes, applications beside them, and an operator who types only what omnikv prints. */
 
-import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
 
 import { RUN_JS } from './cli.js';
-import { Hosts, type Host, type HostOptions, type HostProcess } from './hosts.js';
-import { JobApplication, PYTHON } from './job-application.js';
-import { until, wallClockMs } from './until.js';
+import { Hosts, type Host, type HostOptions } from './hosts.js';
+import { LONG_LOCKS, startLoad, urlBeside, type JobCounter } from './job-load.js';
+import { until } from './until.js';
 import { PATIENT } from './patient-timeout.js';
 
-const JOBS_PROGRAM = fileURLToPath(new URL('host-jobs.js', import.meta.url));
 export const PATIENCE_MS = 240_000;
 
 /** Stands in for the installed program. Like that of a `Host`, it is patient with a busy machine. */
@@ -74,31 +72,23 @@ export class SiteDrill {
   }
 
   /** Starts an application that uses the gateway of its own host, which must be db1 or db3. */
-  startJobs(host: Host): Jobs {
-    copyFileSync(join(host.disk, 'tls', 'ca.pem'), join(host.disk, 'ca.pem'));
-    const command = [process.execPath, JOBS_PROGRAM, host.name, this.#password];
-    return new Jobs(host.spawn(command, { input: '' }));
+  async startJobs(host: Host): Promise<JobCounter> {
+    const login = { REDIS_USER: 'shop', REDIS_PASSWORD: this.#password, CA_FILE: 'tls/ca.pem' };
+    return await startLoad(host, ['bullmq:service'], {
+      SERVICE: host.name,
+      ...login,
+      ...LONG_LOCKS,
+    });
   }
 
   /** Starts BullMQ and Celery on a further host, with a gateway beside them. */
-  async startApplications(): Promise<Applications> {
+  async startApplications(): Promise<JobCounter> {
     const app = await this.hosts.add('app');
     const { invitation } = await this.db(1).json('invite', 'writer', 'app');
     await app.ok('join', String(invitation), '--redis', '6379');
-    const password = readFileSync(join(app.disk, 'config', 'gateway.password'), 'utf8').trim();
-    const environment = {
-      REDIS_URL: `redis://:${password}@127.0.0.1:6379/1`,
-      PYTHONPATH: import.meta.dirname,
-      PYTHONDONTWRITEBYTECODE: '1',
-      C_FORCE_ROOT: '1',
-    };
-    const python = (...words: string[]) => app.spawn([PYTHON, '-m', ...words], { environment });
-    const worker = python('celery', '-A', 'host_tasks', 'worker', '--concurrency', '1');
-    const jobs = app.spawn([process.execPath, JOBS_PROGRAM, '127.0.0.1', password], { input: '' });
-    const celery = new JobApplication('Celery', python('host_tasks'), worker);
-    const applications = new Applications(new Jobs(jobs), celery);
-    await applications.progress();
-    return applications;
+    return await startLoad(app, ['bullmq:beside', 'celery:beside'], {
+      REDIS_URL: urlBeside(app.disk),
+    });
   }
 
   /** Cuts db3 off from the other two. */
@@ -150,65 +140,6 @@ export class SiteDrill {
   }
 }
 
-/** BullMQ and Celery, neither of which may exit. */
-export class Applications {
-  constructor(
-    readonly bullmq: Jobs,
-    readonly celery: JobApplication,
-  ) {}
-
-  /** Waits until both have run new jobs. Returns Celery's last one, and when BullMQ's first one ran. */
-  async progress(): Promise<{ readonly lastTask: number; readonly resumedAtMs: number }> {
-    const ranCount = this.bullmq.ran.length;
-    const resumed = until(() => this.bullmq.ran.length > ranCount, 'a job', PATIENCE_MS);
-    const [resumedAtMs, lastTask] = await Promise.all([
-      resumed.then(() => wallClockMs()),
-      this.celery.progress(),
-      this.bullmq.progress(10),
-    ]);
-    return { lastTask, resumedAtMs };
-  }
-}
-
 export function clusterIdOf(host: Host): string {
   return /[0-9a-f]{32}/.exec(readFileSync(join(host.disk, 'config', 'cluster.toml'), 'utf8'))![0];
-}
-
-/** A running `host-jobs.js`. */
-export class Jobs {
-  readonly #process: HostProcess;
-  #stdout = '';
-  #stderr = '';
-
-  constructor(process: HostProcess) {
-    this.#process = process;
-    process.child.stdout?.on('data', (chunk: Buffer) => (this.#stdout += String(chunk)));
-    process.child.stderr?.on('data', (chunk: Buffer) => (this.#stderr += String(chunk)));
-  }
-
-  get added(): readonly string[] {
-    return this.#stdout.match(/(?<=^added ).*(?=\n)/gm) ?? [];
-  }
-
-  get ran(): readonly string[] {
-    return this.#stdout.match(/(?<=^ran ).*(?=\n)/gm) ?? [];
-  }
-
-  /** Waits until this many more jobs have been acknowledged. */
-  async progress(count: number): Promise<void> {
-    const total = this.added.length + count;
-    const what = () => `${count} more jobs ${this.#stderr}`;
-    await until(() => this.added.length >= total, what, PATIENCE_MS);
-  }
-
-  /** Releases the delayed jobs, and waits until this worker has run `wanted`, by default all its own. */
-  async expectToRun(wanted?: readonly string[]): Promise<void> {
-    this.#process.child.stdin?.write('\n');
-    const missing = () => {
-      const ran = new Set(this.ran);
-      return (wanted ?? this.added).filter((id) => !ran.has(id));
-    };
-    const what = () => `the jobs ${missing().join()} ${this.#stderr}`;
-    await until(() => missing().length === 0, what, PATIENCE_MS);
-  }
 }

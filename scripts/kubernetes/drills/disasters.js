@@ -7,7 +7,8 @@
 
 import assert from 'node:assert/strict';
 
-import { until } from '../lab.js';
+import { afterRestore, IN_FLIGHT } from '../../jobs/counter.js';
+import { until, untilSecured } from '../lab.js';
 import { commandsIn, pasting } from './emergencies.js';
 import { ContainerSite } from './sites/containers.js';
 import { PodSite } from './sites/pods.js';
@@ -22,8 +23,6 @@ class Disasters {
   #site;
   #jobs;
   #members = ALL;
-  /** Workers leave no backlog, so these keys show that a rescue keeps the data. */
-  #keys = [];
 
   constructor(site, jobs) {
     this.#site = site;
@@ -32,9 +31,10 @@ class Disasters {
 
   async *loseMajority(survivorCount) {
     const survivors = await this.#withArchiver(survivorCount);
-    await this.#addKey(survivors[0]);
+    const securedAtMs = await this.#untilArchived(survivors[0]);
     await this.#site.lose(without(ALL, survivors));
-    const { rescuer, output } = yield* this.#rescue(survivors, Date.now());
+    const allowance = afterRestore(securedAtMs, Date.now());
+    const { rescuer, output } = yield* this.#rescue(survivors, allowance);
     yield* this.#rebuild(rescuer, without(ALL, survivors), output);
   }
 
@@ -43,11 +43,11 @@ class Disasters {
     const [other, stale] = await this.#withArchiver(2);
     await site.lose([stale]);
     await this.#jobs.untilWorking();
-    await this.#addKey(other);
+    const securedAtMs = await this.#untilArchived(other);
     await site.lose(without(ALL, [stale]));
-    const lostAtMs = Date.now();
+    const allowance = afterRestore(securedAtMs, Date.now());
     await site.bringBack([stale]);
-    const { output } = yield* this.#rescue([stale], lostAtMs);
+    const { output } = yield* this.#rescue([stale], allowance);
     assert.match(output, /s3:\S+ ends at index .*, and is used/);
     await site.moveLostArchiver(stale);
     yield* this.#rebuild(stale, without(ALL, [stale]), output);
@@ -56,11 +56,11 @@ class Disasters {
   async *loseAll() {
     const site = this.#site;
     await site.saveAuthority();
-    await this.#addKey(0);
+    const securedAtMs = await this.#untilArchived(0);
     await site.lose(ALL);
-    const lostAtMs = Date.now();
+    const allowance = afterRestore(securedAtMs, Date.now());
     const { commandCount, returning } = await site.restoreArchive();
-    yield `jobs run again after ${commandCount} command(s) ${await this.#jobs.checkAfterRescue(lostAtMs)}`;
+    yield `jobs run again after ${commandCount} command(s) ${await this.#jobs.check(allowance)}`;
     yield* this.#rebuild(0, returning, '');
   }
 
@@ -71,10 +71,10 @@ class Disasters {
     this.#members = ALL.slice(0, -1);
     const survivors = await this.#withArchiver(2);
     const lost = without(this.#members, survivors);
-    await this.#addKey(survivors[0]);
+    await this.#untilArchived(survivors[0]);
     await site.lose(lost);
-    // No acknowledged job may be lost.
-    const { rescuer, output } = yield* this.#rescue(survivors, 0);
+    // Nothing may be lost, but the lock of a running job expires in the outage.
+    const { rescuer, output } = yield* this.#rescue(survivors, { repeated: IN_FLIGHT });
     assert.match(output, /as the same cluster/);
     await this.#rotate(rescuer);
     await site.bringBack(lost);
@@ -94,17 +94,11 @@ class Disasters {
     return this.#members.toSorted((a, b) => (b === first) - (a === first)).slice(0, count);
   }
 
-  async #addKey(place) {
-    this.#keys.push(`before-disaster-${this.#keys.length + 1}`);
-    await this.#site.omnikv(place, `put ${this.#keys.at(-1)} kept`);
-    await this.#untilArchived(place);
-  }
-
   #why(place) {
     return this.#site.omnikv(place, 'why 2>&1').catch(({ stdout }) => stdout);
   }
 
-  async *#rescue(survivors, lostAtMs) {
+  async *#rescue(survivors, allowance) {
     const site = this.#site;
     const { rescuer, line } = await until('omnikv why to advise a rescue', async () => {
       for (const place of survivors) {
@@ -115,7 +109,7 @@ class Disasters {
       return undefined;
     });
     const output = await site.converse(line, pasting(await site.secrets()));
-    yield `jobs run again after ${line} ${await this.#jobs.checkAfterRescue(lostAtMs)}`;
+    yield `jobs run again after ${line} ${await this.#jobs.check(allowance)}`;
     return { rescuer, output };
   }
 
@@ -144,19 +138,11 @@ class Disasters {
       return runningCount === this.#members.length;
     });
     await this.#untilArchived(rescuer);
-    for (const key of this.#keys) assert.equal(await site.omnikv(places[0], `get ${key}`), 'kept');
-    yield `all nodes are back with every key, and the archiver follows ${await this.#jobs.check()}`;
+    yield `all nodes are back, and the archiver follows ${await this.#jobs.check()}`;
   }
 
-  /** Waits until the archive has every write from before this call. */
   #untilArchived(place) {
-    const sinceMs = Date.now();
-    return until('the archive', async () => {
-      const askedMs = Date.now();
-      const status = await this.#site.omnikv(place, 'status').catch(({ stdout }) => stdout);
-      const [, age, unit] = /archive: had every write ([\d.]+) ?(m?s) ago/.exec(status);
-      return askedMs - age * (unit === 's' ? 1_000 : 1) > sinceMs;
-    });
+    return untilSecured(() => this.#site.omnikv(place, 'status').catch(({ stdout }) => stdout));
   }
 }
 

@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 
+import { afterRestore } from '../../jobs/counter.js';
 import { jobsOfShop, startShop } from '../application.js';
 import * as docker from '../containers.js';
-import { converse, lab, linesOfManual, until } from '../lab.js';
+import { converse, lab, linesOfManual, until, untilSecured } from '../lab.js';
 import { Release } from '../release.js';
 
 export const PAGE = 'kubernetes-emergency.md';
@@ -28,12 +29,11 @@ export async function* emergencies() {
     linesOfManual(PAGE, text).map((line) =>
       line.replace('s3://acme-backups/jobs', release.archive),
     );
+  const untilArchived = () => untilSecured(() => release.report(0, 'status'));
   const checkMembers = async () => {
     await release.untilReady();
     assert.equal(await release.memberCount(), 3);
-    await until('the archiver to follow', async () =>
-      /archive: had every write [\d.]+ ?m?s ago/.test(await release.report(0, 'status')),
-    );
+    await untilArchived();
   };
   await release.installAsInGuide([await release.createKey()]);
   await release.untilArchived();
@@ -53,12 +53,13 @@ export async function* emergencies() {
   const machines = await release.machines();
   const survivor = machines.indexOf((await release.pod('backup-0')).spec.nodeName);
   const lost = machines.toSpliced(survivor, 1);
+  let securedAtMs = await untilArchived();
   await Promise.all(lost.map((machine) => lab('power-off', machine)));
   let lostAtMs = Date.now();
   const rescue = await rescueOfWhy(() => release.report(survivor, 'why'), 'kubectl');
   const secrets = await release.type('cat backup.key bucket.env');
   const output = await release.converse(rescue, pasting(secrets));
-  yield `after two lost machines, jobs run again after ${rescue} ${await jobs.checkAfterRescue(lostAtMs)}`;
+  yield `after two lost machines, jobs run again after ${rescue} ${await jobs.check(afterRestore(securedAtMs, lostAtMs))}`;
   const others = commandsIn(output, 'kubectl');
   assert.equal(others.length, 2, output);
   await release.type(others.join('\n'));
@@ -67,6 +68,7 @@ export async function* emergencies() {
   await checkMembers();
   yield `two more commands bring all pods back, and the archiver follows ${await jobs.check()}`;
 
+  securedAtMs = await untilArchived();
   await Promise.all(machines.map((machine) => lab('power-off', machine)));
   lostAtMs = Date.now();
   for (const line of ofPage('--replicas=0')) {
@@ -74,7 +76,7 @@ export async function* emergencies() {
     if (line.includes('delete pvc')) for (const machine of machines) await lab('power-on', machine);
   }
   await checkMembers();
-  yield `after three lost machines, the page's commands restore the archive ${await jobs.checkAfterRescue(lostAtMs)}`;
+  yield `after three lost machines, the page's commands restore the archive ${await jobs.check(afterRestore(securedAtMs, lostAtMs))}`;
   await release.type('kubectl delete pod --selector app.kubernetes.io/name=shop');
   await jobsOfShop(release);
   yield "a new pod of the application follows with the first cluster's Secret";
@@ -93,8 +95,8 @@ export async function* containerEmergencies() {
   await docker.startNodes();
   const { archive, untilArchived } = await docker.startArchiver();
   const jobs = await docker.startShop();
-  await untilArchived();
 
+  let securedAtMs = await untilArchived();
   await destroy(['db2', 'db3']);
   let lostAtMs = Date.now();
   const rescue = await rescueOfWhy(
@@ -102,12 +104,13 @@ export async function* containerEmergencies() {
     'docker',
   );
   await converse(rescue, pasting(variables), { prefix: ['lab', 'on', 'docker'] });
-  yield `after two lost containers, jobs run again after ${rescue} ${await jobs.checkAfterRescue(lostAtMs)}`;
+  yield `after two lost containers, jobs run again after ${rescue} ${await jobs.check(afterRestore(securedAtMs, lostAtMs))}`;
   await type(up);
   await checkMembers();
   await untilArchived();
   yield `the other nodes join with empty volumes, and the archiver follows ${await jobs.check()}`;
 
+  securedAtMs = await untilArchived();
   await destroy(['db1', 'db2', 'db3']);
   lostAtMs = Date.now();
   await type(`${up} db1`);
@@ -116,6 +119,6 @@ export async function* containerEmergencies() {
   await type(`cat ${secrets} | docker exec -i omnikv-db1-1 omnikv rescue ${archive} ${flags}`);
   await type(up);
   await checkMembers();
-  yield `after three lost containers, a rescue restores the archive ${await jobs.checkAfterRescue(lostAtMs)}`;
+  yield `after three lost containers, a rescue restores the archive ${await jobs.check(afterRestore(securedAtMs, lostAtMs))}`;
   await docker.removeContainers();
 }

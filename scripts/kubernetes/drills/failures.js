@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { IN_FLIGHT } from '../../jobs/counter.js';
 import { startDirectClients, startShop } from '../application.js';
-import { describe } from '../jobs.js';
 import { lab, until } from '../lab.js';
 import { Release } from '../release.js';
 
@@ -14,7 +14,16 @@ const DIRECT = [
   ...['bullmq', 'celery', 'rq', 'sidekiq'].map((library) => `${library}:service`),
 ];
 /** What the guide promises for its first recipe. */
-const PROMISE = { maxPauseSeconds: 15 };
+const PROMISE = { pauseSeconds: 15 };
+/**
+ * Celery, RQ and Sidekiq remove a job with the command that fetches it, whose reply may be lost. A worker
+ * may also exit while the Service leads to the lost pod.
+ */
+const LOST_GATEWAY = {
+  lost: { celery: 2, rq: 2, sidekiq: 2 },
+  repeated: IN_FLIGHT,
+  exits: Infinity,
+};
 /** This outlasts the time after which Kubernetes notices a lost machine, and each timeout of the gateway. */
 const OUTAGE_MS = 60_000;
 
@@ -63,12 +72,9 @@ export async function* failures() {
   await Promise.all([jobs.begin(), direct.begin()]);
   assert.equal(await findMaster(release), victim);
   await lab('power-off', lost);
-  const [counts] = await Promise.all([direct.count(), sleep(OUTAGE_MS)]);
+  const [counts] = await Promise.all([direct.check(LOST_GATEWAY), sleep(OUTAGE_MS)]);
   yield `the leader's machine loses its power, and the recipe goes on ${await jobs.check(PROMISE)}`;
-  // Celery, RQ and Sidekiq remove a job with the command that fetches it, whose reply may be lost.
-  for (const { name, lost: ids } of counts)
-    assert(ids.length <= (name.startsWith('bullmq') ? 0 : 2), describe(counts));
-  yield `with the safe settings, so do the clients of that machine's gateway ${describe(counts)}`;
+  yield `with the safe settings, so do the clients of that machine's gateway ${counts}`;
   await release.type('kubectl delete pod direct');
 
   const command = await until('status to name the archiver', async () => {

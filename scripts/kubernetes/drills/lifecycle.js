@@ -61,5 +61,6 @@ export async function* lifecycle() {
   const access = await release.exec('backup-0', 'omnikv access list');
   assert.equal(access.match(/archiver-/g).length, 1, access);
   yield 'the archive is encrypted and has no gap, and the cluster has one credential for its writer';
+  yield `as a control, an emptied store fails the count ${await jobs.checkControl(() => release.redis('flushall'))}`;
   await release.close();
 }

@@ -6,8 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 
 import { inRoot } from '../../build/files.js';
-import { Jobs } from '../jobs.js';
-import { IMAGE, lab, linesOfManual, on, SHARED, until } from '../lab.js';
+import { JobCounter } from '../../jobs/counter.js';
+import { IMAGE, lab, linesOfManual, on, releaseLine, SHARED, until } from '../lab.js';
 
 /** The last host has the application, its gateway and the archiver. */
 const HOSTS = ['db1', 'db2', 'db3', 'db4'];
@@ -46,7 +46,7 @@ async function startLoad() {
       `${process.env.LAB_DIR}/load`,
       'node_modules',
       '-C',
-      inRoot('scripts/kubernetes'),
+      inRoot('scripts/jobs'),
       'load',
     ],
     { encoding: 'buffer' },
@@ -61,7 +61,8 @@ async function startLoad() {
     const text = await on('db4', 'journalctl --unit shop --output short-iso-precise --no-hostname');
     return text.replaceAll(/ \S+\[\d+\]:/g, '');
   };
-  return await new Jobs([LOAD], readLog).begin();
+  const release = (count) => on('db4', releaseLine(count));
+  return await new JobCounter([LOAD], { readLog, release }).begin();
 }
 
 export async function* systemd() {
@@ -108,6 +109,6 @@ export async function* systemd() {
   const check = 'omnikv entries /var/lib/omnikv-backup/archive --check --json';
   const { ranges, problems } = JSON.parse(await on('db4', `${AS_OWNER} ${check}`));
   assert.deepEqual([ranges.length, problems], [1, []]);
-  yield `the leader's host loses its power, and its node starts at boot ${await jobs.check({ maxPauseSeconds: 15 })}`;
+  yield `the leader's host loses its power, and its node starts at boot ${await jobs.check({ pauseSeconds: 15 })}`;
   for (const host of HOSTS) await lab('remove', host);
 }
