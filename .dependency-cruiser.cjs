@@ -15,6 +15,7 @@ const BALLOT = 'omnipaxos/model/ballot';
 const LINK_FAULT = 'wire/link-fault';
 const DISK_FAULT = 'wire/disk-fault';
 const REAL_TIME = 'platform/node/real-time';
+const OWN_PROGRAMS = 'platform/node/own-programs';
 const WITHOUT_EXECA = 'platform/node/without-execa';
 
 /** The folders of src/core/. A layer imports only those before it. */
@@ -41,7 +42,7 @@ const MODULES = {
   platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers', 'v8', 'vm'] },
   wire:      { imports: ['kv/model', 'kv/operations', 'kv/redis/snapshot-(parts|fragments)'], types: ['kv', 'omnipaxos'] },
   config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, DISK_FAULT, 'platform/node/node-file-system'], types: ['kv/model'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },
-  certificates: { imports: ['kv/model', 'platform/node/node-file-system', WITHOUT_EXECA], types: ['config', PORTS], node: ['crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
+  certificates: { imports: ['kv/model', 'platform/node/node-file-system', OWN_PROGRAMS, WITHOUT_EXECA], types: ['config', PORTS], node: ['crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
   storage:   { imports: ['wire', BALLOT, PORTS], types: ['omnipaxos'], packages: ['zod'] },
   founding:  { imports: ['certificates', 'kv/model'], node: ['crypto'] },
   transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME], types: ['omnipaxos'], node: ['dns', 'events', 'http', 'net', 'tls'] },
@@ -73,7 +74,7 @@ const MODULES = {
   'redis-gateway': { imports: ['server/monitor/(exposition|gateway-health)', 'kv/digest', 'certificates', 'redis-commands', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations', 'wire/client-traffic'], types: ['wire'], node: ANY },
   'gateway-simulator': { imports: ['client', 'kv', 'redis-commands/batch', 'redis-gateway/(gateway|model)', 'simulator'], types: ['redis-commands/model', 'redis-gateway', 'wire'], node: ['stream', 'timers'] },
   dashboard: { imports: ['admin', 'client', 'cluster', 'job-queues', 'kv/model', 'platform', 'redis-commands/model/glob', 'redis-transfer', 'survey'], node: ANY, packages: ['execa', 'zod'] },
-  testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME, WITHOUT_EXECA], node: ANY },
+  testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', OWN_PROGRAMS, REAL_TIME, WITHOUT_EXECA], node: ANY },
 
   cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'founding', 'gateway-simulator', 'import', 'kv', 'load', 'object-store', 'platform', 'rescue', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'undo', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
   commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|files|formats|founding|gateway-simulator|import|load|object-store|rdb|redis-gateway|redis-transfer|rescue|simulator|storage|survey|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },

@@ -11,11 +11,10 @@ import { OmnikvError } from '../../../base/errors.js';
 import { packagePath } from '../../../base/package-path.js';
 import { workingDirectory } from '../surroundings.js';
 import { otherRuntime } from '../system.js';
-import { findNode, OLDEST_NODE } from './find-node.js';
+import { findNode, OLDEST_NODE, type FoundNode } from './find-node.js';
 import { findPackageLink } from './package-link.js';
 
-export interface OwnProgram {
-  readonly node: string;
+export interface OwnProgram extends FoundNode {
   readonly script: string;
 }
 
@@ -54,7 +53,7 @@ export async function findProgram(path: string): Promise<OwnProgram> {
         () => false,
       )
     )
-      return { node, script };
+      return { ...node, script };
   }
   throw removed(`omnikv is no longer installed in ${packagePath('.')}`);
 }
@@ -83,7 +82,7 @@ function missingNode(): OmnikvError {
 function removed(message: string): OmnikvError {
   return new OmnikvError('OMNIKV_IO', message, {
     suggestions: [
-      advice`Restart that process from the present installation. If it is a node, run ${UPGRADE_NODES}.`,
+      advice`Restart that process from the present installation. If it is a node: ${UPGRADE_NODES}`,
     ],
   });
 }

@@ -62,7 +62,7 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
   const { fileSystem, layout } = cluster;
   const { pid, loggerFile } = options;
   const spawn = await loadSpawner();
-  const { node, script } = await findServer(cluster);
+  const server = await findServer(cluster);
   removeIfThere(fileSystem, layout.failureFile(pid));
   removeIfThere(fileSystem, layout.runFile(pid));
   ensureDirectory(fileSystem, dirname(loggerFile));
@@ -71,7 +71,7 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
     const isForeground = options.channel === 'ipc';
     const { ino, size } = fstatSync(output, { bigint: true });
     const oomKillCount = machine.oomKillCount();
-    const { child, ended } = spawn(node, argumentsOf(script, cluster, options), {
+    const { child, ended } = spawn(server.node, argumentsOf(server, cluster, options), {
       cwd: layout.directory,
       env: nodeEnvironment(),
       stdio: ['ignore', output, output, ...(isForeground ? ['ipc' as const] : [])],
@@ -133,8 +133,12 @@ export function findServer({ environment }: Cluster): Promise<OwnProgram> {
   return findProgram(environment.serverEntry ?? 'dist/core/server/main.bundle.cjs');
 }
 
-function argumentsOf(script: string, cluster: Cluster, options: SpawnNodeOptions): string[] {
-  const words = [...flagsFor('node', process.env.OMNIKV_NODE_OPTIONS), script];
+function argumentsOf(
+  { script, version }: OwnProgram,
+  cluster: Cluster,
+  options: SpawnNodeOptions,
+): string[] {
+  const words = [...flagsFor('node', process.env.OMNIKV_NODE_OPTIONS, { version }), script];
   words.push('--dir', cluster.layout.directory, '--node', String(options.pid));
   // This identifies the directory even after a move. Not every platform reveals the working
   // directory of a process.

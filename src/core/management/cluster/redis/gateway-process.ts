@@ -108,7 +108,7 @@ export function findGatewayProgram(): Promise<OwnProgram> {
 /** A supervised gateway shares the standard error of this process, which a supervisor collects. */
 export function spawnGateway(
   { layout, fileSystem, pids }: Cluster,
-  { node, script }: OwnProgram,
+  { node, version, script }: OwnProgram,
   spawn: Spawner,
   { isSupervised = false } = {},
 ): Detached {
@@ -116,7 +116,7 @@ export function spawnGateway(
   ensureDirectory(fileSystem, layout.logDirectory);
   const output = writing(layout.redisLogFile, () => openSync(layout.redisLogFile, 'a', 0o600));
   try {
-    const flags = flagsFor('gateway', process.env.OMNIKV_NODE_OPTIONS);
+    const flags = flagsFor('gateway', process.env.OMNIKV_NODE_OPTIONS, { version });
     return spawn(node, [...flags, script, layout.directory], {
       cwd: layout.directory,
       env: nodeEnvironment(),
