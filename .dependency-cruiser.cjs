@@ -49,7 +49,7 @@ const MODULES = {
   'port-services': { imports: ['certificates', 'founding', 'kv/model', 'platform/audit-log', 'wire/audit-details'], types: ['transport/port'] },
   replica:   { imports: ['redis-commands', 'kv', 'omnipaxos', 'storage', 'wire', 'platform/audit-log', PORTS] },
   server:    { imports: ['certificates', 'config', 'founding', 'kv', 'omnipaxos', 'platform', 'port-services', 'replica', 'storage', 'transport', 'wire'], node: ANY, packages: ['zod'] },
-  library:   { imports: ['compat', 'config', 'omnipaxos', 'platform', 'storage', 'wire'] },
+  library:   { imports: ['compat', 'config', 'omnipaxos', 'platform', 'replica/protocol-log', 'storage', 'wire'], types: ['embedded'] },
   client:    { imports: ['redis-commands/batch', 'kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['os', 'util'] },
   embedded:  { imports: ['certificates', 'client', 'config', 'kv', 'machine', 'platform', 'server', 'storage', 'transport', 'wire'], types: ['replica'], node: ANY, packages: ['zod'] },
   checker:   { imports: ['client', 'kv/operations', REAL_TIME], types: ['kv', 'wire', PORTS] },
@@ -76,7 +76,7 @@ const MODULES = {
   dashboard: { imports: ['admin', 'client', 'cluster', 'job-queues', 'kv/model', 'platform', 'redis-commands/model/glob', 'redis-transfer', 'survey'], node: ANY, packages: ['execa', 'zod'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', OWN_PROGRAMS, REAL_TIME, WITHOUT_EXECA], node: ANY },
 
-  cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'founding', 'gateway-simulator', 'import', 'kv', 'load', 'object-store', 'platform', 'rescue', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'undo', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
+  cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'founding', 'gateway-simulator', 'import', 'kv', 'load', 'object-store', 'platform', 'rescue', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'undo', 'wire', BALLOT], node: ANY, packages: ['@oclif/core', 'execa'] },
   commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|files|formats|founding|gateway-simulator|import|load|object-store|rdb|redis-gateway|redis-transfer|rescue|simulator|storage|survey|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
   page:      { imports: ['text'], types: ['admin', 'dashboard'], packages: ['preact', 'uplot'] },
 };

@@ -14,6 +14,7 @@ import { usageError } from '../cli/base/to-omnikv-error.js';
 import { renderChanges, renderRanges } from '../cli/views/render-archive.js';
 import { isArchive, openCatalog } from '../core/tools/archive/index.js';
 import { isArchiveLocation } from '../core/tools/object-store/index.js';
+import { collectStatus } from '../core/management/admin/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 
 const SELECTOR = /^(?:[\d,]+|all|leader|followers|random|minority|down)$/;
@@ -34,8 +35,8 @@ export default class Entries extends LogCommand {
   static override readonly effect = 'reads';
   static override summary = "Show the entries in the nodes' logs, or search an archive.";
   static override description =
-    'Reads the log files without asking the node, and changes nothing. An entry is shown as ' +
-    '"accepted" if the files do not yet record that it is decided. A write that failed, such as ' +
+    'Reads the log files, asks the running nodes what is decided, and changes nothing. The files ' +
+    'of a stopped node may show its last decided entries as "accepted". A write that failed, such as ' +
     'a cas that found another value, is an entry too, because the nodes evaluate it after it is ' +
     'decided. For an archive, the command shows the ranges of time that can be restored. ' +
     '--flushes lists when databases were flushed, and --key when one key changed.';
@@ -83,14 +84,22 @@ export default class Entries extends LogCommand {
       throw usageError('entries', `this needs the directory of an archive, and ${found}`);
     }
     const cluster = this.findCluster(flags);
-    const [{ inspectLog }, { gatherLog }] = await Promise.all([
+    const [{ inspectLog }, { decidedIdxOf, gatherLog }] = await Promise.all([
       import('../core/io/storage/index.js'),
       import('../cli/views/log-contents.js'),
     ]);
     const nodes: JsonObject[] = [];
-    for (const target of await this.targets(cluster, args.nodes ?? [])) {
+    const targets = await this.targets(cluster, args.nodes ?? []);
+    const { nodes: views } = targets.some(({ isRunning }) => isRunning)
+      ? await this.step('asking the nodes', () => collectStatus(cluster))
+      : { nodes: [] };
+    for (const target of targets) {
+      const status = views.find(({ pid }) => pid === target.pid)?.status;
       const contents = gatherLog(inspectLog(target.files), range);
-      nodes.push(await this.#show(target, contents));
+      const decidedIdx = decidedIdxOf(contents.state, status);
+      nodes.push(await this.#show(target, contents, decidedIdx));
+      if (status === undefined && decidedIdx < (contents.state?.acceptedIdx ?? 0))
+        this.output.note(`node ${target.pid} gave no answer, so an accepted entry may be decided`);
       if (contents.problem !== undefined) {
         const { file, offset, what } = contents.problem;
         throw new OmnikvError('OMNIKV_CORRUPT_DATA', `${file} at offset ${offset}: ${what}`, {
@@ -116,10 +125,10 @@ export default class Entries extends LogCommand {
     }
   }
 
-  async #show(target: LogTarget, contents: LogContents): Promise<JsonObject> {
+  async #show(target: LogTarget, contents: LogContents, decidedIdx: number): Promise<JsonObject> {
     const { entryToJson, entryToLine } = await import('../cli/views/log-entry.js');
     const { entries, segmentCount, recordCount, state, tornBytes } = contents;
-    const { decidedIdx = 0, acceptedIdx = 0, snapshotIdx = 0, compactedIdx = 0 } = state ?? {};
+    const { acceptedIdx = 0, snapshotIdx = 0, compactedIdx = 0 } = state ?? {};
     this.output.line(
       `node ${target.pid}: decided 0..${decidedIdx}, accepted 0..${acceptedIdx}, ` +
         `${counted(recordCount, 'record')} in ${counted(segmentCount, 'segment')}`,

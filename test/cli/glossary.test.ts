@@ -6,6 +6,7 @@ import { findEntry, readGlossary, toLookupKey } from '../../src/cli/glossary.js'
 import { detailTable } from '../../src/cli/views/render-status.js';
 import { SCREEN_WIDTH } from '../../src/cli/terminal/wrap-text.js';
 import { isErrorId } from '../../src/core/base/errors.js';
+import { WAITS_FOR } from '../../src/core/logic/omnipaxos/model/waits-for.js';
 import { labPicture, labStatus, type Lab } from '../support/lab-status.js';
 
 const entries = readGlossary();
@@ -53,6 +54,11 @@ describe('the glossary', () => {
     for (const mark of ['★', '●', '○', '◌', '✗', '‖', '?', 'star']) expect(find(mark)).toBe('mark');
     const typed = ['snapshot', 'commit', 'consensus', 'priority', 'durable', 'acknowledged', 'hub'];
     expect(typed.filter((word) => find(word) === undefined)).toEqual([]);
+  });
+
+  it.each(Object.keys(WAITS_FOR))('explains the message %s', (kind) => {
+    const { meaning, seenIn } = findEntry(kind, entries)!;
+    expect(meaning + seenIn).toContain(kind[0]!.toUpperCase() + kind.slice(1));
   });
 
   it('does not shadow an error id with a term that means something else', () => {

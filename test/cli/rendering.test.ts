@@ -14,7 +14,7 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { gatherLog } from '../../src/cli/views/log-contents.js';
+import { decidedIdxOf, gatherLog } from '../../src/cli/views/log-contents.js';
 import { LogTail } from '../../src/cli/views/log-tail.js';
 import { runStep } from '../../src/cli/terminal/progress.js';
 import { logLineToText, parseLogLine, sortByTime } from '../../src/cli/views/render-log-line.js';
@@ -274,6 +274,14 @@ describe('logs', () => {
 });
 
 describe('entries', () => {
+  it("trusts a node's decided index only for the log of the ballot that it has promised", () => {
+    const acceptedRound = { configurationId: 1, n: 2, priority: 0, pid: 1 };
+    const state = { acceptedRound, decidedIdx: 3, acceptedIdx: 5 } as never;
+    expect(decidedIdxOf(state, { promise: 'c1.n2.p0@1', decidedIdx: 9 })).toBe(5);
+    expect(decidedIdxOf(state, { promise: 'c1.n3.p0@2', decidedIdx: 9 })).toBe(3);
+    expect(decidedIdxOf(state, undefined)).toBe(3);
+  });
+
   it('shows the final log, in which a later append replaces the entries after its prefix', () => {
     const bytes = (text: string): Uint8Array => Buffer.from(text);
     const batch = (fromIdx: number, ...entries: string[]) =>

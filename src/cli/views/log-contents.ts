@@ -6,6 +6,7 @@
  */
 
 import type { InspectedItem, LogProblem } from '../../core/io/storage/index.js';
+import { compareBallots, parseBallot } from '../../core/logic/omnipaxos/model/ballot.js';
 import type { LogEntry } from './log-entry.js';
 
 type Inspected<Kind extends InspectedItem['kind']> = Extract<InspectedItem, { kind: Kind }>;
@@ -53,6 +54,22 @@ export function gatherLog(items: Iterable<InspectedItem>, range: LogRange): LogC
     tornBytes,
     problem,
   };
+}
+
+/**
+ * Returns how many entries in the files are decided. A node stores its decided index only with its
+ * next entry, so a running node knows more. Its answer counts if the files hold the log of the
+ * ballot that it has promised, or of a later one. Otherwise they may hold entries that it replaced.
+ */
+export function decidedIdxOf(
+  state: LogContents['state'],
+  running: { readonly promise: string; readonly decidedIdx: number } | undefined,
+): number {
+  if (state === undefined) return 0;
+  const promise = parseBallot(running?.promise);
+  if (!running || !promise || compareBallots(state.acceptedRound, promise) < 0)
+    return state.decidedIdx;
+  return Math.max(state.decidedIdx, Math.min(running.decidedIdx, state.acceptedIdx));
 }
 
 function applyRecord(

@@ -3,14 +3,16 @@
 import { textOfBytes, type ByteString } from '../../core/base/codec/byte-string.js';
 import { DecodeFailure } from '../../core/base/codec/decode-failure.js';
 import { readEffects } from '../../core/logic/kv/redis/effect-codec.js';
+import { isFlushNote } from '../../core/logic/kv/redis/flush-note.js';
 import type { Effect } from '../../core/logic/kv/redis/model/effect.js';
 
 const MAX_DESCRIBED = 8;
 const MAX_NAME_LENGTH = 64;
 
 export function describeEffects(bytes: Uint8Array): string {
-  const effects = decode(bytes);
-  if (effects === undefined) return `redis: ${bytes.length} bytes that are not effects`;
+  const decoded = decode(bytes);
+  if (decoded === undefined) return `redis: ${bytes.length} bytes that are not effects`;
+  const effects = withoutFlushedDrops(decoded);
   if (effects.length === 0) return 'redis: no change';
   const shown = effects.slice(0, MAX_DESCRIBED).map(describe).join(', ');
   const moreCount = effects.length - MAX_DESCRIBED;
@@ -31,9 +33,20 @@ function decode(bytes: Uint8Array): readonly Effect[] | undefined {
   }
 }
 
+/** A small flush is logged as a drop of each string, a clear and a note. The clear says it all. */
+function withoutFlushedDrops(effects: readonly Effect[]): readonly Effect[] {
+  const kept: Effect[] = [];
+  for (const effect of effects) {
+    if (effect.kind === 'clear')
+      kept.length = kept.findLastIndex((each) => each.kind !== 'drop' || each.db !== effect.db) + 1;
+    if (!isFlushNote(effect)) kept.push(effect);
+  }
+  return kept;
+}
+
 function describe(effect: Effect): string {
   if (effect.kind === 'publish') return `publish ${quote(effect.channel)}`;
-  if (effect.kind === 'clear') return `clear database ${effect.db}`;
+  if (effect.kind === 'clear') return `flush database ${effect.db}`;
   if (effect.kind === 'swap') return `swap databases ${effect.db} and ${effect.otherDb}`;
   if (effect.kind === 'exchange') {
     const only = effect.prefix === '' ? '' : ` under ${quote(effect.prefix)}`;

@@ -29,10 +29,13 @@ export function flushNoteOf(rights: {
   ];
 }
 
+export function isFlushNote(effect: Effect): boolean {
+  return 'key' in effect && effect.db === NOTE.db && effect.key === NOTE.key;
+}
+
 /** Returns undefined unless the effect is such a note. */
 export function flusherOf(effect: Effect): Flusher | undefined {
-  const isNote = effect.kind === 'set' && effect.db === NOTE.db && effect.key === NOTE.key;
-  if (!isNote) return undefined;
+  if (effect.kind !== 'set' || !isFlushNote(effect)) return undefined;
   const { value } = effect;
   return value.startsWith(CREDENTIAL)
     ? { credential: value.slice(CREDENTIAL.length) }
