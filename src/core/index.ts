@@ -10,7 +10,6 @@ export type { Kv } from './runtime/client/kv/kv.js';
 export type { Client, Value } from './entry-points/compat/client-types.js';
 export type { LegacyMessage, Message, MessageBody } from './entry-points/compat/messages.js';
 export type { OmniPaxosStatus } from './entry-points/compat/protocol-status.js';
-export type { BuildOptions } from './io/config/omnipaxos-config.js';
 export type { OmniPaxosConfigOptions } from './io/config/config-options.js';
 export { issueCredentials } from './runtime/embedded/issue-credentials.js';
 export { replicate } from './runtime/embedded/replicate.js';
@@ -21,7 +20,7 @@ export type {
 } from './runtime/embedded/replicated-node.js';
 export type { CallOptions } from './runtime/client/options.js';
 export { defineMachine, type ApplyContext, type Machine } from './logic/machine/machine.js';
-export { OmniPaxos, OmniPaxosConfig } from './entry-points/library/omnipaxos.js';
+export { OmniPaxos, OmniPaxosConfig, type BuildOptions } from './entry-points/library/omnipaxos.js';
 export {
   describeError,
   ERROR_IDS,

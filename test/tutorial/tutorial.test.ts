@@ -19,6 +19,7 @@ import {
   type OmniPaxos,
   type Storage,
 } from '../../src/core/index.js';
+import { silentLogger } from '../../src/core/io/platform/node/file-logger.js';
 
 // "We begin by defining the type that we want our log entries to contain."
 interface KeyValue {
@@ -123,7 +124,10 @@ describe('creating a node', () => {
       peers: [1, 3],
       loggerFilePath: '/omnipaxos/logs',
     });
-    const omniPaxos = omniPaxosConfig.build(new MemoryStorage<KeyValue>());
+    // Without a logger, a test that runs as root would create that file.
+    const omniPaxos = omniPaxosConfig.build(new MemoryStorage<KeyValue>(), {
+      logger: silentLogger,
+    });
     expect(omniPaxos.status().pid).toBe(2);
   });
 

@@ -4,7 +4,7 @@
  * The protocol keeps references to its inputs and returns references to its state. That suits
  * omnikv's own nodes, which never mutate a value. A program may reuse a buffer or edit a result, so
  * these subclasses copy every value in both directions. They also add the field names of earlier
- * releases.
+ * releases, and what the pure protocol cannot do: flushing the storage and writing a log file.
  */
 
 /* eslint-disable eslint-js/no-restricted-syntax -- Subclasses keep every method that needs no copy, and its documentation. */
@@ -14,10 +14,17 @@ import { withOldStatusFields, type OmniPaxosStatus } from '../compat/protocol-st
 import { readConfigFile } from '../../io/config/config-file.js';
 import {
   OmniPaxosConfig as ProtocolConfig,
-  type BuildOptions,
+  type BuildOptions as ProtocolBuildOptions,
 } from '../../io/config/omnipaxos-config.js';
 import type { Configuration } from '../../base/membership.js';
-import type { Ballot, LogIndex, Pid } from '../../logic/omnipaxos/model/ballot.js';
+import { DEFAULT_ELECTION_TICK_TIMEOUT } from '../../base/limits.js';
+import {
+  formatBallot,
+  type Ballot,
+  type LogIndex,
+  type Pid,
+  type StoragePosition,
+} from '../../logic/omnipaxos/model/ballot.js';
 import { areEntriesEqual } from '../../logic/omnipaxos/model/entry-equality.js';
 import type { SnapshotInfo, SnapshotOffer } from '../../logic/omnipaxos/model/messages.js';
 import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
@@ -32,7 +39,22 @@ import type { FileSystem } from '../../io/platform/ports/index.js';
 import { copyEntryValue, copyValue } from '../../io/storage/format/copy-value.js';
 import { MemoryStorage } from '../../io/storage/memory-storage.js';
 import { PersistentStorage } from '../../io/storage/persistent-storage.js';
+import type { NodeLogger } from '../../runtime/embedded/replicated-node.js';
+import { checkAwaited, checkDecoded, checkLogger, checkStorage } from './argument-checks.js';
 import { copyEntries, copyMessage, type Copy, type EntryCopying } from './copy-message.js';
+import { FlushWatch } from './flush-watch.js';
+import { loggingObserver, openServerLog, printWarning } from './server-log.js';
+
+/** Additional options for `OmniPaxosConfig.build`. */
+export interface BuildOptions<T> extends ProtocolBuildOptions<T> {
+  /** Receives the server's diagnostic log, instead of the file at `loggerFilePath`. */
+  readonly logger?: NodeLogger | undefined;
+}
+
+interface ServerOptions<T> extends OmniPaxosOptions<T> {
+  readonly logger?: NodeLogger | undefined;
+  readonly loggerFilePath?: string | undefined;
+}
 
 /** Loading a configuration calls only these two methods. */
 type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> &
@@ -43,29 +65,57 @@ type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> &
  *
  * ```ts
  * omniPaxos.tick(); // every 10 ms
- * omniPaxos.durable(await storage.flush());
  * for (const message of omniPaxos.takeOutgoingMessages()) send(message);
  * // and whenever a message arrives: omniPaxos.handleIncoming(message)
  * ```
  *
- * An instance runs nothing by itself, and the same inputs give the same outputs. It copies
- * arguments and results, so you may change them after the call. An instance whose storage has
- * failed takes no further input.
+ * A message leaves only once the writes behind it are durable. `tick` starts a flush of a
+ * `PersistentStorage` whose writes have waited since the previous tick. For a lower latency, or with
+ * a storage of your own, call `omniPaxos.durable(await storage.flush())` yourself.
+ *
+ * An instance has no timers or sockets. It copies arguments and results, so you may change them
+ * after the call. Once its storage has failed, every input throws OMNIKV_IO.
  */
 export class OmniPaxos<T> extends Protocol<T> {
   readonly #copyArgument: Copy<T>;
   readonly #copyResult: Copy<T>;
   readonly #copying: EntryCopying<T>;
+  readonly #flushWatch: FlushWatch<T>;
+  readonly #logger: NodeLogger | undefined;
 
   /** Throws `OMNIKV_CONFIG_CHANGED` if the data was written under another membership. */
-  constructor(options: OmniPaxosOptions<T>, storage: Storage<T>) {
+  constructor(options: ServerOptions<T>, storage: Storage<T>) {
+    checkStorage(storage);
+    checkLogger(options.logger);
+    const { pid, electionTickTimeout = DEFAULT_ELECTION_TICK_TIMEOUT } = options;
+    const logger = openServerLog(options);
     const copyEntry = entryCopier(storage);
-    super(copyOptions(options, copyEntry), storage);
+    super(copyOptions(options, copyEntry), storage, logger && loggingObserver(logger));
     this.#copyArgument = copyEntry;
     // Any other storage, including a subclass, may change its entries or give them to the program.
     this.#copying = { copyEntry, canShare: storage.constructor === MemoryStorage };
     // A storage on disk decodes a new object for every read.
     this.#copyResult = storage instanceof PersistentStorage ? (entry) => entry : copyEntry;
+    this.#flushWatch = new FlushWatch(storage, electionTickTimeout, (message) => {
+      printWarning(pid, message);
+      logger?.warn('writes-not-flushed', { message });
+    });
+    this.#logger = logger;
+    logger?.info(storage.isUsed ? 'recovering' : 'started', {
+      promise: formatBallot(super.getPromise()),
+      decidedIdx: super.getDecidedIdx(),
+      acceptedIdx: super.getAcceptedIdx(),
+    });
+  }
+
+  override tick(): void {
+    super.tick();
+    this.#flushWatch.tick(this.hasUnflushed);
+  }
+
+  override durable(position: StoragePosition): void {
+    if (typeof position !== 'number') checkAwaited(position);
+    super.durable(position);
   }
 
   override appendAll(entries: readonly T[]): void {
@@ -77,11 +127,14 @@ export class OmniPaxos<T> extends Protocol<T> {
   }
 
   override handleIncoming(message: Message<T> | LegacyMessage<T>): void {
+    checkDecoded(message);
     super.handleIncoming(copyMessage(message, this.#copying, 'incoming'));
   }
 
   override compact(snapshot: SnapshotInfo, compactedIdx?: LogIndex): void {
     super.compact(copyValue(snapshot), compactedIdx);
+    const { snapshotIdx } = snapshot;
+    this.#logger?.info('log-compacted', { snapshotIdx, compactedIdx: this.getCompactedIdx() });
   }
 
   override installSnapshot(
@@ -89,7 +142,10 @@ export class OmniPaxos<T> extends Protocol<T> {
     offer: SnapshotOffer,
     configuration?: Configuration,
   ): boolean {
-    return super.installSnapshot(from, copyValue(offer), copyValue(configuration));
+    const isInstalled = super.installSnapshot(from, copyValue(offer), copyValue(configuration));
+    const { snapshotIdx } = offer.snapshot;
+    if (isInstalled) this.#logger?.info('snapshot-installed', { from, snapshotIdx });
+    return isInstalled;
   }
 
   override takeOutgoingMessages(): Message<T>[] {

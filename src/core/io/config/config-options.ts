@@ -11,6 +11,9 @@ export interface OmniPaxosConfigOptions extends ProtocolOptions {
    * buffers by fixed sizes in bytes instead.
    */
   readonly bufferSize?: number | undefined;
-  /** For the program's own use. An instance does not write a log file. */
+  /**
+   * The file for the server's diagnostic log. An existing directory, or a path that ends in `/`,
+   * gets `node<pid>.log`. A relative path starts at the working directory. Default: no log.
+   */
   readonly loggerFilePath?: string | undefined;
 }

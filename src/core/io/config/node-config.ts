@@ -5,7 +5,6 @@
  * imports the TOML parser and zod, so commands such as put and get must not load it.
  */
 
-import { join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 
 import { advice, replaceNodes } from '../../base/advice/index.js';
@@ -17,6 +16,7 @@ import { configError } from './config-problem.js';
 import { parseHttpAddress, type HttpAddress } from './http-address.js';
 import { parseNetwork, type NetworkConfig } from './network-config.js';
 import { OmniPaxosConfig } from './omnipaxos-config.js';
+import { findLoggerFile } from './logger-file.js';
 import { priorityIn, type PlacementFlags } from './placement.js';
 import type { TomlDocument } from './toml-document.js';
 
@@ -94,21 +94,9 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
     leaderZone: placement.leaderZone,
     // This setting is not part of the digest, because it does not affect a running node.
     isNetworkDiskAllowed: file.server.allowNetworkDisk ?? false,
-    loggerFile: findLoggerFile(loggerFilePath, options),
+    loggerFile: findLoggerFile(loggerFilePath, { ...options, directory: layout.directory }),
     digest: digestOf(omniPaxos, { ...settings, loggerFilePath }),
   };
-}
-
-/**
- * If the path is an existing directory or ends in `/`, the log is `node<pid>.log` inside it (Z8).
- */
-function findLoggerFile(
-  loggerFilePath: string,
-  { fileSystem, layout, pid }: LoadNodeConfigOptions,
-): string {
-  const path = resolve(layout.directory, loggerFilePath);
-  const isDirectory = loggerFilePath.endsWith('/') || fileSystem.status(path)?.kind === 'directory';
-  return isDirectory ? join(path, `node${pid}.log`) : path;
 }
 
 /** Commands find a node by the name of its file, so the `pid` in the file must match the name. */

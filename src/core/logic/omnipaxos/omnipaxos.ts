@@ -39,6 +39,12 @@ export type {
   ReadOutcome,
 };
 
+/** Sees changes during an input, for a diagnostic log. It must not throw or call the instance. */
+export interface ProtocolObserver {
+  readonly onEvent: (event: ProtocolEvent) => void;
+  readonly onPromise: (ballot: Ballot) => void;
+}
+
 /**
  * The protocol without defensive copies: it keeps references to its inputs and returns references
  * to its state. The library exports a subclass that copies both.
@@ -58,7 +64,7 @@ export class OmniPaxos<T> {
   #failure: unknown;
 
   /** Throws `OMNIKV_CONFIG_CHANGED` if the data was written under another membership. */
-  constructor(options: OmniPaxosOptions<T>, storage: Storage<T>) {
+  constructor(options: OmniPaxosOptions<T>, storage: Storage<T>, observer?: ProtocolObserver) {
     const { pid, isJoining } = options;
     const membership = membershipOf(options);
     storage.holdToMembership?.(pid, membership, isJoining);
@@ -73,6 +79,7 @@ export class OmniPaxos<T> {
       isEqualEntry: options.isEqualEntry ?? areEntriesEqual,
       stopSigns,
       firstConfiguration: isJoining === true ? undefined : first,
+      onPromise: observer?.onPromise,
     });
     this.#log = log;
     this.#outbox = new Outbox({ pid, log });
@@ -81,7 +88,10 @@ export class OmniPaxos<T> {
       log,
       outbox: this.#outbox,
       stopSigns,
-      emit: (event) => this.#events.push(event),
+      emit: (event) => {
+        this.#events.push(event);
+        observer?.onEvent(event);
+      },
     });
   }
 

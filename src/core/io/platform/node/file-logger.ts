@@ -172,11 +172,28 @@ function plain(value: unknown): unknown {
 }
 
 /** A logger that writes the same lines to a stream, for a process that has no log file yet. */
-export function streamLogger(stream: Pick<NodeJS.WriteStream, 'write'>): Logger {
+export function streamLogger(stream: { write(line: string): unknown }): Logger {
   const logAt = (level: Level) => (event: string, fields?: Fields) => {
     stream.write(`${formatLine(level, event, {}, fields)}\n`);
   };
   return { info: logAt('info'), warn: logAt('warn'), error: logAt('error') };
+}
+
+/**
+ * A logger for rare events whose owner is never closed and may never yield. It writes each line
+ * before it returns and keeps no file open, so nothing is leaked or lost at an exit. It rotates like
+ * `FileLogger`, and throws if the file cannot be written.
+ */
+export function appendingLogger(path: string): Logger {
+  fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  return streamLogger({
+    write: (line) => {
+      // A link, such as /dev/stdout, is never renamed.
+      const sizeBytes = fs.lstatSync(path, { throwIfNoEntry: false })?.size ?? 0;
+      if (sizeBytes >= MAX_NODE_LOG_BYTES) fs.renameSync(path, `${path}.1`);
+      fs.appendFileSync(path, line, { mode: 0o600 });
+    },
+  });
 }
 
 /** A logger that discards everything. */

@@ -48,12 +48,14 @@ interface ReplicatedLogOptions<T> {
   readonly stopSigns: StopSigns<T>;
   /** The configuration to use if the storage has no later one. Undefined for a joining server. */
   readonly firstConfiguration: Configuration | undefined;
+  readonly onPromise?: ((ballot: Ballot) => void) | undefined;
 }
 
 export class ReplicatedLog<T> {
   readonly #storage: Storage<T>;
   readonly #pid: Pid;
   readonly #isEqualEntry: (a: T, b: T) => boolean;
+  readonly #onPromise: ReplicatedLogOptions<T>['onPromise'];
   readonly #undecided = new UndecidedSizes();
   #promise: Ballot;
   #acceptedRound: Ballot;
@@ -82,6 +84,7 @@ export class ReplicatedLog<T> {
     this.#storage = storage;
     this.#pid = pid;
     this.#isEqualEntry = isEqualEntry;
+    this.#onPromise = options.onPromise;
     this.#stopSigns = stopSigns;
     this.#configuration = state.configuration ?? firstConfiguration;
     this.#promise = state.promise;
@@ -246,6 +249,7 @@ export class ReplicatedLog<T> {
 
   setPromise(ballot: Ballot): void {
     assert(compareBallots(ballot, this.#promise) > 0, 'a promise only grows');
+    this.#onPromise?.(ballot);
     this.#promise = ballot;
     this.#submit([{ kind: 'setPromise', ballot }]);
     // A configuration's first ballot need not be durable, as it is never reused after a crash
@@ -443,6 +447,7 @@ export class ReplicatedLog<T> {
     if (compareBallots(round, this.#promise) > 0) {
       this.#promise = round;
       operations.push({ kind: 'setPromise', ballot: round });
+      this.#onPromise?.(round);
     }
     return operations;
   }
