@@ -5,7 +5,6 @@
 
 import {
   copyFileSync,
-  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -15,7 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
@@ -23,6 +22,7 @@ import {
   expectWorkingCluster,
   installGlobally,
   installInProject,
+  packCopy,
   runAsUser,
 } from '../support/installed-omnikv.js';
 
@@ -55,17 +55,6 @@ async function runNode(args: readonly string[], cwd: string): Promise<void> {
   await runAsUser(process.execPath, args, cwd);
 }
 
-/** Packs a copy without sources, because a rebuild would remove dist/ under the other tests. */
-async function pack(): Promise<string> {
-  const copy = join(directory, 'copy');
-  const skipped = ['.git', 'build', 'src', 'reports'];
-  cpSync(ROOT, copy, {
-    recursive: true,
-    filter: (path) => basename(path) !== 'node_modules' && !skipped.includes(relative(ROOT, path)),
-  });
-  return join(copy, await runAsUser('npm', ['pack', '--silent'], copy));
-}
-
 function installedFiles(pattern: RegExp): string[] {
   const paths = readdirSync(installed, { recursive: true, encoding: 'utf8' });
   return paths.filter((path) => pattern.test(path));
@@ -91,7 +80,7 @@ function writeProjects(): void {
 }
 
 beforeAll(async () => {
-  tarball = await pack();
+  tarball = await packCopy(join(directory, 'copy'));
   omnikv = await installInProject(tarball, directory);
   writeProjects();
 }, PACKING_TIMEOUT_MS);

@@ -1,10 +1,11 @@
 /** Helpers for tests that install the package with npm, as a user would. */
 
 import { execa } from 'execa';
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
 import { expect } from 'vitest';
 
+import { ROOT } from '../style/sources.js';
 import { cliEnvironment } from './cli.js';
 
 /** Runs a program without the variables that `npm run` sets, and returns its standard output. */
@@ -17,6 +18,16 @@ export async function runAsUser(
   // npm may use only its cache, which `npm ci` has filled.
   const env = { ...Object.fromEntries(variables), npm_config_offline: 'true' };
   return (await execa(file, args, { cwd, env, extendEnv: false })).stdout;
+}
+
+/** Packs a copy without sources, because a rebuild would remove dist/ under the other tests. */
+export async function packCopy(copy: string): Promise<string> {
+  const skipped = ['.git', 'build', 'src', 'reports'];
+  cpSync(ROOT, copy, {
+    recursive: true,
+    filter: (path) => basename(path) !== 'node_modules' && !skipped.includes(relative(ROOT, path)),
+  });
+  return join(copy, await runAsUser('npm', ['pack', '--silent'], copy));
 }
 
 /** Installs into a new global prefix, and returns the path of the `omnikv` command. */

@@ -1,0 +1,47 @@
+// One server of a replicated key-value store. main.ts starts three, and carries their messages.
+
+import { OmniPaxosConfig, PersistentStorage, PersistentStorageConfig, type Message } from 'omnikv';
+
+export interface KeyValue {
+  readonly key: string;
+  readonly value: bigint;
+}
+export interface Report {
+  readonly isLeader: boolean;
+  readonly store: ReadonlyMap<string, bigint>;
+}
+export type Input = { readonly message: Message<KeyValue> } | { readonly put: KeyValue };
+export type Output = { readonly message: Message<KeyValue> } | { readonly report: Report };
+
+const [pid, mode] = process.argv.slice(2);
+const storageConfig = new PersistentStorageConfig<KeyValue>().setPath(`data/node${pid}`);
+const storage = await (mode === 'recover'
+  ? PersistentStorage.open(storageConfig)
+  : PersistentStorage.create(storageConfig));
+const omniPaxos = OmniPaxosConfig.withToml(`config/node${pid}.toml`).build(storage);
+if (mode === 'recover') omniPaxos.failRecovery();
+
+function send(output: Output): void {
+  process.send?.(output, (error: Error | null) => {
+    if (error) process.exit(); // main.ts has exited
+  });
+}
+
+process.on('message', (input: Input) => {
+  if ('message' in input) omniPaxos.handleIncoming(input.message);
+  else if (omniPaxos.isSynchronised) omniPaxos.append(input.put);
+});
+
+// The store is the result of the decided entries, so a recovered server rebuilds it from index 0.
+const store = new Map<string, bigint>();
+let appliedIdx = 0;
+
+setInterval(() => {
+  omniPaxos.tick();
+  for (const message of omniPaxos.takeOutgoingMessages()) send({ message });
+  for (const { key, value } of omniPaxos.readDecided(appliedIdx)) {
+    store.set(key, value);
+    appliedIdx += 1;
+  }
+  send({ report: { isLeader: omniPaxos.status().isServing, store } });
+}, 10);

@@ -1,0 +1,102 @@
+/** The tutorial's page and its example, in a project that has installed the packed package. */
+
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { ROOT } from '../style/sources.js';
+import { codeBlocks } from '../support/console-examples.js';
+import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.js';
+import { sweep } from '../support/sweep.js';
+import { until } from '../support/until.js';
+
+const PAGE = 'docs/start/tutorial.md';
+const PIDS = [1, 2, 3];
+const project = fs.mkdtempSync(join(tmpdir(), 'omnikv-tutorial-test-'));
+const program = codeBlocks(PAGE, 'ts').join('\n');
+const built = (name: string) => join(project, 'build/key-value', name);
+const runNode = (...args: string[]) => runAsUser(process.execPath, args, project);
+
+beforeAll(async () => {
+  await installInProject(await packCopy(join(project, 'copy')), project);
+  const example = join(project, 'examples/key-value');
+  fs.cpSync(join(project, 'node_modules/omnikv/examples/key-value'), example, { recursive: true });
+  fs.symlinkSync(join(ROOT, 'node_modules/@types'), join(project, 'node_modules/@types'));
+  fs.writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
+  fs.writeFileSync(join(example, 'store.mts'), program);
+  await runNode(join(ROOT, 'node_modules/typescript-native/bin/tsc'), '-p', example);
+}, 600_000);
+afterAll(() => fs.rmSync(project, { recursive: true, force: true }));
+
+it("the page's program prints what its comments say, writes its log, and exits", async () => {
+  fs.mkdirSync(join(project, 'config'));
+  fs.writeFileSync(join(project, 'config/node2.toml'), codeBlocks(PAGE, 'toml').join(''));
+  const comments = [...program.matchAll(/console\.log\(.*\/\/ (.*)$/gm)].map(([, line]) => line);
+  expect((await runNode(built('store.mjs'))).split('\n')).toEqual(comments);
+  expect(fs.readFileSync(join(project, 'logs/node2.log'), 'utf8')).toContain('"recovering"');
+});
+
+it('the example prints what the page shows, whichever server leads', async () => {
+  const linesOf = (text: string) =>
+    text
+      .trim()
+      .replaceAll(/server \d /g, '')
+      .split('\n');
+  const shown = linesOf(codeBlocks(PAGE, 'text')[0]!).slice(1);
+  expect(linesOf(await runNode(built('main.js')))).toEqual(shown);
+});
+
+/** Writes until ten more keys are decided, and kills all servers. Returns their largest store. */
+async function writeAndKill(cwd: string, round: number, mode: string): Promise<string[]> {
+  interface Output {
+    message?: { to: number };
+    report?: { store: Map<string, bigint> };
+  }
+  const children = PIDS.map((pid) =>
+    fork(built('server.js'), [String(pid), mode], { cwd, serialization: 'advanced' }),
+  );
+  const exits = children.map((child) => once(child, 'exit'));
+  const started = new Set();
+  let keys: string[] = [];
+  let count = 0;
+  for (const child of children) {
+    child.on('message', ({ message, report }: Output) => {
+      if (message) children[message.to - 1]!.send({ message }, () => undefined);
+      if (!report) return;
+      started.add(child);
+      if (report.store.size > keys.length) keys = [...report.store.keys()];
+      child.send({ put: { key: `${round}/${count++}`, value: 1n } }, () => undefined);
+    });
+  }
+  try {
+    const newCount = () => keys.filter((key) => key.startsWith(`${round}/`)).length;
+    await until(() => started.size === PIDS.length && newCount() >= 10, 'decided keys');
+  } finally {
+    for (const child of children) child.kill('SIGKILL');
+    await Promise.all(exits);
+  }
+  return keys;
+}
+
+it('the loop without a flush loses no decided entry when all servers are killed', async () => {
+  const cwd = join(project, 'kills');
+  fs.mkdirSync(join(cwd, 'config'), { recursive: true });
+  for (const pid of PIDS) {
+    const peers = PIDS.filter((peer) => peer !== pid).join();
+    const toml = `configuration_id = 1\npid = ${pid}\npeers = [${peers}]\n`;
+    fs.writeFileSync(join(cwd, `config/node${pid}.toml`), toml);
+  }
+  let decided = await writeAndKill(cwd, 0, 'create');
+  for (let round = 1; round <= sweep({ part: 4, whole: 40 }); round++) {
+    const keys = await writeAndKill(cwd, round, 'recover');
+    expect(keys.slice(0, decided.length)).toEqual(decided);
+    decided = keys;
+  }
+
+  // The control: the same comparison notices servers that have lost their logs.
+  fs.rmSync(join(cwd, 'data'), { recursive: true });
+  expect((await writeAndKill(cwd, -1, 'create')).slice(0, decided.length)).not.toEqual(decided);
+});
