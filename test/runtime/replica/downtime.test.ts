@@ -308,19 +308,28 @@ describe('a frozen node', () => {
     expectOnTime();
   });
 
-  it('counts the time for which the reports of an outage waited for it', () => {
-    const { cluster, world, expectOnTime } = started();
-    cluster.outage(HOUR_MS);
-    let resume: (() => void) | undefined;
-    world.postRelay = (from, to, message) => {
-      if (message.kind === 'clockReport' && to === 3) resume ??= cluster.freeze(to);
-      ReplicaWorld.prototype.postRelay.call(world, from, to, message);
-    };
-    world.until(() => resume !== undefined);
-    world.scheduler.advance(HOUR_MS);
-    resume!();
-    expectOnTime();
-  });
+  it.each([true, false])(
+    'counts the time for which the reports of an outage waited for it (named: %s)',
+    (isNamed) => {
+      const { cluster, world, expectOnTime } = started();
+      cluster.outage(HOUR_MS);
+      let resume: (() => void) | undefined;
+      world.postRelay = (from, to, message) => {
+        if (message.kind === 'clockReport' && to === 3) resume ??= cluster.freeze(to);
+        const isOlder = message.kind === 'clockQuery' && !isNamed;
+        ReplicaWorld.prototype.postRelay.call(
+          world,
+          from,
+          to,
+          isOlder ? { kind: message.kind } : message,
+        );
+      };
+      world.until(() => resume !== undefined);
+      world.scheduler.advance(HOUR_MS);
+      resume!();
+      expectOnTime();
+    },
+  );
 
   it('ends no key early if it leads on, although all its clocks stood still', () => {
     const { cluster, world } = started();
@@ -357,6 +366,56 @@ describe("a follower whose leader's notices seem late (V17)", () => {
     cluster.put('token', 60_000);
     cluster.run(lossMs);
     world.postRelay = postRelay;
+    cluster.run(1_100);
+    cluster.outage(HOUR_MS);
+    expect(cluster.leftMs('token')).toBeUndefined();
+  });
+
+  /** Node 1 has sent two queries to its leader, and their reports are still on their way. */
+  function awaitingReports() {
+    const { cluster, world } = started({ nodeCount: 2 });
+    cluster.run(600);
+    const { postRelay } = ReplicaWorld.prototype;
+    const reports: (() => void)[] = [];
+    world.postRelay = (from, to, message) => {
+      const post = (): void => postRelay.call(world, from, to, message);
+      if (message.kind === 'clockReport' && to === 1 && message.reading?.isLive) reports.push(post);
+      else post();
+    };
+    cluster.outage(3_000);
+    cluster.put('token', 60_000);
+    world.until(() => reports.length === 2);
+    world.postRelay = postRelay;
+    return { cluster, world, reports };
+  }
+
+  it.each(['frozen', 'suspended'])('hides no outage if it is %s between two reports', (how) => {
+    const { cluster, world, reports } = awaitingReports();
+    reports[0]!();
+    world.settle();
+    const resume = cluster.freeze(1);
+    // A notice that has waited causes a new query, and the second report arrives just after that.
+    const { replica } = world.node(1);
+    const { message } = world.relayed.findLast((sent) => sent.message.kind === 'clockNotice')!;
+    replica.handleSideMessage(2, message);
+    reports[1]!();
+    world.settle();
+    cluster.outageAround(1, HOUR_MS);
+    if (how === 'suspended') cluster.host(1).aheadMs -= HOUR_MS;
+    resume();
+    world.restart(2);
+    expect(cluster.leftMs('token')).toBeUndefined();
+  });
+
+  it('can confirm an outage if the reports name no query, as before protocol 15', () => {
+    const { cluster, world } = started({ nodeCount: 2 });
+    cluster.run(600);
+    world.postRelay = (from, to, message) => {
+      const older = message.kind === 'clockQuery' ? { kind: message.kind } : message;
+      ReplicaWorld.prototype.postRelay.call(world, from, to, older);
+    };
+    cluster.outage(3_000);
+    cluster.put('token', 60_000);
     cluster.run(1_100);
     cluster.outage(HOUR_MS);
     expect(cluster.leftMs('token')).toBeUndefined();

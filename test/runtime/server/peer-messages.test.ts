@@ -106,6 +106,17 @@ describe('relayed traffic (X7)', () => {
   });
 });
 
+it.each([{ kind: 'clockQuery' }, { kind: 'clockReport', reading: undefined }] as const)(
+  'a $kind names the query only for a peer of version 15 (V17)',
+  (unnamed) => {
+    const named = { ...unnamed, queryId: 7 };
+    const [older, newer] = [linksWith({ version: 14 }), linksWith({ version: 15 })];
+    for (const links of [older, newer]) sendRelay(links, 2, named);
+    expect(older.frames).toEqual([encodeRelay(unnamed)]);
+    expect(newer.frames).toEqual([encodeRelay(named)]);
+  },
+);
+
 describe('snapshot chunks', () => {
   const request = { kind: 'chunkRequest', snapshotIdx: 9, digest: 7, number: 0 } as const;
 

@@ -4,9 +4,11 @@
  * Encoding, with `|` between consecutive fields:
  *
  *     notice: 1 | ballot | log time | is serving
- *     query:  2
- *     report: 3 | 0, or 1 | ballot | log time | age | is live | cover
+ *     query:  2 | query id
+ *     report: 3 | 0, or 1 | ballot | log time | age | is live | cover; then the query id
  *     cover:  decided index | 0, or 1 | log time | Unix time
+ *
+ * The query id is absent before protocol 15.
  */
 
 import { bool, oneOf, optional, record, uint, type Field } from '../../base/codec/fields.js';
@@ -39,8 +41,13 @@ export interface AgedReading extends LeaderReading {
 export type ClockMessage =
   /** `isServing` is false while the log may still lack the time of an outage. */
   | { readonly kind: 'clockNotice'; readonly reading: LeaderReading; readonly isServing: boolean }
-  | { readonly kind: 'clockQuery' }
-  | { readonly kind: 'clockReport'; readonly reading: AgedReading | undefined };
+  /** The report repeats the id of its query, which only the query's sender can interpret. */
+  | { readonly kind: 'clockQuery'; readonly queryId?: number | undefined }
+  | {
+      readonly kind: 'clockReport';
+      readonly reading: AgedReading | undefined;
+      readonly queryId?: number | undefined;
+    };
 
 export function isClockMessage(message: { readonly kind: string }): message is ClockMessage {
   return Object.hasOwn(CODES, message.kind);
@@ -61,18 +68,21 @@ const agedReading = optional(
 export const clockMessageField: Field<ClockMessage> = {
   write: (writer, message) => {
     kind.write(writer, message.kind);
+    if (message.kind === 'clockNotice') {
+      leaderReadingField.write(writer, message.reading);
+      writer.bool(message.isServing);
+      return;
+    }
     if (message.kind === 'clockReport') agedReading.write(writer, message.reading);
-    if (message.kind !== 'clockNotice') return;
-    leaderReadingField.write(writer, message.reading);
-    writer.bool(message.isServing);
+    if (message.queryId !== undefined) writer.uint(message.queryId);
   },
   read: (reader) => {
     const name = kind.read(reader);
     if (name === 'clockNotice') {
       return { kind: name, reading: leaderReadingField.read(reader), isServing: reader.bool() };
     }
-    return name === 'clockQuery'
-      ? { kind: name }
-      : { kind: name, reading: agedReading.read(reader) };
+    const message =
+      name === 'clockQuery' ? { kind: name } : { kind: name, reading: agedReading.read(reader) };
+    return reader.remainingBytes === 0 ? message : { ...message, queryId: reader.uint() };
   },
 };

@@ -51,7 +51,7 @@ import {
  * - 12: feature level 6
  * - 13: feature level 7, and the request that ends an upgrade
  * - 14: the login that a client claims
- * - 15: feature level 8
+ * - 15: feature level 8, and the query that a clock report answers (V17)
  */
 export const PROTOCOL_VERSIONS = { lowest: 2, highest: 15 } as const;
 export const HAND_OVER_VERSION = 3;
@@ -69,6 +69,7 @@ export const RECOVERY_VERSION = 12;
 export const OPERATOR_VERSION = 13;
 export const LOGIN_CLAIM_VERSION = 14;
 export const RESCUE_VERSION = 14;
+export const NAMED_QUERY_VERSION = 15;
 const TABLE_SWAP_VERSION = 15;
 
 /**

@@ -25,6 +25,7 @@ import {
 import { isClockMessage } from '../../logic/wire/clock-codec.js';
 import {
   LARGE_DATA_VERSION,
+  NAMED_QUERY_VERSION,
   RECOVERY_VERSION,
   REDIS_VERSION,
 } from '../../logic/wire/handshake-codec.js';
@@ -82,7 +83,9 @@ export function sendRelay(links: Links, to: number, message: SideMessage): void 
   if (isClockMessage(message) && links.versionOf(to) < LARGE_DATA_VERSION) return;
   if (message.kind === 'request' && links.versionOf(to) < versionOfRequest(message.request.body))
     return;
-  const frame = encodeRelay(message);
+  const isExchange = message.kind === 'clockQuery' || message.kind === 'clockReport';
+  const omitsId = isExchange && links.versionOf(to) < NAMED_QUERY_VERSION;
+  const frame = encodeRelay(omitsId ? { ...message, queryId: undefined } : message);
   const isHeldUp = frame.length > SMALL_ANSWER_BYTES && links.waitingBytes(to) > RELAY_SHARE_BYTES;
   const isAnswer = message.kind === 'reply';
   links.send(to, isAnswer && isHeldUp ? encodeRelay(askAgain(message.reply.id)) : frame);

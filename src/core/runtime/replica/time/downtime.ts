@@ -110,8 +110,11 @@ export class Downtime {
 
   handle(from: number, message: ClockMessage): void {
     if (message.kind === 'clockNotice') this.#onNotice(from, message.reading, message.isServing);
-    else if (message.kind === 'clockReport') this.#onReport(from, message.reading);
-    else this.#options.send(from, { kind: 'clockReport', reading: this.#last.report() });
+    else if (message.kind === 'clockReport') this.#onReport(from, message.reading, message.queryId);
+    else {
+      const { queryId } = message;
+      this.#options.send(from, { kind: 'clockReport', reading: this.#last.report(), queryId });
+    }
   }
 
   /** Tells all nodes the leader's time, if that is due or a peer has connected. */
@@ -195,11 +198,13 @@ export class Downtime {
     if (isServing) this.#heardAtMs = clock.nowMs();
   }
 
-  #onReport(from: number, reading: AgedReading | undefined): void {
+  #onReport(from: number, reading: AgedReading | undefined, queryId: number | undefined): void {
     const nowMs = this.#options.clock.nowMs();
     const { firstMs = -Infinity } = this.#queries.get(from) ?? {};
     this.#queries.delete(from);
-    if (nowMs - firstMs > ANSWER_MS) return;
+    // A peer before protocol 15 does not name the query, so the oldest unanswered one is assumed.
+    const tookMs = queryId === undefined ? nowMs - firstMs : (this.#queryId() - queryId) >>> 0;
+    if (tookMs > ANSWER_MS) return;
     this.#reports.set(from, { reading, arrivedAtMs: nowMs });
     // A leader's prompt report of its own clock has not waited, however late its notices seem.
     if (reading?.ballot.pid !== from || !reading.isLive || reading.ageMs > MAX_DELAY_MS) return;
@@ -210,7 +215,16 @@ export class Downtime {
   #query(peer: number): void {
     const lastMs = this.#options.clock.nowMs();
     this.#queries.set(peer, { firstMs: this.#queries.get(peer)?.firstMs ?? lastMs, lastMs });
-    this.#options.send(peer, { kind: 'clockQuery' });
+    this.#options.send(peer, { kind: 'clockQuery', queryId: this.#queryId() });
+  }
+
+  /**
+   * A query is named by its time in milliseconds, modulo 2^32. The host's uptime is preferred, because
+   * it also runs while the host is suspended or this process restarts.
+   */
+  #queryId(): number {
+    const { bootId, uptimeMs } = this.#options.hostTime();
+    return (bootId === undefined ? this.#options.clock.nowMs() : uptimeMs) >>> 0;
   }
 
   /** The members' readings, with their present ages. */

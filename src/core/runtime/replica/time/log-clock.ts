@@ -144,7 +144,9 @@ export class LogClock {
   handle(from: number, message: ClockMessage): void {
     const { downtime, send } = this.#options;
     if (downtime !== undefined) downtime.handle(from, message);
-    else if (message.kind === 'clockQuery') send(from, { kind: 'clockReport', reading: undefined });
+    else if (message.kind === 'clockQuery') {
+      send(from, { kind: 'clockReport', reading: undefined, queryId: message.queryId });
+    }
   }
 
   /**

@@ -1,0 +1,20 @@
+/** The bytes that protocol 15 added keep their meaning. */
+
+import { expect, it } from 'vitest';
+
+import { FRAME_KIND } from '../../../src/core/logic/wire/index.js';
+import { readRoot } from '../../style/sources.js';
+import { relay } from './protocol-samples.js';
+
+function recorded(name: string): string {
+  return new RegExp(`^${name} (.*)$`, 'm').exec(readRoot('test/fixtures/protocol-15.txt'))![1]!;
+}
+
+it.each([
+  { kind: 'clockQuery', queryId: 5_000 },
+  { kind: 'clockReport', reading: undefined, queryId: 5_000 },
+] as const)('a $kind that names the query has the recorded bytes', (message) => {
+  const { bytes, decode } = relay(FRAME_KIND.clock, message);
+  expect(Buffer.from(bytes).toString('hex')).toBe(recorded(message.kind));
+  expect(decode(bytes)).toEqual(message);
+});
