@@ -38,7 +38,7 @@ export function wantedPortOf(flags: { readonly redis: string | undefined }): Wan
   return wanted;
 }
 
-const NEEDS_PASSWORD = advice`${launch(omnikv`start --redis PORT`)}, without --no-password, gives the port a password`;
+const NEEDS_PASSWORD = advice`to give the port a password, omit --no-password: ${launch(omnikv`start --redis PORT`)}`;
 
 export function storesNoPassword(cluster: Cluster): boolean {
   try {
@@ -142,7 +142,7 @@ export async function setUpGateway(
     output.line(howToConnect(configured));
     if (isClient)
       output.note(
-        advice`the gateway serves once its unit or ${omnikv`start redis`} has started it`,
+        advice`the gateway serves once it is started, by its unit or with ${omnikv`start redis`}`,
       );
     return { redis: { outcome: 'configured', port: configured.endpoint.port } };
   } catch (error) {

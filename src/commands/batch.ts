@@ -26,7 +26,10 @@ export default class Batch extends BatchCommand {
     const { args, flags } = await this.parse(Batch);
     const path = args.file ?? '-';
     this.reachCluster(flags);
-    const input = new Input(path, advice`${omnikv`batch FILE`} names a file, - is standard input`);
+    const input = new Input(
+      path,
+      advice`name a file, or - for standard input: ${omnikv`batch FILE`}`,
+    );
     if (path === '-') this.askTerminalFor('operations, one per line');
     await this.runBatch(flags, input).finally(() => input.close());
   }

@@ -99,7 +99,7 @@ export default class Bench extends ClusterCommand {
     if (report.firstError !== undefined)
       this.output.note(`the first error: ${report.firstError.code} ${report.firstError.message}`);
     if (options.record !== undefined && !isRecordPiped)
-      this.output.note(advice`${omnikv`check ${options.record}`} checks the history`);
+      this.output.note(advice`to check the history: ${omnikv`check ${options.record}`}`);
     this.output.success(answer(options, report));
   }
 

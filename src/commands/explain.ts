@@ -1,12 +1,21 @@
 import { string } from '@oclif/core/args';
-import { actionsOf, omnikv, renderAdvice, type Supervision } from '../core/base/advice/index.js';
+import {
+  actionsOf,
+  advice,
+  layOut,
+  omnikv,
+  renderAdvice,
+  SHELL,
+  type Line,
+  type Supervision,
+} from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { helpOf } from '../cli/base/to-omnikv-error.js';
 import { nearest } from '../core/base/text.js';
 import { findEntry, readGlossary, toLookupKey } from '../cli/glossary.js';
 import type { GlossaryEntry } from '../cli/glossary.js';
 import { quoteForMessage, renderTable } from '../cli/terminal/output.js';
-import { SCREEN_WIDTH, wrapText } from '../cli/terminal/wrap-text.js';
+import { SCREEN_WIDTH, wrapAdvice, wrapText } from '../cli/terminal/wrap-text.js';
 import {
   adviceFor,
   ERROR_IDS,
@@ -82,14 +91,16 @@ export default class Explain extends BaseCommand {
     this.#paragraphs([
       `${id} (exit status ${exit})`,
       meaning,
-      `Next: ${next}`,
+      layOut(advice`Next: ${adviceFor(id)}`, SHELL),
       ...supervisedSteps(id),
     ]);
     this.output.success({ id, exit, meaning, next });
   }
 
-  #paragraphs(texts: readonly string[]): void {
-    const lines = texts.flatMap((text) => ['', ...wrapText(text)]).slice(1);
+  #paragraphs(texts: readonly (string | readonly Line[])[]): void {
+    const lines = texts
+      .flatMap((text) => ['', ...(typeof text === 'string' ? wrapText(text) : wrapAdvice(text))])
+      .slice(1);
     for (const line of lines) this.output.line(line);
   }
 
@@ -135,18 +146,17 @@ export default class Explain extends BaseCommand {
 }
 
 /** The next step for the shipped unit and manifest, if it differs from the usual one. */
-function supervisedSteps(code: ErrorId): readonly string[] {
-  const advice = adviceFor(code);
-  // Every command differs in a pod, which is worth no paragraph unless the step itself differs.
-  if (actionsOf(advice).every(({ kind }) => kind === 'command')) return [];
-  const next = renderAdvice(advice);
+function supervisedSteps(code: ErrorId): (readonly Line[])[] {
+  const step = adviceFor(code);
+  // A plain command only gains a prefix under a supervisor, so it needs no variants.
+  if (actionsOf(step).every(({ kind }) => kind === 'command')) return [];
+  const next = renderAdvice(step);
   const ways: Readonly<Record<string, Supervision>> = {
     'Under systemd': { supervisor: 'systemd', name: 'omnikv', hasMembers: false },
     'In a pod': { supervisor: 'kubernetes', name: 'omnikv-1', hasMembers: true },
   };
   return Object.entries(ways).flatMap(([label, way]) => {
-    const text = renderAdvice(advice, way);
-    return text === next ? [] : [`${label}: ${text}`];
+    return renderAdvice(step, way) === next ? [] : [layOut(advice`${label}: ${step}`, way)];
   });
 }
 

@@ -8,7 +8,7 @@
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
-import { advice, omnikv } from '../core/base/advice/index.js';
+import { advice, again } from '../core/base/advice/index.js';
 import {
   contentFlags,
   dryRunFlag,
@@ -198,7 +198,7 @@ export default class Import extends BatchCommand {
     if (collections !== undefined && collections.count > 0) {
       const message = `a file without Redis types cannot replace ${listKeys(collections, 'Redis collection')}`;
       const suggestions = [
-        advice`Delete those keys with ${omnikv`del`}, or add --prefix or --keep-existing.`,
+        advice`Delete those keys, add --prefix, or leave them as they are: ${again({ 'keep-existing': true })}`,
       ];
       if (!flags['dry-run']) throw new OmnikvError('OMNIKV_INVALID_KEY', message, { suggestions });
       this.output.warn(`the import would fail: ${message}`);
@@ -269,7 +269,7 @@ function cannotCopy({ format, obstacleCount, isDamaged }: ImportData): OmnikvErr
     isDamaged === true ? 'OMNIKV_CORRUPT_DATA' : 'OMNIKV_INVALID_VALUE',
     `${items} cannot be copied; nothing was imported`,
     {
-      suggestions: [`${remedy}, or add --skip-unsupported to copy the rest.`],
+      suggestions: [advice`${remedy}, or copy the rest: ${again({ 'skip-unsupported': true })}`],
     },
   );
 }

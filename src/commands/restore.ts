@@ -122,7 +122,6 @@ export default class Restore extends BaseCommand {
         network,
         hasRedis: flags.redis,
         mode: flags.force ? 'replace' : 'new',
-        typed: flags.from === undefined ? omnikv`restore FILE` : omnikv`restore --from DIR`,
         signal: this.interruption.signal,
         keepsDeadlines: flags['keep-deadlines'],
         users: kept.keepsUsers ? users : undefined,
@@ -209,7 +208,7 @@ export default class Restore extends BaseCommand {
       ? 'this directory has no Redis gateway; if clients used one here,'
       : 'Redis clients need a gateway:';
     if (lacksGateway && !isAwaited)
-      output.note(advice`${need} ${omnikv`init --redis`} adds one, and keeps the data`);
+      output.note(advice`${need} add one, which keeps the data: ${omnikv`init --redis`}`);
     if (output.isJson) return;
     if (isAwaited) output.note('omnikv run --members now starts this node');
     // The node's pod starts when its StatefulSet is scaled up again, which is not the next step.

@@ -84,7 +84,7 @@ export default class Start extends ClusterCommand {
       return started && { ...started, howToConnect };
     };
     if (!choice.hasNodes) {
-      if (flags.foreground) throw usageError('redis', 'use omnikv redis for the foreground');
+      if (flags.foreground) throw usageError('redis', 'for the foreground, use omnikv redis');
       this.output.success(renderGatewayStart(this.output, await startGateway()));
       return;
     }
@@ -123,7 +123,7 @@ export default class Start extends ClusterCommand {
     if (this.output.isJson) return;
     this.output.note(advice`next: ${isNew ? omnikv`put name alice` : omnikv`status`}`);
     this.output.note(
-      advice`the nodes keep running when this terminal closes; ${stopNodes()} stops them`,
+      advice`the nodes keep running when this terminal closes; to stop them: ${stopNodes()}`,
     );
   }
 
@@ -136,7 +136,7 @@ export default class Start extends ClusterCommand {
     const isNamed = flags.dir !== undefined || process.env.OMNIKV_DIR !== undefined;
     if (isNamed || cluster.layout.directory === workingDirectory()) return;
     this.output.note(
-      advice`this is the cluster of ${cluster.layout.directory}; ${omnikv`init`} makes one here`,
+      advice`this is the cluster of ${cluster.layout.directory}; to create one here: ${omnikv`init`}`,
     );
   }
 

@@ -2,14 +2,14 @@
 
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
-import { advice, omnikv } from '../core/base/advice/index.js';
+import { advice } from '../core/base/advice/index.js';
 import { byDefault, durationFlag, longTimeoutFlag } from '../cli/base/flags.js';
 import { dryRunFlag, replacementFlags, stateFlags } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { momentFlags, momentOf } from '../cli/base/moment-flags.js';
 import { checkSelection } from '../cli/operations/replace-command.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
-import { findOwnArchive } from '../cli/undo/undo-archive.js';
+import { findOwnArchive, importBackup } from '../cli/undo/undo-archive.js';
 import { runUndo } from '../cli/undo/undo-command.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/base/errors.js';
@@ -84,7 +84,7 @@ function noArchive(path: string): OmnikvError {
   return new OmnikvError('OMNIKV_USAGE', `${path} is not the directory or bucket of an archive`, {
     suggestions: [
       'Name the place that the archiver writes to, or name none, so that the command asks the cluster.',
-      advice`To go back to a backup file: ${omnikv`import ${path} --replace`}`,
+      advice`To go back to a backup file: ${importBackup(path)}`,
     ],
   });
 }

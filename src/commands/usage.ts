@@ -77,7 +77,7 @@ export default class Usage extends StoreCommand {
     this.output.line(totalOf(survey));
     if (prefixes.some(({ depth, hasUnlisted }) => hasUnlisted && depth < maxDepth))
       this.output.note(
-        advice`only the largest prefixes are listed; ${omnikv`usage PREFIX`} sums any one exactly`,
+        advice`only the largest prefixes are listed; to sum any one exactly: ${omnikv`usage PREFIX`}`,
       );
     this.output.success({ keyCount, sizeBytes, prefixes, largest: largest.map(keyToJson) });
   }

@@ -72,7 +72,7 @@ export default class Why extends ClusterCommand {
       if (isReplacedSince) return;
       output.line('');
       output.prose(
-        advice`${omnikv`undo ARCHIVE`} takes a flush back if the cluster has an archive. Without one, ${omnikv`import FILE --replace`} goes back to a backup file.`,
+        advice`If the cluster has an archive, you can take a flush back: ${omnikv`undo ARCHIVE`}. Without one, go back to a backup file: ${omnikv`import FILE --replace`}`,
       );
       return;
     }

@@ -53,7 +53,7 @@ describe('an error', () => {
   it('gives programs its suggestions as strings, and keeps the actions out of sight', () => {
     const next = advice`Run ${recoverNodes(2)}.`;
     const error = new OmnikvError('OMNIKV_NODE_DOWN', 'x', { suggestions: [next] });
-    expect(error.suggestions).toEqual(['Run omnikv recover 2.']);
+    expect(error.suggestions).toEqual(['Run omnikv recover 2']);
     expect(Object.keys(error)).toEqual(['name', 'code', 'exit', 'suggestions']);
     expect(adviceOf(error)).toEqual([next]);
   });
@@ -138,7 +138,7 @@ describe('advice for a node under omnikv run', () => {
       'kubectl -n shop delete pvc data-kv-1',
     );
     expect(renderAdvice(UPGRADE_NODES, pod)).toMatch(
-      /update-pods.sh shop kv: helm upgrade -n shop kv /,
+      /^helm upgrade -n shop kv .*IMAGE\n.*update-pods.sh shop kv$/,
     );
   });
 

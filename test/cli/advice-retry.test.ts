@@ -7,6 +7,7 @@ import {
   renderAll,
   type Advice,
 } from '../../src/core/base/advice/index.js';
+import { fixedTime } from '../../src/cli/base/parse-time.js';
 import { typed } from '../support/real-parser.js';
 
 function after(line: string, next: Advice, isAtTerminal = false): string | undefined {
@@ -63,6 +64,18 @@ describe('advice to try again', () => {
     expect(after('rescue --yes', lossy, true)).toBe('rescue --skip-unreadable');
     expect(after('rescue --yes', lossy, false)).toBe('rescue --yes --skip-unreadable');
     expect(after('rescue --yes', again({ stdin: true }), true)).toBe('rescue --yes --stdin');
+  });
+
+  it('keeps the moment that a relative time meant, however late it is followed', () => {
+    const [, time = ''] = typed(['undo', '--at', '10m ago']).parts[0]!.words;
+    expect(time).toMatch(/^\d{4}-.*Z$/);
+    expect(fixedTime('10m ago', 660_000)).toBe('1970-01-01T00:01:00.000Z');
+    expect(fixedTime('2026-03-01', 660_000)).toBe('2026-03-01');
+  });
+
+  it('passes the selection on to another command, but not the confirmation', () => {
+    const next = again({ replace: true }, { name: 'import' });
+    expect(after('undo a --db 1 --yes', next)).toBe('import a --db 1 --replace');
   });
 
   it('is omitted if the command lacks a flag that it adds', () => {

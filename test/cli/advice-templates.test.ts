@@ -4,15 +4,15 @@ import ts from 'typescript';
 import { expect, it } from 'vitest';
 
 import { omnikv } from '../../src/core/base/advice/index.js';
-import { sourceFiles } from '../style/sources.js';
+import { allTemplates, alternativesOf, type SourceTemplate } from '../support/advice-sources.js';
 import { AWKWARD_VALUES, parseCommand, type Parsed } from '../support/real-parser.js';
 
 type Value = string | readonly string[];
 
 interface Template {
   readonly literals: readonly string[];
-  /** The samples for each interpolation. */
-  readonly values: readonly (readonly Value[])[];
+  /** The samples for each interpolation. Undefined stands for a value that must be guessed. */
+  readonly values: readonly (readonly (Value | undefined)[])[];
   /** Set if the template is the argument of `launch`. */
   readonly isLaunch: boolean;
 }
@@ -21,81 +21,59 @@ interface Template {
 const ANY_VALUE = '2';
 
 /** What a reader would type for a placeholder, if the parser does not accept the word itself. */
-const PLACEHOLDERS: Readonly<Record<string, string>> = { N: '1', NODE: '1', ROLE: 'writer' };
-
-/** Samples by file name and expression, for those that supply a command's name or its flags. */
-const SAMPLES: Readonly<Record<string, readonly Value[]>> = {
-  "to-omnikv-error.ts command.split(' ')": [['member', 'add']],
-  "command-not-found.ts known.split(' ')": [['member', 'add']],
-  "command-not-found.ts guess.split(' ')": [['status']],
-  "flags.ts command.split(' ')": [['lock']],
-  'flags.ts name': ['limit'],
-  'flags.ts placeholders': [['NAME', '--', 'COMMAND']],
-  "store-command.ts this.commandName.split(' ')": [['put', 'KEY', 'VALUE']],
-  'save-replaced.ts keyFlagOf(flags)': [['--key-file', 'FILE']],
-  'init-cluster.ts typed.words': [['init'], ['restore', 'FILE']],
-  'save-replaced.ts keyFlagOf(context.flags)': [['--key-file', 'FILE']],
-  'save-replaced.ts bucketFlagWords(context.flags)': [['--sse', 'AES256']],
-  'simulate.ts replay.words': [['simulate', '--seed', '1']],
-  'render-access.ts `[::]:${DEFAULT_PORT}`': ['[::]:16664'],
-  'undo-source.ts name': ['undo', 'entries', 'import'],
-  'undo-source.ts words': [[]],
-  'undo-source.ts db': [['--db', '1']],
-  'carry-command.ts keyFlagOf(flags)': [['--key-file', 'FILE']],
-  'undo-source.ts flags.cluster': ['0'.repeat(32)],
-  "undo-source.ts argv.filter((word) => word !== '--json')": [['ARCHIVE']],
-  'procedures.ts saving': [['--save', '/tmp']],
-  'rescue.ts this.argv': [['--stdin']],
-  'refusals.ts plan.successorId': ['0'.repeat(32)],
-  'verb.ts verb': ['get'],
-  'verb.ts flags': [['--meta']],
-  'simulate.ts `${flags.for}ms`': ['5ms'],
+const PLACEHOLDERS: Readonly<Record<string, string>> = {
+  DURATION: '7d',
+  N: '1',
+  NODE: '1',
+  ROLE: 'writer',
 };
+
+/** The flags that accept no plain number. */
+const FLAG_VALUES: Readonly<Record<string, string>> = {
+  '--cluster': '0'.repeat(32),
+  '--for': '5ms',
+};
+
+/**
+ * Samples for an expression whose value the source does not show. A template gets the first ones
+ * that the parser accepts, so its literal words must be right.
+ */
+const GUESSES: readonly Value[] = [
+  ...[ANY_VALUE, [], '[::]:16664', 'writer'],
+  ...[['get'], ['status'], ['lock', 'NAME', 'COMMAND'], ['simulate'], 'limit'],
+];
 
 const PROCESS_COMMANDS = ['start', 'run', 'recover', 'restart', 'stop'];
 
-/** Returns the initializer of the nearest variable of this name. */
-function initializerOf(name: ts.Identifier): ts.Expression | undefined {
-  for (let scope = name.parent; !ts.isSourceFile(scope); scope = scope.parent) {
-    const found = (ts.isBlock(scope) ? scope.statements : [])
-      .flatMap((each) => (ts.isVariableStatement(each) ? each.declarationList.declarations : []))
-      .find((declaration) => declaration.name.getText() === name.text);
-    if (found !== undefined) return found.initializer;
+function samplesOf(expression: ts.Expression): readonly (Value | undefined)[] {
+  return alternativesOf(expression).map((node) => {
+    if (ts.isStringLiteral(node)) return node.text;
+    if (!ts.isArrayLiteralExpression(node)) return undefined;
+    return node.elements.flatMap((element) =>
+      ts.isSpreadElement(element)
+        ? (samplesOf(element.expression)[0] ?? [])
+        : (samplesOf(element)[0] ?? ANY_VALUE),
+    );
+  });
+}
+
+function templateOf({ literals, expressions, parent }: SourceTemplate): Template {
+  const isLaunch = ts.isCallExpression(parent) && parent.expression.getText() === 'launch';
+  return { literals, values: expressions.map(samplesOf), isLaunch };
+}
+
+/** Fills the gaps so that the parser accepts the command. Returns undefined if no guess does. */
+async function complete(
+  template: Template,
+  values: readonly (Value | undefined)[],
+): Promise<readonly Value[] | undefined> {
+  if (values.every((value) => value !== undefined))
+    return typeof (await parseWith(template, values)) === 'string' ? undefined : values;
+  for (const guess of GUESSES) {
+    const found = await complete(template, values.with(values.indexOf(undefined), guess));
+    if (found !== undefined) return found;
   }
   return undefined;
-}
-
-function samplesOf(node: ts.Expression): readonly Value[] {
-  const initializer = ts.isIdentifier(node) ? initializerOf(node) : undefined;
-  if (initializer !== undefined) return samplesOf(initializer);
-  const listed = SAMPLES[`${node.getSourceFile().fileName.split('/').at(-1)} ${node.getText()}`];
-  if (listed !== undefined) return listed;
-  if (ts.isStringLiteral(node)) return [node.text];
-  if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse].flatMap(samplesOf);
-  if (ts.isSpreadElement(node)) return samplesOf(node.expression);
-  if (ts.isParenthesizedExpression(node)) return samplesOf(node.expression);
-  if (ts.isArrayLiteralExpression(node))
-    return [node.elements.flatMap((element) => samplesOf(element)[0]!)];
-  return [ANY_VALUE];
-}
-
-function findTemplates(): Map<string, Template> {
-  const templates = new Map<string, Template>();
-  const visit = (node: ts.Node): void => {
-    ts.forEachChild(node, visit);
-    if (!ts.isTaggedTemplateExpression(node) || node.tag.getText() !== 'omnikv') return;
-    const { template, parent } = node;
-    const spans = ts.isTemplateExpression(template) ? template.templateSpans : [];
-    const head = ts.isTemplateExpression(template) ? template.head : template;
-    templates.set(`${node.getSourceFile().fileName} at ${node.pos}: ${node.getText()}`, {
-      literals: [head.text, ...spans.map(({ literal }) => literal.text)],
-      values: spans.map(({ expression }) => samplesOf(expression)),
-      isLaunch: ts.isCallExpression(parent) && parent.expression.getText() === 'launch',
-    });
-  };
-  for (const { path, text } of sourceFiles(['src']).filter((file) => file.text.includes('omnikv`')))
-    visit(ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true));
-  return templates;
 }
 
 function startsOrStopsNode({ name, args, flags }: Parsed): boolean {
@@ -108,7 +86,9 @@ function startsOrStopsNode({ name, args, flags }: Parsed): boolean {
 
 async function parseWith({ literals }: Template, values: readonly Value[]) {
   const { words } = omnikv(Object.assign([...literals], { raw: literals }), ...values);
-  const typed = words.map((word) => PLACEHOLDERS[word] ?? word);
+  const typed = words.map(
+    (word, at) => (word === ANY_VALUE ? FLAG_VALUES[words[at - 1]!] : PLACEHOLDERS[word]) ?? word,
+  );
   return await parseCommand(typed).catch((error: Error) => `${typed.join(' ')}: ${error.message}`);
 }
 
@@ -126,14 +106,16 @@ async function problemWithAwkwardValue(template: Template, usual: readonly Value
 
 /** Tries every sample of every interpolation, and returns the first problem. */
 async function problemOf(template: Template): Promise<string | undefined> {
-  const usual = template.values.map(([first]) => first!);
-  const variants = template.values.flatMap((all, at) => all.map((each) => usual.with(at, each)));
-  for (const values of [usual, ...variants]) {
+  const firsts = template.values.map(([first]) => first);
+  const variants = template.values.flatMap((all, at) => all.map((each) => firsts.with(at, each)));
+  for (const known of [firsts, ...variants]) {
+    const values = (await complete(template, known)) ?? known.map((each) => each ?? ANY_VALUE);
     const parsed = await parseWith(template, values);
     if (typeof parsed === 'string') return parsed;
     if (startsOrStopsNode(parsed) && !template.isLaunch)
       return 'starts or stops a node, which a supervisor does differently: use a process action';
   }
+  const usual = (await complete(template, firsts))!;
   for (const [at, value] of usual.entries()) {
     const problem = value === ANY_VALUE && (await problemWithAwkwardValue(template, usual, at));
     if (problem) return problem;
@@ -142,14 +124,16 @@ async function problemOf(template: Template): Promise<string | undefined> {
 }
 
 it('the CLI accepts every command template, and none starts or stops a node', async () => {
-  const templates = findTemplates();
-  expect(templates.size).toBeGreaterThan(200);
+  const templates = allTemplates('omnikv');
+  expect(templates.length).toBeGreaterThan(200);
   const problems = [];
-  for (const [where, template] of templates) {
-    const problem = await problemOf(template);
-    if (problem !== undefined) problems.push(`${where}: ${problem}`);
+  for (const template of templates) {
+    const problem = await problemOf(templateOf(template));
+    if (problem !== undefined) problems.push(`${template.where}: ${problem}`);
   }
-  expect(problems, 'correct each command, or add a row to SAMPLES or PLACEHOLDERS').toEqual([]);
+  expect(problems, 'correct each command, or add to GUESSES, FLAG_VALUES or PLACEHOLDERS').toEqual(
+    [],
+  );
 });
 
 it.each([
@@ -164,4 +148,9 @@ it.each([
   ['restart --rolling', /starts or stops/],
 ])('a template such as "%s" is noticed', async (text, problem) => {
   expect(await problemOf({ literals: [text], values: [], isLaunch: false })).toMatch(problem);
+});
+
+it('no guess hides a wrong flag', async () => {
+  const template = { literals: ['get ', ' --metta'], values: [[undefined]], isLaunch: false };
+  expect(await problemOf(template)).toMatch(/Nonexistent flag/);
 });

@@ -51,14 +51,14 @@ describe('output', () => {
   it('suggests commands for the cluster that --dir named, and no other', () => {
     const memory = memoryOutput({ directory: '../my lab' });
     const suggestions = [
-      advice`${omnikv`init --force`} moves its data aside`,
+      advice`to begin again: ${omnikv`init --force`}`,
       omnikv`help`,
       omnikv`--version`,
     ];
     memory.output.failure(new OmnikvError('OMNIKV_CLUSTER_EXISTS', 'x', { suggestions }));
     memory.output.note(advice`next: ${startNodes()}`);
     expect(memory.stderr().split('\n').slice(1)).toEqual([
-      "  try: omnikv --dir '../my lab' init --force moves its data aside",
+      "  try: to begin again: omnikv --dir '../my lab' init --force",
       '  try: omnikv help',
       '  try: omnikv --version',
       "next: omnikv --dir '../my lab' start",
@@ -76,10 +76,10 @@ describe('output', () => {
   it('adds --dir to the part of the advice that is for this host', () => {
     const memory = memoryOutput({ directory: 'lab' });
     memory.output.note(
-      advice`run ${elsewhere(omnikv`invite node --replace 2`)} on another member, and ${omnikv`join`} here`,
+      advice`there: ${elsewhere(omnikv`invite node --replace 2`)}, and here: ${omnikv`join`}`,
     );
     expect(memory.stderr()).toBe(
-      'run omnikv invite node --replace 2 on another member, and omnikv --dir lab join here\n',
+      'there: omnikv invite node --replace 2\nand here: omnikv --dir lab join\n',
     );
   });
 

@@ -172,7 +172,9 @@ describe('omnikv restore', () => {
     const runs = await cluster.json('restore', 'state', '--force');
     expect(runs.error).toMatchObject({ suggestions: ['omnikv stop'] });
     const none = await cluster.json('restore', 'state', '--nodes', '0', '--dir', 'none');
-    expect(none.error).toMatchObject({ suggestions: ['omnikv --dir none restore FILE --nodes 3'] });
+    expect(none.error).toMatchObject({
+      suggestions: ['omnikv restore state --dir none --json --nodes 3'],
+    });
     writeFileSync(cluster.path('half'), readFileSync(cluster.path('state')).subarray(0, 200));
     for (const file of ['half', 'taken', 'folder', 'missing']) {
       expect((await cluster.run(['restore', file, '--dir', 'none'])).status).not.toBe(0);

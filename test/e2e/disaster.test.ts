@@ -124,7 +124,7 @@ it('both clients go on after a restore, and the old credentials and revoked user
   const restore = ['restore', safe.path('archive'), '--nodes', '1', '--listen', addressOf(1)];
   const plain = await newDb1.run([...restore, '--dir', 'trial']);
   expect(plain.stderr).toContain('Redis users dropped: shop;');
-  expect(plain.stderr).toContain('omnikv --dir trial init --redis adds one');
+  expect(plain.stderr).toContain('omnikv --dir trial init --redis\n');
   const served = await newDb1.run([...restore, '--dir', 'served', '--redis']);
   expect(served.stderr).not.toContain('need a gateway');
   expect(existsSync(newDb1.path('served', 'config', 'redis.toml'))).toBe(true);

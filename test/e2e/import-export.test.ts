@@ -112,8 +112,8 @@ it.each([
   ['check saved.ndjson', /omnikv import saved.ndjson/],
   ['export saved.ndjson', /omnikv import saved.ndjson/],
   ['restore data/node1/IDENTITY --dir none', /restore --from/],
-  ['restore data --dir none', /restore --from \S*data /],
-  ['restore --from saved.omnikv --dir none', /without --from/],
+  ['restore data --dir none', /restore --from \S*data\n/],
+  ['restore --from saved.omnikv --dir none', /omnikv restore \S*saved.omnikv --dir none/],
   ['import archive', /Unpack it first/],
 ])('names the right command for %s', async (line, advice) => {
   writeFileSync(cluster.path('history'), '{"format":"omnikv-history","version":1}\n');

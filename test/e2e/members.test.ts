@@ -215,7 +215,7 @@ describe('omnikv member', () => {
       if (who === 'the leader') expect(status, stderr).toBe(0);
       else {
         // The command is killed together with its new node, as in a power cut.
-        expect(stderr).toContain('omnikv member replace 2 resumes the change');
+        expect(stderr).toContain('to resume the change: omnikv member replace 2');
         await cluster.ok('member', 'replace', '2');
       }
       expect(await members()).toEqual([1, 3, 4]);

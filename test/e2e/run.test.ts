@@ -87,7 +87,7 @@ describe('omnikv run', () => {
     rmSync(cluster.path('data', 'node1', 'IDENTITY'));
     const failed = run([], { environment: { NOTIFY_SOCKET: cluster.path('notify.sock') } });
     expect(await failed.ended).toBe(65);
-    expect(failed.stderr).toMatch(/invite node --replace 1 .* sudo systemctl start omnikv/);
+    expect(failed.stderr).toMatch(/invite node --replace 1\n.* sudo systemctl start omnikv/);
   });
 
   it('names the variable that raises its heap budget, which its metrics show', async () => {

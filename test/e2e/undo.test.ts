@@ -50,8 +50,8 @@ it('says so if nothing was flushed, and rejects a file and the archive of anothe
   const { error } = await cluster.json(...UNDO);
   expect(error).toMatchObject({ code: 'OMNIKV_NOT_ARCHIVED' });
   expect(error?.message).toContain('no database was flushed');
-  expect((await cluster.run(['undo', '.gitignore'])).stderr).toContain(
-    'import .gitignore --replace',
+  expect((await cluster.run(['undo', '.gitignore'])).stderr).toMatch(
+    /import .gitignore .*--replace\n/,
   );
   const other = new TempCluster();
   onTestFinished(() => other.dispose());

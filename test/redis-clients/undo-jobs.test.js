@@ -36,8 +36,8 @@ async function flush(db) {
 /** Returns the command that undoes the first flush of the database that is not undone yet. */
 async function proposedUndo(db) {
   const { error } = await cluster.json('undo', '--db', String(db));
-  expect(error.suggestions[0], error.message).toMatch(/^omnikv undo --before/);
-  return error.suggestions[0].split(' ').slice(1);
+  expect(error.suggestions[0], error.message).toMatch(/^omnikv undo .*--before/);
+  return error.suggestions[0].replace(' --json', '').split(' ').slice(1);
 }
 
 function openQueue(name, connection) {

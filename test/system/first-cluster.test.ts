@@ -73,7 +73,7 @@ it('a directory below a cluster belongs to that cluster, however empty', async (
   const { status, stderr } = await cluster.run(['start'], { cwd: below });
   expect(status).toBe(0);
   expect(stderr).toContain(
-    `this is the cluster of ${cluster.directory}; omnikv init makes one here`,
+    `this is the cluster of ${cluster.directory}; to create one here: omnikv init`,
   );
   expect(readdirSync(below)).toEqual([]);
 });

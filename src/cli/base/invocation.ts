@@ -2,6 +2,7 @@
 
 import type { Invocation, TypedPart } from '../../core/base/advice/index.js';
 import { spellingsOf, splitFlag, type Syntax } from './check-flags.js';
+import { fixedTime } from './parse-time.js';
 
 /** The arguments and flags that can be a URL. A stored value may be one too, and must stay as it is. */
 const LOCATIONS: readonly string[] = ['file', 'archive', 'url', 'save', 'output'];
@@ -41,6 +42,8 @@ export function isOptionalValue(word: string | undefined): boolean {
 
 /** Puts a placeholder in the place of a secret, and of a pipe that the shell has since closed. */
 function repeatable(name: string, value: string): string {
+  // By the time that the advice is followed, "10m ago" may be after the mistake.
+  if (name === 'at') return fixedTime(value, Date.now());
   if (name === 'invitation') return value === '-' ? value : 'INVITATION';
   if (name.endsWith('file') && /AGE-SECRET-KEY-|^\/(?:dev|proc\/\w+)\/fd\/\d\d/i.test(value))
     return 'FILE';

@@ -72,11 +72,7 @@ const SAME_THING: readonly (readonly [next: Advice, words: string])[] = [
 const MISSING: readonly (readonly [what: string, instead: Advice, words: string])[] = [
   ['a node has no shell to log in to', showLogs(), 'attach exec ssh'],
   ['omnikv has no passwords: clients on other hosts are invited', omnikv`help`, 'auth login user'],
-  [
-    'each command exits by itself, and the nodes keep running',
-    advice`${stopNodes()} stops them`,
-    'exit quit logout',
-  ],
+  ['each command exits by itself, and the nodes keep running', stopNodes(), 'exit quit logout'],
 ];
 
 /** Flags and arguments that users expect a command to have, and the command to suggest instead. */

@@ -79,7 +79,7 @@ export function withHostAdvice(cluster: ClusterLocation, thrown: Error): Error {
   const { layout, pids } = cluster;
   const hasData = pids.some((pid) => existsSync(`${layout.nodeDataDirectory(pid)}/IDENTITY`));
   if (hasData || !existsSync(layout.authorityKeyFile)) return thrown;
-  const replace = advice`If the cluster has nodes on other hosts, run ${elsewhere(omnikv`invite node --replace ${pids[0]!}`)} there, and ${omnikv`join INVITATION --force`} here.`;
+  const replace = advice`If the cluster has nodes on other hosts, run this there: ${elsewhere(omnikv`invite node --replace ${pids[0]!}`)}. Then, on this host: ${omnikv`join INVITATION --force`}`;
   const suggestions = [replace, ...adviceOf(error)];
   const advised = new OmnikvError(error.code, error.message, { suggestions, cause: error });
   return thrown instanceof AnsweredError ? new AnsweredError(advised, thrown.answer) : advised;

@@ -74,7 +74,7 @@ export function recordsOfLine(text: string, line: number): readonly KeyRecord[] 
   }
   const message =
     '--prefix, --dry-run, --keep-existing, --replace and --encoding work only if every operation is a plain put';
-  throw new FormatError(line, message, advice`${omnikv`batch FILE`} runs any operation`);
+  throw new FormatError(line, message, advice`to run any operation: ${omnikv`batch FILE`}`);
 }
 
 /** Names the keys that the puts of a list of operations replace, by looking each one up first. */

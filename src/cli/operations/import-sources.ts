@@ -83,7 +83,7 @@ export async function openSource(
   }
   const input = await openInput(path, {
     key: context.key,
-    hint: advice`${omnikv`import FILE`} names a file, - is standard input`,
+    hint: advice`name a file, or - for standard input: ${omnikv`import FILE`}`,
   });
   let opened: ImportData | Input | undefined;
   try {

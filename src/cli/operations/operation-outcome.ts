@@ -50,11 +50,20 @@ export async function runOperation(
   }
 }
 
+const MAY_STILL_LAND =
+  'The write may still take effect later, even if a read does not show it now. Repeat it only if it has a condition such as --if-version.';
+
 function unknown(operation: KeyOperation, error: UnknownOutcomeError): Outcome {
   const { requestId } = error;
-  const isExpired = error.code === 'OMNIKV_REQUEST_EXPIRED';
-  if (isExpired || requestId === undefined || operation.kind !== 'change') {
+  if (error.code === 'OMNIKV_REQUEST_EXPIRED')
     return { kind: 'unknown', error: withReads(error, operation), facts: {} };
+  if (requestId === undefined || operation.kind !== 'change') {
+    const options = { suggestions: [MAY_STILL_LAND], cause: error };
+    return {
+      kind: 'unknown',
+      error: new OmnikvError(error.code, error.message, options),
+      facts: {},
+    };
   }
   const line = formatOperation({ ...operation, requestId });
   const isShort = line.length <= MAX_SHOWN_LINE;
@@ -67,7 +76,7 @@ function unknown(operation: KeyOperation, error: UnknownOutcomeError): Outcome {
   };
 }
 
-/** Suggests reading the keys, which is the only way to learn the outcome without a request id. */
+/** An expired request can no longer take effect, so only here does a read show the outcome. */
 function withReads(error: UnknownOutcomeError, operation: KeyOperation): OmnikvError {
   const suggestions = keysOf(operation).map((key) => keyCommand('get', [key]));
   return new OmnikvError(error.code, error.message, {

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 
+import { advice, again } from '../../core/base/advice/index.js';
 import { bytesOfText } from '../../core/base/codec/byte-string.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
@@ -192,7 +193,7 @@ async function openForReplacement(file: string, context: ReplaceContext): Promis
   await context.review?.();
   const message = 'nothing was replaced, because there is no terminal to ask on';
   throw new OmnikvError('OMNIKV_USAGE', message, {
-    suggestions: ['Add --yes to replace these keys.'],
+    suggestions: [advice`To replace these keys: ${again({ yes: true })}`],
   });
 }
 

@@ -1,13 +1,14 @@
 /** Opens the state that `restore` is to use: a backup, an archive, or the newest of several sources. */
 
-import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
-import { errorIdOf } from '../../core/base/errors.js';
+import { advice, again, type Advice } from '../../core/base/advice/index.js';
+import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import type { AccessState, Grant, StoredUser } from '../../core/logic/kv/model/access.js';
 import {
   archiveSource,
   findNewestSource,
   formatTime,
+  isArchive,
   latestUsers,
   openCatalog,
   type ArchiveSource,
@@ -25,6 +26,7 @@ import {
   type NodeSource,
   type StateSource,
 } from '../../core/tools/backup/index.js';
+import { nodeDataIn } from '../../core/tools/files/index.js';
 import type { EncryptionKey } from '../../core/tools/object-store/index.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
@@ -73,6 +75,7 @@ export async function openRestoreSource(
     const source = await backupSource(file, key);
     return { source, users: usersOf(source), grants: grantsOf(source), ends: [] };
   }
+  rejectNodeData(file);
   const catalog = await openCatalog(file, key, clusterId);
   if (from === undefined) return { ...(await readArchive(catalog, moment, kept)), ends: [] };
   const nodes = await readNodes(from);
@@ -82,6 +85,16 @@ export async function openRestoreSource(
   if (survivor === undefined) return { ...(await readArchive(catalog, moment, kept)), ends };
   const node = await sourceOfNode(survivor, nodes);
   return { source: node, users: usersOf(node), grants: grantsOf(node), node, ends };
+}
+
+function rejectNodeData(file: string): void {
+  const from = nodeDataIn(file);
+  if (from === undefined || isArchive(file)) return;
+  throw new OmnikvError('OMNIKV_DATA_MISSING', `${file} is a directory, but not an archive`, {
+    suggestions: [
+      advice`to create a cluster from the data of stopped nodes: ${again({}, { args: [], add: { from } })}`,
+    ],
+  });
 }
 
 async function readArchive(
@@ -125,7 +138,7 @@ async function latestAuthority(catalog: Catalog, selected: Moment) {
 function describeOmittedArchive(paths: readonly string[]): Advice {
   const subject = paths.length > 1 ? 'archives' : 'an archive';
   const archive = paths.length === 0 ? subject : `${subject} in ${printable(paths.join(' and '))}`;
-  return advice`the cluster has ${archive}, which may have later writes; ${omnikv`restore ARCHIVE --from DIR`} takes the newer of the two`;
+  return advice`the cluster has ${archive}, which may have later writes; to take the newer of the two, before you start the new cluster: ${again({ force: true }, { args: [paths.length === 1 ? paths[0]! : 'ARCHIVE'] })}`;
 }
 
 function describeEnd({ path, endIdx, timeMs, isCompared }: SourceEnd): string {

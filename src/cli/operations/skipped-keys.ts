@@ -35,7 +35,7 @@ const UNREADABLE =
 const COMMANDS = {
   scan: {
     databases: ALL_DATABASES,
-    reason: advice`${omnikv`scan --db N`} shows ${UNREADABLE}`,
+    reason: advice`To see ${UNREADABLE}: ${omnikv`scan --db N`}`,
   },
   watch: {
     databases: ALL_DATABASES,

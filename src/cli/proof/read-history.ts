@@ -47,7 +47,7 @@ export async function readHistory(path: string): Promise<ReadHistory> {
 }
 
 async function* textOf(path: string): AsyncGenerator<string> {
-  const input = new Input(path, advice`${omnikv`bench --record FILE`} writes a history`);
+  const input = new Input(path, advice`to write a history: ${omnikv`bench --record FILE`}`);
   // The decoder is never flushed: an incomplete last character belongs to a truncated line.
   const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   try {

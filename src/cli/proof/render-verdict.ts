@@ -3,7 +3,7 @@
  * linearized.
  */
 
-import { omnikv } from '../../core/base/advice/index.js';
+import { again } from '../../core/base/advice/index.js';
 import {
   formatHistoryEntry,
   statementsOf,
@@ -46,7 +46,7 @@ export function verdictError(verdict: Verdict): OmnikvError | undefined {
       return undefined;
     case 'undecided':
       return new OmnikvError('OMNIKV_UNDECIDED', verdict.reason, {
-        suggestions: [omnikv`check FILE --timeout 10m`],
+        suggestions: [again({ timeout: '10m' })],
       });
     case 'invalid': {
       const { key, window } = verdict;

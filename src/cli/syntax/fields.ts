@@ -105,7 +105,7 @@ export function argument(text: string): Word {
   // Node replaces invalid UTF-8 with U+FFFD, which would name another key.
   const message = 'an argument holds U+FFFD, which stands for bytes that are not UTF-8';
   throw new OmnikvError('OMNIKV_USAGE', message, {
-    suggestions: [advice`printf … | ${omnikv`put KEY -`} stores bytes as they are`],
+    suggestions: [advice`to store bytes as they are: printf … | ${omnikv`put KEY -`}`],
   });
 }
 

@@ -9,8 +9,10 @@
  */
 
 import {
+  layOut,
   renderAdvice,
   renderAll,
+  renderSuggestions,
   SHELL,
   type Advice,
   type Audience,
@@ -20,7 +22,7 @@ import {
 import { parseClusterUrl } from '../../core/base/cluster-url.js';
 import { adviceOf, type OmnikvError } from '../../core/base/errors.js';
 import { escapeControls, printable } from '../../core/base/text.js';
-import { wrapText } from './wrap-text.js';
+import { wrapAdvice } from './wrap-text.js';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -117,8 +119,7 @@ export class Output {
 
   /** Prints a sentence, wrapped between words on a terminal. */
   prose(text: Advice, indent = ''): void {
-    for (const line of this.#wrapped(this.advise(text), this.#options.stdout, indent))
-      this.line(line);
+    for (const line of this.#wrapped(text, this.#options.stdout, indent)) this.line(line);
   }
 
   /** Prints one line of the text result. Does nothing under --json. */
@@ -177,7 +178,7 @@ export class Output {
     if (this.isJson) this.#notes.push(text);
     else {
       const { stderr } = this.#options;
-      for (const line of options.isCommand === true ? [text] : this.#wrapped(text, stderr)) {
+      for (const line of options.isCommand === true ? [text] : this.#wrapped(note, stderr)) {
         stderr.write(`${this.paint(printable(line), 'dim', stderr)}\n`);
       }
     }
@@ -193,8 +194,8 @@ export class Output {
   }
 
   failure(error: OmnikvError, answer: JsonObject = {}): void {
-    const suggestions = renderAll(adviceOf(error), this.audience);
     if (this.isJson) {
+      const suggestions = renderAll(adviceOf(error), this.audience);
       const { code, message, exit } = error;
       const described = { code, message, exit, suggestions };
       this.#json({ ok: false, error: described, ...answer, ...this.#notesField() });
@@ -205,7 +206,7 @@ export class Output {
     const lines = [text.replace(error.code, this.paint(error.code, 'red', stderr))];
     // Suggestions are never wrapped: if pasted, the first half of a command may be a different
     // command.
-    for (const suggestion of suggestions) lines.push(`  try: ${printable(suggestion)}`);
+    lines.push(...renderSuggestions(adviceOf(error), this.audience).map(printable));
     stderr.write(`${lines.join('\n')}\n`);
   }
 
@@ -237,9 +238,10 @@ export class Output {
    * Wraps text on a terminal only. In a pipe or a file each line stays whole, so that it can be
    * searched.
    */
-  #wrapped(text: string, { isTTY, columns = 0 }: OutputStream, indent = ''): readonly string[] {
-    if (isTTY !== true || columns === 0) return [text];
-    return text.split('\n').flatMap((line) => wrapText(line, columns, indent));
+  #wrapped(text: Advice, { isTTY, columns = 0 }: OutputStream, indent = ''): readonly string[] {
+    if (isTTY !== true || columns === 0) return [this.advise(text)];
+    const audience = typeof text === 'string' ? SHELL : this.audience;
+    return wrapAdvice(layOut(text, audience), columns, indent);
   }
 
   #json(value: JsonObject): void {

@@ -1,3 +1,5 @@
+import { commandOf, leadOf, type Line } from '../../core/base/advice/index.js';
+
 /** The default width of `wrapText`, and the width of the output of `omnikv explain`. */
 export const SCREEN_WIDTH = 80;
 
@@ -14,4 +16,17 @@ export function wrapText(text: string, width = SCREEN_WIDTH, indent = ''): strin
     else lines.push(`${indent}${word}`);
   }
   return lines;
+}
+
+/** Never wraps a command, because its first half may be a different command. */
+export function wrapAdvice(lines: readonly Line[], width = SCREEN_WIDTH, indent = ''): string[] {
+  return lines.flatMap((line) => {
+    const command = commandOf(line);
+    const wrapped = leadOf(line)
+      .split('\n')
+      .flatMap((text) => wrapText(text, width, indent));
+    const last = wrapped.pop()!;
+    const fits = command === '' || last.trim() === '' || last.length + command.length <= width;
+    return [...wrapped, ...(fits ? [last + command] : [last.trimEnd(), indent + command])];
+  });
 }

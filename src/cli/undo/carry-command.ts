@@ -1,6 +1,6 @@
 /** The part of `omnikv undo --keep-jobs` that follows the exchange. Any run of the command can do or finish it. */
 
-import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
+import { advice, again, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { adviceOf, OmnikvError, reasonOf } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import { persistentClient, type Client } from '../../core/runtime/client/index.js';
@@ -27,7 +27,7 @@ import {
   type SettledJob,
   type Undo,
 } from '../../core/tools/undo/index.js';
-import { applyBucketFlags, bucketFlagWords } from '../base/bucket-flags.js';
+import { applyBucketFlags } from '../base/bucket-flags.js';
 import { warnIfGitWouldAdd } from '../base/git-warning.js';
 import { ask, canAsk } from '../terminal/ask.js';
 import { counted } from '../terminal/counted.js';
@@ -35,7 +35,7 @@ import type { JsonObject } from '../terminal/output.js';
 import { runMeasuredStep, runStep } from '../terminal/progress.js';
 import { noteCarrying, noteUnrecognised, renderCarried } from './render-jobs.js';
 import { fileFor, keyFlagOf, statusOf } from '../operations/save-replaced.js';
-import { awaitAllChanges, commandOn, openOwnCatalog, type UndoContext } from './undo-source.js';
+import { awaitAllChanges, openOwnCatalog, type UndoContext } from './undo-source.js';
 
 interface Work {
   readonly catalog: Catalog;
@@ -55,25 +55,14 @@ export async function checkLeaderCarries(context: UndoContext): Promise<void> {
   await readProgress(patientClient(context), '');
 }
 
-export function keepJobsCommand({ history, index }: Entry, context: UndoContext): Advice {
-  const { flags } = context;
-  const given = (['db', 'save'] as const).flatMap((name) =>
-    flags[name] === undefined ? [] : [`--${name}`, String(flags[name])],
-  );
-  const moment = [
-    '--before',
-    String(index),
-    ...(history > 1 ? ['--history', String(history)] : []),
-  ];
-  return commandOn(
-    'undo',
-    context,
-    ...moment,
-    '--keep-jobs',
-    ...given,
-    ...bucketFlagWords(flags),
-    ...(flags.yes === true ? ['--yes'] : []),
-  );
+export function keepJobsCommand({ history, index }: Entry, { source }: UndoContext): Advice {
+  const moment = {
+    at: false,
+    clock: false,
+    before: index,
+    history: history > 1 ? history : undefined,
+  };
+  return again({ ...moment, 'keep-jobs': true }, { args: [source] });
 }
 
 /** Follows the replacement of this run, or that of an interrupted one. Returns fields of the JSON result. */
@@ -110,7 +99,7 @@ export async function finishCarrying(
   interruption.begin();
   try {
     if (pending.length > 0 && flags.yes !== true) {
-      const suggestions = ['Add --yes to carry these jobs.'];
+      const suggestions = [advice`To carry these jobs: ${again({ yes: true })}`];
       if (!canAsk(output))
         throw new OmnikvError(
           'OMNIKV_USAGE',

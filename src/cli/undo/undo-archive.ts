@@ -2,12 +2,12 @@
 
 import { hostname } from 'node:os';
 
-import { advice, elsewhere, omnikv } from '../../core/base/advice/index.js';
+import { advice, again, elsewhere, type Advice } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import { explainCluster } from '../../core/management/admin/index.js';
 import type { ReachedCluster } from '../../core/management/cluster/index.js';
-import { isArchive } from '../../core/tools/archive/index.js';
+import { importInstead, isArchive } from '../../core/tools/archive/index.js';
 import { isBucketUrl } from '../../core/tools/object-store/index.js';
 import type { KeyFileFlags } from '../base/key-file-flag.js';
 import type { Output } from '../terminal/output.js';
@@ -22,7 +22,7 @@ export async function findOwnArchive(
   if (archive === undefined) throw unknown('no node says where the archive is');
   if (archive === null || archive.isInherited) {
     throw new OmnikvError('OMNIKV_USAGE', 'the cluster has no archive; nothing was replaced', {
-      suggestions: [advice`To go back to a backup file: ${omnikv`import FILE --replace`}`],
+      suggestions: [advice`To go back to a backup file: ${importBackup('FILE')}`],
     });
   }
   const locations = (archive.archives ?? [])
@@ -34,7 +34,8 @@ export async function findOwnArchive(
   if (location === undefined) throw unknown('no archiver has reported where the archive is');
   const { path, host, isEncrypted } = location;
   if (accessible === undefined) {
-    const command = omnikv`undo ${path} ${isEncrypted ? ['--key-file', flags['key-file'] ?? 'FILE'] : []}`;
+    const lacksKey = isEncrypted && flags['key-file'] === undefined;
+    const command = again(lacksKey ? { 'key-file': 'FILE' } : {}, { args: [path] });
     const message = printable(
       `the archive is ${path} on ${host}, which this command cannot read; nothing was replaced`,
     );
@@ -48,8 +49,19 @@ export async function findOwnArchive(
   return path;
 }
 
+/** A backup file has only one state, so the undo's moment does not apply to it. */
+export function importBackup(path: string): Advice {
+  return importInstead(path, {
+    at: false,
+    clock: false,
+    before: false,
+    history: false,
+    cluster: false,
+  });
+}
+
 function unknown(problem: string): OmnikvError {
   return new OmnikvError('OMNIKV_USAGE', `${problem}; nothing was replaced`, {
-    suggestions: [advice`Name its directory or bucket: ${omnikv`undo ARCHIVE`}`],
+    suggestions: [advice`Name its directory or bucket: ${again({}, { args: ['ARCHIVE'] })}`],
   });
 }

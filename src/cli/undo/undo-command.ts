@@ -1,6 +1,6 @@
 /** The course of `omnikv undo`: choose, preview, replace the keys, and carry the newer jobs. */
 
-import { advice } from '../../core/base/advice/index.js';
+import { advice, again } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { formatTime } from '../../core/tools/archive/index.js';
 import { ReplacementClient } from '../../core/tools/import/index.js';
@@ -80,6 +80,6 @@ function earlierUndoOf({ flush, databases }: UndoTarget): Undo | undefined {
   if (undos.every((undo) => undo?.id === undos[0]?.id)) return undos[0];
   const message = 'the databases of this flush were not undone together; nothing was replaced';
   throw new OmnikvError('OMNIKV_USAGE', message, {
-    suggestions: ['Run the command for each database, with --db N.'],
+    suggestions: databases.map((db) => advice`For database ${db}: ${again({ db })}`),
   });
 }

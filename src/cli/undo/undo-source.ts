@@ -1,7 +1,8 @@
 /** Decides which state `omnikv undo` goes back to, and in which databases, and opens that state. */
 
-import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
+import { advice, again, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
+import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
 import { formatDuration } from '../../core/base/text.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import {
@@ -12,6 +13,7 @@ import {
   findFlushAt,
   findRecentFlushes,
   formatTime,
+  importInstead,
   indexAfterLastFlush,
   numberOf,
   openCatalog,
@@ -103,8 +105,13 @@ export async function openUndoSource(
   if (state.obstacleCount > 0) {
     state.close();
     const message = 'a part of that state cannot be copied; nothing was replaced';
+    const rest = { before: flush?.index, history: flush?.history, 'skip-unsupported': true };
+    const isAll = flush === undefined || databases.length === REDIS_DATABASES;
     throw new OmnikvError('OMNIKV_INVALID_VALUE', message, {
-      suggestions: [advice`${omnikv`import --replace --skip-unsupported`} brings back the rest.`],
+      suggestions: (isAll ? [undefined] : databases).map(
+        (db) =>
+          advice`To bring back the rest: ${importInstead(catalog.store.location, { ...rest, db })}`,
+      ),
     });
   }
   const data = selectFrom(flush === undefined ? state : narrowTo(databases, state), flags, output);
@@ -128,7 +135,7 @@ function checkCluster({ clusterId, store }: Catalog, cluster: UndoContext['clust
   throw new OmnikvError('OMNIKV_WRONG_CLUSTER', message, {
     suggestions: [
       'Check the archive, and --dir or --url.',
-      advice`To copy a state of another cluster on purpose, use ${omnikv`import`} with --replace.`,
+      advice`To copy a state of another cluster on purpose: ${importInstead(store.location)}`,
     ],
   });
 }
@@ -145,7 +152,7 @@ export async function chooseTarget(context: UndoContext): Promise<UndoTarget> {
         catchUp(catalog, context, '; nothing was replaced'),
       );
     } catch (error) {
-      throw interruption.error('nothing was replaced', ['Run the same command again.']) ?? error;
+      throw interruption.error('nothing was replaced', [again()]) ?? error;
     } finally {
       interruption.end();
     }
@@ -248,7 +255,7 @@ async function askWhich(
   context.output.note(
     'other flushes shortly precede the last one; if a mistake was repeated, choose its first flush',
   );
-  context.output.note(advice`to list all flushes: ${commandOn('entries', context, '--flushes')}`, {
+  context.output.note(advice`to list all flushes: ${entriesCommand(context, '--flushes')}`, {
     isCommand: true,
   });
   const { interruption } = context;
@@ -260,7 +267,7 @@ async function askWhich(
   const flush = /^\d+$/.test(answer) ? listed[Number(answer) - 1] : undefined;
   if (flush !== undefined) return flush;
   throw new OmnikvError('OMNIKV_INTERRUPTED', 'nothing was replaced: no flush was chosen', {
-    suggestions: ['Run the same command again, and answer with a number from the first column.'],
+    suggestions: [advice`Answer with a number from the first column: ${again()}`],
   });
 }
 
@@ -269,24 +276,17 @@ function needsMoment(
   listed: readonly MarkedFlush[],
   proposed: readonly MarkedFlush[],
   { contents: { ranges } }: Catalog,
-  { argv, flags }: UndoContext,
+  { flags }: UndoContext,
 ): Error {
   const hasHistories = flags.history === undefined && ranges[0]?.history !== ranges.at(-1)?.history;
-  const words = argv.filter((word) => word !== '--json');
   const needsYes = flags.yes !== true && flags['dry-run'] !== true;
   const suggestions = proposed.flatMap((flush) => {
     const { index, history, undone } = flush;
-    const moment = [
-      '--before',
-      String(index),
-      ...(hasHistories ? ['--history', String(history)] : []),
-    ];
+    const moment = { before: index, history: hasHistories ? history : undefined };
     const remaining =
       flags.db === undefined && undone.size > 0 ? remainingOf(flush, undefined) : [];
-    const selections = remaining.length > 0 ? remaining.map((db) => ['--db', db]) : [[]];
-    return selections.map(
-      (db) => omnikv`undo ${moment} ${db} ${needsYes ? ['--yes'] : []} ${words}`,
-    );
+    const selections = remaining.length > 0 ? remaining : [undefined];
+    return selections.map((db) => again({ ...moment, db, yes: needsYes || undefined }));
   });
   const message = 'nothing was replaced: a script must choose the moment with --before or --at';
   return new AnsweredError(new OmnikvError('OMNIKV_USAGE', message, { suggestions }), {
@@ -299,7 +299,7 @@ function alreadyUndone(listed: readonly MarkedFlush[], context: UndoContext): Er
   const { exchange } = flush.undone.get(selectedOf(flush, context.flags.db)[0]!)!;
   const message = `${describeFlush(flush)} was undone at ${formatTime(exchange.timeMs)}; nothing was replaced`;
   const suggestions = [
-    advice`To carry the jobs that the undo has taken out, or to finish that: ${commandOn('undo', context, '--keep-jobs')}`,
+    advice`To carry the jobs that the undo has taken out, or to finish that: ${again({ 'keep-jobs': true })}`,
     'To go back once more, and lose every write since that undo, name the moment with --before.',
   ];
   return new AnsweredError(new OmnikvError('OMNIKV_USAGE', message, { suggestions }), {
@@ -315,8 +315,9 @@ function noFlush({ contents }: Catalog, context: UndoContext): OmnikvError {
   const what = db === undefined ? 'no database was flushed' : `database ${db} was not flushed`;
   return new OmnikvError('OMNIKV_NOT_ARCHIVED', `${what}${since}; nothing was replaced`, {
     suggestions: [
-      commandOn('undo', context, '--at', '10m ago'),
-      commandOn('entries', context, '--key', 'KEY'),
+      // The time is only an example, so the command must show its effect before it changes anything.
+      again({ at: '10m ago', 'keep-jobs': false, yes: false }),
+      entriesCommand(context, '--key', 'KEY'),
     ],
   });
 }
@@ -338,11 +339,11 @@ function archiveIsBehind(
     `the undo needs entry ${neededIdx - 1}, but after ${waited} the archive still ${state}${outcome}`,
     {
       suggestions: [
-        advice`Start the archiver if ${omnikv`status`} says that it is not running, and run the same command again.`,
+        advice`Check that the archiver runs: ${omnikv`status`}. Then: ${again()}`,
         ...(outcome === ''
           ? []
           : [
-              advice`To go back to the archive's last state instead: ${commandOn('import', context, '--replace')}`,
+              advice`To go back to the archive's last state instead, and lose all later writes: ${importInstead(catalog.store.location, { before: false })}`,
             ]),
       ],
     },
@@ -352,20 +353,13 @@ function archiveIsBehind(
 function archiveIsAhead(context: UndoContext, outcome: string): OmnikvError {
   const message = `the archive has more entries than the cluster, which may run on an older copy of its disks${outcome}`;
   return new OmnikvError('OMNIKV_NOT_ARCHIVED', message, {
-    suggestions: [
-      commandOn('entries', context, '--flushes'),
-      'Choose the moment with --before or --at.',
-    ],
+    suggestions: [entriesCommand(context, '--flushes'), 'Choose the moment with --before or --at.'],
   });
 }
 
-/** Returns another command on the same archive. */
-export function commandOn(
-  name: string,
-  { source, flags }: UndoContext,
-  ...words: string[]
-): Advice {
+/** Returns the command that searches the same archive. */
+function entriesCommand({ source, flags }: UndoContext, ...words: string[]): Advice {
   const key = flags['key-file'] === undefined ? [] : ['--key-file', flags['key-file']];
   const cluster = flags.cluster === undefined ? [] : ['--cluster', flags.cluster];
-  return omnikv`${name} ${source} ${cluster} ${words} ${key}`;
+  return omnikv`entries ${source} ${cluster} ${words} ${key}`;
 }

@@ -13,7 +13,7 @@ export const MGET = defineVerb({
     if (keys.length < 1 || keys.length > MAX_KEYS_PER_READ) {
       const message = `mget reads 1 to ${MAX_KEYS_PER_READ} keys, not ${keys.length}`;
       throw new OmnikvError('OMNIKV_USAGE', message, {
-        suggestions: [advice`${omnikv`export`} prints one consistent state of any size`],
+        suggestions: [advice`to print one consistent state of any size: ${omnikv`export`}`],
       });
     }
     return {

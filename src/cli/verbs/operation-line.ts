@@ -107,7 +107,7 @@ function badLine(line: string, bad: LineError): BadLine {
   const { at, message, code } = bad;
   const suggestions = adviceOf(bad);
   const next =
-    suggestions.length > 0 ? suggestions : [advice`${omnikv`batch --help`} has the syntax`];
+    suggestions.length > 0 ? suggestions : [advice`for the syntax: ${omnikv`batch --help`}`];
   const error = new LineError(at, message, next, code);
   return { kind: 'bad', column: columnOf(line, at), error };
 }

@@ -32,7 +32,7 @@ export function stepsInsteadOfRestore({
         };
       }),
       {
-        text: advice`A host that answers is not lost, and the cluster may have gone on there without this node. Run ${elsewhere(omnikv`status`)} on that host before you change anything here.`,
+        text: advice`A host that answers is not lost, and the cluster may have gone on there without this node. Before you change anything here, check on that host: ${elsewhere(omnikv`status`)}`,
       },
     ];
   }

@@ -76,23 +76,34 @@ export function stepsForLostHosts({
 }
 
 function hostsOf(members: NonNullable<ClusterExplanation['members']>): Host[] {
-  return members.flatMap(({ pid, address = '', isRemote }) => {
+  return members.flatMap(({ pid, address = '', isRemote, zone }) => {
     const name = `${address} (node ${pid})`;
-    return hostAt(address).map((host) => ({ ...host, pid, name, isHere: isRemote !== true }));
+    return hostAt(address, zone).map((host) => ({ ...host, pid, name, isHere: isRemote !== true }));
   });
 }
 
 /** Empty unless the text is an address. */
-function hostAt(address: string): HostAddress[] {
+function hostAt(address: string, zone?: string): HostAddress[] {
   const endpoint = readTcpEndpoint(address);
   if (typeof endpoint === 'string') return [];
   const listen = formatEndpoint(defaultListen(endpoint));
-  return [{ host: endpoint.host, addressFlags: ['--listen', listen, '--advertise', address] }];
+  return [
+    {
+      host: endpoint.host,
+      addressFlags: [
+        '--listen',
+        listen,
+        '--advertise',
+        address,
+        ...(zone === undefined ? [] : ['--zone', zone]),
+      ],
+    },
+  ];
 }
 
 /** Lets new hosts join at the addresses of former members. */
 export function joinAgain(addresses: readonly string[], areGone = false): Action {
-  return { kind: 'joinAgain', hosts: addresses.flatMap(hostAt), areGone };
+  return { kind: 'joinAgain', hosts: addresses.flatMap((address) => hostAt(address)), areGone };
 }
 
 function namesOf(hosts: readonly Host[]): string {
@@ -109,7 +120,7 @@ function replaceSteps(lost: readonly Host[]): RecoveryStep[] {
       actions: [{ kind: 'joinHost', host, addressFlags, replaces: pid }],
     })),
     {
-      text: advice`After a theft, the host still has the cluster's key. ${omnikv`authority rotate`} begins to replace that key, and needs no stop. Follow "A stolen host" in ${PAGE}.`,
+      text: advice`After a theft, the host still has the cluster's key, so follow "A stolen host" in ${PAGE}. Replacing that key needs no stop, and begins with ${omnikv`authority rotate`}`,
     },
   ];
 }
@@ -120,6 +131,6 @@ function rescueStep(left: readonly Host[]): RecoveryStep {
   const [survivor] = left;
   if (survivor !== undefined) return { text, actions: [{ kind: 'rescueOn', host: survivor.host }] };
   return {
-    text: advice`Run ${elsewhere(omnikv`rescue`)} on a host that still has its data. If no such host is left, follow "A lost cluster" in ${PAGE}.`,
+    text: advice`If no host still has its data, follow "A lost cluster" in ${PAGE}. Otherwise, on such a host: ${elsewhere(omnikv`rescue`)}`,
   };
 }

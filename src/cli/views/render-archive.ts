@@ -1,6 +1,6 @@
 /** What `backup --follow`, `entries`, `restore` and `export` say about an archive. */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
+import { advice, again } from '../../core/base/advice/index.js';
 import {
   checkArchive,
   countParts,
@@ -97,7 +97,7 @@ export async function renderRanges(output: Output, catalog: Catalog, readsAll: b
       : new OmnikvError('OMNIKV_CORRUPT_DATA', problems.join('; '), {
           suggestions: [
             'Fetch missing or damaged files from another copy. A restore that needs one of them fails.',
-            advice`${omnikv`backup ARCHIVE --follow`} adds a snapshot if the latest state needs one, or says why it cannot.`,
+            'Start the archiver again. It adds a snapshot if the latest state needs one, or says why it cannot.',
           ],
         });
   const listed = ranges.map(({ history, fromIdx, toIdx, fromMs, toMs }) => {
@@ -155,6 +155,8 @@ export async function renderChanges(
       `the archive ends at ${end.time}, before index ${end.index}; it lacks later writes`,
     );
   if (key === undefined)
-    output.note(advice`${omnikv`undo ARCHIVE`} waits for the latest flush, and takes it back`);
+    output.note(
+      advice`to wait for the latest flush, and take it back: ${again({ flushes: false, check: false, from: false, to: false }, { name: 'undo' })}`,
+    );
   return key === undefined ? { changes, end } : { key, changes, end };
 }

@@ -30,12 +30,12 @@ export function nextRotationStep(overview: AuthorityOverview): Advice | undefine
   const { phase, isReady, nodesBehind, clientsBehind } = overview;
   if (phase?.next === undefined) return undefined;
   if (!isReady)
-    return advice`if the node that created the new key is lost, ${omnikv`authority rotate`} starts again`;
+    return advice`if the node that created the new key is lost, start again: ${omnikv`authority rotate`}`;
   if (nodesBehind.length > 0) return 'next: start, repair or remove the nodes that are awaited';
   if (phase.name === 'switched')
-    return advice`next: ${omnikv`authority finish`}, or ${omnikv`authority switch --back`} if a client fails`;
+    return advice`next: ${omnikv`authority finish`}, or if a client fails: ${omnikv`authority switch --back`}`;
   return clientsBehind.length > 0
-    ? advice`next: ${elsewhere(omnikv`authority renew`)} for ${clientsBehind.join(', ')}; gateways and archivers renew by themselves`
+    ? advice`gateways and archivers renew by themselves; next, for ${clientsBehind.join(', ')}: ${elsewhere(omnikv`authority renew`)}`
     : advice`next: ${omnikv`authority switch`}`;
 }
 

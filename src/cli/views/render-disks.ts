@@ -28,7 +28,7 @@ export function renderHealedDisks(output: Output, report: DisksReport): void {
     output.note(
       report.faults.length === 0
         ? 'nothing to heal: no disk had an injected fault'
-        : advice`nothing to heal there; ${omnikv`disk`} lists the disks that have an injected fault`,
+        : advice`nothing to heal there; to list the disks that have an injected fault: ${omnikv`disk`}`,
     );
   }
   for (const line of healedDiskLines(report.changed)) output.line(line);

@@ -1,6 +1,6 @@
 /** Shows a finding at length: its details or else its sentence, and then its actions. */
 
-import { renderAll, type Audience } from '../../core/base/advice/index.js';
+import { joinAdvice, renderSuggestions, type Audience } from '../../core/base/advice/index.js';
 import { printable } from '../../core/base/text.js';
 import type { Occurrence } from '../../core/management/admin/findings/readings/reading.js';
 import type { Output } from '../terminal/output.js';
@@ -17,7 +17,7 @@ function textOf({ sentence, details = [] }: Occurrence): readonly string[] {
 }
 
 function actionLines({ actions = [] }: Occurrence, audience: Audience): string[] {
-  return renderAll(actions, audience).map((action) => `  try: ${action}`);
+  return renderSuggestions(actions, audience);
 }
 
 export function findingLines(finding: Occurrence, audience: Audience): ShownLine[] {
@@ -27,9 +27,9 @@ export function findingLines(finding: Occurrence, audience: Audience): ShownLine
 
 /** Under --json, each note must make sense on its own, so it ends with the actions. */
 export function noteFinding(output: Output, finding: Occurrence): void {
-  const actions = renderAll(finding.actions ?? [], output.audience);
+  const { actions = [] } = finding;
   for (const text of textOf(finding))
-    output.note(output.isJson ? [text, ...actions].join('; ') : text);
+    output.note(output.isJson ? joinAdvice([text, ...actions], '; ') : text);
   if (output.isJson) return;
   for (const line of actionLines(finding, output.audience)) output.note(line, { isCommand: true });
 }

@@ -75,7 +75,7 @@ function noteNothingHealed(output: Output, { changed, faults }: LinksReport): vo
   output.note(
     faults.length === 0
       ? 'nothing to heal: no link was cut, slow or lossy'
-      : advice`nothing to heal there; ${omnikv`link`} lists the links that are cut, slow or lossy`,
+      : advice`nothing to heal there; to list the links that are cut, slow or lossy: ${omnikv`link`}`,
   );
 }
 

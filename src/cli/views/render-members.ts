@@ -49,7 +49,7 @@ export function renderMembers(
   for (const { pid, movedTo } of removed) {
     const data =
       movedTo === null
-        ? advice`stays until you run ${elsewhere(omnikv`destroy`)} on its host`
+        ? advice`stays until you run this on its host: ${elsewhere(omnikv`destroy`)}`
         : `is in ${movedTo}`;
     output.line(advice`${nodesWithHosts([pid], hosts)} is out; its data ${data}`);
   }

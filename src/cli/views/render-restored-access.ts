@@ -41,7 +41,7 @@ export function renderRestoredAccess(
   if (access.keepsClients) noteKeptClients(output, clients, access.droppedNext);
   else if (clients.length > 0) {
     output.note(
-      advice`old credentials no longer work: invite each client again. For a Redis gateway, run ${elsewhere(omnikv`join INVITATION --force --redis`)} on its host, which keeps its port and password`,
+      advice`old credentials no longer work: invite each client again. A Redis gateway keeps its port and password if you run this on its host: ${elsewhere(omnikv`join INVITATION --force --redis`)}`,
     );
   }
   if (names.length > 0 && old.lastPid > 0 && !keepsAuthority) {
@@ -72,7 +72,7 @@ function noteKeptClients(
   output.note(`clients kept: ${names.join(', ') || 'there were none'}`);
   if (names.length === 0) return;
   output.note(
-    advice`gateways and archivers follow by themselves once the old cluster has had no quorum for ${SUCCESSOR_WAIT_MS / 1_000} s; other clients need ${elsewhere(omnikv`authority renew`)} and a restart`,
+    advice`gateways and archivers follow by themselves once the old cluster has had no quorum for ${SUCCESSOR_WAIT_MS / 1_000} s; other clients need a restart after ${elsewhere(omnikv`authority renew`)}`,
   );
   output.warn(
     advice`a credential that was revoked after the source's last entry works again; revoke it again with ${omnikv`access revoke NAME`}`,

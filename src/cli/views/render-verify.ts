@@ -2,7 +2,7 @@
  * Renders the result of `verify`: one line if all states are equal, otherwise one line per node.
  */
 
-import { omnikv } from '../../core/base/advice/index.js';
+import { again, omnikv } from '../../core/base/advice/index.js';
 import type { VerifyReport } from '../../core/management/admin/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import type { JsonObject, Output } from '../terminal/output.js';
@@ -35,7 +35,7 @@ export function verifyError(report: VerifyReport): OmnikvError | undefined {
       return new OmnikvError('OMNIKV_STATES_DIFFER', reason);
     case 'undecided':
       return new OmnikvError('OMNIKV_UNDECIDED', reason, {
-        suggestions: [omnikv`status`, omnikv`verify --timeout 5m`],
+        suggestions: [omnikv`status`, again({ timeout: '5m' })],
       });
   }
 }

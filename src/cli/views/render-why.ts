@@ -227,9 +227,9 @@ function renderRemedies({ sets, isCut }: SmallestRemedies, audience: Audience): 
   return [
     `${which}:`,
     ...sets.map((set) => {
-      const then = `then node ${set.pid} reaches ${set.reached}`;
+      const effect = `so that node ${set.pid} reaches ${set.reached}`;
       return {
-        command: `  ${renderAll(commandsOf(set.remedies), audience).join(' && ')}   (${then})`,
+        command: `  ${effect}: ${renderAll(commandsOf(set.remedies), audience).join(' && ')}`,
       };
     }),
     ...(isCut ? ['  … and more of this size'] : []),

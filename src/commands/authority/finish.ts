@@ -1,4 +1,5 @@
 import { boolean } from '@oclif/core/flags';
+import { advice, elsewhere, omnikv } from '../../core/base/advice/index.js';
 import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.js';
 import { authorityToJson, noteKeyHolders } from '../../cli/views/render-authority.js';
 import { finishRotation } from '../../core/management/admin/index.js';
@@ -31,7 +32,7 @@ export default class AuthorityFinish extends AuthorityCommand {
     noteKeyHolders(this.output, after);
     this.output.note('save tls/ again: restore --keep-authority rejects the earlier copy');
     this.output.note(
-      'clients still trust the old key until they run omnikv authority renew again, or get the new tls/ca.pem',
+      advice`clients still trust the old key until they get the new tls/ca.pem, or once more run ${elsewhere(omnikv`authority renew`)}`,
     );
     const outcome = before === undefined ? 'alreadyFinished' : 'finished';
     this.output.success({ outcome, revoked, ...authorityToJson(after) });

@@ -43,7 +43,7 @@ export default class AuthorityRenew extends StoreCommand {
       const message = "this is a node's directory, and nodes renew their certificates themselves";
       throw new OmnikvError('OMNIKV_USAGE', message, {
         suggestions: [
-          advice`Run ${elsewhere(omnikv`authority renew`)} in a client's directory, or with --url.`,
+          advice`In a client's directory, or with --url: ${elsewhere(omnikv`authority renew`)}`,
         ],
       });
     }

@@ -1,5 +1,5 @@
 import { boolean } from '@oclif/core/flags';
-import { omnikv } from '../../core/base/advice/index.js';
+import { again, omnikv } from '../../core/base/advice/index.js';
 import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.js';
 import type { StoreFlags } from '../../cli/operations/store-command.js';
 import { ask, canAsk } from '../../cli/terminal/ask.js';
@@ -60,19 +60,19 @@ export default class AuthoritySwitch extends AuthorityCommand {
       const { phase } = await this.take(flags, (client, options) => {
         return awaitSwitchable(client, { ...options, isForced });
       });
-      if (phase?.name === 'both') await this.#confirm(isForced);
+      if (phase?.name === 'both') await this.#confirm();
     }
     return await this.take(flags, (client, options) => {
       return switchAuthority(client, { ...options, isForced });
     });
   }
 
-  async #confirm(isForced: boolean): Promise<void> {
+  async #confirm(): Promise<void> {
     const risk =
       "Redis clients that verify a node's gateway cannot connect after the switch without the new tls/ca.pem";
     if (!canAsk(this.output)) {
       throw new OmnikvError('OMNIKV_USAGE', `there is no terminal to ask on, and ${risk}`, {
-        suggestions: [omnikv`authority switch ${isForced ? ['--force'] : []} --yes`],
+        suggestions: [again({ yes: true })],
       });
     }
     if (await ask(`${risk}.\nDo all of them have it? [y/N] `)) return;

@@ -1,6 +1,6 @@
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
-import { omnikv } from '../../core/base/advice/index.js';
+import { again } from '../../core/base/advice/index.js';
 import { byDefault, durationFlag } from '../../cli/base/flags.js';
 import { MemberCommand } from '../../cli/member-command.js';
 import { ask, canAsk } from '../../cli/terminal/ask.js';
@@ -88,7 +88,7 @@ export default class MemberAbandon extends MemberCommand {
     if (isConfirmed) return;
     if (!canAsk(this.output)) {
       throw new OmnikvError('OMNIKV_USAGE', `nothing was changed. ${warning} Then say --yes`, {
-        suggestions: [omnikv`member abandon ${abandonment.lost} --yes`],
+        suggestions: [again({ yes: true }, { args: abandonment.lost.map(String) })],
       });
     }
     if (await ask(`${warning} Continue? [y/N] `, this.interruption.signal)) return;

@@ -1,5 +1,5 @@
 import { boolean } from '@oclif/core/flags';
-import { omnikv } from '../../core/base/advice/index.js';
+import { again, omnikv } from '../../core/base/advice/index.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { StoreCommand, type StoreFlags } from '../../cli/operations/store-command.js';
 import { ask, canAsk } from '../../cli/terminal/ask.js';
@@ -55,7 +55,7 @@ export default class UpgradeFinish extends StoreCommand {
     if (!canAsk(this.output)) {
       const message = `there is no terminal to ask on, and this ${effect}`;
       throw new OmnikvError('OMNIKV_USAGE', message, {
-        suggestions: [omnikv`upgrade finish --yes`],
+        suggestions: [again({ yes: true })],
       });
     }
     if (await ask(`This ${effect}.\nFinish the upgrade? [y/N] `)) return;

@@ -31,6 +31,8 @@ export interface ErrorEntry {
 
 interface RegistryEntry extends Omit<ErrorEntry, 'next'> {
   readonly next: Advice;
+  /** The next step for a caller of the Node client, which cannot know what supervises the nodes. */
+  readonly inProgram?: Advice;
 }
 
 const registry = {
@@ -43,13 +45,16 @@ const registry = {
   OMNIKV_USAGE: {
     exit: EXIT.usage,
     meaning: 'A command, a flag or an argument is unknown or invalid.',
-    next: 'omnikv COMMAND --help lists the arguments and flags.',
+    next: 'To list the arguments and flags: omnikv COMMAND --help',
+    inProgram: 'Correct the call as the message says. Nothing was sent.',
   },
   OMNIKV_INVALID_VALUE: {
     exit: EXIT.usage,
     meaning:
       'A value must be a number from 0 to 18446744073709551615, a valid UTF-8 string, or bytes.',
-    next: advice`${omnikv`put KEY VALUE --text`} stores digits as text; --file PATH and - store bytes.`,
+    next: advice`--file PATH and - store bytes. To store digits as text: ${omnikv`put KEY VALUE --text`}`,
+    inProgram:
+      'A value is a string, a bigint or a Uint8Array. A space with { json: true } takes JSON; kv.get() reads what is there as it is.',
   },
   OMNIKV_INVALID_KEY: {
     exit: EXIT.usage,
@@ -100,13 +105,14 @@ const registry = {
     exit: EXIT.usage,
     meaning:
       'Neither this directory nor any parent directory contains a cluster (config/cluster.toml).',
-    next: advice`${omnikv`init`} creates a cluster here; --dir DIR names another directory, and ${omnikv`clusters`} lists the running clusters.`,
+    next: advice`To create a cluster here: ${omnikv`init`}. --dir DIR names another directory. To list the running clusters: ${omnikv`clusters`}`,
+    inProgram: advice`connect({ dir }) or OMNIKV_DIR names the directory of a cluster. To create one: ${omnikv`init --nodes 3`}`,
   },
   OMNIKV_NOT_HERE: {
     exit: EXIT.usage,
     meaning:
       'The command acts on the process or the files of a node, and that node is on another host.',
-    next: advice`Run the command in the cluster directory on the node's host; ${omnikv`member list`} shows the addresses.`,
+    next: advice`Run the command in the cluster directory on the node's host. To see the addresses: ${omnikv`member list`}`,
   },
   OMNIKV_NOT_ALLOWED: {
     exit: EXIT.notAllowed,
@@ -124,13 +130,13 @@ const registry = {
     exit: EXIT.failed,
     meaning:
       'The name is taken or unknown, or the limit on invitations, credentials or nodes is reached.',
-    next: advice`${omnikv`access list`} shows the credentials and invitations; ${omnikv`access revoke NAME`} ends one.`,
+    next: advice`To see the credentials and invitations: ${omnikv`access list`}. To end one: ${omnikv`access revoke NAME`}`,
   },
   OMNIKV_ROTATION_PENDING: {
     exit: EXIT.failed,
     meaning:
       'A step of the rotation of the authority is not possible in this phase, or still waits for nodes or clients.',
-    next: advice`${omnikv`authority`} shows the phase and what the next step waits for. Every step can be repeated.`,
+    next: advice`Every step can be repeated. To see the phase and what the next step waits for: ${omnikv`authority`}`,
   },
   OMNIKV_NODE_REMOVED: {
     exit: EXIT.invalidConfig,
@@ -142,12 +148,12 @@ const registry = {
     exit: EXIT.invalidConfig,
     meaning:
       "A restore has replaced the node's cluster, so the node has retired. Its data is unchanged.",
-    next: advice`${omnikv`export --from data`} saves its writes. If the restore was the mistake, stop the new cluster, and start the node with --ignore-successor.`,
+    next: advice`To save its writes: ${omnikv`export --from data`}. If the restore was the mistake, stop the new cluster, and start the node with --ignore-successor.`,
   },
   OMNIKV_CLUSTER_EXISTS: {
     exit: EXIT.alreadyExists,
     meaning: 'init found a cluster here and did not touch it.',
-    next: advice`${startNodes()} runs it; ${omnikv`init --force`} moves its data aside and creates a new cluster.`,
+    next: advice`To run it: ${startNodes()}. To move its data aside and create a new cluster: ${omnikv`init --force`}`,
   },
   OMNIKV_CLUSTER_BUSY: {
     exit: EXIT.alreadyExists,
@@ -162,17 +168,17 @@ const registry = {
   OMNIKV_UNKNOWN_NODE: {
     exit: EXIT.usage,
     meaning: 'The cluster has no such node.',
-    next: advice`${omnikv`status`} lists the nodes; all, leader, followers and down work too.`,
+    next: advice`all, leader, followers and down work too. To list the nodes: ${omnikv`status`}`,
   },
   OMNIKV_INVALID_CONFIG: {
     exit: EXIT.invalidConfig,
     meaning: 'The configuration is missing or invalid.',
-    next: advice`${omnikv`config`} checks all files and reports the line and key of each problem.`,
+    next: advice`To see the file, line and key of each problem: ${omnikv`config`}`,
   },
   OMNIKV_CONFIG_CHANGED: {
     exit: EXIT.invalidConfig,
     meaning: 'pid, peers or configuration_id has changed since the data was written.',
-    next: advice`Restore the old values. To change the members, use ${omnikv`member add`}, remove or replace.`,
+    next: advice`Restore the old values. Only the member commands change the members, such as ${omnikv`member add`}`,
   },
   OMNIKV_IDENTITY_MISMATCH: {
     exit: EXIT.corrupt,
@@ -188,7 +194,7 @@ const registry = {
   OMNIKV_CORRUPT_DATA: {
     exit: EXIT.corrupt,
     meaning: 'Data on the disk is damaged, so the node cannot run.',
-    next: advice`${locateDamage()} locates the damage. ${replaceLostData()}`,
+    next: advice`To locate the damage: ${locateDamage()}. ${replaceLostData()}`,
   },
   OMNIKV_DATA_MISSING: {
     exit: EXIT.corrupt,
@@ -225,7 +231,7 @@ const registry = {
   OMNIKV_PORT_IN_USE: {
     exit: EXIT.alreadyExists,
     meaning: 'Another program listens on this port, or the port is reserved for root.',
-    next: advice`Stop the other program, or choose another port. ${omnikv`dashboard`} uses a free one if you omit --port.`,
+    next: 'Stop the other program, or choose another port. Without --port, the dashboard uses a free one.',
   },
   OMNIKV_FORBIDDEN: {
     exit: EXIT.usage,
@@ -265,7 +271,7 @@ const registry = {
     exit: EXIT.unknownOutcome,
     meaning:
       'The command took effect, but its result could not be written to standard output. Running it again would apply it twice.',
-    next: advice`${omnikv`get KEY`} shows the current value of a key; ${omnikv`status`} shows the state of the nodes.`,
+    next: advice`To see the current value of a key: ${omnikv`get KEY`}. To see the state of the nodes: ${omnikv`status`}`,
   },
   OMNIKV_PARTLY_DONE: {
     exit: EXIT.unknownOutcome,
@@ -298,13 +304,14 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'No node reaches a quorum: nodes are down or paused, or links between them are cut. Nothing was proposed.',
-    next: advice`${omnikv`why`} names the cause and the command that fixes it. During an election, ${omnikv`wait --for leader`} is enough.`,
+    next: advice`To see the cause and the command that fixes it: ${omnikv`why`}. During an election, waiting is enough: ${omnikv`wait --for leader`}`,
+    inProgram: advice`Call again once a majority of the nodes runs: the handle finds them by itself. To see what is missing: ${omnikv`status`}`,
   },
   OMNIKV_DEGRADED: {
     exit: EXIT.degraded,
     meaning:
       'The cluster has a leader, but some nodes are down, paused, cut off, stalled or out of disk space.',
-    next: advice`${omnikv`status`} names the nodes, and the command that helps.`,
+    next: advice`To see the nodes, and the command that helps: ${omnikv`status`}`,
   },
   OMNIKV_NOT_LEADER: {
     exit: EXIT.unavailable,
@@ -314,7 +321,7 @@ const registry = {
   OMNIKV_RECONFIGURING: {
     exit: EXIT.unavailable,
     meaning: 'Another membership change is in progress. Nothing was proposed.',
-    next: advice`Wait until ${omnikv`member list`} shows the result, then repeat your change if it is still needed.`,
+    next: advice`Wait for that change, and then repeat yours if it is still needed. To see the result: ${omnikv`member list`}`,
   },
   OMNIKV_MEMBER_ID_USED: {
     exit: EXIT.usage,
@@ -325,7 +332,7 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'Abandoning these members would be unsafe or is not needed, or a survivor cannot take part yet.',
-    next: advice`${omnikv`why`} prints the command that applies.`,
+    next: advice`To see the command that applies: ${omnikv`why`}`,
   },
   OMNIKV_NOT_RESCUED: {
     exit: EXIT.unavailable,
@@ -342,13 +349,14 @@ const registry = {
   OMNIKV_UNREACHABLE: {
     exit: EXIT.unavailable,
     meaning: 'No node of the cluster answered.',
-    next: advice`${startNodes()} starts the nodes of this host; ${omnikv`status`} shows all.`,
+    next: advice`To start the nodes of this host: ${startNodes()}. To see all nodes: ${omnikv`status`}`,
+    inProgram: advice`Call again once the cluster runs: the handle connects by itself. To see how to start it: ${omnikv`status`}`,
   },
   OMNIKV_NOT_HANDED_OVER: {
     exit: EXIT.failed,
     meaning:
       'The leadership was not transferred: no follower was up to date and responded in time.',
-    next: advice`${omnikv`wait --for synced`}, then try again; ${omnikv`status`} shows which nodes lag or are cut off.`,
+    next: advice`Try again after ${omnikv`wait --for synced`}. To see which nodes lag or are cut off: ${omnikv`status`}`,
   },
   OMNIKV_NODE_DOWN: {
     exit: EXIT.unavailable,
@@ -359,46 +367,55 @@ const registry = {
     exit: EXIT.failed,
     meaning:
       'A node died while it was starting or running, for example at its heap limit or by a signal.',
-    next: advice`${omnikv`status`} names the cause and the remedy; ${showLogs()} shows the last lines of the node.`,
+    next: advice`To see the cause and the remedy: ${omnikv`status`}. To see the last lines of the node: ${showLogs()}`,
   },
   OMNIKV_START_TIMEOUT: {
     exit: EXIT.unavailable,
     meaning:
       'The nodes run, but had not loaded their data and elected a leader before the deadline.',
-    next: advice`${omnikv`status`} shows their progress. A large store needs a longer --timeout.`,
+    next: advice`A large store needs a longer --timeout. To see their progress: ${omnikv`status`}`,
   },
   OMNIKV_OVERLOADED: {
     exit: EXIT.unavailable,
     meaning: 'Too many requests are waiting. This one was rejected, and had no effect.',
     next: 'Send fewer requests at once, and try again.',
+    inProgram: 'Await earlier calls before you make more, then call again.',
   },
   OMNIKV_TOO_MANY_CLIENTS: {
     exit: EXIT.unavailable,
     meaning:
       'The node has reached its limit of client connections: 1,024, or fewer if `ulimit -n` is low.',
     next: 'Close unused connections. If the limit is below 1,024, give the nodes more open files: ulimit -n, or LimitNOFILE under systemd.',
+    inProgram: 'Share one handle in the whole process, and close those you do not use.',
   },
   OMNIKV_SHUTTING_DOWN: {
     exit: EXIT.unavailable,
     meaning: 'The node is stopping, or the program has already closed this client or storage.',
     next: 'Try again on another node. After close(), connect or open again.',
+    inProgram:
+      'If the program closed the handle, connect() gives a new one. If the nodes stop, call again later.',
   },
   OMNIKV_WRONG_CLUSTER: {
     exit: EXIT.unavailable,
     meaning: 'The other end of the socket belongs to another cluster, or is another node.',
     next: 'Check the address or the cluster directory. A cluster that was restored or created again has a new id: programs must connect again, and clients on other hosts need a new invitation.',
+    inProgram:
+      'A handle belongs to one cluster, and a restore creates a new one. Close the handle and call connect() again. Versions and watch cursors of the old cluster no longer apply.',
   },
   OMNIKV_CERTIFICATE: {
     exit: EXIT.unavailable,
     meaning:
       'One end of a TLS connection did not accept the other: a certificate is missing, of a removed node or from another cluster, or an invitation is not valid.',
-    next: advice`Check the address. To get new credentials, run ${elsewhere(omnikv`invite ROLE NAME`)} on a node, and ${omnikv`join INVITATION --force`} here.`,
+    next: advice`Check the address. To get new credentials, run this on a node: ${elsewhere(omnikv`invite ROLE NAME`)}. Then, on this host: ${omnikv`join INVITATION --force`}`,
+    inProgram: advice`Check the credentials file. If the cluster was restored or created again, join it with a new invitation, and call connect() again. If a rescue or a restore has kept the clients, renew the file instead: ${omnikv`authority renew`}`,
   },
   OMNIKV_NO_CREDENTIALS: {
     exit: EXIT.invalidConfig,
     meaning:
       'A key or certificate file is missing or damaged, or the key, the certificate and the authority do not belong together.',
-    next: advice`Restore the file. To get new credentials, run ${elsewhere(omnikv`invite ROLE NAME`)} on a node, and ${omnikv`join INVITATION --force`} here.`,
+    next: advice`Restore the file. To get new credentials, run this on a node: ${elsewhere(omnikv`invite ROLE NAME`)}. Then, on this host: ${omnikv`join INVITATION --force`}`,
+    inProgram:
+      'Name the tls/client.pem that `omnikv join` wrote in the URL: ?credentials=/path/client.pem.',
   },
   OMNIKV_PROTOCOL: {
     exit: EXIT.unavailable,
@@ -408,7 +425,8 @@ const registry = {
   OMNIKV_TIMEOUT: {
     exit: EXIT.unavailable,
     meaning: 'No answer came before the deadline, and nothing was proposed.',
-    next: advice`Try again with a longer --timeout; ${omnikv`status`} shows the cluster.`,
+    next: advice`Try again with a longer --timeout. To see the cluster: ${omnikv`status`}`,
+    inProgram: 'Call again, with a longer deadlineMs if the cluster is busy.',
   },
   OMNIKV_ABORTED: {
     exit: EXIT.interrupted,
@@ -420,6 +438,8 @@ const registry = {
     meaning:
       'The request was sent but not confirmed before the deadline. It may have taken effect or may do so later, at most once.',
     next: 'Repeat the command with the printed --request-id: it takes effect at most once.',
+    inProgram:
+      'The write may still take effect later, even if a read does not show it now. Repeat it only if it has a condition such as ifVersion, which lets only one of the two take effect.',
   },
   OMNIKV_REQUEST_EXPIRED: {
     exit: EXIT.unknownOutcome,
@@ -445,33 +465,37 @@ const registry = {
   OMNIKV_KEY_NOT_FOUND: {
     exit: EXIT.notFound,
     meaning: 'The key has no value.',
-    next: advice`${omnikv`scan`} lists the keys; --default X prints X for a missing key.`,
+    next: advice`--default X prints X for a missing key. To list the keys: ${omnikv`scan`}`,
   },
   OMNIKV_CONDITION_FAILED: {
     exit: EXIT.conditionFailed,
     meaning: 'The key did not meet the condition of the command. Nothing was changed.',
-    next: advice`${omnikv`get KEY --meta`} shows value and version.`,
+    next: advice`To see its value and version: ${omnikv`get KEY --meta`}`,
   },
   OMNIKV_NOT_A_NUMBER: {
     exit: EXIT.conditionFailed,
     meaning: 'The key holds text or bytes, not a number. Nothing was changed.',
-    next: advice`${omnikv`get KEY --meta`} shows what it holds.`,
+    next: advice`To see what it holds: ${omnikv`get KEY --meta`}`,
+    inProgram:
+      'increment() and decrement() are for keys that hold a bigint; put(key, 0n) makes it one.',
   },
   OMNIKV_OVERFLOW: {
     exit: EXIT.conditionFailed,
     meaning: 'The sum is larger than 18446744073709551615. Nothing was changed.',
-    next: advice`${omnikv`put KEY 0`} resets the counter.`,
+    next: advice`To reset the counter: ${omnikv`put KEY 0`}`,
+    inProgram: 'put(key, 0n) starts again.',
   },
   OMNIKV_UNDERFLOW: {
     exit: EXIT.conditionFailed,
     meaning: 'The result would be below zero. A missing key counts as 0. Nothing was changed.',
-    next: advice`${omnikv`get KEY`} shows how much is left.`,
+    next: advice`To see how much is left: ${omnikv`get KEY`}`,
+    inProgram: 'Numbers are unsigned. Read the key to see how much is left.',
   },
   OMNIKV_QUOTA_EXCEEDED: {
     exit: EXIT.ioError,
     meaning:
       'The write would take the data beyond the quota. Nothing was changed. Reads and deletes still work.',
-    next: advice`Delete keys, or raise the quota with ${omnikv`quota SIZE`}. ${omnikv`quota`} shows the usage.`,
+    next: advice`Delete keys, or raise the quota with ${omnikv`quota SIZE`}. To see the usage: ${omnikv`quota`}`,
   },
   OMNIKV_TRANSACTION_TOO_LARGE: {
     exit: EXIT.usage,
@@ -483,40 +507,43 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'The operation is new in this version, and a node may still run an older one, or the upgrade is not finished. Nothing was changed.',
-    next: advice`${omnikv`upgrade`} shows what is older. Install this version there, and run ${UPGRADE_NODES}, or remove a lost node with ${omnikv`member remove NODE`}. Then run ${omnikv`upgrade finish`}.`,
+    next: advice`To see what is older: ${omnikv`upgrade`}. Install this version there, and run ${UPGRADE_NODES}, or remove a lost node with ${omnikv`member remove NODE`}. Then run ${omnikv`upgrade finish`}.`,
   },
   OMNIKV_HISTORY_GONE: {
     exit: EXIT.notFound,
     meaning:
       'No node has the changes since that index any more, or the index belongs to another cluster.',
     next: advice`Start again from the current state, with ${omnikv`watch PREFIX --state`}.`,
+    inProgram: 'Read the current state again. watch({ isFromState: true }) does that by itself.',
   },
   OMNIKV_NOT_ARCHIVED: {
     exit: EXIT.notFound,
     meaning: 'The time or index is outside the archive or in a gap, or a clock was wrong then.',
-    next: advice`${omnikv`entries DIRECTORY`} shows the ranges that can be restored.`,
+    next: advice`To see the ranges that can be restored: ${omnikv`entries DIRECTORY`}`,
   },
   OMNIKV_KEY_FILE: {
     exit: EXIT.invalidConfig,
     meaning:
       'The key file is missing or unusable, or is not the one that encrypted the backup or archive.',
-    next: advice`Give --key-file the file that encrypted the data. For new backups, ${omnikv`keygen FILE`} creates one.`,
+    next: advice`Give --key-file the file that encrypted the data. To create one for new backups: ${omnikv`keygen FILE`}`,
   },
   OMNIKV_LOCK_TIMEOUT: {
     exit: EXIT.waitTimedOut,
     meaning: 'The lock was not free in time. The caller has left the queue.',
-    next: advice`${omnikv`lock list`} shows the holder and the waiters.`,
+    next: advice`To see the holder and the waiters: ${omnikv`lock list`}`,
+    inProgram: advice`Call again, or pass a longer waitMs. To see the holder and the queue: ${omnikv`lock list`}`,
   },
   OMNIKV_LOCK_LOST: {
     exit: EXIT.unavailable,
     meaning: 'The lock could not be renewed in time, so another client may hold it now.',
     next: 'Stop the work that the lock protects. A longer TTL tolerates longer pauses and outages.',
+    inProgram: 'Stop the work that the lock protected, and acquire the lock again.',
   },
   OMNIKV_LOCK_LIMIT: {
     exit: EXIT.conditionFailed,
     meaning:
       'The lock is in use with another limit, or the cluster has too many holders and waiters.',
-    next: advice`Use one limit for each name. ${omnikv`lock list`} shows the limits, holders and waiters.`,
+    next: advice`Use one limit for each name. To see the limits, holders and waiters: ${omnikv`lock list`}`,
   },
   OMNIKV_PENDING_RECONFIGURATION: {
     exit: EXIT.unavailable,
@@ -526,7 +553,7 @@ const registry = {
   OMNIKV_WAIT_TIMEOUT: {
     exit: EXIT.waitTimedOut,
     meaning: 'The awaited condition was not met before the deadline.',
-    next: advice`${omnikv`why`} explains what the cluster is waiting for; --timeout allows more time.`,
+    next: advice`--timeout allows more time. To see what the cluster is waiting for: ${omnikv`why`}`,
   },
   OMNIKV_STATES_DIFFER: {
     exit: EXIT.failed,
@@ -548,7 +575,7 @@ const registry = {
   OMNIKV_INVALID_HISTORY: {
     exit: EXIT.corrupt,
     meaning: 'The file is not a history of operations that omnikv check can read.',
-    next: advice`${omnikv`bench --record FILE`} writes one; docs/internals/formats.md describes it.`,
+    next: advice`docs/internals/formats.md describes a history. To write one: ${omnikv`bench --record FILE`}`,
   },
   OMNIKV_INVARIANT_VIOLATED: {
     exit: EXIT.failed,
@@ -575,7 +602,7 @@ const registry = {
   OMNIKV_INTERRUPTED: {
     exit: EXIT.interrupted,
     meaning: 'The command was interrupted.',
-    next: advice`Run the command again. If it was changing a cluster, ${omnikv`status`} shows the current state.`,
+    next: advice`Run the command again. If it was changing a cluster, check the current state: ${omnikv`status`}`,
   },
 } as const satisfies Record<string, RegistryEntry>;
 
@@ -594,6 +621,12 @@ export function describeError(id: ErrorId): ErrorEntry {
 /** Returns the next step for an error id, before it is worded for a reader. */
 export function adviceFor(id: ErrorId): Advice {
   return registry[id].next;
+}
+
+/** Returns undefined if the error's own suggestions also suit a program. */
+export function adviceForProgram(id: ErrorId): Advice | undefined {
+  const entry: RegistryEntry = registry[id];
+  return entry.inProgram;
 }
 
 /** Whether a string, for example from a log, is an error id. */

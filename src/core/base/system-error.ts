@@ -10,7 +10,7 @@ const ACCESS =
 const ADVICE: Readonly<Record<string, Advice>> = {
   ENOSPC: advice`Free space on the disk of that file. If a node has stopped, run ${recoverNodes()}.`,
   EDQUOT: advice`Free space, or raise the quota. If a node has stopped, run ${recoverNodes()}.`,
-  EIO: advice`The disk or its connection has failed; dmesg has details. If a node has stopped, run ${recoverNodes()} once the disk works.`,
+  EIO: advice`The disk or its connection has failed; dmesg has details. If a node has stopped, wait until the disk works, and run ${recoverNodes()}.`,
   EROFS: { kind: 'makeWritable' },
   EACCES: ACCESS,
   EPERM: ACCESS,

@@ -27,6 +27,18 @@ it('a write that the cluster no longer remembers is unknown, and only a read can
   });
 });
 
+it('advises no read while a write without a request id can still take effect', async () => {
+  const client = { send: () => Promise.reject(new UnknownOutcomeError('x')) } as unknown as Client;
+  const operation = { kind: 'increment', key: 'n', by: 1n } as const;
+  const change = { kind: 'change', operation, requestId: undefined, node: undefined } as const;
+  expect(
+    await runOperation(client, change, { deadlineMs: 100, changesAs: 'oneShots' }),
+  ).toMatchObject({
+    kind: 'unknown',
+    error: { exit: 75, suggestions: [expect.stringContaining('may still take effect later')] },
+  });
+});
+
 const five: Value = { kind: 'u64', value: 5n };
 const six: Value = { kind: 'u64', value: 6n };
 const text = (value: string): Value => ({ kind: 'text', value });

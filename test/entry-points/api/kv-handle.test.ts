@@ -154,8 +154,11 @@ describe('an error', () => {
     ]);
     for (const error of errors) {
       const { message, suggestions } = error as Error & { readonly suggestions: string[] };
-      expect([message, ...suggestions].join('\n')).not.toMatch(/--|omnikv (get|put|status)/);
+      expect([message, ...suggestions].join('\n')).not.toMatch(/--|omnikv (get|put|start|recover)/);
     }
+    expect((unknown as UnknownOutcomeError).suggestions).toEqual([
+      expect.stringMatching(/may still take effect later.*only if it has a condition/),
+    ]);
   });
 
   it('has the caller in its stack trace', async () => {

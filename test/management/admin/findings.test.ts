@@ -175,10 +175,10 @@ describe('a finding disappears with its cause', () => {
     const rotation = { startedAtMs: 0, formerKeyHolders: [] };
     const adviceOf = (status: ClusterStatus) => renderAll(findingsOf(status)[0]!.actions);
     expect(adviceOf(allSay({ authority: inherited }))).toEqual([
-      'omnikv authority rotate retires it',
+      'to retire it: omnikv authority rotate',
     ]);
     expect(adviceOf(allSay({ authority: { ...inherited, rotation } }))).toEqual([
-      'finishing the open rotation retires it',
+      'to retire it: finish the open rotation',
     ]);
     const lagging = { isLoading: false, appliedIdx: 1, authority: inherited };
     expect(idsOf(three({ says: { 1: { isLoading: false }, 2: lagging } }))).toEqual([]);

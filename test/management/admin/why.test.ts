@@ -123,8 +123,8 @@ describe('why a cluster is stuck', () => {
       '  down: nodes 2 and 3',
       '  node 1 reaches 1, itself included: node 2 is down, node 3 is down',
       'the smallest remedies, any one of:',
-      '  omnikv recover 2   (then node 1 reaches 2)',
-      '  omnikv recover 3   (then node 1 reaches 2)',
+      '  so that node 1 reaches 2: omnikv recover 2',
+      '  so that node 1 reaches 2: omnikv recover 3',
     ]);
   });
 
@@ -137,9 +137,9 @@ describe('why a cluster is stuck', () => {
       '  node 2 reaches 1, itself included: cut from nodes 1 and 3',
       '  node 3 reaches 1, itself included: cut from nodes 1 and 2',
       'the smallest remedies, any one of:',
-      '  omnikv heal 1-2   (then node 1 reaches 2)',
-      '  omnikv heal 1-3   (then node 1 reaches 2)',
-      '  omnikv heal 2-3   (then node 2 reaches 2)',
+      '  so that node 1 reaches 2: omnikv heal 1-2',
+      '  so that node 1 reaches 2: omnikv heal 1-3',
+      '  so that node 2 reaches 2: omnikv heal 2-3',
     ]);
   });
 

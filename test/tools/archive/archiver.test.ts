@@ -80,10 +80,10 @@ describe('the archiver', () => {
     s.start();
     const [byArchiver, byLeader] = [s.write(3), s.write(4)];
     s.write(2);
-    const moment = { kind: 'at', timeMs: byLeader.trueMs, command: 'omnikv export a' } as const;
+    const moment = { kind: 'at', timeMs: byLeader.trueMs } as const;
     const line = (idx: number): unknown =>
       expect.stringMatching(
-        `^\\S+Z by the leader's clock, \\S+Z by the archiver's: omnikv export a --before ${idx}$`,
+        `^\\S+Z by the leader's clock, \\S+Z by the archiver's: the same command with --before ${idx}$`,
       );
     expect(() => s.world.restore(moment)).toThrow(
       expect.objectContaining({

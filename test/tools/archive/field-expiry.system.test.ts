@@ -4,7 +4,6 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { omnikv } from '../../../src/core/base/advice/index.js';
 import type { Output } from '../../../src/cli/terminal/output.js';
 import { noteAgeing } from '../../../src/cli/views/render-ageing.js';
 import {
@@ -66,7 +65,6 @@ it('a restored node counts the time until its first start, although no key has a
   await restoreCluster({
     nodeCount: 1,
     mode: 'new',
-    typed: omnikv`restore FILE`,
     nowMs: START_MS,
     source,
     directory,

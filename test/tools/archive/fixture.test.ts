@@ -137,8 +137,12 @@ it('follows the pointers to the archives of restored clusters, below and beside'
     expect(error.code).toBe('OMNIKV_USAGE');
     return error.suggestions.join('\n');
   };
-  expect(await choicesAt(root)).toContain(`--cluster ${second} selects ${root}/${second},`);
+  expect(await choicesAt(root)).toMatch(
+    new RegExp(`${root}/${second},.* --cluster ${second}$`, 'm'),
+  );
   const below = join(root, second);
-  expect(await choicesAt(below)).toContain(`--cluster ${third} selects ${root}/${third},`);
+  expect(await choicesAt(below)).toMatch(
+    new RegExp(`${root}/${third},.* --cluster ${third}$`, 'm'),
+  );
   expect((await openCatalog(below, undefined, third)).store.location).toBe(join(root, third));
 });

@@ -24,7 +24,7 @@ export async function checkPointers(root: string): Promise<void> {
     return {
       code: 'OMNIKV_USAGE',
       suggestions: ids.map(
-        (id) => expect.stringContaining(`--cluster ${id} selects ${root}/${id},`) as string,
+        (id) => expect.stringMatching(`${root}/${id},.* --cluster ${id}$`) as string,
       ),
     };
   };

@@ -4,7 +4,6 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { omnikv } from '../../../src/core/base/advice/index.js';
 import { recordsOfLine } from '../../../src/cli/operations/import-lines.js';
 import { ageingOf } from '../../../src/core/tools/backup/ageing.js';
 import {
@@ -69,7 +68,6 @@ describe('a restore', () => {
       directory,
       nodeCount: 1,
       mode: 'new',
-      typed: omnikv`restore FILE`,
       nowMs,
       keepsDeadlines,
     } as const;

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { omnikv } from '../../../src/core/base/advice/index.js';
 import { createAuthority, type Authority } from '../../../src/core/io/certificates/index.js';
 import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
 import { OPERATOR_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
@@ -36,7 +35,6 @@ async function restore(changes: Partial<RestoreOptions>, from?: { readonly direc
     source,
     directory,
     nodeCount: 1,
-    typed: omnikv`restore FILE`,
     nowMs: NOW_MS,
     authority,
   };

@@ -12,7 +12,6 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { omnikv } from '../../../src/core/base/advice/index.js';
 import {
   backupSource,
   nodeSource,
@@ -39,7 +38,7 @@ afterEach(() => {
 });
 
 const NOW_MS = Date.UTC(2030, 0, 1);
-const OPTIONS = { nodeCount: 3, mode: 'new', typed: omnikv`restore FILE`, nowMs: NOW_MS } as const;
+const OPTIONS = { nodeCount: 3, mode: 'new', nowMs: NOW_MS } as const;
 
 it('gives every node the state, at an index derived from the clock, in a new cluster', async () => {
   const made = await restoreCluster({ ...OPTIONS, source, directory });
@@ -153,8 +152,8 @@ it('does not replace an existing cluster by default, and names the command that 
   await initCluster({ directory, nodeCount: 1, mode: 'new' });
   await expect(restoreCluster({ ...OPTIONS, source, directory })).rejects.toMatchObject({
     code: 'OMNIKV_CLUSTER_EXISTS',
-    suggestions: ['omnikv start', expect.stringMatching(/^omnikv restore FILE --force/)],
+    suggestions: ['omnikv start', expect.stringMatching(/the same command with --force$/)],
   });
   const none = restoreCluster({ ...OPTIONS, source, directory: join(root, 'x'), nodeCount: 0 });
-  await expect(none).rejects.toMatchObject({ suggestions: ['omnikv restore FILE --nodes 3'] });
+  await expect(none).rejects.toMatchObject({ suggestions: ['the same command with --nodes 3'] });
 });

@@ -27,6 +27,8 @@ export interface RetryAction {
   readonly set: FlagChanges;
   /** Further values of flags that can be repeated. */
   readonly add?: FlagChanges | undefined;
+  /** Another command, which must accept the flags that remain. */
+  readonly name?: string | undefined;
   /** These replace all positional arguments. */
   readonly args?: readonly string[] | undefined;
   readonly isElsewhere?: boolean | undefined;
@@ -37,6 +39,8 @@ export interface ProcessAction {
   readonly kind: 'start' | 'recover' | 'stop' | 'restart';
   /** Empty for the nodes of the reader's host. */
   readonly pids: readonly number[];
+  /** The directory of their cluster, if it may not be the one that the reader has named. */
+  readonly directory?: string | undefined;
 }
 
 /** A `start` or `run` whose arguments are the advice. A supervisor keeps those in its configuration. */
@@ -60,7 +64,6 @@ export interface NodeAction {
 /** The remedies that need no argument. Most are rendered as a sentence instead of a command. */
 export const PLAIN_ACTIONS = [
   'startNewNode',
-  'startArchiver',
   'upgrade',
   'raiseHeap',
   'raiseLimits',
@@ -107,6 +110,14 @@ export interface JoinAgainAction {
   readonly areGone?: boolean | undefined;
 }
 
+/** Starts an archiver in place of one that no longer reports. */
+export interface StartArchiverAction {
+  readonly kind: 'startArchiver';
+  readonly location?:
+    | { readonly path: string; readonly host: string; readonly isEncrypted: boolean }
+    | undefined;
+}
+
 /** Runs `omnikv undo` where the archiver does, which alone is known to have the archive's secrets. */
 export interface UndoAction {
   readonly kind: 'undo';
@@ -143,6 +154,7 @@ export type Action =
   | MakePrivateAction
   | JoinHostAction
   | JoinAgainAction
+  | StartArchiverAction
   | UndoAction
   | RescueOnAction
   | CopyArchiveAction;
@@ -210,7 +222,7 @@ function withArgumentsProtected(words: readonly string[], dashedValues: readonly
  */
 export function again(
   set: FlagChanges = {},
-  more: Pick<RetryAction, 'add' | 'args'> = {},
+  more: Pick<RetryAction, 'add' | 'args' | 'name'> = {},
 ): RetryAction {
   return { kind: 'retry', set, ...more };
 }
@@ -225,7 +237,10 @@ export function elsewhere<Command extends CommandAction | RetryAction>(command: 
   return { ...command, isElsewhere: true };
 }
 
-/** Creates a sentence, as in advice`Delete keys, or run ${omnikv`quota SIZE`}.` */
+/**
+ * Creates a sentence, as in advice`Delete keys, or run ${omnikv`quota SIZE`}.` The line ends after
+ * each command, so a command must end its clause.
+ */
 export function advice(
   template: TemplateStringsArray,
   ...values: readonly (Advice | number | bigint)[]
@@ -282,8 +297,6 @@ export const locateDamage = (...pids: readonly number[]): Action => ({ kind: 've
 
 /** Starts the node of a directory that has just been created, and makes a supervisor keep it running. */
 export const START_NEW_NODE: Action = { kind: 'startNewNode' };
-/** Starts an archiver in place of one that no longer reports. */
-export const START_ARCHIVER: Action = { kind: 'startArchiver' };
 /** Restarts all nodes with the installed version, one after another. */
 export const UPGRADE_NODES: Action = { kind: 'upgrade' };
 /** The setting that gives a node a larger heap. */

@@ -13,6 +13,8 @@ export interface Line {
   readonly host?: string | undefined;
   /** Set if the line is not for a shell. */
   readonly isProse?: boolean;
+  /** The command with which a line of prose ends. */
+  readonly command?: string;
   /** Set if the line uses sudo, which a node's own account may not. */
   readonly needsSudo?: boolean;
 }

@@ -1,6 +1,6 @@
 /** The renderings that involve another host: letting it join, running a command there, and copying from it. */
 
-import { commandLine } from '../text/escape.js';
+import { commandLine, printableLine } from '../text/escape.js';
 import {
   omnikv,
   type Action,
@@ -8,6 +8,7 @@ import {
   type JoinAgainAction,
   type JoinHostAction,
   type RescueOnAction,
+  type StartArchiverAction,
   type UndoAction,
 } from './actions.js';
 import type { Audience } from './audience.js';
@@ -82,6 +83,15 @@ export function joinAgain(
       'if another node still has its claim from before the loss, delete that claim and then its pod, or it cannot join',
     ),
   ];
+}
+
+/** The node does not know how long the archive keeps its past, and a default could delete some of it. */
+export function startArchiver({ location }: StartArchiverAction, audience: Audience): Line {
+  if (location === undefined) return command(omnikv`backup ARCHIVE --follow`.words, audience);
+  const key = location.isEncrypted ? ['--key-file', 'FILE'] : [];
+  const { words } = omnikv`backup ${location.path} --follow --keep DURATION ${key}`;
+  const place = `on ${printableLine(location.host)}, with the flags that it had`;
+  return { ...onAnotherHost(words, audience), place };
 }
 
 /** The chart's archiver has its key in a known file, and can write only to /tmp. */

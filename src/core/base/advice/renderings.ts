@@ -5,9 +5,15 @@
 
 import { commandLine } from '../text/escape.js';
 import {
+  advice,
+  elsewhere,
   launch,
   omnikv,
+  partsOf,
+  replaceNodes,
+  startNodes,
   type Action,
+  type Advice,
   type CommandAction,
   type IgnoreSuccessorAction,
   type JoinHostAction,
@@ -34,7 +40,16 @@ import {
   withoutFlag,
   type Line,
 } from './command-lines.js';
-import { copyArchive, joinAgain, joinHost, rescueOn, undo, type Step } from './procedures.js';
+import { flow } from './flow.js';
+import {
+  copyArchive,
+  joinAgain,
+  joinHost,
+  rescueOn,
+  startArchiver,
+  undo,
+  type Step,
+} from './procedures.js';
 import { retry } from './retry.js';
 
 type Kind = Action['kind'];
@@ -72,13 +87,13 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
     systemd: (_, audience) => systemctl(audience, 'enable', '--now'),
   },
   startArchiver: {
-    ...everyone((): Action => omnikv`backup ARCHIVE --follow`),
+    ...everyone(startArchiver),
     // Kubernetes replaces no pod of a StatefulSet while it cannot confirm that the old one has stopped.
     kubernetes: (_, audience) => {
       const pod = `${statefulSetOf(audience)}-backup-0`;
       return {
         text: kubectl(audience, 'delete', 'pod', pod, '--force'),
-        place: `if its machine is lost and stays off; otherwise see ${kubectl(audience, 'logs', pod)}`,
+        place: "if its machine is lost and stays off; otherwise see that pod's log",
       };
     },
   },
@@ -113,7 +128,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
     program: () => PROGRAM_AGAIN,
     test: ({ pids }) =>
       prose(`await cluster.crash('${pids.join(',') || 'all'}'); await cluster.recover()`),
-    other: (action, audience) => onHostOf(action, audience, stopAndRun(audience)),
+    other: (action, audience) => stopAndRun(audience, hostOf(action, audience)),
     systemd: (action, audience) => onHostOf(action, audience, systemctl(audience, 'restart')),
     container: (action, audience) => docker('restart', action, audience),
     kubernetes: deletePod,
@@ -122,7 +137,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
     shell: (_, audience) => inShell(['restart', '--rolling'], audience),
     test: (_, audience) => inShell(['restart', '--rolling'], audience),
     program: () => ({ ...prose('your program again'), place: 'for one node after another' }),
-    other: (_, audience) => ({ ...stopAndRun(withoutFlag(audience)), place: ONE_AT_A_TIME }),
+    other: (_, audience) => stopAndRun(withoutFlag(audience), ONE_AT_A_TIME),
     systemd: (_, audience) => ({
       text: `${asOwner(['restart', '--check'], audience).text} && ${systemctl(audience, 'restart').text}`,
       place: ONE_AT_A_TIME,
@@ -134,10 +149,12 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
     }),
     kubernetes: (_, audience) => {
       const release = `${audience.namespace ?? 'NAMESPACE'} ${statefulSetOf(audience)}`;
-      return {
-        text: `helm upgrade -n ${release} deploy/helm --reset-then-reuse-values --set image=IMAGE`,
-        place: `with Helm; without it, apply the new image, and run deploy/update-pods.sh ${release}`,
-      };
+      const helm = `helm upgrade -n ${release} deploy/helm --reset-then-reuse-values --set image=IMAGE`;
+      const script = { text: `deploy/update-pods.sh ${release}` };
+      return [
+        { text: helm },
+        ...flow(['or without Helm, apply the new image, and run ', [script]]),
+      ];
     },
   },
   showLogs: {
@@ -162,8 +179,9 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
   },
   replaceLostData: {
     ...everyone(({ pids }: NodeAction, audience) =>
-      prose(
-        `If a majority of the others runs, replace the node: ${inline({ kind: 'replaceNode', pids }, audience)}. Otherwise the cluster needs omnikv rescue.`,
+      layOut(
+        advice`If a majority of the others runs, replace the node: ${replaceNodes(...pids)}. Otherwise the cluster needs ${elsewhere(omnikv`rescue`)}`,
+        audience,
       ),
     ),
     program: () =>
@@ -172,7 +190,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
       ),
   },
   rejoin: {
-    ...everyone((_: Action, audience) => prose(rejoin(audience))),
+    ...everyone((_: Action, audience) => rejoin(audience)),
     program: () =>
       prose('start a node with a new id and an empty directory, and add it with reconfigure()'),
   },
@@ -183,7 +201,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
       ),
     ),
     shell: ({ clusterId }, audience) =>
-      prose(`run ${inline(launch(omnikv`start --ignore-successor ${clusterId}`), audience)}`),
+      layOut(advice`run ${launch(omnikv`start --ignore-successor ${clusterId}`)}`, audience),
   },
   raiseHeap: {
     shell: () => prose(`OMNIKV_NODE_OPTIONS=${RAISE_HEAP}`),
@@ -196,27 +214,31 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
   },
   raiseLimits: {
     ...everyone(() =>
-      prose('ulimit -n 4096; ulimit -f unlimited; then start the nodes from the same shell.'),
+      prose('In the shell that starts the nodes, first run ulimit -n 4096; ulimit -f unlimited'),
     ),
     systemd: (_, audience) =>
-      prose(
-        `Raise LimitNOFILE or LimitFSIZE with ${systemctl(audience, 'edit').text}, and start the unit again.`,
-      ),
+      flow([
+        'Raise LimitNOFILE or LimitFSIZE with ',
+        [systemctl(audience, 'edit')],
+        ', and start the unit again.',
+      ]),
     container: () =>
       prose(
         'Create the container again with --ulimit nofile=65536, or with ulimits in the Compose file.',
       ),
     kubernetes: (_, audience) =>
-      prose(
-        `Raise the limit in the container runtime of the pod's machine, and run ${kubectl(audience, 'delete', 'pod', audience.name)}.`,
+      layOut(
+        advice`Raise the limit in the container runtime of the pod's machine, and run ${startNodes()}`,
+        audience,
       ),
   },
   makeWritable: {
     ...everyone(() => prose(READ_ONLY)),
     systemd: (_, audience) =>
-      prose(
-        `${READ_ONLY} The unit can write only to its own directory: add ReadWritePaths= with ${systemctl(audience, 'edit').text}.`,
-      ),
+      flow([
+        `${READ_ONLY} The unit can write only to its own directory: add ReadWritePaths= with `,
+        [systemctl(audience, 'edit')],
+      ]),
     container: () => onlyVolumesAreWritable('container'),
     kubernetes: () => onlyVolumesAreWritable('pod'),
   },
@@ -259,11 +281,11 @@ export function linesOf(action: Action, audience: Audience): readonly Line[] {
   });
 }
 
-/** Renders an action as part of a sentence. */
-export function inline(action: Action, audience: Audience): string {
-  return linesOf(action, audience)
-    .map(({ text, place }) => (place === undefined ? text : `${text} (${place})`))
-    .join(', and then ');
+/** Returns the lines of any advice. A command ends its line, and what follows begins the next one. */
+export function layOut(item: Advice, audience: Audience): readonly Line[] {
+  return flow(
+    partsOf(item).map((part) => (typeof part === 'string' ? part : linesOf(part, audience))),
+  );
 }
 
 function nodeWords(pids: readonly number[]): readonly string[] {
@@ -284,8 +306,9 @@ function onlyVolumesAreWritable(owner: string): Line {
   );
 }
 
-function inOwnShell({ kind, pids }: ProcessAction, audience: Audience): Line {
-  return inShell([kind, ...nodeWords(pids)], audience);
+function inOwnShell({ kind, pids, directory }: ProcessAction, audience: Audience): Line {
+  const cluster = directory === undefined ? audience.cluster : (['--dir', directory] as const);
+  return inShell([kind, ...nodeWords(pids)], { ...audience, cluster });
 }
 
 function startRow(): Row<'start' | 'recover'> {
@@ -307,13 +330,17 @@ function otherNodes({ pids }: ProcessAction | NodeAction, { pid }: SupervisedAud
   return pids.length === 1 ? `node ${pids[0]}` : `each of nodes ${pids.join(', ')}`;
 }
 
-function onHostOf(action: ProcessAction | NodeAction, audience: SupervisedAudience, line: Line) {
+function hostOf(action: ProcessAction | NodeAction, audience: SupervisedAudience) {
   const others = otherNodes(action, audience);
-  return { ...line, place: others && `on the host of ${others}` };
+  return others && `on the host of ${others}`;
 }
 
-function stopAndRun(audience: SupervisedAudience): Line {
-  return prose(`${inline({ kind: 'stop', pids: [] }, audience)}, and then ${USUAL_RUN}`);
+function onHostOf(action: ProcessAction | NodeAction, audience: SupervisedAudience, line: Line) {
+  return { ...line, place: hostOf(action, audience) };
+}
+
+function stopAndRun(audience: SupervisedAudience, place: string | undefined): readonly Line[] {
+  return [{ ...command(['stop'], audience), place }, prose(`and then ${USUAL_RUN}`)];
 }
 
 function docker(verb: string, action: ProcessAction | NodeAction, audience: SupervisedAudience) {
@@ -340,34 +367,40 @@ function memberReplace({ pids }: NodeAction, audience: Audience): Line {
 }
 
 /** The steps that give the reader's own node an empty directory, with which `--members` lets it join. */
-function emptyOwnNode(audience: SupervisedAudience): string {
+function emptyOwnNode(audience: SupervisedAudience): Rendered {
   switch (audience.supervisor) {
     case 'other':
-      return 'move everything out of its cluster directory, and start it again';
+      return prose('move everything out of its cluster directory, and start it again');
     case 'systemd':
-      return `move everything out of its cluster directory, and run ${systemctl(audience, 'restart').text}`;
+      return flow([
+        'move everything out of its cluster directory, and run ',
+        [systemctl(audience, 'restart')],
+      ]);
     case 'container':
-      return 'remove its container and its volume, and create them again';
+      return prose('remove its container and its volume, and create them again');
     case 'kubernetes':
-      return `run ${emptyPods([audience.name], audience).join(', and then ')}`;
+      return flow(['run ', emptyPods([audience.name], audience).map((text) => ({ text }))]);
   }
 }
 
 /** `omnikv member replace` would create a process that the supervisor does not know. */
-function replaceSupervised(action: NodeAction, audience: SupervisedAudience): Line {
+function replaceSupervised(action: NodeAction, audience: SupervisedAudience): Rendered {
   const others = otherNodes(action, audience);
   if (audience.hasMembers)
-    return prose(others ? `start ${others} with an empty directory` : emptyOwnNode(audience));
+    return others ? prose(`start ${others} with an empty directory`) : emptyOwnNode(audience);
   const pid = action.pids.length > 1 ? 'NODE' : (action.pids[0] ?? audience.pid ?? 'NODE');
-  const invite = onAnotherHost(omnikv`invite node --replace ${pid}`.words, audience).text;
-  const start = inline({ kind: 'start', pids: action.pids }, audience);
-  return prose(
-    `run ${invite} on another member, the printed omnikv join with --force ${others ? `on the host of ${others}` : 'here'}, and ${start}`,
+  const invite = elsewhere(omnikv`invite node --replace ${pid}`);
+  const place = hostOf(action, audience) ?? 'here';
+  return layOut(
+    advice`on another member, run ${invite}, then run the printed join command with --force ${place}, and ${startNodes(...action.pids)}`,
+    audience,
   );
 }
 
-function rejoin(audience: Audience): string {
+function rejoin(audience: Audience): Rendered {
   if (hasMembers(audience)) return emptyOwnNode(audience);
-  const invite = onAnotherHost(omnikv`invite node`.words, audience).text;
-  return `run ${invite} on a member, and the printed omnikv join with --force here`;
+  return layOut(
+    advice`run this on a member: ${elsewhere(omnikv`invite node`)}, and then the printed join command with --force here`,
+    audience,
+  );
 }

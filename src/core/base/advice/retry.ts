@@ -16,7 +16,7 @@ const CAN_LOSE_DATA: readonly string[] = [
 
 /** Shared code advises several commands, and not all of them have the flag that it proposes. */
 export function isPossible(action: Action, { invocation }: Audience): boolean {
-  if (action.kind !== 'retry' || invocation === undefined) return true;
+  if (action.kind !== 'retry' || action.name !== undefined || invocation === undefined) return true;
   return newFlags(action).every(({ flag }) => invocation.flagNames.includes(flag));
 }
 
@@ -43,11 +43,14 @@ function newFlags({ set, add = {} }: RetryAction): Required<TypedPart>[] {
   return [...partsOf(set), ...partsOf(add)];
 }
 
-function wordsOf(action: RetryAction, { name, parts, isAtTerminal }: Invocation): string[] {
+function wordsOf(action: RetryAction, invocation: Invocation): string[] {
+  const { parts, isAtTerminal } = invocation;
+  const name = action.name === undefined ? invocation.name : [action.name];
   const { set, args, isElsewhere } = action;
   const added = newFlags(action);
   const dropped = Object.keys(set).filter((flag) => set[flag] !== undefined);
-  if (isAtTerminal && added.some(({ flag }) => CAN_LOSE_DATA.includes(flag))) dropped.push('yes');
+  const canLoseData = added.some(({ flag }) => CAN_LOSE_DATA.includes(flag));
+  if ((isAtTerminal && canLoseData) || action.name !== undefined) dropped.push('yes');
   if (isElsewhere) dropped.push('dir', 'url');
   const kept = parts.filter(({ flag }) =>
     flag === undefined ? args === undefined : !dropped.includes(flag),
@@ -66,7 +69,8 @@ function isTail({ words }: TypedPart): boolean {
 function describe(action: RetryAction): string {
   const { set, args = [] } = action;
   const words = [...args, ...newFlags(action).flatMap((part) => part.words)];
-  if (words.length > 0) return `the same command with ${commandLine(words)}`;
+  if (words.length > 0)
+    return `${action.name === undefined ? 'the same' : `the ${action.name}`} command with ${commandLine(words)}`;
   const dropped = Object.keys(set).filter((flag) => set[flag] === false);
   if (dropped.length === 0) return 'the same command again';
   return `the same command without --${dropped.join(' and --')}`;

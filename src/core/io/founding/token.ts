@@ -23,6 +23,6 @@ export function keyOfToken(token: string): Uint8Array {
     return new Uint8Array(hkdfSync('sha256', secret, 'omnikv founding', '', SECRET_BYTES));
   }
   throw new OmnikvError('OMNIKV_USAGE', 'a token has 32 to 1024 ASCII characters and no spaces', {
-    suggestions: [advice`${omnikv`token`} prints a new one. Give the same token to every node.`],
+    suggestions: [advice`Give the same token to every node. To create a new one: ${omnikv`token`}`],
   });
 }

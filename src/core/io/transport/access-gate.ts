@@ -33,7 +33,7 @@ export function rejectionOf(
     revoked: 'its access was revoked',
     removed: 'it was removed from the cluster',
     oldAuthority:
-      'its certificate is from an authority that was rotated out; renew it after omnikv authority switch --back, or invite it again',
+      'its certificate is from an authority that was rotated out; invite it again, or renew it after omnikv authority switch --back',
     renewed: 'its certificate was renewed',
   }[decision];
   const message = `node ${pid} rejects ${describeIdentity(caller)}: ${why}`;

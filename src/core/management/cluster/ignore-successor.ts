@@ -18,7 +18,7 @@ export function ignoreSuccessor(
       '--ignore-successor needs the id of the restored cluster, which has 32 hexadecimal digits';
     throw new OmnikvError('OMNIKV_USAGE', message, {
       suggestions: [
-        advice`${elsewhere(omnikv`status`)} on the host of a retired node shows that id.`,
+        advice`To see that id, run this on the host of a retired node: ${elsewhere(omnikv`status`)}`,
       ],
     });
   }

@@ -10,7 +10,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 
-import { advice, omnikv, startNodes, type CommandAction } from '../../base/advice/index.js';
+import { advice, again, omnikv, startNodes, type Advice } from '../../base/advice/index.js';
 import {
   authorityFiles,
   ensureAuthority,
@@ -82,8 +82,6 @@ export interface InitClusterOptions {
   readonly fill?: ((cluster: Cluster) => Promise<void>) | undefined;
   /** Writes `config/redis.toml`, unless it exists, so that `start` runs a Redis gateway. */
   readonly hasRedis?: boolean | undefined;
-  /** The command that the user typed, for use in suggestions. Default: `omnikv init`. */
-  readonly typed?: CommandAction | undefined;
 }
 
 export interface InitReport {
@@ -96,13 +94,13 @@ export interface InitReport {
 
 /** Throws `OMNIKV_CLUSTER_EXISTS`, `OMNIKV_CLUSTER_RUNNING`, `OMNIKV_USAGE`, `OMNIKV_IO`. */
 export async function initCluster(options: InitClusterOptions): Promise<InitReport> {
-  const { nodeCount, typed = omnikv`init` } = options;
+  const { nodeCount } = options;
   const environment: ClusterEnvironment = options.environment ?? socketSurroundings();
   requireSystem(environment.platform);
   if (!Number.isInteger(nodeCount) || nodeCount < 1 || nodeCount > MAX_INIT_NODES) {
     const message = `a cluster has 1 to ${MAX_INIT_NODES} nodes, not ${nodeCount}`;
     throw new OmnikvError('OMNIKV_USAGE', message, {
-      suggestions: [omnikv`${typed.words} --nodes 3`],
+      suggestions: [again({ nodes: DEFAULT_INIT_NODES })],
     });
   }
   // Reject a port that is too high before any file is written.
@@ -113,9 +111,9 @@ export async function initCluster(options: InitClusterOptions): Promise<InitRepo
   const pids = Array.from({ length: nodeCount }, (_, index) => index + 1);
   const cluster: Cluster = { layout, clusterId, pids, environment, fileSystem };
   // Check before the lock creates `run/`, so that a rejected init leaves no files.
-  if (options.mode === 'new') requireNoCluster(cluster, typed);
+  if (options.mode === 'new') requireNoCluster(cluster);
   return await withCliLock(cluster, { anyUser: options.mode === 'new' }, async () => {
-    if (options.mode === 'new') requireNoCluster(cluster, typed);
+    if (options.mode === 'new') requireNoCluster(cluster);
     const movedTo = options.mode === 'replace' ? await replaceExisting(cluster) : undefined;
     await build(cluster, options).catch((error: unknown) => {
       throw movedTo === undefined ? error : withOldData(error, movedTo);
@@ -147,7 +145,9 @@ export async function addGateway(
   const pids = layout.pids();
   if (options.network !== undefined || (options.nodeCount ?? pids.length) !== pids.length) {
     const message = `${layout.directory} is already a cluster, whose nodes --nodes and --listen cannot change`;
-    const suggestions = [advice`${omnikv`init --redis`} adds only the gateway, and keeps the data`];
+    const suggestions = [
+      advice`to add only the gateway, and keep the data: ${omnikv`init --redis`}`,
+    ];
     throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, { suggestions });
   }
   const cluster = { layout, clusterId, pids, environment: socketSurroundings(), fileSystem };
@@ -168,7 +168,7 @@ export async function initIfEmpty(directory: string): Promise<InitReport | undef
   if (names.some((name) => !name.startsWith('.'))) {
     requireNoCluster(
       { layout: new ClusterLayout({ directory, fileSystem }), fileSystem },
-      omnikv`init`,
+      omnikv`init --force`,
     );
     return undefined;
   }
@@ -238,7 +238,7 @@ function withOldData(error: unknown, movedTo: string): unknown {
 
 function requireNoCluster(
   { layout, fileSystem }: Pick<Cluster, 'layout' | 'fileSystem'>,
-  typed: CommandAction,
+  forced: Advice = again({ force: true }),
 ): void {
   const found = findRemains(layout, fileSystem);
   const isCluster = reading(layout.clusterFile, () => statusOf(fileSystem, layout.clusterFile));
@@ -247,7 +247,7 @@ function requireNoCluster(
     throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, {
       suggestions: [
         startNodes(),
-        advice`${omnikv`${typed.words} --force`} moves its data aside and creates a new cluster`,
+        advice`to move its data aside and create a new cluster: ${forced}`,
       ],
     });
   }
@@ -259,7 +259,8 @@ function requireNoCluster(
     `${layout.directory} holds ${found.join(', ')}, left by an earlier cluster or an interrupted init`,
     {
       suggestions: [
-        advice`${omnikv`${typed.words} --force`} moves them aside and creates a new cluster`,
+        advice`to move them aside and create a new cluster: ${forced}`,
+        'name another directory with --dir',
       ],
     },
   );

@@ -10,6 +10,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
+import { advice, again } from '../../base/advice/index.js';
 import {
   authorityFiles,
   createKey,
@@ -182,7 +183,10 @@ async function requireUsable(cluster: Cluster, options: JoinOptions): Promise<vo
     ? `${layout.directory} already belongs to a cluster`
     : `${layout.directory} holds ${remains.join(', ')}, left by an earlier cluster`;
   throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, {
-    suggestions: ['name another directory with --dir', 'add --force to move the files aside'],
+    suggestions: [
+      'name another directory with --dir',
+      advice`to move the files aside: ${again({ force: true })}`,
+    ],
   });
 }
 

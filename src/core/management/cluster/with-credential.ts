@@ -48,7 +48,7 @@ const PROBE_TIMING = { deadlineMs: 3_000, attemptMs: 1_000, isPersistent: true }
 const PROBLEMS: Readonly<Record<Step, { readonly event: string; readonly remedy?: string }>> = {
   renew: {
     event: 'credentials-not-renewed',
-    remedy: 'run omnikv authority renew, with --print if the file is read-only',
+    remedy: 'renew it, with --print if the file is read-only: omnikv authority renew',
   },
   follow: {
     event: 'successor-not-followed',

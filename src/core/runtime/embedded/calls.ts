@@ -24,7 +24,7 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
   OMNIKV_UPGRADE_PENDING:
     'Start that node with this version of omnikv, or remove it with reconfigure(), and call again.',
   OMNIKV_UNKNOWN_OUTCOME:
-    'Read the state before you submit the command again, or give commands an id that apply remembers.',
+    'The command may still take effect later, even if a read does not show it now. Submit it again only if it has an id that apply remembers.',
 };
 
 export function encodeCommand(command: unknown): string {

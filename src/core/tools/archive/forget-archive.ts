@@ -75,5 +75,5 @@ function adviseForgetting({ id, location }: ReportedArchive): Advice {
     location === undefined
       ? 'the archive of an older archiver'
       : printable(`${location.path}, written from ${location.host}`);
-  return advice`${omnikv`backup ${id} --no-archive`} forgets ${what}.`;
+  return advice`To forget ${what}: ${omnikv`backup ${id} --no-archive`}`;
 }

@@ -25,6 +25,7 @@ export {
   findChangesAfter,
   findFlushAt,
   findRecentFlushes,
+  importInstead,
   flushesOf,
   indexAfterLastFlush,
   type DatabaseChange,

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { advice, omnikv } from '../../base/advice/index.js';
+import { advice, again, type Advice, type FlagChanges } from '../../base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
@@ -93,6 +93,12 @@ export async function findChangesAfter(
   return changesOf(found);
 }
 
+/** Advises the `import --replace` that has the selection and the moment of the running undo. */
+export function importInstead(location: string, changes: FlagChanges = {}): Advice {
+  const flags = { wait: false, 'keep-jobs': false, replace: true, ...changes };
+  return again(flags, { name: 'import', args: [location] });
+}
+
 /** Returns undefined if the entry is not a flush. Throws OMNIKV_NOT_ARCHIVED if it is outside the archive or in a gap. */
 export async function findFlushAt(
   catalog: Catalog,
@@ -106,7 +112,7 @@ export async function findFlushAt(
     const message = `entry ${idx} is in a gap of the archive, so it is not known which databases it changed`;
     throw new OmnikvError('OMNIKV_NOT_ARCHIVED', message, {
       suggestions: [
-        advice`${omnikv`import ARCHIVE --replace`} goes back to the state before it, in the databases that you select.`,
+        advice`To go back to the state before it, in all databases unless --db selects one: ${importInstead(contents.location)}`,
       ],
     });
   }

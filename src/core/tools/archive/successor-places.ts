@@ -10,6 +10,7 @@
  * later archive, and restore the state from before the previous disaster.
  */
 
+import { advice, again } from '../../base/advice/index.js';
 import { OmnikvError } from '../../base/errors.js';
 import { openStore } from '../object-store/index.js';
 import { failureOf, type StoreCallOptions } from '../object-store/store.js';
@@ -104,6 +105,6 @@ async function describePlace({ clusterId, location }: Place) {
   const end = last === undefined ? 'has no state to restore' : `ends at ${formatTime(last.toMs)}`;
   return {
     endIdx: last?.toIdx ?? -1,
-    text: `--cluster ${clusterId} selects ${location}, which ${end}.`,
+    text: advice`For ${location}, which ${end}: ${again({ cluster: clusterId })}`,
   };
 }

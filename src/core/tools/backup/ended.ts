@@ -4,6 +4,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 
+import { advice, again } from '../../base/advice/index.js';
 import { OmnikvError } from '../../base/errors.js';
 
 export function ended(call: (done: (error: Error | undefined) => void) => void): Promise<void> {
@@ -21,7 +22,7 @@ export function stopIfAborted(signal: AbortSignal | undefined, command: string):
     'OMNIKV_INTERRUPTED',
     `${command} was interrupted, and has created nothing`,
     {
-      suggestions: [`Run the same omnikv ${command} again to start over.`],
+      suggestions: [advice`To start over: ${again()}`],
     },
   );
 }

@@ -8,10 +8,10 @@
 
 import { dirname, join } from 'node:path';
 
-import { advice, omnikv, stopNodes, type Advice } from '../../base/advice/index.js';
+import { advice, again, omnikv, type Advice } from '../../base/advice/index.js';
 import { crc32 } from '../../base/codec/checksum.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { adviceForDirectory } from '../files/index.js';
+import { adviceForDirectory, nodeDataIn } from '../files/index.js';
 import { BACKUPS_FILE, isArchiveReported, readBackupsFile } from '../../io/config/backups-file.js';
 import { archiveStateOf } from '../../logic/kv/archive-state.js';
 import { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
@@ -145,7 +145,8 @@ export async function readNode(path: string): Promise<StoppedNode> {
   return { path, clusterId, pid, state };
 }
 
-function nodePathsIn(given: string): readonly string[] {
+function nodePathsIn(named: string): readonly string[] {
+  const given = nodeDataIn(named) ?? named;
   const names = fileSystem.status(given)?.kind === 'directory' ? fileSystem.list(given) : [];
   const paths = names.filter((name) => /^node\d+$/.test(name)).map((name) => join(given, name));
   const kept = paths.filter((path) => fileSystem.status(`${path}/IDENTITY`) !== undefined);
@@ -239,17 +240,19 @@ async function refuseRunning(path: string): Promise<void> {
   if (status.kind !== 'directory') {
     throw new OmnikvError('OMNIKV_DATA_MISSING', `${path} is a file, not a data directory`, {
       suggestions: [
-        advice`${omnikv`restore FILE`}, without --from, reads a backup`,
-        advice`${omnikv`import FILE`} reads an export`,
+        advice`to read a backup: ${again({ from: false }, { args: [path] })}`,
+        advice`to read an export: ${omnikv`import ${path}`}`,
       ],
     });
   }
   const held = await machine.readHeldDirectories(dirname(path));
   if (!held.isHeld(status.identity)) return;
+  // The --dir of a restore names the new cluster, which is not the one to save or to stop.
+  const directory = dirname(dirname(path));
   throw new OmnikvError('OMNIKV_DATA_IN_USE', `${path}: its node runs`, {
     suggestions: [
-      advice`${omnikv`backup FILE`} saves a cluster that works.`,
-      advice`If its cluster is lost, stop the node with ${stopNodes()}.`,
+      advice`To save a cluster that works: ${omnikv`backup FILE --dir ${directory}`}`,
+      advice`If its cluster is lost, stop the node with ${{ kind: 'stop', pids: [], directory }}. Then: ${again()}`,
     ],
   });
 }

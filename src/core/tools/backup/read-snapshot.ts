@@ -67,7 +67,7 @@ function notWhole(path: string, position: number, isShort: boolean): OmnikvError
       `${path} is neither an omnikv backup nor a snapshot`,
       {
         suggestions: [
-          advice`Name a backup; ${omnikv`import FILE`} reads exports and JSON, CSV and .env files.`,
+          advice`Name a backup. To read an export, or a JSON, CSV or .env file: ${omnikv`import ${path}`}`,
         ],
       },
     );

@@ -6,6 +6,7 @@
  * or is giving up the directory of one of its members (D47).
  */
 
+import { advice, again } from '../../base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { MAX_PREDECESSORS } from '../../base/limits.js';
 import { keyIdOf, readAuthority, type Authority } from '../../io/certificates/index.js';
@@ -126,8 +127,8 @@ export function requireReplacement(
     '--keep-clients needs a restore that replaces the old cluster; nothing was restored';
   throw new OmnikvError('OMNIKV_USAGE', message, {
     suggestions: [
-      'If the old cluster is lost, add --replace-cluster and --keep-authority.',
-      'For a trial, omit --keep-clients.',
+      advice`If the old cluster is lost: ${again({ 'replace-cluster': true })}`,
+      advice`For a trial: ${again({ 'keep-clients': false })}`,
     ],
   });
 }

@@ -7,7 +7,6 @@
  * every earlier restore of the same backup (D39).
  */
 
-import type { CommandAction } from '../../base/advice/index.js';
 import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
 import { initCluster, type InitReport } from '../../management/cluster/init-cluster.js';
 import { formatEndpoint } from '../../base/endpoint.js';
@@ -61,8 +60,6 @@ export interface RestoreOptions extends ReplacementOptions, KeptAuthorityOptions
   readonly network?: NetworkConfig | undefined;
   /** Lets `start` run a Redis gateway, as for `initCluster`. */
   readonly hasRedis?: boolean | undefined;
-  /** The command as a user would type it, for suggestions in errors. */
-  readonly typed: CommandAction;
   readonly signal?: AbortSignal | undefined;
   /** The wall clock. Default: `Date.now()`. */
   readonly nowMs?: number;
@@ -95,7 +92,7 @@ export interface RestoreReport extends InitReport, RetiringDoubts {
 
 /** Throws the errors of `initCluster`, OMNIKV_CORRUPT_DATA or OMNIKV_INTERRUPTED. */
 export async function restoreCluster(options: RestoreOptions): Promise<RestoreReport> {
-  const { source, directory, nodeCount, mode, typed, nowMs = Date.now() } = options;
+  const { source, directory, nodeCount, mode, nowMs = Date.now() } = options;
   const clockIdx = Math.floor(nowMs) * INDICES_PER_MS;
   // A machine without a real-time clock starts in 1970, which gives an index that the old log may
   // reach.
@@ -117,7 +114,6 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
     hasRedis: options.hasRedis,
     authority: options.authority,
     mode,
-    typed,
     fill: async (cluster) => {
       const { clusterId } = cluster;
       lacksGateway &&= !isGatewayConfigured(cluster);

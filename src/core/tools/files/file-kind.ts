@@ -5,6 +5,7 @@
 
 import { advice, omnikv, type Advice } from '../../base/advice/index.js';
 import { OmnikvError, type ErrorId } from '../../base/errors.js';
+import { shellQuote } from '../../base/text.js';
 import { APPEND_ONLY_ADVICE, nameOfInput, type Input } from './input.js';
 
 interface KindEntry {
@@ -23,14 +24,14 @@ const KINDS = {
     signature: /^[^]{4}[\x01\x0c\x14]\0\0\0[^]{24,288}OMNIKVSN/,
     what: 'a backup',
     advice: (file) => [
-      advice`${omnikv`restore ${file}`} creates a new cluster from it`,
-      advice`${omnikv`import ${file}`} adds its keys to a running cluster`,
+      advice`to create a new cluster from it: ${omnikv`restore ${file}`}`,
+      advice`to add its keys to a running cluster: ${omnikv`import ${file}`}`,
     ],
   },
   encrypted: {
     signature: /^(?:age-encryption\.org\/|-----BEGIN AGE ENCRYPTED FILE)/,
     what: 'an encrypted file',
-    advice: (file) => [`age -d -i KEY_FILE ${file} decrypts it`],
+    advice: (file) => [`to decrypt it: age -d -i KEY_FILE ${shellQuote(file)}`],
   },
   keyFile: {
     signature: /^(?:#[^\n]*\n)*AGE-SECRET-KEY-/,
@@ -41,8 +42,8 @@ const KINDS = {
     signature: /^OMNIKV(?:SG|ID)/,
     what: "a log segment or another file from a node's data directory",
     advice: () => [
-      advice`${omnikv`restore --from DIR`} creates a cluster from the whole data directory`,
-      advice`${omnikv`entries NODE`} prints the log of a node`,
+      advice`to create a cluster from the whole data directory: ${omnikv`restore --from DIR`}`,
+      advice`to print the log of a node: ${omnikv`entries NODE`}`,
     ],
   },
   history: {
@@ -54,7 +55,7 @@ const KINDS = {
     signature:
       /^PK\x03\x04[^]*(?:\[Content_Types\]|_rels\/|docProps\/|xl\/|opendocument)|^\xd0\xcf\x11\xe0/,
     what: 'a spreadsheet or another office document',
-    advice: () => [advice`Save it as CSV (UTF-8), then run ${omnikv`import`} on that file.`],
+    advice: () => [advice`Save it as CSV (UTF-8), and import that file: ${omnikv`import FILE`}`],
   },
   archive: {
     signature:
@@ -62,7 +63,7 @@ const KINDS = {
     what: 'an archive (tar, zip, 7z, xz, bzip2, zstd or nested gzip)',
     advice: () => [
       'Unpack it first: omnikv decompresses only gzip.',
-      advice`${omnikv`restore FILE`} reads a backup, ${omnikv`restore --from DIR`} a data directory, ${omnikv`import FILE`} an export`,
+      advice`to read a backup: ${omnikv`restore FILE`}, or a data directory: ${omnikv`restore --from DIR`}, or an export: ${omnikv`import FILE`}`,
     ],
   },
   etcdDatabase: {
@@ -73,7 +74,7 @@ const KINDS = {
   redisDump: {
     signature: /^(?:REDIS\d{4}|VALKEY\d{3})(?:[\xf1-\xff]|$)/,
     what: 'an RDB file of Redis or Valkey',
-    advice: (file) => [advice`${omnikv`import ${file}`} stores its keys in a running cluster`],
+    advice: (file) => [advice`to store its keys in a running cluster: ${omnikv`import ${file}`}`],
   },
   redisLog: {
     signature: /^(?:#TS:\d+\r\n)?\*\d+\r\n\$\d+\r\n|^file \S+ seq \d+ type [bhi]\b/,
@@ -83,7 +84,7 @@ const KINDS = {
   export: {
     signature: /^(?:\xef\xbb\xbf)?\s*(?:\{\s*"op"\s*:|key,value\b)/,
     what: 'an export or a list of operations',
-    advice: (file) => [advice`${omnikv`import ${file}`} stores its keys in a running cluster`],
+    advice: (file) => [advice`to store its keys in a running cluster: ${omnikv`import ${file}`}`],
   },
 } as const satisfies Record<string, KindEntry>;
 

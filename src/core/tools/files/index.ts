@@ -3,6 +3,7 @@
 export { kindOfInput, rejectOtherKind } from './file-kind.js';
 export {
   adviceForDirectory,
+  nodeDataIn,
   APPEND_ONLY_ADVICE,
   Input,
   nameOfInput,

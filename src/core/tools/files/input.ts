@@ -70,19 +70,23 @@ export function readError(
   });
 }
 
-/** Undefined unless the directory belongs to a cluster or to a Redis. */
-export function adviceForDirectory(path: string): readonly Advice[] | undefined {
+/** Returns the data directory, if the path is that of a cluster, of its data, or of one node's data. */
+export function nodeDataIn(path: string): string | undefined {
   const has = (name: string): boolean => existsSync(join(path, name));
-  const restore = (data: string): Advice =>
-    advice`${omnikv`restore --from ${data}`} creates a cluster from the data of stopped nodes`;
-  if (has('config/cluster.toml')) {
-    const exporting = advice`${omnikv`export --dir ${path}`} prints the keys of this cluster`;
-    return [exporting, restore(join(path, 'data'))];
-  }
+  if (has('config/cluster.toml')) return join(path, 'data');
   const isData = ['', ...Array.from('123456789')].some((n) =>
     has(n === '' ? 'IDENTITY' : `node${n}/IDENTITY`),
   );
-  return isData ? [restore(path)] : adviceForRedisDirectory(path);
+  return isData ? path : undefined;
+}
+
+/** Undefined unless the directory belongs to a cluster or to a Redis. */
+export function adviceForDirectory(path: string): readonly Advice[] | undefined {
+  const data = nodeDataIn(path);
+  if (data === undefined) return adviceForRedisDirectory(path);
+  const restoring = advice`to create a cluster from the data of stopped nodes: ${omnikv`restore --from ${data}`}`;
+  const exporting = advice`to print the keys of this cluster: ${omnikv`export --dir ${path}`}`;
+  return data === path ? [restoring] : [exporting, restoring];
 }
 
 /** An append-only log is newer than a dump in the same directory. */
@@ -98,7 +102,7 @@ function adviceForRedisDirectory(path: string): readonly Advice[] | undefined {
   }
   const dump = names.find((name) => name.endsWith('.rdb'));
   if (dump === undefined) return undefined;
-  return [advice`${omnikv`import ${join(path, dump)}`} stores the keys of this Redis`];
+  return [advice`to store the keys of this Redis: ${omnikv`import ${join(path, dump)}`}`];
 }
 
 type Chunks = AsyncIterable<Uint8Array>;

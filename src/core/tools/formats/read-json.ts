@@ -5,7 +5,7 @@
 
 import { isUtf8 } from 'node:buffer';
 
-import { advice, omnikv } from '../../base/advice/index.js';
+import { advice, again, omnikv } from '../../base/advice/index.js';
 import type { Value } from '../../logic/kv/model/value.js';
 import { Base64Hint } from './base64-hint.js';
 import { JsonParser, type JsonHandler, type JsonMember, type JsonNode } from './json-parser.js';
@@ -76,7 +76,7 @@ export function readJsonLine(text: string): readonly KeyRecord[] {
       throw new RedisRecordError(
         1,
         'a Redis record cannot be part of a list of operations',
-        advice`${omnikv`import --format jsonl`} reads an export that has Redis keys`,
+        advice`to read an export that has Redis keys: ${again({ format: 'jsonl' })}`,
       );
     },
     note: (note) => {
@@ -205,7 +205,7 @@ class JsonReader implements JsonHandler {
     const condition = unused.find(({ name }) => op !== undefined || /^if[A-Z]/.test(name));
     if (condition !== undefined || (op !== undefined && op.text.toLowerCase() !== '"put"')) {
       const what = op?.text === '"put"' || op === undefined ? quoted(condition!.name) : op.text;
-      const next = advice`${omnikv`batch`} runs any operation, written as one JSON object on each line`;
+      const next = advice`to run any operation, written as one JSON object on each line: ${omnikv`batch`}`;
       throw new FormatError(line, `this format holds only plain puts, not ${what}`, next);
     }
     const key = keyOf(required(members, keyColumn, line));

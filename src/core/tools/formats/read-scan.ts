@@ -9,7 +9,7 @@ import { FormatError, valueOfKind, type RecordSink } from './record.js';
 import { forEachLine, type TextChunks } from './text-input.js';
 
 const SCAN_LINE = /^([^\t"][^\t]*)\t(\d+|".*"|base64:[\w+/=]*)$/s;
-const ADVICE = advice`${omnikv`export`} writes every key and value in a form that import restores exactly`;
+const ADVICE = advice`to write every key and value in a form that import restores exactly: ${omnikv`export`}`;
 
 /**
  * Whether every line has the form of scan output. Returns false if every value is a number, because

@@ -6,7 +6,7 @@
  * happened.
  */
 
-import { omnikv, type Advice } from '../../base/advice/index.js';
+import { advice, omnikv, type Advice } from '../../base/advice/index.js';
 import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { Scheduler } from '../../io/platform/ports/index.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
@@ -251,6 +251,11 @@ function busy<Saved>({ phase }: Replacement, { saveAdvice }: SaveOptions<Saved>)
   return new OmnikvError(
     'OMNIKV_CLUSTER_BUSY',
     'the cluster still holds the keys that another undo or import has replaced',
-    { suggestions: [saveAdvice(), omnikv`replaced --discard --yes`] },
+    {
+      suggestions: [
+        saveAdvice(),
+        advice`To lose them for good instead: ${omnikv`replaced --discard --yes`}`,
+      ],
+    },
   );
 }

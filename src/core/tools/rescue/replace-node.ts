@@ -48,7 +48,6 @@ export async function replaceNode(
     directory: hold.staged.directory,
     nodeCount: 1,
     mode: 'new',
-    typed: omnikv`rescue`,
     network,
     authority,
     replacesSource: true,

@@ -25,7 +25,7 @@ export const NO_ARGUMENTS = takes<[]>(1);
 /** The beginning of the error with which a leader rejects what the feature level does not allow. */
 const UPGRADE_PENDING = 'ERR OMNIKV_UPGRADE_PENDING ';
 export const OLDER_LEADER =
-  'the leader runs an older omnikv. Install this version and run: omnikv restart --rolling';
+  'the leader runs an older omnikv. Install this version on every node; for the next step, run: omnikv status';
 
 export class HiddenCommand<Args extends Words = never, Value = unknown> {
   readonly arity: number;

@@ -86,7 +86,7 @@ function rejectionByCount(
   }
   if (meetsEveryQuorum(survivors.length, configuration)) return undefined;
   return rejected(`only ${share} would be left, and they may lack acknowledged writes`, [
-    advice`If the others are lost for good, ${omnikv`rescue`} goes on with what is left.`,
+    advice`If the others are lost for good, go on with what is left: ${omnikv`rescue`}`,
   ]);
 }
 

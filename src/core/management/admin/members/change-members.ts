@@ -232,7 +232,8 @@ function validateChange(
   const { members } = inForce;
   const isRemoved = (pid: number): boolean => change.removed.includes(pid);
   if (change.addedCount === 0 && members.every(isRemoved)) {
-    const message = 'a cluster needs at least one member; omnikv destroy removes the whole cluster';
+    const message =
+      'a cluster needs at least one member; to remove the whole cluster, use omnikv destroy';
     throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [omnikv`member list`] });
   }
   if (change.addedCount === 0) requireOwnRights(cluster, change.removed);
@@ -470,7 +471,7 @@ class Change {
         suggestions: [
           'free space on that disk: a node needs up to three times the snapshot size, plus 100 MB',
           resumeHint(this.#change),
-          advice`${omnikv`member remove ${pid}`} abandons the new node`,
+          advice`to abandon the new node: ${omnikv`member remove ${pid}`}`,
         ],
       });
     }
@@ -524,7 +525,7 @@ function resumeHint({ addedCount, leaving }: Step): Advice {
     leaving.length === 0
       ? omnikv`member add --count ${addedCount}`
       : omnikv`member ${replaced} ${pids}`;
-  return advice`${command} resumes the change`;
+  return advice`to resume the change: ${command}`;
 }
 
 function answerOf(answers: readonly NodeAnswer[], pid: number): NodeAnswer | undefined {

@@ -1,6 +1,6 @@
 /** Takes the steps of a rotation of the certificate authority, for an admin. Each can be repeated. */
 
-import { advice, elsewhere, omnikv, type Advice } from '../../../base/advice/index.js';
+import { advice, again, elsewhere, omnikv, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import {
@@ -218,8 +218,8 @@ async function stillWaiting(client: Client, outcome: string, { nodes, clients }:
   if (clients.length > 0) {
     reasons.push(`these credentials are not renewed: ${clients.join(', ')}`);
     suggestions.push(
-      advice`Run ${elsewhere(omnikv`authority renew`)} with every copy of those credentials, or revoke them.`,
-      advice`${omnikv`authority switch --force`} locks them out.`,
+      advice`Revoke those credentials, or renew every copy of them: ${elsewhere(omnikv`authority renew`)}`,
+      advice`To lock them out: ${again({ force: true })}`,
     );
   }
   return new OmnikvError('OMNIKV_ROTATION_PENDING', `${outcome}; ${reasons.join('; ')}`, {

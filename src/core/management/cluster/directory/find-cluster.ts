@@ -188,7 +188,7 @@ function notACluster(directory: string, message: string): OmnikvError {
   if (existsSync(layout.rescueMarkerFile)) {
     return new OmnikvError('OMNIKV_NOT_A_CLUSTER', `${message}; a rescue is not complete yet`, {
       suggestions: [
-        advice`If it was interrupted, the next start or ${omnikv`rescue`} completes it.`,
+        advice`If it was interrupted, the next start completes it, and so does ${omnikv`rescue`}`,
       ],
     });
   }
@@ -206,7 +206,7 @@ function notACluster(directory: string, message: string): OmnikvError {
   return new OmnikvError('OMNIKV_NOT_A_CLUSTER', `${message}; ${remains}`, {
     suggestions: [
       'If config/cluster.toml was lost, put it back.',
-      advice`${omnikv`init --force`} moves the files aside and creates a new cluster.`,
+      advice`To move the files aside and create a new cluster: ${omnikv`init --force`}`,
     ],
   });
 }

@@ -119,7 +119,7 @@ function strayFile(pids: readonly number[], config: NodeConfig): string | undefi
 function refusal(pid: number, problem: string): OmnikvError {
   return new OmnikvError('OMNIKV_INVALID_CONFIG', `config/node${pid}.toml: ${problem}`, {
     suggestions: [
-      advice`Make the files of all nodes agree; ${omnikv`config`} prints their settings.`,
+      advice`Make the files of all nodes agree. To see their settings: ${omnikv`config`}`,
     ],
   });
 }

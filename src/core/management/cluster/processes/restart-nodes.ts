@@ -98,7 +98,7 @@ async function requireUnsupervised(cluster: Cluster, pids: readonly number[]): P
   throw new OmnikvError('OMNIKV_USAGE', `node ${found.pid} was started with omnikv run`, {
     suggestions: [
       'Restart it where it was started, with systemctl restart omnikv, docker restart or kubectl delete pod.',
-      advice`${omnikv`restart --check`} fails if that would take the quorum away`,
+      advice`to check first that the quorum would remain: ${omnikv`restart --check`}`,
     ],
   });
 }
@@ -124,7 +124,7 @@ async function requireSpare(cluster: Cluster, pid: number, options: RestartOptio
   const loss = await lastingLoss(cluster, [pid], options);
   if (loss === undefined || loss.cause === 'tooFewMembers') return;
   if (options.signal?.aborted === true) return;
-  const first = advice`${UPGRADE_NODES} starts with the nodes that are not running`;
+  const first = advice`to go on, first with the nodes that are not running: ${UPGRADE_NODES}`;
   const suggestions = [...(loss.cause === 'missing' ? [first] : []), omnikv`status`];
   throw new OmnikvError('OMNIKV_DEGRADED', loss.message, { suggestions });
 }

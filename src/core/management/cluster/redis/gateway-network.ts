@@ -69,7 +69,7 @@ export function gatewayNetwork(
   if (cluster === undefined || cluster.pids.length === 0) {
     throw invalid(
       `${formatEndpoint(listen)} needs a certificate, and only a node's directory can issue one`,
-      advice`Name one with certificate_file and key_file in config/redis.toml; ${omnikv`redis`} also has --certificate and --key.`,
+      advice`Name one with certificate_file and key_file in config/redis.toml, or with the flags --certificate and --key of ${omnikv`redis`}`,
       'On a network that you trust, tls = false in that file, or --no-tls, allows plain TCP.',
     );
   }

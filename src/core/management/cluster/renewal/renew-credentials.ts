@@ -129,7 +129,7 @@ export function replaceClientFile(given: string, content: string): void {
     if (temporary !== undefined && existsSync(temporary)) rmSync(temporary);
     throw new OmnikvError(code, message, {
       suggestions: [
-        advice`${omnikv`authority renew --print`} writes the new file to standard output.`,
+        advice`To write the new file to standard output: ${omnikv`authority renew --print`}`,
       ],
     });
   }

@@ -174,7 +174,8 @@ export class FeatureLevels {
   }
 
   #word(remedy: Advice): string {
-    return renderAdvice(remedy, this.#options.audience);
+    // A Redis error has only one line.
+    return renderAdvice(remedy, this.#options.audience).replaceAll('\n', ', ');
   }
 
   #isRaising(level: number): boolean {

@@ -232,7 +232,7 @@ export class NodeAccess {
       return lastPid > 0 && !current.includes(pid) && !nodes.some((node) => node.pid === pid);
     });
     if (stranger === undefined) return undefined;
-    const message = `cannot add node ${stranger}: its id is not reserved in the log; omnikv member remove ${stranger} abandons it`;
+    const message = `cannot add node ${stranger}: its id is not reserved in the log; to abandon it: omnikv member remove ${stranger}`;
     return { code: 'OMNIKV_MEMBER_ID_USED', message, leader: this.#pid };
   }
 

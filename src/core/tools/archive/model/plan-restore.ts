@@ -1,5 +1,6 @@
 /** Decides from a listing which state a moment means, and which objects rebuild it. */
 
+import { advice, again, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import {
   describeRange,
@@ -21,8 +22,6 @@ export type Moment = { readonly history?: number | undefined } & (
       readonly timeMs: number;
       /** `leader` ignores the archiver's clock. */
       readonly clock?: 'both' | 'leader' | undefined;
-      /** The user's command without its time, from which an error builds the commands to try. */
-      readonly command?: string | undefined;
     }
   | { readonly kind: 'before'; readonly idx: number }
 );
@@ -46,6 +45,11 @@ export function inHistory(contents: Contents, number: number | undefined): Conte
     unusable: contents.unusable.filter(isOwn),
     ranges: contents.ranges.filter(isOwn),
   };
+}
+
+/** Advises the running command for the state before an index, instead of the moment that it names. */
+export function againBefore(idx: number, history?: number): Advice {
+  return again({ at: false, clock: false, before: idx, history });
 }
 
 export function latestPlace(contents: Contents): Place {
@@ -98,8 +102,15 @@ export function outside(contents: Contents, moment: Moment): OmnikvError {
   const losses = lossesOf(contents);
   if (losses.length === 0) return notArchived(contents, describeOutside(contents, moment));
   const ranges = listRanges(contents);
-  const advice = ranges.length > 0 ? ['--at or --before selects a state that is intact.'] : [];
-  return damaged(`the archive lacks that state: ${losses.join('; ')}`, [...ranges, ...advice]);
+  const last = contents.ranges.at(-1);
+  const history = last && historiesOf(contents).length > 1 ? numberOf(last.history) : undefined;
+  const intact =
+    last === undefined
+      ? []
+      : [
+          advice`--at or --before selects a state that is intact. For the last one: ${againBefore(last.toIdx, history)}`,
+        ];
+  return damaged(`the archive lacks that state: ${losses.join('; ')}`, [...ranges, ...intact]);
 }
 
 function describeOutside({ location, ranges }: Contents, moment: Moment): string {
@@ -123,8 +134,8 @@ function notArchived(contents: Contents, message: string): OmnikvError {
   return new OmnikvError('OMNIKV_NOT_ARCHIVED', message, { suggestions: listRanges(contents) });
 }
 
-export function damaged(message: string, advice: readonly string[] = []): OmnikvError {
+export function damaged(message: string, more: readonly Advice[] = []): OmnikvError {
   return new OmnikvError('OMNIKV_CORRUPT_DATA', message, {
-    suggestions: ['Fetch the file from another copy of the archive.', ...advice],
+    suggestions: ['Fetch the file from another copy of the archive.', ...more],
   });
 }

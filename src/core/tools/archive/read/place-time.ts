@@ -5,7 +5,7 @@
  * that either clock suggests is a candidate, and no write may lie between the candidates.
  */
 
-import { advice, omnikv } from '../../../base/advice/index.js';
+import { advice, again, omnikv, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { formatDuration } from '../../../base/text.js';
 import { mayChangeData } from '../model/changes-data.js';
@@ -19,6 +19,7 @@ import {
 import { formatTime, historiesOf, type Contents } from '../model/contents.js';
 import { numberOf } from '../model/names.js';
 import {
+  againBefore,
   inHistory,
   inSeveralHistories,
   logFor,
@@ -221,22 +222,23 @@ function uncertain(
   reason: string | undefined,
 ): OmnikvError {
   const namesHistory = moment.history !== undefined || historiesOf(contents).length > 1;
-  const lines = new Map<string, string>();
+  const lines = new Map<string, Advice>();
   const ordered = candidates
     .filter((candidate) => candidate.isMinor !== true && rangeAt(contents, candidate) !== undefined)
     .sort((a, b) => numberOf(a.history) - numberOf(b.history) || a.idx - b.idx);
   for (const { history, idx, leaderMs, archiverMs } of ordered) {
-    const flags = `--before ${idx}${namesHistory ? ` --history ${numberOf(history)}` : ''}`;
+    const place = `${history} ${idx}`;
+    const command = againBefore(idx, namesHistory ? numberOf(history) : undefined);
     const other = archiverMs === undefined ? '' : `, ${formatTime(archiverMs)} by the archiver's`;
     const times = `${formatTime(leaderMs)} by the leader's clock${other}`;
-    if (!lines.has(flags)) lines.set(flags, `${times}: ${moment.command ?? 'use'} ${flags}`);
+    if (!lines.has(place)) lines.set(place, advice`${times}: ${command}`);
   }
   const suggestions = [
     ...lines.values(),
-    advice`${omnikv`entries ARCHIVE`} finds the index of a write with --flushes or --key.`,
+    advice`To find the index of a write, add --flushes or --key to ${omnikv`entries ${contents.location}`}`,
     ...(reason === undefined
       ? []
-      : ["If the archiver's clock was the wrong one, add --clock leader."]),
+      : [advice`If the archiver's clock was the wrong one: ${again({ clock: 'leader' })}`]),
   ];
   const message = `${formatTime(moment.timeMs)} cannot be placed: ${reason ?? "the leader's clock was changed"}`;
   return new OmnikvError('OMNIKV_NOT_ARCHIVED', message, { suggestions });

@@ -1,9 +1,10 @@
 /** Reads the entries of a history across its objects. */
 
+import { advice } from '../../../base/advice/index.js';
 import { assertRule } from '../../../base/assert.js';
 import type { Reading } from '../model/clocks.js';
 import { isFormat1, type LogObject } from '../model/names.js';
-import { damaged, logFor, outside, type Place } from '../model/plan-restore.js';
+import { againBefore, damaged, logFor, outside, type Place } from '../model/plan-restore.js';
 import type { Task } from '../model/ports.js';
 import { isSameLog, pass, passReading, type Position } from '../model/position.js';
 import { partsOf } from '../model/runs.js';
@@ -95,5 +96,5 @@ function lacking({ contents }: Catalog, idx: number, toIdx: number): Error {
     return object.kind === 'log' && object.firstIdx <= idx && idx < object.endIdx;
   });
   if (lost === undefined) return outside(contents, { kind: 'before', idx: toIdx });
-  return damaged(lost.problem, [`--before ${idx} selects the last state before it.`]);
+  return damaged(lost.problem, [advice`For the last state before it: ${againBefore(idx)}`]);
 }

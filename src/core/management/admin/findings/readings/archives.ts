@@ -1,6 +1,6 @@
 /** Readings of the archives. */
 
-import { advice, omnikv, START_ARCHIVER, type Advice } from '../../../../base/advice/index.js';
+import { advice, omnikv, type Advice } from '../../../../base/advice/index.js';
 import type { ArchiveStatus } from '../../../../logic/wire/node-status.js';
 import { archiveProblemOf, isSilent, type ArchiveProblem } from '../../status/archive-health.js';
 import type { Reading } from './reading.js';
@@ -22,18 +22,20 @@ function adviceOnSilence(archive: ArchiveStatus): Advice[] {
   }
   if (!isSilent(archive)) return [];
   return [
-    advice`no archiver reports. Start one with ${START_ARCHIVER}, or give the archive up with ${omnikv`backup --no-archive`}`,
+    advice`no archiver reports. Start one: ${{ kind: 'startArchiver', location: archive.location ?? undefined }}, or give the archive up with ${omnikv`backup --no-archive`}`,
   ];
 }
 
 export const assertionFailed: Reading = ({ overview: { archive } }) => {
   const count = archive?.assertionFailureCount ?? 0;
   if (count === 0) return [];
+  const location = archive?.location;
+  const key = location?.isEncrypted ? ['--key-file', 'FILE'] : [];
   const times = count === 1 ? 'once' : `${count} times`;
   return [
     {
       sentence: `an archiver was stopped ${times} by a failed internal check`,
-      actions: [omnikv`entries ARCHIVE --check`],
+      actions: [omnikv`entries ${location?.path ?? 'ARCHIVE'} --check ${key}`],
     },
   ];
 };

@@ -7,7 +7,7 @@ import { authorityOf } from '../../status/authority-status.js';
 import { together, withVerb, type Facts, type Occurrence, type Reading } from './reading.js';
 
 const MAX_NAMED_NODES = 8;
-const NEXT_STEP = advice`${omnikv`authority`} shows the next step`;
+const NEXT_STEP = advice`to see the next step: ${omnikv`authority`}`;
 
 interface KeyHolders {
   readonly formerKeyHolders: readonly number[];
@@ -32,11 +32,11 @@ export function keyHolderProblem(holders: KeyHolders): Occurrence | undefined {
     ...(isInherited ? ['the hosts from before the restore'] : []),
   ];
   if (subjects.length === 0) return undefined;
-  const remedy = rotation === undefined ? omnikv`authority rotate` : 'finishing the open rotation';
+  const remedy = rotation === undefined ? omnikv`authority rotate` : 'finish the open rotation';
   return {
     nodes,
     sentence: `${subjects.join(' and ')} had the authority's key, with which a host can act as any node`,
-    actions: [advice`${remedy} retires it`],
+    actions: [advice`to retire it: ${remedy}`],
   };
 }
 

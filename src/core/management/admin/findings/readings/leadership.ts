@@ -28,7 +28,7 @@ export const noQuorum: Reading = ({ diagnosis, leader }) => {
   const isTooFew =
     diagnosis.kind === 'tooFewReached' &&
     diagnosis.of - diagnosis.unreachable.length < diagnosis.needed;
-  const rescue = advice`If the missing hosts are lost for good, keep them off, and run ${omnikv`rescue`} on a survivor.`;
+  const rescue = advice`If the missing hosts are lost for good, keep them off, and run this on a survivor: ${omnikv`rescue`}`;
   const actions = [omnikv`why`, ...(isTooFew ? [rescue] : [])];
   return [{ sentence: describeDiagnosis(diagnosis), actions }];
 };

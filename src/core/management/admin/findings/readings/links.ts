@@ -124,7 +124,7 @@ export const faultNotApplied: Reading = ({ status: { faults, diskFaults = [], no
   const stored = (subject: string, pids: readonly number[]) => ({
     nodes: pids,
     sentence: `${subject}: a stored fault takes effect at the next restart`,
-    actions: [advice`${omnikv`heal`} removes it`],
+    actions: [advice`to remove it: ${omnikv`heal`}`],
   });
   return [
     ...(links.length === 0 ? [] : [stored(`link ${linkNames(links).join(', ')}`, endsOf(links))]),

@@ -129,7 +129,7 @@ export const joining: Reading = ({ overview }) =>
     if (standing !== 'joining') return [];
     const remove = omnikv`member remove ${pid}`;
     const action = isRemote
-      ? advice`it joins while it runs, and ${remove} abandons it`
+      ? advice`it joins while it runs; to abandon it: ${remove}`
       : advice`if the change of members was interrupted, repeat it or run ${remove}`;
     return { nodes: [pid], sentence: `node ${pid} is not a member yet`, actions: [action] };
   });
@@ -137,7 +137,7 @@ export const joining: Reading = ({ overview }) =>
 export const removed: Reading = ({ overview }) =>
   overview.outsiders.flatMap(({ pid, standing, isRemote }) => {
     if (standing !== 'removed') return [];
-    const remove = advice`${omnikv`member remove ${pid}`} stops it and moves its data aside`;
+    const remove = advice`to stop it and move its data aside: ${omnikv`member remove ${pid}`}`;
     const sentence = `node ${pid} is no longer a member`;
     return { nodes: [pid], sentence, actions: isRemote ? [] : [remove] };
   });
@@ -153,7 +153,7 @@ export const configChanged: Reading = ({ status }) =>
     .map(({ pid }) => ({
       nodes: [pid],
       sentence: `node ${pid}: config/node${pid}.toml has changed since the node started`,
-      actions: [advice`${restartNodes(pid)} applies it`],
+      actions: [advice`to apply it: ${restartNodes(pid)}`],
     }));
 
 export const dataOpenToAll: Reading = ({ status }) =>

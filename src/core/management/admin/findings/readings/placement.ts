@@ -62,7 +62,7 @@ export const preferredNotLeading: Reading = ({ status: { nodes, leader } }) => {
     waiting: [],
     behind: [],
     declined: ['check its links, its disk and its free space'],
-    overridden: [advice`${omnikv`leader move ${pid}`} ends that`],
+    overridden: [advice`to end that: ${omnikv`leader move ${pid}`}`],
   };
   const sentence = `node ${pid} has a higher priority, ${endings[state]}`;
   return [{ nodes: [pid], sentence, actions: actions[state] }];

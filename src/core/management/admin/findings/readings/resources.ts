@@ -13,7 +13,7 @@ import { pidsOf, together, type Facts, type Occurrence, type Reading } from './r
 const LOW_DISK_RESERVES = 4;
 const HIGH_QUOTA_SHARE = 0.8;
 
-const FREE_SPACE = advice`free space on that disk, or delete large values with ${omnikv`del KEY`}: some space is reserved for deletes`;
+const FREE_SPACE = advice`free space on that disk, or delete large values, for which some space is reserved: ${omnikv`del KEY`}`;
 
 export function symptoms(...kinds: readonly NodeSymptom['kind'][]): Reading {
   return ({ overview }) =>
@@ -134,7 +134,7 @@ export const replacedKeys: Reading = ({ status }) => {
   return [
     {
       sentence: `the cluster holds ${amount} that an undo or import has replaced`,
-      actions: [advice`${omnikv`replaced --save FILE`} saves and drops them`],
+      actions: [advice`to save and drop them: ${omnikv`replaced --save FILE`}`],
     },
   ];
 };
