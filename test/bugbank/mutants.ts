@@ -53,6 +53,7 @@ import { SEVERAL_ARCHIVES_MUTANTS } from './mutants/several-archives.js';
 import { RIDER_MUTANTS } from './mutants/riders.js';
 import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
 import { SLOW_LINK_MUTANTS } from './mutants/slow-links.js';
+import { DELETED_FILE_MUTANTS } from './mutants/deleted-files.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
@@ -64,6 +65,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLIENT_MUTANTS,
   ...DISK_MUTANTS,
   ...SNAPSHOT_MUTANTS,
+  ...DELETED_FILE_MUTANTS,
   ...MEMBER_MUTANTS,
   ...MACHINE_MUTANTS,
   ...COORDINATION_MUTANTS,

@@ -4,7 +4,15 @@
  */
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -87,6 +95,24 @@ describe('a running cluster recreates (S12)', () => {
     expect(await cluster.ok('get', 'key')).toBe('5');
     expect(cluster.livingProcesses()).toEqual(processes);
   });
+});
+
+it('a log that is deleted on all nodes is written again, and survives their crash (D50)', async () => {
+  const cluster = await started();
+  for (const pid of [1, 2, 3]) {
+    // One rename removes all files at once, so the test does not race with the repair.
+    renameSync(cluster.path(`data/node${pid}/log`), cluster.path('deleted'));
+    rmSync(cluster.path('deleted'), { recursive: true });
+  }
+  await cluster.ok('put', 'during', '6');
+  for (const pid of ['1', '2', '3'])
+    await until(async () => (await cluster.ok('logs', pid)).includes('filesRewritten'), 'a repair');
+  expect(JSON.stringify((await cluster.json('status')).findings)).toContain('filesRewritten');
+  await cluster.ok('put', 'after', '7');
+  await cluster.ok('crash', 'all');
+  await cluster.ok('recover');
+  for (const [key, value] of Object.entries({ key: '5', during: '6', after: '7' }))
+    expect(await cluster.ok('get', key)).toBe(value);
 });
 
 describe('a loss that cannot be repaired is reported (S12)', () => {

@@ -120,6 +120,8 @@ export const EXAMPLES: Readonly<Record<FindingId, ClusterStatus>> = {
   memoryLow: reports({ kind: 'memoryLow', ...MEMORY }),
   diskLow: second({ disk: { freeBytes: 63e6, reserveBytes: 16e6 } }),
   snapshotDamaged: reports({ kind: 'snapshotDamaged', reason: 'a checksum' }),
+  filesDeleted: reports({ kind: 'filesDeleted', obstacle: 'the disk is full' }),
+  filesRewritten: reports({ kind: 'filesRewritten' }),
   snapshotRewritten: reports({ kind: 'snapshotRewritten', reason: 'a checksum' }),
   nodeReplacedItself: reports({ kind: 'replacedItself', ageMs: 60_000 }),
   installationGone: reports({

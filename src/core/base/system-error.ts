@@ -56,3 +56,7 @@ export function systemError(cause: unknown, what?: string): OmnikvError {
   }
   return new OmnikvError('OMNIKV_IO', message, { cause });
 }
+
+export function isMissingFile(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
+}

@@ -34,6 +34,7 @@ import {
 } from './format/batch-codec.js';
 import { isDataAbsent, logPathOf, withoutTrailingSlash } from './directory/data-directory.js';
 import { DiskReserve, type DiskRoom } from './directory/disk-reserve.js';
+import { FileRepair } from './directory/file-repair.js';
 import { copyBytes, copyValue } from './format/copy-value.js';
 import { copyingCodec, jsonCodec, type EntryCodec } from './format/entry-codec.js';
 import { openKeptLog, type KeptLog } from './kept/kept-log.js';
@@ -71,6 +72,8 @@ export class PersistentStorage<T> implements Storage<T> {
   readonly identity: DirectoryIdentity;
   /** @internal */
   readonly keptLog: KeptLog;
+  /** @internal */
+  readonly repair: FileRepair;
   readonly #data: OpenedData;
   readonly #codec: EntryCodec<T>;
   readonly #isCopying: boolean;
@@ -135,6 +138,7 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#state = log.state;
     this.#isCopying = options.isCopying ?? false;
     this.#codec = codecOf(options);
+    this.repair = this.#openRepair(options);
     this.#preparer = new SegmentPreparer({ fileSystem, logFiles, logPath, segmentBytes, failed });
     this.#writer = new SegmentWriter({
       fileSystem,
@@ -143,11 +147,13 @@ export class PersistentStorage<T> implements Storage<T> {
       syncPace,
       mayBlock: sync === 'always',
       preparer: this.#preparer,
+      onSpareDeleted: () => this.repair.check(),
+      onNamed: (segment) => this.repair.add(segment),
       segment: log.segment,
       offset: log.offset,
       head: log.head,
     });
-    this.#reader = readerOf(fileSystem, data);
+    this.#reader = readerOf(fileSystem, data, this.repair);
     this.#log = new EntryLog({
       index: log.index,
       codec: this.#codec,
@@ -175,6 +181,25 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#preparer.start();
   }
 
+  #openRepair({ ports }: PersistentStorageOptions<T>): FileRepair {
+    const { log, logFiles, path } = this.#data;
+    const repair = new FileRepair({
+      ...ports,
+      logger: ports.logger,
+      path,
+      tailPath: () => this.#writer.path,
+      suspendLog: (task) => this.#queue.suspend(task),
+      replaced: (file) => {
+        this.#reader.close();
+        if (file !== this.#writer.path) return;
+        this.#writer.replaceFile(logFiles.openTail(file, this.#writer.offset));
+      },
+      failed: (error) => this.#fail(error),
+    });
+    for (const segment of log.paths.values()) repair.add(segment);
+    return repair;
+  }
+
   #openKeptLog({ ports, keptLogBytes }: PersistentStorageOptions<T>): KeptLog {
     const { identity, log } = this.#data;
     const options = {
@@ -198,6 +223,7 @@ export class PersistentStorage<T> implements Storage<T> {
       ports,
       failed: (error) => this.#fail(error),
       reserve: this.#reserve,
+      repair: this.repair,
       snapshotIdx: log.state.snapshotIdx,
       segments: log.paths,
       removing: (firstSeq) => this.#reader.forgetBefore(firstSeq),
@@ -402,7 +428,8 @@ export class PersistentStorage<T> implements Storage<T> {
   async #close(): Promise<void> {
     this.#reserve.close();
     // If the flush fails, #failure has the error, and it is thrown at the end.
-    await new Promise<void>((resolve) => this.startFlush(() => resolve()));
+    const flushed = new Promise<void>((resolve) => this.startFlush(() => resolve()));
+    await this.repair.finish(flushed, this.#closedError());
     await new Promise<void>((resolve) => {
       if (this.#failure === undefined) this.#queue.sealCleanly(resolve);
       else this.#queue.settle(resolve);
@@ -417,6 +444,7 @@ export class PersistentStorage<T> implements Storage<T> {
   }
 
   async #closeFiles(): Promise<void> {
+    this.repair.close();
     try {
       this.#reader.close();
     } catch (error) {
@@ -441,6 +469,7 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#failure = error;
     this.#logger?.error('storage.failed', { path: this.#data.path, error: error.message });
     this.#data.logFiles.halt(error);
+    this.repair.halt(error);
     this.#preparer.halt();
     this.#snapshots.halt(error);
     this.keptLog.calls.end(error);
@@ -526,10 +555,15 @@ function codecOf<T>({ codec, isCopying }: PersistentStorageOptions<T>): EntryCod
   return isCopying === true ? copyingCodec(codec) : codec;
 }
 
-function readerOf(fileSystem: FileSystem, { identity, log }: OpenedData): SegmentReader {
+function readerOf(
+  fileSystem: FileSystem,
+  { identity, log }: OpenedData,
+  repair: FileRepair,
+): SegmentReader {
   return new SegmentReader({
     fileSystem,
     seed: recordSeed(identity),
+    handleOf: (path) => repair.handleOf(path),
     pathOf: (seq) => log.paths.get(seq) ?? `segment ${seq}`,
   });
 }

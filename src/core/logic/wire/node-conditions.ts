@@ -45,6 +45,8 @@ export type NodeCondition =
   | ({ readonly kind: 'lockedOut' } & Lockout)
   | ({ readonly kind: 'memoryLow' | 'memoryFull' } & MemoryLimit)
   | { readonly kind: 'snapshotDamaged' | 'snapshotRewritten'; readonly reason: string }
+  | { readonly kind: 'filesDeleted'; readonly obstacle: string | undefined }
+  | { readonly kind: 'filesRewritten' }
   /** The message is left to the log, because every credential may read the conditions. */
   | { readonly kind: 'assertionFailed'; readonly count: number; readonly rule: string | undefined };
 
@@ -97,6 +99,14 @@ const WORDINGS: { readonly [Kind in NodeCondition['kind']]: (it: ConditionOf<Kin
   snapshotRewritten: ({ reason }) => ({
     text: `its snapshot was damaged (${reason}) and has been replaced`,
     remedy: 'Check the disk',
+  }),
+  filesDeleted: ({ obstacle }) => ({
+    text: `files of its data were deleted, and it ${obstacle === undefined ? 'is writing them again' : `cannot write them again yet (${obstacle})`}`,
+    remedy: 'Do not stop the node, because it may have the last copy',
+  }),
+  filesRewritten: () => ({
+    text: 'files of its data were deleted, and it has written them again',
+    remedy: 'Keep clean-up jobs out of its data directory, whose log/ holds data and no messages',
   }),
   assertionFailed: ({ count, rule }) => {
     const what =

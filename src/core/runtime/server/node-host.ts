@@ -42,6 +42,7 @@ import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../../logi
 import { abandon } from './abandonment.js';
 import { MemberAudit } from './access/member-audit.js';
 import { ClientService, type ClientServiceOptions } from './client-service.js';
+import { DataFileWatch } from './data-file-watch.js';
 import {
   canRelayTo,
   canSendChunkTo,
@@ -112,6 +113,7 @@ export class NodeHost {
   readonly #memberAudit: MemberAudit;
   readonly #options: NodeHostOptions;
   readonly #clientService: ClientService;
+  readonly dataFiles: DataFileWatch;
   readonly #ticks: TickDriver;
   /** The feature level (the version of the log's format) for which the links were last checked. */
   #level: number;
@@ -150,6 +152,7 @@ export class NodeHost {
       },
     });
     this.socketServer = this.#buildSocketServer();
+    this.dataFiles = new DataFileWatch(options.storage.repair);
     this.#ticks = new TickDriver({
       tickMs: options.tickMs,
       clock: nodeClock,
@@ -167,6 +170,7 @@ export class NodeHost {
     this.#updateLinks();
     this.links.start();
     this.#ticks.start();
+    this.dataFiles.start(machine.openFileLimit());
   }
 
   /** Stops the replica gracefully (S1). The owner then closes `socketServer`. */
@@ -183,6 +187,7 @@ export class NodeHost {
     } finally {
       this.replica.stop();
       this.#ticks.stop();
+      this.dataFiles.stop();
       this.#memberAudit.close();
       this.audit.close();
     }

@@ -6,7 +6,7 @@
  * node's process), the socket, and the file that names the socket directory. If a command has moved
  * the sockets, it follows that file.
  *
- * Data cannot be recreated. If the data directory is gone or replaced at two checks in a row, the
+ * A data directory is never recreated. If it is gone or replaced at two checks in a row, the
  * node exits, because it would otherwise acknowledge writes that are lost. A node that uses paths
  * relative to the cluster directory is not affected when the whole cluster directory moves.
  */

@@ -704,7 +704,7 @@ export class ServerNode {
       lockouts: seesAll ? this.#lockouts.list() : [],
       nowMs: Date.now(),
     });
-    return [...own, ...this.#replica.conditions];
+    return [...own, ...this.#host.dataFiles.conditions, ...this.#replica.conditions];
   }
 
   #describeStatus(seesAll: boolean, credential: string): string {

@@ -80,6 +80,7 @@ export class FlushQueue {
   #markTimer: Timer | undefined;
   #hasFlushedSinceTimer = false;
   #idle: (() => void) | undefined;
+  #suspension: ((resume: () => void) => void) | undefined;
 
   constructor(options: FlushQueueOptions) {
     this.#options = options;
@@ -108,6 +109,15 @@ export class FlushQueue {
     }
     this.#waiters.push(waiter);
     this.#run();
+  }
+
+  /**
+   * Runs `task` once no write is in flight. Until it calls `resume`, nothing is written, and the
+   * write that was in flight does not count as durable (D50).
+   */
+  suspend(task: (resume: () => void) => void): void {
+    this.#suspension = task;
+    if (!this.#isBusy) this.#ended(undefined, this.#durablePosition);
   }
 
   /** Stops all further writes, and fails every waiter (D17). */
@@ -194,6 +204,14 @@ export class FlushQueue {
   }
 
   #ended(error: Error | undefined, position: number): void {
+    const suspension = this.#suspension;
+    if (suspension !== undefined) {
+      this.#suspension = undefined;
+      this.#isBusy = true;
+      if (error) this.#options.failed(error);
+      suspension(() => this.#ended(error, position));
+      return;
+    }
     this.#isBusy = false;
     if (error !== undefined) this.#options.failed(error);
     if (this.#failure !== undefined) {

@@ -10,7 +10,7 @@
 
 import { FILL_BYTES } from '../../../base/limits.js';
 import type { FileSystem, LogFile } from '../../platform/ports/index.js';
-import { isOutOfSpace } from '../../../base/system-error.js';
+import { isMissingFile, isOutOfSpace } from '../../../base/system-error.js';
 import type { LogFiles } from './log-files.js';
 import { NEXT_SEGMENT_FILE } from '../format/segment-header.js';
 
@@ -158,7 +158,11 @@ export class SegmentPreparer {
     this.#spare = undefined;
     if (spare === undefined) return;
     spare.file.close();
-    if (!this.#isHalted) this.#options.fileSystem.remove(this.#path);
+    try {
+      if (!this.#isHalted) this.#options.fileSystem.remove(this.#path);
+    } catch (error) {
+      if (!isMissingFile(error)) throw error;
+    }
   }
 
   #finishStop(): void {

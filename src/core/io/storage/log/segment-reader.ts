@@ -24,6 +24,7 @@ interface Window {
 export class SegmentReader {
   readonly #fileSystem: FileSystem;
   readonly #pathOf: (seq: number) => string;
+  readonly #handleOf: ((path: string) => FileHandle | undefined) | undefined;
   readonly #seed: number;
   #open: { readonly seq: number; readonly handle: FileHandle } | undefined;
   #window: Window | undefined;
@@ -33,10 +34,13 @@ export class SegmentReader {
   constructor(options: {
     readonly fileSystem: FileSystem;
     readonly pathOf: (seq: number) => string;
+    /** Returns a handle that is open already, and that works even if the file was deleted. */
+    readonly handleOf?: (path: string) => FileHandle | undefined;
     readonly seed: number;
   }) {
     this.#fileSystem = options.fileSystem;
     this.#pathOf = options.pathOf;
+    this.#handleOf = options.handleOf;
     this.#seed = options.seed;
   }
 
@@ -77,6 +81,8 @@ export class SegmentReader {
   #readBytes(place: RecordPlace, length: number): Uint8Array {
     const path = this.#pathOf(place.seq);
     return withIo(path, 'reading', () => {
+      const held = this.#handleOf?.(path);
+      if (held !== undefined) return held.read(place.offset, length);
       if (this.#open?.seq !== place.seq) {
         this.close();
         this.#open = { seq: place.seq, handle: this.#fileSystem.open(path, 'read') };

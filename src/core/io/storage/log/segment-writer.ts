@@ -13,6 +13,7 @@
  */
 
 import { SlabCopies } from '../../../base/codec/slab-copies.js';
+import { isMissingFile } from '../../../base/system-error.js';
 import type { FileSystem, LogFile, SyncPace } from '../../platform/ports/index.js';
 import type { DirectoryIdentity } from '../format/identity.js';
 import { recordSeed } from '../format/identity.js';
@@ -50,6 +51,10 @@ export interface SegmentWriterOptions {
   /** False if writes are only timed, and never complete before `append` returns. */
   readonly mayBlock: boolean;
   readonly preparer: SegmentPreparer;
+  /** Called if the prepared file was deleted. Returns true if the log may try another (D50). */
+  readonly onSpareDeleted?: () => boolean;
+  /** Called as soon as a new segment has its name. */
+  readonly onNamed?: (path: string) => void;
   readonly segment: OpenSegment;
   /** The first free offset of `segment`. */
   readonly offset: number;
@@ -147,7 +152,10 @@ export class SegmentWriter {
     });
   }
 
-  /** Switches to a new segment with space for `requiredBytes` of records plus the Marks. */
+  /**
+   * Switches to a new segment with space for `requiredBytes` of records plus the Marks. If the
+   * prepared file was deleted, the segment may stay the same, and the caller must switch again.
+   */
   switchSegment(requiredBytes: number, firstIdx: number, switched: Done): void {
     const done: Done = (error) => {
       this.#options.syncPace?.switchStep?.(false);
@@ -185,9 +193,16 @@ export class SegmentWriter {
     return this.#closeFile();
   }
 
-  #closeFile(): Error | undefined {
+  /** Continues in a copy of the current segment. No write may be in flight. */
+  replaceFile(file: LogFile): void {
+    const old = this.#segment.file;
+    this.#segment = { ...this.#segment, file };
+    old.close();
+  }
+
+  #closeFile(file = this.#segment.file): Error | undefined {
     try {
-      this.#segment.file.close();
+      file.close();
       return undefined;
     } catch (error) {
       return error as Error;
@@ -262,9 +277,11 @@ export class SegmentWriter {
         try {
           fileSystem.rename(prepared.path, path);
         } catch (renameError) {
-          done(renameError as Error);
+          const mayRetry = isMissingFile(renameError) && this.#options.onSpareDeleted?.() === true;
+          done(mayRetry ? this.#closeFile(file) : (renameError as Error));
           return;
         }
+        this.#options.onNamed?.(path);
         this.#beginStep();
         fileSystem.startDirectorySync(logPath, opened);
       });

@@ -5,7 +5,8 @@
  * after the previous one has succeeded. No call starts after `end`.
  */
 
-import type { FileSystem, FileSystemError, Scheduler } from '../../platform/ports/index.js';
+import { isMissingFile } from '../../../base/system-error.js';
+import type { FileSystem, Scheduler } from '../../platform/ports/index.js';
 
 export type Done = (error: Error | undefined) => void;
 
@@ -77,7 +78,7 @@ export class BackgroundCalls {
 export function removing(fileSystem: FileSystem, path: string): DiskCall {
   return (done) => {
     fileSystem.startRemove(path, (error) => {
-      done((error as FileSystemError | undefined)?.code === 'ENOENT' ? undefined : error);
+      done(isMissingFile(error) ? undefined : error);
     });
   };
 }

@@ -9,7 +9,12 @@
  */
 
 import type { FileSystem } from '../../platform/ports/index.js';
-import type { BackgroundCalls, DiskCall } from './background-calls.js';
+import type { FileRepair } from '../directory/file-repair.js';
+import {
+  removing as removingFile,
+  type BackgroundCalls,
+  type DiskCall,
+} from './background-calls.js';
 
 export interface Trim {
   /**
@@ -25,6 +30,7 @@ export interface Trim {
 export interface LogTrimmerOptions {
   readonly fileSystem: FileSystem;
   readonly calls: BackgroundCalls;
+  readonly repair: FileRepair;
   readonly logPath: string;
   /** The segment paths by number, oldest first. */
   readonly segments: Map<number, string>;
@@ -76,13 +82,17 @@ export class LogTrimmer {
   *#removing({ firstSeq, snapshotIdx }: Trim): Generator<DiskCall, void> {
     const { fileSystem, logPath, segments, removing, removeSnapshotsBefore, syncLog } =
       this.#options;
+    const { repair } = this.#options;
+    yield* repair.whenComplete();
     if (syncLog !== undefined) yield syncLog;
     yield* removeSnapshotsBefore(snapshotIdx);
     removing(firstSeq);
     for (const [seq, file] of segments) {
       if (seq >= firstSeq) return;
+      yield* repair.whenComplete();
+      repair.release(file);
       segments.delete(seq);
-      if (!this.#options.keep(file)) yield (done) => fileSystem.startRemove(file, done);
+      if (!this.#options.keep(file)) yield removingFile(fileSystem, file);
       yield (done) => fileSystem.startDirectorySync(logPath, done);
     }
   }

@@ -13,7 +13,13 @@ import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type { FileSystem, LargeFile, LargeFiles, Logger } from '../../platform/ports/index.js';
 import { removing, type BackgroundCalls, type DiskCall } from './background-calls.js';
 import { BufferedLargeFile } from './buffered-large-file.js';
-import { snapshotFileName, snapshotIdxOf, snapshotPathOf } from '../directory/data-directory.js';
+import {
+  snapshotFile,
+  snapshotFileName,
+  snapshotIdxOf,
+  snapshotPathOf,
+} from '../directory/data-directory.js';
+import type { FileRepair } from '../directory/file-repair.js';
 import type { SnapshotReader, SnapshotWriter } from './snapshot-store.js';
 import { FileSnapshotWriter } from './snapshot-writer.js';
 import { ioError, missingSnapshot, withIo } from '../format/storage-errors.js';
@@ -24,6 +30,7 @@ export interface SnapshotFilesOptions {
   readonly largeFiles: LargeFiles | undefined;
   readonly asyncFiles: AsyncFiles | undefined;
   readonly calls: BackgroundCalls;
+  readonly repair: FileRepair;
   readonly logger: Logger | undefined;
   /** The data directory. */
   readonly path: string;
@@ -45,6 +52,8 @@ export class SnapshotFiles {
     this.#options = options;
     this.#directory = snapshotPathOf(options.path);
     this.#finished = new Set([options.snapshotIdx]);
+    if (options.snapshotIdx > 0)
+      options.repair.add(snapshotFile(options.path, options.snapshotIdx));
   }
 
   create(snapshotIdx: LogIndex, { isNamed }: { readonly isNamed: boolean }): SnapshotWriter {
@@ -52,10 +61,13 @@ export class SnapshotFiles {
     this.#writerCount += 1;
     const count = this.#writerCount;
     const name = snapshotFileName(snapshotIdx);
+    const path = `${this.#directory}/${name}`;
+    const { repair } = this.#options;
+    if (!isNamed) repair.release(path);
     this.#writer = new FileSnapshotWriter({
       ...this.#options,
       directory: this.#directory,
-      file: `${this.#directory}/${name}`,
+      file: path,
       // The name is unique, because the file of an abandoned writer may still exist.
       temporary: `${this.#directory}/${name}.${count}.tmp`,
       // The file may exist already, if a download from a peer finished too late to be installed.
@@ -116,6 +128,7 @@ export class SnapshotFiles {
       const idx = snapshotIdxOf(name);
       if (idx === undefined || idx >= snapshotIdx) continue;
       this.#finished.delete(idx);
+      this.#options.repair.release(`${this.#directory}/${name}`);
       yield removing(fileSystem, `${this.#directory}/${name}`);
     }
   }

@@ -18,7 +18,7 @@ import type { SnapshotReader, SnapshotStore, SnapshotWriter } from './snapshot-s
 
 export interface SnapshotKeeperOptions extends Pick<
   LogTrimmerOptions,
-  'segments' | 'removing' | 'keep' | 'syncLog' | 'failed'
+  'segments' | 'removing' | 'keep' | 'syncLog' | 'repair' | 'failed'
 > {
   readonly ports: StoragePorts;
   /** The data directory. */
@@ -44,7 +44,7 @@ export class SnapshotKeeper implements SnapshotStore {
   #isRequired: boolean;
 
   constructor(options: SnapshotKeeperOptions) {
-    const { ports, path, snapshotIdx, segments, removing, syncLog, failed } = options;
+    const { ports, path, snapshotIdx, segments, removing, syncLog, repair, failed } = options;
     const { fileSystem, largeFiles, asyncFiles, logger } = ports;
     const calls = new BackgroundCalls(ports.scheduler);
     this.#options = options;
@@ -55,6 +55,7 @@ export class SnapshotKeeper implements SnapshotStore {
       largeFiles,
       asyncFiles,
       calls,
+      repair,
       logger,
       path,
       snapshotIdx,
@@ -63,6 +64,7 @@ export class SnapshotKeeper implements SnapshotStore {
     this.#trimmer = new LogTrimmer({
       fileSystem,
       calls,
+      repair,
       logPath: logPathOf(path),
       segments,
       removing,

@@ -9,17 +9,19 @@ import { assert } from '../../../base/assert.js';
 import { OmnikvError } from '../../../base/errors.js';
 import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type { FileSystem, LargeFile, Logger } from '../../platform/ports/index.js';
-import { isOutOfSpace } from '../../../base/system-error.js';
+import { isMissingFile, isOutOfSpace } from '../../../base/system-error.js';
 import { crc32 } from '../../../base/codec/checksum.js';
 import { removing, type BackgroundCalls, type DiskCall } from './background-calls.js';
 import { parentOf } from '../directory/data-directory.js';
+import type { FileRepair } from '../directory/file-repair.js';
 import type { SnapshotDone, SnapshotWriter } from './snapshot-store.js';
-import { corruptData, ioError } from '../format/storage-errors.js';
+import { corruptData, dataMissing, ioError } from '../format/storage-errors.js';
 
 export interface FileSnapshotWriterOptions {
   readonly fileSystem: FileSystem;
   readonly asyncFiles: AsyncFiles | undefined;
   readonly calls: BackgroundCalls;
+  readonly repair: FileRepair;
   readonly logger: Logger | undefined;
   readonly directory: string;
   readonly file: string;
@@ -118,6 +120,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     if (isReplacing) yield removing(fileSystem, file);
     if (this.#isGivenUp()) return;
     fileSystem.rename(temporary, file);
+    this.#options.repair.add(file);
     this.#path = this.#options.isNamed ? undefined : file;
     yield (done) => fileSystem.startDirectorySync(directory, done);
     if (this.#isGivenUp()) return;
@@ -183,6 +186,12 @@ export class FileSnapshotWriter implements SnapshotWriter {
       done(undefined);
       return;
     }
+    // The log does not need an unfinished snapshot, so its deletion only ends this attempt (D50).
+    if (isMissingFile(error) && this.#options.repair.check()) {
+      this.#isOver = true;
+      this.#discard(() => done(dataMissing(file, 'the unfinished snapshot was deleted')));
+      return;
+    }
     const isFull = error !== undefined && isOutOfSpace(error);
     if (error !== undefined && (calls.hasEnded || !isFull)) {
       this.#fail(error, done);
@@ -215,6 +224,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     const { fileSystem, temporary } = this.#options;
     // Rename the file first, because removing a large file is slow and its name may be reused.
     if (this.#path !== temporary) {
+      if (this.#options.isLatest()) this.#options.repair.release(this.#path);
       if (!this.#options.isLatest() || fileSystem.status(this.#path) === undefined) return;
       fileSystem.rename(this.#path, temporary);
     }

@@ -90,6 +90,8 @@ export const CONDITIONS = {
   memoryFull:            { severity: 'critical', read: reports.memoryFull,               alerts: ['OmnikvMemoryFull'] },
   memoryLow:             { severity: 'warning',  read: reports.memoryLow,                alerts: ['OmnikvMemoryAlmostUsed'] },
   diskLow:               { severity: 'warning',  read: resources.diskLow,                alerts: ['OmnikvDiskAlmostFull'] },
+  filesDeleted:          { severity: 'warning',  read: reports.filesDeleted,             alerts: { none: 'The node writes the files again at once.' } },
+  filesRewritten:        { severity: 'warning',  read: reports.filesRewritten,           alerts: { none: 'The node has repaired the damage, and has lost nothing.' } },
   snapshotDamaged:       { severity: 'warning',  read: reports.snapshotDamaged,          alerts: { none: 'The node writes a new snapshot at once.' } },
   snapshotRewritten:     { severity: 'warning',  read: reports.snapshotRewritten,        alerts: { none: 'The node has repaired the damage, and has lost nothing.' } },
   nodeReplacedItself:    { severity: 'warning',  read: reports.replacedItself,           alerts: ['OmnikvNodeReplacedItself'] },

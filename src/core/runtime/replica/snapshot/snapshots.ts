@@ -350,7 +350,8 @@ export class Snapshots {
     }
     this.#endFetch(error.message, this.#backoff.unusable(nowMs));
     const id = errorIdOf(error);
-    if (id !== 'OMNIKV_DISK_FULL' && id !== 'OMNIKV_UNSUPPORTED_FORMAT') onFailure(error);
+    const isTemporary = id === 'OMNIKV_DISK_FULL' || id === 'OMNIKV_DATA_MISSING';
+    if (!isTemporary && id !== 'OMNIKV_UNSUPPORTED_FORMAT') onFailure(error);
     else ports.logger.warn('snapshot-ended', { reason: error.message });
   }
 

@@ -514,7 +514,8 @@ export class Snapshotter {
     this.#making = undefined;
     this.#isDue = false;
     making?.frozen.thaw();
-    if (errorIdOf(error) !== 'OMNIKV_DISK_FULL') {
+    const isFull = errorIdOf(error) === 'OMNIKV_DISK_FULL';
+    if (!isFull && errorIdOf(error) !== 'OMNIKV_DATA_MISSING') {
       onFailure(error);
       return;
     }
@@ -525,6 +526,7 @@ export class Snapshotter {
     const nowMs = ports.clock.nowMs();
     const tookMs = SNAPSHOT_RETRY_MS / 8 + nowMs - (making?.beganAtMs ?? nowMs);
     this.#retryAtMs = nowMs + SNAPSHOT_RETRY_MS + tookMs * (pid % 8);
-    ports.logger.warn('snapshot-ended', { reason: 'the disk is nearly full' });
+    const reason = isFull ? 'the disk is nearly full' : error.message;
+    ports.logger.warn('snapshot-ended', { reason });
   }
 }

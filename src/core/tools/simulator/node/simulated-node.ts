@@ -23,7 +23,7 @@ import {
   createJoiningDirectory,
   PersistentStorage,
 } from '../../../io/storage/index.js';
-import type { KeptLog } from '../../../io/storage/kept/kept-log.js';
+import type { FileRepair } from '../../../io/storage/directory/file-repair.js';
 import { ClockFile } from '../../../io/storage/directory/clock-file.js';
 import { commandStopSigns, type SideMessage } from '../../../logic/wire/index.js';
 import { RECOVERY_VERSION } from '../../../logic/wire/handshake-codec.js';
@@ -111,7 +111,8 @@ interface Running {
   readonly replica: Replica;
   readonly stateMachine: KvStateMachine;
   readonly membership: Membership | undefined;
-  readonly keptLog: KeptLog;
+  readonly opened: PersistentStorage<Uint8Array>;
+  readonly fileSystem: FileSystem;
 }
 
 export class SimulatedNode implements ObservedNode {
@@ -283,6 +284,20 @@ export class SimulatedNode implements ObservedNode {
     this.#running = undefined;
   }
 
+  /** Deletes the chosen files of log/ and snap/, and lets the running node notice that (D50). */
+  deleteFiles(isChosen: (path: string) => boolean): FileRepair {
+    const { opened, fileSystem } = this.#alive();
+    const { repair } = opened;
+    repair.watch(Infinity);
+    for (const directory of repair.directories) {
+      const paths = fileSystem.list(directory).map((name) => `${directory}/${name}`);
+      for (const path of paths.filter(isChosen)) fileSystem.remove(path);
+      fileSystem.syncDirectory(directory);
+    }
+    repair.check();
+    return repair;
+  }
+
   #alive(): Running {
     if (this.#running === undefined) throw new Error(`node ${this.pid} does not run`);
     return this.#running;
@@ -347,7 +362,7 @@ export class SimulatedNode implements ObservedNode {
         onFatal: (error) => this.#failed(life, error),
       },
     });
-    return { life, consensus, replica, stateMachine, membership, keptLog: opened.keptLog };
+    return { life, consensus, replica, stateMachine, membership, opened, fileSystem };
   }
 
   #named(snapshot: NamedSnapshot): void {
@@ -368,7 +383,10 @@ export class SimulatedNode implements ObservedNode {
     return this.disk.openLife({
       tell: (news) => life.run(news),
       onRenamed,
-      onRemoved: (path) => onRemoved(this, path),
+      onRemoved: (path) => {
+        // A removal may have been in flight during `deleteFiles`, and is not to blame for the gap.
+        if (this.#running?.opened.repair.isRepairing !== true) onRemoved(this, path);
+      },
     });
   }
 

@@ -48,6 +48,12 @@ export const installationGone = reported('installationGone', (pids) => {
 });
 export const memoryFull = reported('memoryFull', (pids) => `${withVerb(pids)} out of memory`);
 export const memoryLow = reported('memoryLow', (pids) => `${withVerb(pids)} low on memory`);
+export const filesDeleted = reported('filesDeleted', (pids) => {
+  return `data files of ${nodeList(pids)} were deleted`;
+});
+export const filesRewritten = reported('filesRewritten', (pids) => {
+  return `${withVerb(pids, 'has', 'have')} rewritten deleted data files`;
+});
 export const snapshotDamaged = reported('snapshotDamaged', (pids) => {
   return `${withVerb(pids, 'has', 'have')} a damaged snapshot`;
 });

@@ -1,0 +1,49 @@
+/** Mistakes in the repair of files that were deleted under a running node (D50). */
+
+import type * as Files from '../../io/storage/deleted-files.js';
+import type * as Simulated from '../../tools/simulator/deleted-files.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const REPAIR = 'src/core/io/storage/directory/file-repair.ts';
+const SHARED = {
+  takenFrom: 'D50',
+  unseenBySimulator: 'no seed deletes files; test/tools/simulator/deleted-files.ts scripts that',
+};
+
+async function cutPower(load: Load): Promise<void> {
+  const { checkPowerCuts, CHOICES } = await load<typeof Files>('test/io/storage/deleted-files.ts');
+  await checkPowerCuts(CHOICES['the last segment']);
+}
+
+export const DELETED_FILE_MUTANTS: readonly Mutant[] = [
+  {
+    ...SHARED,
+    id: 700,
+    title: 'a crash during the repair of the last segment opens as a shorter log',
+    edits: [{ file: REPAIR, find: `fileSystem.open(tailPath(), 'create').close();`, replace: '' }],
+    kill: cutPower,
+  },
+  {
+    ...SHARED,
+    id: 701,
+    title: 'a write is confirmed while its segment is being copied',
+    edits: [{ file: REPAIR, find: 'waiters.push(resume);', replace: 'resume();' }],
+    kill: cutPower,
+  },
+  {
+    ...SHARED,
+    id: 702,
+    title: 'the copy of a deleted file is not synced',
+    edits: [{ file: REPAIR, find: 'yield (done) => target.sync(done);', replace: '' }],
+    async kill(load) {
+      (await load<typeof Simulated>('test/tools/simulator/deleted-files.ts')).survivesDeletions(1);
+    },
+  },
+  {
+    ...SHARED,
+    id: 703,
+    title: 'the log goes on writing to the deleted segment after its repair',
+    edits: [{ file: REPAIR, find: 'replaced(file.path);', replace: '' }],
+    kill: cutPower,
+  },
+];

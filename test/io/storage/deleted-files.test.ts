@@ -1,0 +1,96 @@
+/** D50: a running log writes its deleted files again. */
+
+import { describe, expect, it } from 'vitest';
+import { StorageBench } from '../../support/storage-bench.js';
+import { ended, writeSnapshot } from '../../support/write-snapshot.js';
+import { assertWhole, checkPowerCuts, CHOICES, settle, watchedLog } from './deleted-files.js';
+
+const ALL = CHOICES['both directories'];
+const LAST = CHOICES['the last segment'];
+
+describe.each(Object.entries(CHOICES))('after a deletion of %s', (_, choose) => {
+  it('no power cut during the repair leaves a shorter log', async () => {
+    expect(await checkPowerCuts(choose)).toBeGreaterThan(0);
+  });
+
+  it.each([0, 10])('%i writes and a shutdown before the next check lose nothing', async (count) => {
+    const { bench, log, append, remove } = await watchedLog();
+    remove(choose);
+    expect(log.entries(1, 10)).toHaveLength(9);
+    await append(count);
+    await log.close();
+    await assertWhole(await bench.open(), 10 + count);
+  });
+});
+
+it('a full disk holds the writes, and the repair goes on when there is space', async () => {
+  const { disk, log, append, remove } = await watchedLog();
+  const position = log.durablePosition;
+  remove(ALL);
+  disk.free = 0;
+  log.repair.check();
+  const appended = append();
+  await settle();
+  expect([log.repair.obstacle, log.durablePosition]).toEqual(['the disk is full', position]);
+  disk.free = 1e9;
+  log.repair.check();
+  await appended;
+  await assertWhole(await StorageBench.after(disk.copy()).open(), 11);
+});
+
+it.each(['ENOSPC', 'EIO'])('a shutdown that cannot repair reports the %s', async (code) => {
+  const { disk, log, remove } = await watchedLog();
+  remove(LAST);
+  disk.fault = ({ kind }) => (kind === 'write' ? code : undefined);
+  log.repair.check();
+  await settle();
+  expect(log.failure !== undefined).toBe(code === 'EIO');
+  await expect(log.close()).rejects.toThrow(code);
+});
+
+it('a file beyond the limit of handles holds the writes until it is put back', async () => {
+  const { disk, log, append } = await watchedLog(2);
+  const first = `/data/log/${disk.list('/data/log').toSorted()[0]}`;
+  disk.rename(first, '/aside');
+  log.repair.check();
+  await settle();
+  expect(log.repair.obstacle).toContain(first);
+  disk.rename('/aside', first);
+  log.repair.check();
+  await append();
+  await assertWhole(await StorageBench.after(disk.copy()).open(), 11);
+});
+
+it.each(['emptied', 'locked by another process'])(
+  'a directory that is %s stays as it is',
+  async (how) => {
+    const { disk, log, remove } = await watchedLog();
+    remove(ALL);
+    if (how === 'emptied') disk.remove('/data/IDENTITY');
+    else disk.setBytes('/data/g-1-2-3-0123abcd', new Uint8Array(0));
+    const changeCount = disk.changes.length;
+    log.repair.check();
+    await settle();
+    expect(disk.changes).toHaveLength(changeCount);
+    expect(log.failure === undefined).toBe(how === 'emptied');
+  },
+);
+
+it('a deleted unfinished snapshot ends only that attempt, and trimmed files stay away', async () => {
+  const { disk, log, append, remove } = await watchedLog();
+  const writer = log.snapshots.create(10);
+  await ended((done) => writer.write(new Uint8Array(8), done));
+  remove(ALL);
+  await expect(ended((done) => writer.finish(done))).rejects.toThrow('was deleted');
+  await writeSnapshot(log.snapshots, 10);
+  log.submit([
+    { kind: 'setDecidedIdx', idx: 10 },
+    { kind: 'setSnapshot', snapshotIdx: 10, compactedIdx: 10 },
+  ]);
+  log.snapshots.removeCovered();
+  await append(2);
+  await settle();
+  await log.close();
+  expect(disk.list('/data/snap')).toEqual(['000000000000000a.snap']);
+  expect(log.repair.repairCount).toBe(1);
+});
