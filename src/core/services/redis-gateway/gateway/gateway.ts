@@ -195,7 +195,8 @@ export class Gateway implements GatewayState {
   /** The socket must allow half-open connections, so that a client can end its input early. */
   accept(socket: Duplex, peer: Peer): void {
     if (this.clients.size >= this.maxConnections && !this.#context.unauthenticated.evict()) {
-      this.#reject(socket);
+      this.#context.warn('too-many-clients', { limit: this.maxConnections });
+      this.reject(socket, 'ERR max number of clients reached');
     } else this.clients.add(new GatewayConnection(socket, peer, this.#context));
   }
 
@@ -223,9 +224,9 @@ export class Gateway implements GatewayState {
     return leftCount;
   }
 
-  #reject(socket: Duplex): void {
+  /** Sends the error, and closes the connection without executing any of its commands. */
+  reject(socket: Duplex, error: string): void {
     this.totals.rejectedConnections++;
-    this.#context.warn('too-many-clients', { limit: this.maxConnections });
     const timer = this.#context.scheduler.after(CLOSE_TIMEOUT_MS, () => socket.destroy());
     socket
       .on('error', () => socket.destroy())
@@ -233,7 +234,7 @@ export class Gateway implements GatewayState {
         timer.cancel();
         this.#rejected.delete(socket);
       });
-    socket.resume().end('-ERR max number of clients reached\r\n');
+    socket.resume().end(`-${error}\r\n`);
     const [oldest] = this.#rejected.add(socket);
     if (this.#rejected.size > MAX_REJECTED_SOCKETS) this.#rejected.delete(oldest!.destroy());
   }

@@ -10,6 +10,7 @@ import {
   type GatewaySettings,
 } from '../../../management/cluster/redis/gateway-settings.js';
 import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.js';
+import { errorIdOf } from '../../../base/errors.js';
 import { MAX_REDIS_CONNECTIONS, RESERVED_FILES, SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
 import { readVersion } from '../../../base/package-path.js';
 import { machine } from '../../../io/platform/machine.js';
@@ -95,7 +96,7 @@ export class GatewayServer {
       logger.warn('no-password', {
         risk: 'every user of this machine can read and write all keys',
       });
-      this.#openAccess = new OpenAccess(this.#gateway, options.client, logger);
+      this.#openAccess = new OpenAccess(this.#gateway, options.client, logger, realScheduler);
     }
     if (network === undefined) return;
     this.#gateway.port = network.listen.port;
@@ -153,27 +154,31 @@ export class GatewayServer {
   }
 
   async #listenOnLoopback(port: number): Promise<void> {
-    const listen = (host: string) => {
+    const listen = (host: string, number: number) => {
       return listenOnPort(
-        tcpEndpoint(host, port),
+        tcpEndpoint(host, number),
         (socket) => this.#acceptTcp(socket),
         this.#options.logger,
       );
     };
-    this.#tcp = await listen('127.0.0.1');
+    this.#tcp = await listen('127.0.0.1', port);
     this.#gateway.port = (this.#tcp.address() as AddressInfo).port;
     if (this.#openAccess === undefined) return;
     // A client with its default settings dials localhost, which can resolve to either address.
     try {
-      this.#tcp6 = await listen('::1');
+      this.#tcp6 = await listen('::1', this.#gateway.port);
     } catch (error) {
-      if (!(error instanceof MissingAddressError)) throw error;
+      if (error instanceof MissingAddressError) return;
+      if (port !== 0 || errorIdOf(error) !== 'OMNIKV_PORT_IN_USE') throw error;
+      // The kernel chose a port that is free only for IPv4. It stays bound until it has chosen another.
+      const first = this.#tcp;
+      await this.#listenOnLoopback(port).finally(() => first.close());
     }
   }
 
   #acceptTcp(socket: Socket): void {
     if (this.#openAccess === undefined) acceptTcp(this.#gateway, socket);
-    else void this.#openAccess.accept(socket);
+    else this.#openAccess.accept(socket);
   }
 
   /** Reports every second until `signal` aborts: to the nodes of `directory`, or else to all members. */

@@ -2,17 +2,20 @@
  * Lets TCP clients in without a password, but only while the cluster is known to have no Redis users,
  * who could otherwise escape their limits by not logging in (N32). Any host can create a user, and a
  * restore can bring some, so the gateway keeps asking.
+ *
+ * A port can open before the cluster has a leader. Its first clients then wait for the first answer.
  */
 
 import type { Socket } from 'node:net';
 
 import { errorIdOf, reasonOf } from '../../../base/errors.js';
-import { REDIS_USER_CHECK_MS } from '../../../base/limits.js';
-import { sleep } from '../../../io/platform/node/real-time.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
+import { DEFAULT_START_TIMEOUT_MS, REDIS_USER_CHECK_MS } from '../../../base/limits.js';
+import type { Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import type { Client } from '../../../runtime/client/index.js';
 import type { Gateway } from '../gateway/gateway.js';
 import { acceptTcp } from './listeners.js';
+
+const NO_LEADER = 'LOADING the gateway has not reached a leader of the cluster yet';
 
 export class OpenAccess {
   /** Undefined until the cluster has answered. The last answer holds during an outage. */
@@ -23,45 +26,65 @@ export class OpenAccess {
   readonly #logger: Logger;
   /** The connections that were not asked for a password. */
   readonly #sockets = new Set<Socket>();
-  readonly #closing = new AbortController();
-  #checking: Promise<void> | undefined;
+  /** The connections that wait for the first answer, with their deadlines. */
+  readonly #waiting = new Map<Socket, Timer>();
+  readonly #scheduler: Scheduler;
+  #nextCheck: Timer | undefined;
+  #isClosed = false;
 
-  constructor(gateway: Gateway, client: Client, logger: Logger) {
+  constructor(gateway: Gateway, client: Client, logger: Logger, scheduler: Scheduler) {
     this.#gateway = gateway;
     this.#client = client;
     this.#logger = logger;
+    this.#scheduler = scheduler;
     void this.#keepChecking();
   }
 
-  async accept(socket: Socket): Promise<void> {
+  accept(socket: Socket): void {
     socket.on('error', () => socket.destroy());
-    if (this.isOpen === undefined) await this.#check();
-    if (this.isOpen === undefined || this.#closing.signal.aborted) socket.destroy();
-    if (socket.destroyed) return;
-    if (this.isOpen === true)
-      this.#sockets.add(socket.on('close', () => this.#sockets.delete(socket)));
-    acceptTcp(this.#gateway, socket, this.isOpen !== true);
+    const hasSpace = this.#waiting.size + this.#gateway.clients.size < this.#gateway.maxConnections;
+    if (this.isOpen === undefined && hasSpace && !this.#isClosed) this.#hold(socket);
+    else this.#settle(socket);
   }
 
   close(): void {
-    this.#closing.abort();
+    this.#isClosed = true;
+    this.#nextCheck?.cancel();
+    for (const socket of this.#waiting.keys()) this.#settle(socket);
   }
 
-  async #keepChecking(): Promise<void> {
-    const { signal } = this.#closing;
-    while (!signal.aborted) {
-      await this.#check();
-      await sleep(REDIS_USER_CHECK_MS, signal).catch(() => undefined);
+  #hold(socket: Socket): void {
+    const settle = (): void => {
+      if (this.#waiting.has(socket)) this.#settle(socket);
+    };
+    this.#waiting.set(socket, this.#scheduler.after(DEFAULT_START_TIMEOUT_MS, settle));
+    // An unread socket ends only if its client has sent nothing, as a probe of the port does.
+    socket.once('end', settle).once('close', settle);
+  }
+
+  #settle(socket: Socket): void {
+    this.#waiting.get(socket)?.cancel();
+    this.#waiting.delete(socket);
+    if (socket.destroyed || socket.readableEnded) socket.destroy();
+    else if (this.isOpen === undefined) this.#gateway.reject(socket, NO_LEADER);
+    else {
+      if (this.isOpen) this.#sockets.add(socket.on('close', () => this.#sockets.delete(socket)));
+      acceptTcp(this.#gateway, socket, !this.isOpen);
     }
   }
 
-  #check(): Promise<void> {
-    return (this.#checking ??= this.#ask().finally(() => (this.#checking = undefined)));
+  async #keepChecking(): Promise<void> {
+    await this.#ask();
+    if (this.#isClosed) return;
+    if (this.isOpen !== undefined) for (const socket of this.#waiting.keys()) this.#settle(socket);
+    this.#nextCheck = this.#scheduler.after(REDIS_USER_CHECK_MS, () => void this.#keepChecking());
   }
 
   async #ask(): Promise<void> {
     try {
-      const { users } = await this.#client.send({ kind: 'users' });
+      // Without this option, the first request would fail at once while the node is starting.
+      const isPersistent = this.isOpen === undefined;
+      const { users } = await this.#client.send({ kind: 'users' }, { isPersistent });
       if (users.length === 0) this.isOpen = true;
       else this.#requirePassword('the cluster has Redis users');
     } catch (error) {
