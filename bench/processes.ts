@@ -78,6 +78,7 @@ export async function untilReady(
   what: string,
   attempt: () => Promise<boolean>,
   timeoutMs = READY_TIMEOUT_MS,
+  pollMs = READY_POLL_MS,
 ): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs;
   let cause: unknown;
@@ -87,7 +88,7 @@ export async function untilReady(
     } catch (error) {
       cause = error;
     }
-    await sleep(READY_POLL_MS);
+    await sleep(pollMs);
   }
   throw new Error(`${what} was not ready within ${timeoutMs / 1_000} s`, { cause });
 }

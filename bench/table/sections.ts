@@ -143,6 +143,12 @@ export const SECTIONS: readonly Section[] = [
   },
   { name: 'core', title: 'The log library', measure: coreRows },
   { name: 'start', title: 'The command line', measure: startRows },
+  {
+    name: 'dev',
+    title: 'A server for development',
+    columns: ['`omnikv dev`', '`omnikv run --init`', '`redis-server`'],
+    measure: ({ repetitions }) => figuresOf('dev/main.js', `--repetitions ${repetitions}`),
+  },
 ];
 
 /** Returns a benchmark's figures. An exit status of 1 with output only means that it missed a goal. */

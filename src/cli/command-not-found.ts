@@ -8,7 +8,7 @@
 import { omnikv } from '../core/base/advice/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { nearest } from '../core/base/text.js';
-import { OTHER_FLAGS, OTHER_WORDS } from './base/other-words.js';
+import { FOR_DEVELOPMENT, OTHER_FLAGS, OTHER_WORDS, SERVER_WORDS } from './base/other-words.js';
 import { quoteForMessage } from './terminal/output.js';
 
 interface HookOptions {
@@ -37,7 +37,11 @@ export function describe(words: readonly string[], commands: readonly string[]):
   if (other !== undefined) {
     const why = other.missing === undefined ? '' : `: ${other.missing}`;
     return new OmnikvError('OMNIKV_USAGE', `there is no command ${quoteForMessage(first)}${why}`, {
-      suggestions: [other.next, omnikv`help`],
+      suggestions: [
+        other.next,
+        ...(SERVER_WORDS.includes(first) ? [FOR_DEVELOPMENT] : []),
+        omnikv`help`,
+      ],
     });
   }
   const candidates = [typed, words.slice(0, 2).join(' '), first];

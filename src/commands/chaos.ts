@@ -8,7 +8,7 @@
 import { boolean, string } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
-import { quoteForMessage } from '../cli/terminal/output.js';
+import { mixOf } from '../cli/proof/chaos-mix.js';
 import {
   actionToJson,
   chaosToJson,
@@ -16,13 +16,7 @@ import {
   describeChaos,
 } from '../cli/views/render-chaos.js';
 import { drawSeed, formatSeed, randomOf, seedFlag } from '../cli/proof/seeds.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import {
-  CHAOS_KINDS,
-  DEFAULT_CHAOS_MIX,
-  parseChaosKinds,
-  runChaos,
-} from '../core/management/cluster/index.js';
+import { DEFAULT_CHAOS_MIX, runChaos } from '../core/management/cluster/index.js';
 
 export default class Chaos extends ClusterCommand {
   static override summary = 'Kill and pause nodes of the running cluster for a while.';
@@ -50,11 +44,7 @@ export default class Chaos extends ClusterCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Chaos);
-    const mix = parseChaosKinds(flags.mix);
-    if (mix === undefined) {
-      const problem = `it lists ${CHAOS_KINDS.join(', ')}`;
-      throw usageError('chaos', `--mix ${quoteForMessage(flags.mix)}: ${problem}`);
-    }
+    const mix = mixOf('chaos', flags.mix);
     const seed = flags.seed ?? drawSeed();
     const cluster = this.findCluster(flags);
     if (!this.output.isJson) this.output.note(`seed ${formatSeed(seed)}`);

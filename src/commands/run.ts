@@ -7,9 +7,10 @@ import { boolean, string } from '@oclif/core/flags';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import { ignoreSuccessorFlag } from '../cli/base/flags.js';
 import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
+import { FOR_DEVELOPMENT } from '../cli/base/other-words.js';
 import { prepareRestart, startCommand, takeReportedDamage } from '../cli/base/own-start.js';
 import { placementFlags, placementFlagsOf } from '../cli/base/placement-flags.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
+import { helpOf, usageError } from '../cli/base/to-omnikv-error.js';
 import { readToken } from '../cli/operations/read-token.js';
 import {
   awaitRescue,
@@ -25,7 +26,7 @@ import { requireHttpAddress } from '../core/io/config/http-address.js';
 import { parseNetwork } from '../core/io/config/network-config.js';
 import type { RedisConfig } from '../core/io/config/redis-config.js';
 import { formatEndpoint } from '../core/base/endpoint.js';
-import { EXIT } from '../core/base/errors.js';
+import { EXIT, OmnikvError } from '../core/base/errors.js';
 import {
   defaultListen,
   findOwnEntry,
@@ -208,9 +209,10 @@ async function initIfAbsent(
   const login =
     gateway?.noPassword ?? gateway?.passwordFile ?? process.env.OMNIKV_REDIS_PASSWORD ?? '';
   if (gateway !== undefined && login === '' && !isConfigured('redis.toml')) {
-    throw usageError(
-      'run',
+    throw new OmnikvError(
+      'OMNIKV_USAGE',
       '--init --redis needs OMNIKV_REDIS_PASSWORD or --redis-password-file, or --no-password on loopback',
+      { suggestions: [helpOf('run'), FOR_DEVELOPMENT] },
     );
   }
   const { clusterId } = await initCluster({ directory, nodeCount: 1, mode: 'new' });

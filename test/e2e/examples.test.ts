@@ -141,9 +141,9 @@ async function prepare(): Promise<void> {
 }
 
 /** A line that needs no shell: one command with words and quotes, which exits by itself. */
-const PLAIN_LINE = /^omnikv (?!.*--foreground|dashboard|demo|redis|run )[^|&;<>$"]*$/;
+const PLAIN_LINE = /^omnikv (?!.*--foreground|dashboard|demo|dev |redis|run )[^|&;<>$"]*$/;
 /** What a long-running command prints once it is ready. */
-const IS_UP = /nodes run|"event":"started"|Ctrl-C stops the (?:dashboard|gateway)/;
+const IS_UP = /nodes run|"event":"started"|Ctrl-C stops the (?:dashboard|gateway|server)/;
 
 /** The port that an example names may be in use on this machine. */
 async function withFreePort(line: string): Promise<string> {
@@ -169,7 +169,7 @@ async function runExample(line: string): Promise<{ status: number | null; output
 }
 
 async function runShell(line: string): Promise<{ status: number | null; output: string }> {
-  const isEndless = /--foreground|dashboard|demo|omnikv (?:redis|run )/.test(line);
+  const isEndless = /--foreground|dashboard|demo|omnikv (?:dev --port|redis|run )/.test(line);
   const child = spawn('sh', ['-c', isEndless ? `exec ${line}` : line], {
     cwd: cluster.directory,
     // Without a display, no browser is opened.

@@ -20,6 +20,7 @@ import { Output, type JsonObject } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
 import { toOmnikvError } from './to-omnikv-error.js';
 import { checkFlags } from './check-flags.js';
+import { withDevHint } from './other-words.js';
 import { invocationOf } from './invocation.js';
 
 export abstract class BaseCommand extends Command {
@@ -118,7 +119,9 @@ export abstract class BaseCommand extends Command {
       flags: this.#flagNames(),
       example: this.#firstExample(),
     };
-    const error = isAnswered ? thrown.error : toOmnikvError(thrown, facts);
+    const known = isAnswered ? thrown.error : toOmnikvError(thrown, facts);
+    const isNamed = givenDirectory(this.argv) !== undefined;
+    const error = isNamed ? known : withDevHint(known, this.commandName);
     this.output.failure(error, isAnswered ? thrown.answer : {});
     this.output.debug(thrown);
     process.exitCode = error.exit;

@@ -15,7 +15,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Everyday use',
     about: 'Run a cluster, and store and read keys.',
-    commands: ['start', 'status', 'put', 'get', 'del', 'scan', 'dashboard', 'stop'],
+    commands: ['dev', 'start', 'status', 'put', 'get', 'del', 'scan', 'dashboard', 'stop'],
   },
   {
     title: 'Keys',

@@ -14,8 +14,13 @@ import {
   UPGRADE_NODES,
   type Advice,
 } from '../../core/base/advice/index.js';
+import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 
 const COUNT_KEYS = advice`${omnikv`scan --keys`} | wc -l`;
+
+export const FOR_DEVELOPMENT = advice`To replace redis-server in development and tests: ${omnikv`dev`}`;
+const FOR_CONTAINERS =
+  'dev serves only loopback, without a password; docs/start/development.md has a line for containers';
 
 /** Each row has the command to suggest, and the words that trigger the suggestion. */
 const SAME_THING: readonly (readonly [next: Advice, words: string])[] = [
@@ -39,7 +44,10 @@ const SAME_THING: readonly (readonly [next: Advice, words: string])[] = [
   [omnikv`undo ARCHIVE`, 'revert rewind undelete unflush'],
   [omnikv`shell`, 'cli console repl'],
   [omnikv`init`, 'bootstrap create new setup'],
-  [startNodes(), 'boot begin launch serve up'],
+  [startNodes(), 'boot begin launch serve server up'],
+  [omnikv`dev`, 'develop development local redis-server sandbox standalone valkey-server'],
+  [omnikv`dev --help`, '--appendonly --bind --daemonize --dev --port --save -p redis.conf'],
+  [omnikv`dev -- COMMAND`, 'ci test'],
   [stopNodes(), 'down halt shutdown'],
   // The suggestion omits --yes, because a user who pastes it may have meant to delete one key.
   [omnikv`destroy --help`, 'clean drop flushall nuke purge reset uninstall wipe'],
@@ -78,6 +86,19 @@ const MISSING: readonly (readonly [what: string, instead: Advice, words: string]
 /** Flags and arguments that users expect a command to have, and the command to suggest instead. */
 export const OTHER_FLAGS: ReadonlyMap<string, Advice> = new Map<string, Advice>([
   ['start --nodes', advice`${omnikv`init --nodes 5`}, then ${startNodes()}`],
+  ...['start', 'run', 'redis', 'init'].flatMap((command) =>
+    ['dev', 'ephemeral', 'in-memory', 'memory', 'p', 'port', 'temp', 'tmp'].map(
+      (flag) => [`${command} --${flag}`, FOR_DEVELOPMENT] as const,
+    ),
+  ),
+  ...['server', 'start'].map((word) => [`redis ${word}`, FOR_DEVELOPMENT] as const),
+  ...['bind', 'host', 'listen', 'password', 'requirepass'].map(
+    (flag) => [`dev --${flag}`, FOR_CONTAINERS] as const,
+  ),
+  ...['appendonly', 'save'].map(
+    (flag) => [`dev --${flag}`, 'The data is temporary, unless --dir DIR keeps it.'] as const,
+  ),
+  ...['p', 'redis'].map((flag) => [`dev --${flag}`, omnikv`dev --port 6379`] as const),
   ['get --prefix', omnikv`scan PREFIX`],
   ['scan --prefix', omnikv`scan PREFIX`],
   ['scan --count-only', COUNT_KEYS],
@@ -85,6 +106,16 @@ export const OTHER_FLAGS: ReadonlyMap<string, Advice> = new Map<string, Advice>(
   ['wait quorum', omnikv`wait --for quorum`],
   ['wait synced', omnikv`wait --for synced`],
 ]);
+
+/** A user who types one of these may want either a cluster or a server for development. */
+export const SERVER_WORDS: readonly string[] = ['serve', 'server', 'up'];
+
+/** A user who starts a server where there is no cluster may only want one for development. */
+export function withDevHint(error: OmnikvError, command: string): OmnikvError {
+  const { code, message } = error;
+  if (code !== 'OMNIKV_NOT_A_CLUSTER' || !['start', 'run', 'redis'].includes(command)) return error;
+  return new OmnikvError(code, message, { suggestions: [...adviceOf(error), FOR_DEVELOPMENT] });
+}
 
 export interface OtherWord {
   /** The reason why omnikv has no such command, or undefined if it has an equivalent. */

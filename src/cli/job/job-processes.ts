@@ -1,5 +1,5 @@
 /**
- * Finds and signals the processes of a job: the command of `omnikv lock`, and all that it started.
+ * Finds and signals the processes of a job: the command of `lock` or `dev`, and all that it started.
  *
  * Usually the command leads a session, and the job is that session. At a terminal it must stay in
  * omnikv's session and process group, which it shares with processes that are not its own, such as

@@ -1,4 +1,4 @@
-/** Kills the job of an `omnikv lock` that has died. job-guard.ts arranges for this script to run. */
+/** Kills the job of an omnikv that has died. job-guard.ts arranges for this script to run. */
 
 import { JobProcesses, type Job } from './job-processes.js';
 

@@ -21,6 +21,7 @@ const FIRST_STEPS: readonly Example[] = [
 ];
 
 const EVERYDAY_USE: readonly Example[] = [
+  ['omnikv dev', 'replace redis-server, with temporary data'],
   ['omnikv status', 'see who leads, and what is wrong'],
   ['omnikv why', 'see the cause, and what to do'],
   ['omnikv dashboard', 'see the queues, keys and nodes in a browser'],

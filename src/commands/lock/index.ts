@@ -1,15 +1,17 @@
 import { string as stringArgument } from '@oclif/core/args';
 import { omnikv } from '../../core/base/advice/index.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
-import { prepareJob } from '../../cli/job/locked-process.js';
+import { prepareJob } from '../../cli/job/supervised-job.js';
 import { lockFlags, openLocks, type Lock, type Locker } from '../../cli/operations/lock-flags.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { quoteForMessage } from '../../cli/terminal/output.js';
 import { OmnikvError } from '../../core/base/errors.js';
 
-/** The exit statuses that a shell uses for a command that is not found or not executable. */
-const NOT_FOUND_STATUS = 127;
-const NOT_EXECUTABLE_STATUS = 126;
+/**
+ * A lost lock is reported a tenth of the TTL before it can expire. The job may use half of that to
+ * stop, and the other half is for killing it.
+ */
+const GRACE_SHARE = 0.05;
 
 export default class LockCommand extends StoreCommand {
   static override summary = 'Run a command while holding a lock.';
@@ -55,18 +57,23 @@ export default class LockCommand extends StoreCommand {
     const { name, command = [] } = args;
     this.#checkCommand(command);
     const locker = openLocks(await this.openClient(flags), flags);
-    const job = await prepareJob({ ttlMs: flags.ttl, killAfterMs: flags['kill-after'] });
+    const job = await prepareJob({
+      graceMs: GRACE_SHARE * flags.ttl,
+      killAfterMs: flags['kill-after'],
+      leftovers: 'stay',
+    });
     try {
       const lock = await this.#acquire(locker, name);
       this.#isRunning = true;
-      const running = job.run(lock, command);
+      const running = job.run(lock, command, {
+        OMNIKV_LOCK_NAME: lock.name,
+        OMNIKV_LOCK_FENCE: String(lock.fence),
+      });
       this.interruption.end();
       const end = await running;
       if (end.kind === 'notStarted') {
-        const isMissing = end.error.code === 'ENOENT';
-        const reason = isMissing ? 'not found' : (end.error.code ?? end.error.message);
-        this.output.warn(`cannot run ${quoteForMessage(command[0]!)}: ${reason}`);
-        process.exitCode = isMissing ? NOT_FOUND_STATUS : NOT_EXECUTABLE_STATUS;
+        this.output.warn(end.message);
+        process.exitCode = end.status;
       } else if (lock.isHeld) process.exitCode = end.status;
       else {
         const message = `lock ${quoteForMessage(name)} was lost while the command ran`;

@@ -9,8 +9,8 @@ export type CommandPlace = 'noCluster' | 'anyHost' | 'nodeHost' | 'oneHost';
 export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> = {
   /** These need no cluster, or create a cluster directory. */
   noCluster: [
-    'check', 'clusters', 'completion', 'demo', 'explain', 'init', 'join', 'keygen', 'restore',
-    'simulate', 'token',
+    'check', 'clusters', 'completion', 'demo', 'dev', 'explain', 'init', 'join', 'keygen',
+    'restore', 'simulate', 'token',
   ],
   /**
    * These need only a connection, so they also work with a URL or in a guest directory.

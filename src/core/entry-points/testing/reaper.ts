@@ -1,11 +1,12 @@
 /**
  * Cleans up after a test process that exited without closing its cluster: kills the nodes,
  * including paused ones, and removes the directory. spawn-reaper.ts arranges for this script to
- * run.
+ * run. With a cluster's id as the second argument, it kills only that cluster, and keeps the files.
  */
 
-import { discardCluster } from '../../management/cluster/discard-cluster.js';
+import { discardCluster, holdsCluster } from '../../management/cluster/discard-cluster.js';
 import { isTestDirectory } from './test-directory.js';
 
-const [, , directory = ''] = process.argv;
-if (isTestDirectory(directory)) await discardCluster(directory);
+const [, , directory = '', keptId = ''] = process.argv;
+if (keptId === '' && isTestDirectory(directory)) await discardCluster(directory);
+else if (holdsCluster(directory, keptId)) await discardCluster(directory, 'keep');

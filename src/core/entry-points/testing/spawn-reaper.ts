@@ -19,14 +19,16 @@ const SCRIPT = `read -r line && exit
 ${EXEC_PROGRAM} "$@"`;
 
 export interface Reaper {
+  readonly osPid: number;
   /** Makes the reaper exit without cleaning up. Call this once the cluster has been discarded. */
   dismiss(): Promise<void>;
 }
 
-export async function spawnReaper(directory: string): Promise<Reaper> {
+/** `keptId` is the id of a cluster whose files must stay. */
+export async function spawnReaper(directory: string, keptId = ''): Promise<Reaper> {
   const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name));
   const program = await deferredProgram('dist/esm/reaper.js');
-  const child = spawn('/bin/sh', ['-c', SCRIPT, 'sh', directory], {
+  const child = spawn('/bin/sh', ['-c', SCRIPT, 'sh', directory, keptId], {
     cwd: '/',
     detached: true,
     // Do not inherit Node options, such as a debugger port or a loader, that were meant for the
@@ -44,6 +46,7 @@ export async function spawnReaper(directory: string): Promise<Reaper> {
   child.unref();
   if (child.stdin instanceof Socket) child.stdin.unref();
   return {
+    osPid: child.pid,
     dismiss: async () => {
       if (child.exitCode !== null || child.signalCode !== null) return;
       child.ref();

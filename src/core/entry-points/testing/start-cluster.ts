@@ -23,7 +23,7 @@ import { withTestSuggestions, refuse } from './advice.js';
 import { RunningTestCluster } from './running-test-cluster.js';
 import { spawnReaper, type Reaper } from './spawn-reaper.js';
 import type { TestCluster } from './test-cluster.js';
-import { makeTestDirectory } from './test-directory.js';
+import { makeTestDirectory, TEST_SEGMENT_BYTES } from './test-directory.js';
 
 /** The options of `startCluster`. */
 export interface StartClusterOptions {
@@ -50,11 +50,6 @@ export interface StartClusterOptions {
   /** Also starts a Redis gateway, whose address is the cluster's `redisUrl`. */
   readonly redis?: boolean;
 }
-
-/**
- * The log's segment files are small, because each node preallocates them and a test writes little.
- */
-const SEGMENT_BYTES = 256 * 1024;
 
 /**
  * Starts a real cluster for a test. Close it, or declare it with `await using`.
@@ -92,7 +87,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<T
       nodeCount: nodes,
       mode: 'new',
       placements,
-      storage: { segmentBytes: SEGMENT_BYTES, sync: isDurable ? 'always' : 'never' },
+      storage: { segmentBytes: TEST_SEGMENT_BYTES, sync: isDurable ? 'always' : 'never' },
     });
     const cluster = findCluster({ directory });
     await startNodes(cluster, { pids: cluster.pids });

@@ -13,6 +13,9 @@ import { systemError } from '../../base/system-error.js';
 
 const PREFIX = 'omnikv-testing-';
 
+/** The log's segment files are small, because each node preallocates them and a test writes little. */
+export const TEST_SEGMENT_BYTES = 256 * 1024;
+
 export function makeTestDirectory(): string {
   try {
     return mkdtempSync(join(realpathSync(tmpdir()), PREFIX));

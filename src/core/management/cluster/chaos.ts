@@ -39,6 +39,8 @@ export interface ChaosOptions {
   readonly randomOf: (lane: number) => ChaosRandom;
   /** With `minority`, enough nodes for a quorum are always left alone. */
   readonly atOnce: 'minority' | 'any';
+  /** With `leader`, every fault hits the leader if there is one. By default the seed decides. */
+  readonly aim?: 'leader';
   /** Ends the run early. The cluster is still restored. */
   readonly signal: AbortSignal;
   readonly onAction: (action: ChaosAction) => void;
@@ -130,7 +132,7 @@ class Chaos {
       if (this.#isOver) return;
       const leader = await this.#leader();
       const free = this.#cluster.pids.filter((pid) => !this.#taken.has(pid));
-      const pid = chooseVictim(fault, free, leader);
+      const pid = chooseVictim({ ...fault, aim: this.#options.aim ?? fault.aim }, free, leader);
       if (pid === undefined) continue;
       // A node that does not come back stays in the set, so it still counts towards the limit.
       this.#taken.add(pid);

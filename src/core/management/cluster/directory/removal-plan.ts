@@ -46,6 +46,7 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
   const files = [
     ...named(configDirectory, /^cluster\.toml$/),
     ...named(configDirectory, /^(?:cluster\.toml\.\d+\.tmp|node\d+\.toml(?:\.\d+\.tmp)?)$/),
+    ...named(configDirectory, /^cluster\.toml\.dev(?:\.\d+\.tmp)?$/),
     ...data.flatMap((contents) => contents.files),
     ...keyFiles,
     ...named(dataDirectory, /^node\d+\.members\.json(?:\.tmp)?$/),

@@ -1,4 +1,4 @@
-/** Runs a gateway in the calling process, for `omnikv redis`. */
+/** Runs a gateway in the calling process, for `omnikv redis` and `omnikv dev`. */
 
 import { dirname, join } from 'node:path';
 
@@ -29,13 +29,15 @@ import { GatewayServer } from './gateway-server.js';
 export interface RunGatewayOptions {
   /** The settings that override `config/redis.toml`. */
   readonly flags: RedisConfig;
+  /** Makes `flags` the only settings. */
+  readonly ignoresFile?: boolean;
   /** An absolute path. With it, the gateway keeps no record or log in the cluster directory. */
   readonly socket: string | undefined;
   readonly signal: AbortSignal;
   readonly onReady: (address: GatewayAddress) => void;
   /** Called if the gateway uses TLS. `reload` reads a supplied certificate and the password again. */
   readonly onReloadable: (reload: () => void) => void;
-  readonly onWarning: (text: string) => void;
+  readonly onWarning: (text: string, event: string) => void;
 }
 
 /**
@@ -48,7 +50,8 @@ export async function runGateway(
 ): Promise<void> {
   const directory = gatewayDirectoryOf(location);
   const cluster = options.socket === undefined ? directory : undefined;
-  const settings = gatewaySettings(directory, options.flags, { readsFile: cluster !== undefined });
+  const readsFile = cluster !== undefined && options.ignoresFile !== true;
+  const settings = gatewaySettings(directory, options.flags, { readsFile });
   const file = cluster && openLog(cluster);
   const logger = withWarnings(file, options.onWarning);
   let server: GatewayServer | undefined;
@@ -99,7 +102,7 @@ function openLog({ layout, pids }: Cluster): FileLogger {
 const ENDS_OF_LOCKOUT = new Set(['locked-out-ended', 'successor-followed']);
 
 /** A gateway without a log file writes its audit lines to standard error. */
-function withWarnings(file: Logger | undefined, onWarning: (text: string) => void): Logger {
+function withWarnings(file: Logger | undefined, onWarning: RunGatewayOptions['onWarning']): Logger {
   const log = (level: keyof Logger): Logger['warn'] => {
     return (event, fields = {}) => {
       file?.[level](event, fields);
@@ -108,7 +111,7 @@ function withWarnings(file: Logger | undefined, onWarning: (text: string) => voi
       const details = Object.entries(fields).map(([name, value]) => {
         return `${name}=${JSON.stringify(reasonOf(value))}`;
       });
-      onWarning([event, ...details].join(' '));
+      onWarning([event, ...details].join(' '), event);
     };
   };
   return { info: log('info'), warn: log('warn'), error: log('error') };

@@ -1,8 +1,9 @@
 /**
- * Runs another program, the job, for as long as a lock is held.
+ * Runs another program, the job, for as long as it has a lease: the lock of `omnikv lock`, or the
+ * server of `omnikv dev`.
  *
- * Invariant: unless the command ends by itself, no process of the job is left when the lock is
- * released or can expire. This file covers a lost lock and a signal to stop, and job-guard.ts covers
+ * Invariant: unless the command ends by itself, no process of the job is left when the lease is
+ * released or can expire. This file covers a lost lease and a signal to stop, and job-guard.ts covers
  * the death of omnikv.
  */
 
@@ -12,11 +13,11 @@ import { constants } from 'node:os';
 
 import { spawn, type ChildProcess } from '../../core/io/platform/node/without-execa.js';
 import { Alarm } from '../../core/runtime/client/coordination/alarm.js';
-import type { Lock } from '../../core/runtime/client/kv/kv.js';
 import { realPorts } from '../../core/runtime/client/real-ports.js';
 import { machine } from '../../core/io/platform/machine.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { systemError } from '../../core/base/system-error.js';
+import { quoteForMessage } from '../terminal/output.js';
 import { GroupWitness } from './group-witness.js';
 import { spawnGuard, type JobGuard } from './job-guard.js';
 import { JobProcesses, JOBS_VARIABLE, sendSignal, type Job } from './job-processes.js';
@@ -25,25 +26,32 @@ const STOPPING = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 const INFORMING = ['SIGUSR1', 'SIGUSR2'] as const;
 /** A terminal sends these to its whole foreground process group. */
 const FROM_KEYBOARD: readonly string[] = ['SIGINT', 'SIGQUIT'];
-/**
- * A lost lock is reported a tenth of the TTL before it can expire. The job may use half of that to
- * stop, and the other half is for killing it.
- */
-const GRACE_SHARE = 0.05;
+/** The exit statuses that a shell uses for a command that is not found or not executable. */
+const NOT_FOUND_STATUS = 127;
+const NOT_EXECUTABLE_STATUS = 126;
 
 export interface JobOptions {
-  readonly ttlMs: number;
-  /** How long other processes may outlive a command that was stopped, while the lock is held. */
+  /** How long the job has to stop once its lease is lost. */
+  readonly graceMs: number;
+  /** How long other processes may outlive a command that was stopped, while the lease is held. */
   readonly killAfterMs: number;
+  /** What happens to the other processes of a command that ends by itself. */
+  readonly leftovers: 'stay' | 'end';
 }
 
+interface Lease {
+  /** Aborts when the lease is lost. */
+  readonly signal: AbortSignal;
+  readonly isHeld: boolean;
+}
+
+/** `status` is what a shell reports, such as 128 plus the number of a fatal signal. */
 export type ProcessEnd =
-  /** `status` is what a shell reports: 128 plus the number of a fatal signal. */
   | { readonly kind: 'exited'; readonly status: number }
-  | { readonly kind: 'notStarted'; readonly error: NodeJS.ErrnoException };
+  | { readonly kind: 'notStarted'; readonly status: number; readonly message: string };
 
 /** Starts the guard of a job. The caller must close the result. */
-export async function prepareJob(options: JobOptions): Promise<LockedJob> {
+export async function prepareJob(options: JobOptions): Promise<SupervisedJob> {
   const job = {
     token: randomUUID(),
     command: undefined,
@@ -53,16 +61,16 @@ export async function prepareJob(options: JobOptions): Promise<LockedJob> {
     if (error instanceof OmnikvError) throw error;
     throw systemError(error, 'starting /bin/sh, which ends the command if omnikv is killed');
   });
-  return new LockedJob(job, guard, options);
+  return new SupervisedJob(job, guard, options);
 }
 
-export class LockedJob {
+export class SupervisedJob {
   readonly #job: Job;
   readonly #guard: JobGuard;
   readonly #options: JobOptions;
   /**
-   * A command in a session of its own would lose the terminal. Under another `omnikv lock`, it would
-   * also leave the job of that lock.
+   * A command in a session of its own would lose the terminal. Within another job, it would also
+   * leave that job.
    */
   readonly #hasOwnSession = !process.stdin.isTTY && process.env[JOBS_VARIABLE] === undefined;
   readonly #killAlarm = new Alarm(realPorts, () => this.#kill());
@@ -80,27 +88,32 @@ export class LockedJob {
     this.#options = options;
   }
 
-  /** Resolves when the lock may be released. The signal handlers are installed before this returns. */
-  async run(lock: Lock, command: readonly string[]): Promise<ProcessEnd> {
+  /** Resolves when the lease may be released. The signal handlers are installed before this returns. */
+  async run(
+    lease: Lease,
+    command: readonly string[],
+    variables: NodeJS.ProcessEnv,
+  ): Promise<ProcessEnd> {
     for (const signal of STOPPING) process.on(signal, this.#onStopSignal);
     for (const signal of INFORMING) process.on(signal, this.#onOtherSignal);
-    // Ctrl-Z would suspend this process, which renews the lock, but not a job in another session.
+    // Ctrl-Z would suspend this process, which keeps the lease, but not a job in another session.
     if (this.#hasOwnSession) process.on('SIGTSTP', ignore);
     else this.#witness = new GroupWitness();
     try {
-      const child = this.#spawn(lock, command);
+      const child = this.#spawn(command, variables);
       if (child.pid === undefined) {
         const [error] = (await once(child, 'error')) as [NodeJS.ErrnoException];
-        return { kind: 'notStarted', error };
+        return notStarted(command[0]!, error);
       }
-      lock.signal.addEventListener('abort', this.#onLost);
-      if (lock.signal.aborted) this.#onLost();
+      lease.signal.addEventListener('abort', this.#onLost);
+      if (lease.signal.aborted) this.#onLost();
       const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
-      if (!lock.isHeld) this.#onLost();
-      if (this.#isStopping || signal !== null) await this.#endRest();
+      if (!lease.isHeld) this.#onLost();
+      if (this.#isStopping || signal !== null || this.#options.leftovers === 'end')
+        await this.#endRest();
       return { kind: 'exited', status: code ?? 128 + constants.signals[signal!] };
     } finally {
-      lock.signal.removeEventListener('abort', this.#onLost);
+      lease.signal.removeEventListener('abort', this.#onLost);
       for (const signal of STOPPING) process.removeListener(signal, this.#onStopSignal);
       for (const signal of INFORMING) process.removeListener(signal, this.#onOtherSignal);
       process.removeListener('SIGTSTP', ignore);
@@ -114,11 +127,10 @@ export class LockedJob {
     this.#guard.dismiss();
   }
 
-  #spawn(lock: Lock, [file = '', ...args]: readonly string[]): ChildProcess {
+  #spawn([file = '', ...args]: readonly string[], variables: NodeJS.ProcessEnv): ChildProcess {
     const env = {
       ...process.env,
-      OMNIKV_LOCK_NAME: lock.name,
-      OMNIKV_LOCK_FENCE: String(lock.fence),
+      ...variables,
       [JOBS_VARIABLE]: `${process.env[JOBS_VARIABLE] ?? ''} ${this.#job.token}`.trim(),
     };
     const child = spawn(file, args, { env, stdio: 'inherit', detached: this.#hasOwnSession });
@@ -151,11 +163,11 @@ export class LockedJob {
 
   readonly #onLost = (): void => {
     this.#isStopping = true;
-    this.#killWithin(GRACE_SHARE * this.#options.ttlMs);
+    this.#killWithin(this.#options.graceMs);
     if (!this.#isTerminated) this.#terminate();
   };
 
-  /** Ends the processes that have outlived a command that was stopped or killed. */
+  /** Ends the processes that have outlived the command. */
   async #endRest(): Promise<void> {
     this.#killWithin(this.#options.killAfterMs);
     // A shell starts its background processes with SIGINT and SIGQUIT ignored.
@@ -178,6 +190,16 @@ export class LockedJob {
     // The second pass finds the children that were forked during the first.
     for (let pass = 0; pass < 2; pass++) this.#processes?.signal('SIGKILL');
   }
+}
+
+function notStarted(file: string, error: NodeJS.ErrnoException): ProcessEnd {
+  const isMissing = error.code === 'ENOENT';
+  const reason = isMissing ? 'not found' : (error.code ?? error.message);
+  return {
+    kind: 'notStarted',
+    status: isMissing ? NOT_FOUND_STATUS : NOT_EXECUTABLE_STATUS,
+    message: `cannot run ${quoteForMessage(file)}: ${reason}`,
+  };
 }
 
 function ignore(): void {

@@ -1,0 +1,14 @@
+import {
+  CHAOS_KINDS,
+  parseChaosKinds,
+  type ChaosKind,
+} from '../../core/management/cluster/chaos-draws.js';
+import { usageError } from '../base/to-omnikv-error.js';
+import { quoteForMessage } from '../terminal/output.js';
+
+/** Parses the value of `--mix`. Throws `OMNIKV_USAGE`. */
+export function mixOf(command: string, text: string): readonly ChaosKind[] {
+  const mix = parseChaosKinds(text);
+  if (mix !== undefined) return mix;
+  throw usageError(command, `--mix ${quoteForMessage(text)}: it lists ${CHAOS_KINDS.join(', ')}`);
+}

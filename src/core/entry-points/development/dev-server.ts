@@ -1,0 +1,107 @@
+/**
+ * Starts the nodes and the gateway of `omnikv dev`, and ends them again.
+ *
+ * The nodes are processes of their own, so that a test can kill them. The gateway runs in this
+ * process, which saves the memory and the start of a third Node.js, and frees the port when it dies.
+ */
+
+import { advice, omnikv, type Advice } from '../../base/advice/index.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import type { Cluster } from '../../management/cluster/index.js';
+import { launchNodes, type LaunchedNode } from '../../management/cluster/processes/launch-nodes.js';
+import { awaitReadiness } from '../../management/cluster/processes/readiness.js';
+import type { runGateway } from '../../services/redis-gateway/index.js';
+import { withDirectory, type DirectoryOptions } from './dev-directory.js';
+
+interface DevOptions extends DirectoryOptions {
+  /** A loopback port, or 0 for any free one. */
+  readonly port: number;
+  readonly clusterMode: boolean | undefined;
+  /** How long the nodes may take to start. */
+  readonly timeoutMs: number;
+  /** Cancels the start. It does not stop a server that is in use. */
+  readonly signal: AbortSignal;
+  /** Whether a node that exits causes a warning. */
+  readonly reportsExits: boolean;
+  readonly onWarning: (text: Advice) => void;
+}
+
+export interface DevServer {
+  readonly cluster: Cluster;
+  readonly port: number;
+  readonly url: string;
+  /** Aborts if the server fails, for example because its directory was removed. */
+  readonly signal: AbortSignal;
+}
+
+type Use = (server: DevServer) => Promise<void>;
+
+/** Calls `use` once a leader serves, unless the start is cancelled. Throws if the server fails meanwhile. */
+export async function withDevServer(options: DevOptions, use: Use): Promise<void> {
+  const { timeoutMs, signal } = options;
+  await withDirectory(options, async (cluster) => {
+    const { pids } = cluster;
+    const nodes = await launchNodes(cluster, { pids, purpose: 'start', channel: 'ipc' });
+    // The gateway's code loads while the nodes start.
+    const gateway = await import('../../services/redis-gateway/index.js');
+    await awaitReadiness(cluster, nodes, { goal: 'leader', timeoutMs, signal });
+    await serve(gateway.runGateway, cluster, options, async (server) => {
+      if (options.reportsExits) reportExits(server, nodes, options.onWarning);
+      if (!signal.aborted) await use(server);
+    });
+  });
+}
+
+async function serve(
+  run: typeof runGateway,
+  cluster: Cluster,
+  options: DevOptions,
+  use: Use,
+): Promise<void> {
+  const ending = new AbortController();
+  const { signal } = ending;
+  let using: Promise<void> | undefined;
+  try {
+    await run(cluster, {
+      flags: { port: options.port, noPassword: true, clusterMode: options.clusterMode ?? false },
+      ignoresFile: true,
+      socket: undefined,
+      signal,
+      onReady: ({ port }) => {
+        using = use({ cluster, port: port!, url: `redis://127.0.0.1:${port!}`, signal });
+        const end = (): void => ending.abort();
+        using.then(end, end);
+      },
+      onReloadable: () => undefined,
+      onWarning: (text, event) => {
+        if (event !== 'no-password') options.onWarning(text);
+      },
+    });
+  } catch (error) {
+    if (errorIdOf(error) !== 'OMNIKV_PORT_IN_USE') throw error;
+    throw new OmnikvError('OMNIKV_PORT_IN_USE', reasonOf(error), {
+      suggestions: [
+        'Stop the program that has this port, such as a redis-server.',
+        'Choose another port with --port N, or any free one with --port 0.',
+      ],
+    });
+  } finally {
+    ending.abort();
+    await using;
+  }
+}
+
+/** Nothing restarts a node, because the user may have killed it to see what the application does. */
+function reportExits(
+  { cluster, signal }: DevServer,
+  nodes: readonly LaunchedNode[],
+  warn: DevOptions['onWarning'],
+): void {
+  const why = omnikv`why --dir ${cluster.layout.directory}`;
+  for (const node of nodes) {
+    if (node.kind !== 'spawned') continue;
+    void node.spawned?.ended.then((how) => {
+      if (!signal.aborted) warn(advice`node ${node.pid} has exited (${how}); next: ${why}`);
+    });
+  }
+}

@@ -1,0 +1,279 @@
+/** `omnikv dev`. test/redis-clients/dev.test.js runs real test suites under it. */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { createInterface } from 'node:readline';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+
+import { freePorts } from '../../bench/processes.js';
+import { cliEnvironment, outputOf, RUN_JS } from '../support/cli.js';
+import { PATIENT } from '../support/patient-timeout.js';
+import { RunProcess } from '../support/run-process.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+let project: TempCluster;
+let stops: (() => Promise<unknown>)[];
+
+beforeEach(() => {
+  project = new TempCluster();
+  mkdirSync(project.path('tmp'));
+  stops = [];
+});
+
+afterEach(async () => {
+  await Promise.all(stops.map((stop) => stop()));
+  await project.dispose();
+});
+
+function dev(words: readonly string[], environment: Record<string, string> = {}) {
+  const child = spawn(process.execPath, [RUN_JS, 'dev', ...PATIENT, ...words], {
+    cwd: project.directory,
+    // Every descendant inherits OMNIKV_TEST_RUN, so the test can find it.
+    env: cliEnvironment({
+      TMPDIR: project.path('tmp'),
+      OMNIKV_TEST_RUN: project.directory,
+      ...environment,
+    }),
+  });
+  const ended = outputOf(child);
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const stop = (signal: NodeJS.Signals = 'SIGTERM') => {
+    child.kill(signal);
+    return ended;
+  };
+  const line = async (): Promise<string> => {
+    const next = await lines.next();
+    if (next.done === true) throw new Error((await ended).stderr);
+    return next.value;
+  };
+  stops.push(stop);
+  return { child, ended, stop, line };
+}
+
+async function server(...words: string[]) {
+  const running = dev(['--json', ...(words.includes('--port') ? [] : ['--port', '0']), ...words]);
+  return {
+    ...running,
+    ...(JSON.parse(await running.line()) as { port: number; directory: string }),
+  };
+}
+
+const shell = (script: string) => ['--', 'sh', '-c', script];
+
+async function ask(port: number, command: string, host = '127.0.0.1'): Promise<string> {
+  return (await connect(port, host).end(`${command}\r\n`).toArray()).join('').trim();
+}
+
+/** The processes and the temporary files of this test's runs. */
+function remains(): string[] {
+  const processes = readdirSync('/proc').filter((name) => {
+    try {
+      return readFileSync(`/proc/${name}/environ`, 'utf8').includes(
+        `OMNIKV_TEST_RUN=${project.directory}\0`,
+      );
+    } catch {
+      return false;
+    }
+  });
+  return [...processes, ...readdirSync(project.path('tmp'))];
+}
+
+async function nothingRemains(): Promise<void> {
+  await until(
+    () => remains().length === 0,
+    () => `the end of ${remains().join(', ')}`,
+  );
+}
+
+describe('as a server', () => {
+  it('runs beside another, explains a taken port, and cleans up despite a repeated Ctrl-C', async () => {
+    const first = dev(['--port', '0']);
+    const second = await server();
+    const port = Number(/ready at redis:\/\/127\.0\.0\.1:(\d+)/.exec(await first.line())![1]);
+    const hasIpv6 = networkInterfaces().lo?.some(({ address }) => address === '::1');
+    expect(await ask(port, 'INCR n', hasIpv6 ? '::1' : undefined)).toBe(':1');
+    expect(await ask(second.port, 'INCR n')).toBe(':1');
+
+    const taken = await dev(['--port', String(port), '--', 'echo', 'ran']).ended;
+    expect(taken).toMatchObject({ status: 73, stdout: '' });
+    expect(taken.stderr).toMatch(/the port is in use[^]*--port 0/);
+
+    const idle = connect(port, '127.0.0.1');
+    idle.write('PING\r\n');
+    await once(idle, 'data');
+    first.child.kill('SIGINT');
+    await once(idle, 'close');
+    const { stderr } = await first.stop('SIGINT');
+    expect(stderr).toMatch(/the data is temporary[^]*Ctrl-C stops the server\n$/);
+    expect((await second.stop('SIGINT')).status).toBe(0);
+    expect(remains()).toEqual([]);
+  });
+
+  it('keeps the data of --dir through SIGKILL and an immediate restart, and never shares it', async () => {
+    const first = await server('--dir', '.');
+    expect(readFileSync(project.path('config', 'node1.toml'), 'utf8')).not.toMatch(
+      /^sync = "never"/m,
+    );
+    expect((await dev(['--dir', '.', '--', 'true']).ended).stderr).toContain(
+      'another omnikv process uses',
+    );
+    expect(await ask(first.port, 'INCR n')).toBe(':1');
+    await project.ok('pause', '1');
+    await first.stop('SIGKILL');
+
+    const second = await server('--dir', '.');
+    expect(await ask(second.port, 'INCR n')).toBe(':2');
+    expect((await second.stop()).status).toBe(0);
+    await nothingRemains();
+    expect((await dev(['--dir', '.', '--chaos', '--', 'true']).ended).stderr).toContain(
+      'needs one of 3',
+    );
+
+    await project.ok('start');
+    expect((await dev(['--dir', '.', '--', 'true']).ended).stderr).toContain('is already running');
+    expect((await project.run(['get', 'n'])).stdout).toBe('2\n');
+    await project.ok('destroy', '--yes');
+    expect(existsSync(project.path('config'))).toBe(false);
+  });
+});
+
+describe('with a command', () => {
+  it('passes on arguments, input, output and the status, and ends what the command left', async () => {
+    const { child, ended } = dev([
+      ...shell('sleep 600 & cat; printf "<%s>" "$@"; exit 7'),
+      'sh',
+      '--help',
+      '',
+      '--',
+      'a b',
+      '--json',
+    ]);
+    child.stdin.end('input');
+    expect(await ended).toMatchObject({ status: 7, stdout: 'input<--help><><--><a b><--json>' });
+    await nothingRemains();
+    expect((await dev(['--', 'no-such-program']).ended).status).toBe(127);
+  });
+
+  it('keeps serving while the command handles its signals', async () => {
+    const program = `
+      for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => console.log(name));
+      process.stdin.resume();
+      console.log(process.env.REDIS_PORT);`;
+    const { child, line, ended } = dev(['--', process.execPath, '-e', program]);
+    const port = Number(await line());
+    for (const [at, signal] of (['SIGINT', 'SIGINT', 'SIGTERM'] as const).entries()) {
+      child.kill(signal);
+      expect(await line()).toBe(signal);
+      expect(await ask(port, 'INCR n')).toBe(`:${at + 1}`);
+    }
+    child.stdin.end();
+    expect((await ended).status).toBe(0);
+  });
+
+  it('leaves nothing after SIGKILL, not even a paused node that another command started', async () => {
+    const { line, stop } = dev(shell('sleep 600 & echo "$OMNIKV_DIR"; wait'));
+    const directory = await line();
+    const environment = { OMNIKV_TEST_RUN: project.directory };
+    await project.ok('crash', 'leader', '--dir', directory);
+    expect((await project.run(['recover', '--dir', directory], { environment })).status).toBe(0);
+    await project.ok('pause', '1', '--dir', directory);
+    expect(remains().length).toBeGreaterThan(4);
+    await stop('SIGKILL');
+    await nothingRemains();
+  });
+
+  it('stops the command and fails if the server is lost', async () => {
+    const { line, ended } = dev(shell('trap "exit 0" TERM; sleep 600 & echo "$OMNIKV_DIR"; wait'));
+    rmSync(`${await line()}/config/cluster.toml`);
+    const { status, stderr } = await ended;
+    expect([status, stderr]).toEqual([
+      64,
+      expect.stringContaining('was moved, removed or replaced'),
+    ]);
+    await nothingRemains();
+  });
+
+  it('never touches or names a cluster that it did not create', async () => {
+    await project.ok('init', '--nodes', '1');
+    // `init --force` and a restore leave the marker of the cluster that they replace.
+    writeFileSync(
+      project.path('config', 'cluster.toml.dev'),
+      JSON.stringify({ clusterId: '0'.repeat(32) }),
+    );
+    const files = () => readdirSync(project.directory, { recursive: true });
+    const before = files();
+    const refused = await dev(['--dir', '.', '--', 'true']).ended;
+    expect([refused.status, refused.stderr]).toEqual([
+      73,
+      expect.stringContaining('did not create'),
+    ]);
+
+    const names = [
+      'OMNIKV_URL',
+      'OMNIKV_TOKEN',
+      'OMNIKV_REDIS_PASSWORD',
+      'REDISCLI_AUTH',
+      'REDIS_URL',
+      'REDIS_HOST',
+    ];
+    const { status, stdout, stderr } = await dev(['--', 'env'], {
+      ...Object.fromEntries(names.map((name) => [name, 'of-production'])),
+      OMNIKV_DIR: project.directory,
+      BROKER: 'redis://:secret@db.invalid',
+    }).ended;
+    expect(status).toBe(0);
+    expect(stdout).not.toContain('of-production');
+    expect(stdout).toContain(`OMNIKV_DIR=${project.path('tmp')}/`);
+    expect(stderr).toContain('BROKER names another Redis');
+    expect(stderr).not.toContain('secret');
+    expect(files()).toEqual(before);
+  });
+});
+
+it.each([
+  ['dev pytest', 'omnikv dev -- COMMAND'],
+  ['dev --', 'omnikv dev -- COMMAND'],
+  ['dev --chaos --nodes 2', 'at least 3 nodes'],
+  ['dev --seed 1', 'need --chaos'],
+  ['dev --bind localhost', 'development.md'],
+  ['dev --appendonly yes', '--dir DIR'],
+  ...[
+    'serve',
+    'server',
+    'redis-server',
+    'test',
+    '--port 6379',
+    'start',
+    'start --port 6379',
+    'start --dev',
+    'run',
+    'run --init --redis 6379',
+    'redis',
+    'redis start',
+  ].map((guess) => [guess, 'omnikv dev']),
+])('omnikv %s creates nothing, and points to %s', async (line, hint) => {
+  const { status, stderr } = await project.run(line.split(' '));
+  expect([status, stderr]).toEqual([64, expect.stringContaining(hint)]);
+  expect(readdirSync(project.directory)).toEqual(['tmp']);
+});
+
+it('run --init serves the first connection that its port accepts', async () => {
+  const port = (await freePorts(1))[0]!;
+  const node = new RunProcess(['--init', '--redis', String(port), '--no-password'], {
+    cwd: project.directory,
+  });
+  stops.push(() => node.stop('SIGTERM'));
+  const first = await until(
+    () =>
+      ask(port, 'INCR n').then(
+        (reply) => ({ reply }),
+        (error: NodeJS.ErrnoException) => error.code !== 'ECONNREFUSED' && { reply: error.message },
+      ),
+    'the port to open',
+  );
+  expect(first.reply).toBe(':1');
+});
