@@ -90,6 +90,11 @@ export default class Dev extends BaseCommand {
     // npm repeats a Ctrl-C, and COMMAND may handle any number of them. Neither may skip the clean-up.
   }
 
+  protected override async finally(error: Error | undefined): Promise<void> {
+    this.interruption.end();
+    await super.finally(error);
+  }
+
   async run(): Promise<void> {
     this.interruption.begin();
     forgetOtherClusters();

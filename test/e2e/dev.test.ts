@@ -197,6 +197,18 @@ describe('with a command', () => {
     await nothingRemains();
   });
 
+  it('fails under --chaos if the faults stop early, although the command passes', async () => {
+    const { child, line, ended } = dev(['--chaos', ...shell('echo "$OMNIKV_DIR"; cat')]);
+    const directory = await line();
+    let notes = '';
+    child.stderr.on('data', (chunk: Buffer) => (notes += chunk.toString()));
+    for (const pid of [1, 2, 3]) writeFileSync(`${directory}/config/node${pid}.toml`, '=');
+    await until(() => /PROBLEM|have stopped/.test(notes), () => `a problem in ${notes}`);
+    child.stdin.end();
+    expect((await ended).status).toBe(78);
+    await nothingRemains();
+  });
+
   it('never touches or names a cluster that it did not create', async () => {
     await project.ok('init', '--nodes', '1');
     // `init --force` and a restore leave the marker of the cluster that they replace.

@@ -13,6 +13,12 @@ import { awaitReadiness } from '../../management/cluster/processes/readiness.js'
 import type { runGateway } from '../../services/redis-gateway/index.js';
 import { withDirectory, type DirectoryOptions } from './dev-directory.js';
 
+/**
+ * No other host can reach these nodes, and local commands create no user beside a port without a
+ * password. At the usual rate, the check for users would be half of an idle server's requests.
+ */
+const USER_CHECK_MS = 10_000;
+
 interface DevOptions extends DirectoryOptions {
   /** A loopback port, or 0 for any free one. */
   readonly port: number;
@@ -65,6 +71,7 @@ async function serve(
     await run(cluster, {
       flags: { port: options.port, noPassword: true, clusterMode: options.clusterMode ?? false },
       ignoresFile: true,
+      userCheckMs: USER_CHECK_MS,
       socket: undefined,
       signal,
       onReady: ({ port }) => {

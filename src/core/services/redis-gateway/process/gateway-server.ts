@@ -41,6 +41,8 @@ export interface GatewayServerOptions extends GatewaySettings {
   /** Names the credential of `client` in the audit log. */
   readonly credential: string;
   readonly logger: Logger;
+  /** How often a port without a password checks that there is still no user (N32). */
+  readonly userCheckMs?: number | undefined;
 }
 
 export class GatewayServer {
@@ -96,7 +98,7 @@ export class GatewayServer {
       logger.warn('no-password', {
         risk: 'every user of this machine can read and write all keys',
       });
-      this.#openAccess = new OpenAccess(this.#gateway, options.client, logger, realScheduler);
+      this.#openAccess = new OpenAccess(this.#gateway, options.client, logger, realScheduler, options.userCheckMs);
     }
     if (network === undefined) return;
     this.#gateway.port = network.listen.port;

@@ -29,10 +29,12 @@ export class OpenAccess {
   /** The connections that wait for the first answer, with their deadlines. */
   readonly #waiting = new Map<Socket, Timer>();
   readonly #scheduler: Scheduler;
+  readonly #checkMs: number;
   #nextCheck: Timer | undefined;
   #isClosed = false;
 
-  constructor(gateway: Gateway, client: Client, logger: Logger, scheduler: Scheduler) {
+  constructor(gateway: Gateway, client: Client, logger: Logger, scheduler: Scheduler, checkMs = REDIS_USER_CHECK_MS) {
+    this.#checkMs = checkMs;
     this.#gateway = gateway;
     this.#client = client;
     this.#logger = logger;
@@ -77,7 +79,8 @@ export class OpenAccess {
     await this.#ask();
     if (this.#isClosed) return;
     if (this.isOpen !== undefined) for (const socket of this.#waiting.keys()) this.#settle(socket);
-    this.#nextCheck = this.#scheduler.after(REDIS_USER_CHECK_MS, () => void this.#keepChecking());
+    const delayMs = this.isOpen === undefined ? REDIS_USER_CHECK_MS : this.#checkMs;
+    this.#nextCheck = this.#scheduler.after(delayMs, () => void this.#keepChecking());
   }
 
   async #ask(): Promise<void> {

@@ -24,9 +24,9 @@ import type { Logger } from '../../../io/platform/ports/index.js';
 import { workingDirectory } from '../../../io/platform/surroundings.js';
 import { credentialNameOf } from './credential-name.js';
 import { serveDirectory } from './directory-gateway.js';
-import { GatewayServer } from './gateway-server.js';
+import { GatewayServer, type GatewayServerOptions } from './gateway-server.js';
 
-export interface RunGatewayOptions {
+export interface RunGatewayOptions extends Pick<GatewayServerOptions, 'userCheckMs'> {
   /** The settings that override `config/redis.toml`. */
   readonly flags: RedisConfig;
   /** Makes `flags` the only settings. */
@@ -68,6 +68,7 @@ export async function runGateway(
         client,
         credential,
         cluster: own,
+        userCheckMs: options.userCheckMs,
         logger,
       });
       const onReady = previous === undefined ? options.onReady : () => undefined;
