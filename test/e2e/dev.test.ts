@@ -203,7 +203,10 @@ describe('with a command', () => {
     let notes = '';
     child.stderr.on('data', (chunk: Buffer) => (notes += chunk.toString()));
     for (const pid of [1, 2, 3]) writeFileSync(`${directory}/config/node${pid}.toml`, '=');
-    await until(() => /PROBLEM|have stopped/.test(notes), () => `a problem in ${notes}`);
+    await until(
+      () => /PROBLEM|have stopped/.test(notes),
+      () => `a problem in ${notes}`,
+    );
     child.stdin.end();
     expect((await ended).status).toBe(78);
     await nothingRemains();

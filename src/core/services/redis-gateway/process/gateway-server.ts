@@ -98,7 +98,13 @@ export class GatewayServer {
       logger.warn('no-password', {
         risk: 'every user of this machine can read and write all keys',
       });
-      this.#openAccess = new OpenAccess(this.#gateway, options.client, logger, realScheduler, options.userCheckMs);
+      this.#openAccess = new OpenAccess(
+        this.#gateway,
+        options.client,
+        logger,
+        realScheduler,
+        options.userCheckMs,
+      );
     }
     if (network === undefined) return;
     this.#gateway.port = network.listen.port;

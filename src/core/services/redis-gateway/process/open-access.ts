@@ -33,7 +33,13 @@ export class OpenAccess {
   #nextCheck: Timer | undefined;
   #isClosed = false;
 
-  constructor(gateway: Gateway, client: Client, logger: Logger, scheduler: Scheduler, checkMs = REDIS_USER_CHECK_MS) {
+  constructor(
+    gateway: Gateway,
+    client: Client,
+    logger: Logger,
+    scheduler: Scheduler,
+    checkMs = REDIS_USER_CHECK_MS,
+  ) {
     this.#checkMs = checkMs;
     this.#gateway = gateway;
     this.#client = client;
