@@ -2,13 +2,14 @@
 
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
+import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { RUN_JS, runCli } from '../support/cli.js';
 import { codeBlocks } from '../support/console-examples.js';
 import { PATIENT } from '../support/patient-timeout.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { LACKS_VENV, VENV_PYTHON } from './programs.js';
+import { LACKS_VENV, OMNIKV, VENV_PYTHON } from './programs.js';
 
 const PYTEST = [VENV_PYTHON, '-B', '-m', 'pytest', '-p', 'no:cacheprovider'];
 const suite = (name) => join(import.meta.dirname, 'dev', name);
@@ -67,3 +68,16 @@ it.skipIf(LACKS_VENV)(
     ]);
   },
 );
+
+it.skipIf(LACKS_VENV)('the server exits with 0 when its terminal is closed', async () => {
+  const terminal = `
+import os, pty, sys
+pid, terminal = pty.fork()
+if pid == 0: os.execv(sys.argv[1], sys.argv[1:])
+shown = b""
+while b"Ctrl-C" not in shown: shown += os.read(terminal, 1024)
+os.close(terminal)
+print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))`;
+  const command = [...OMNIKV, 'dev', '--port', '0', ...PATIENT];
+  expect((await execa(VENV_PYTHON, ['-c', terminal, ...command])).stdout).toBe('0');
+});

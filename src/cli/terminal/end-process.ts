@@ -11,10 +11,11 @@
  * A failure to write to standard error does not change the status.
  */
 
-import { writeSync } from 'node:fs';
+import { closeSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
+import { isatty } from 'node:tty';
 import { EXIT, OmnikvError } from '../../core/base/errors.js';
 import { writeFullySync } from '../../core/io/platform/node/write-fully.js';
 import { Output } from './output.js';
@@ -38,9 +39,22 @@ export const outputFailureListeners = new Set<() => void>();
 export function watchStreams(): void {
   effect = 'reads';
   loss = undefined;
+  closeLostTerminalAtExit();
   listenAlone();
   process.stderr.on('error', () => undefined);
   if (!(process.stdout instanceof Socket)) writeWholeChunks(process.stdout);
+}
+
+/**
+ * Node restores the terminal's settings when it exits, and aborts if the terminal has been closed
+ * meanwhile. It skips the descriptors that are no longer open.
+ */
+function closeLostTerminalAtExit(): void {
+  for (const descriptor of [0, 1, 2].filter(isatty)) {
+    process.once('exit', () => {
+      if (!isatty(descriptor)) closeSync(descriptor);
+    });
+  }
 }
 
 export function commandBegins(itsEffect: Effect): void {
