@@ -3,9 +3,11 @@
 /** These projects run one file at a time anyway. */
 const SEQUENTIAL = ['long', 'redis-clients'];
 
-/** A slow file is a batch of its own, so that an interruption loses only its result. */
+/** A command or a slow file is a batch of its own, so that an interruption loses only its result. */
 export function batchesOf(tests) {
-  const alone = tests.filter(({ project }) => SEQUENTIAL.includes(project));
+  const alone = tests.filter(
+    ({ project }) => project === undefined || SEQUENTIAL.includes(project),
+  );
   const together = tests.filter((test) => !alone.includes(test));
   return [together, ...alone.map((test) => [test])].filter((batch) => batch.length > 0);
 }

@@ -1,8 +1,9 @@
 /**
- * Runs the tests that CI lacks, with fixed seeds, and keeps the result of each file.
+ * Runs what a release must pass, and keeps the result of each test file or command for pack.js.
  *
  * npm run test:release                          every part, from the start
  * npm run test:release -- simulator backups     only these parts
+ * npm run test:release -- gate                  the parts that must pass on the final source
  * npm run test:release -- --again               only the files without a valid result
  * npm run test:release -- --again --list        names those files, and runs nothing
  */
@@ -15,61 +16,41 @@ import { execa } from 'execa';
 import { printSummary, readResults } from '../../.ci/results.js';
 import { inRoot } from '../build/files.js';
 import { batchesOf, resultsOf } from './batches.js';
-import { FAILED, reasonToRun } from './concerns.js';
-import { forgetResults, keepResults, keptResults } from './kept-results.js';
-import { listTestFiles, PARTS, VITEST } from './parts.js';
+import { currentTests, forgetResults, keepResults } from './kept-results.js';
+import { PARTS, VITEST } from './parts.js';
 import { providePrograms } from './programs.js';
-import { filesUsedBy, helpersOf } from './used-files.js';
-import { changedPaths, headCommit, recordTree } from './working-tree.js';
+import { FAILED, GATE, openParts } from './validity.js';
+import { readSource, recordTree } from './working-tree.js';
 
 const USAGE = 64;
 const UNAVAILABLE = 69;
+const INTERRUPTED = 130;
 const FLAGS = ['--again', '--list'];
 /** The projects whose tests may load the libraries in test/redis-clients/. */
 const USE_LIBRARIES = ['e2e', 'long', 'redis-clients', 'portable'];
 const REPORTERS = ['default', 'json', inRoot('scripts/release/end-reporter.js')];
 const run = execa({ stdio: 'inherit', reject: false });
+let isInterrupted = false;
 
 function exit(status, lines) {
   process.stderr.write(`${lines.join('\n')}\n`);
   process.exit(status);
 }
 
-function readArguments(words) {
+function readArguments(given) {
+  const words = given.flatMap((word) => (word === 'gate' ? GATE : word));
   const known = Object.keys(PARTS);
   const unknown = words.find((word) => !known.includes(word) && !FLAGS.includes(word));
   if (unknown !== undefined) {
     exit(USAGE, [
       `${unknown} is neither a part nor a flag.`,
-      `Parts: ${known.join(', ')}`,
+      `Parts: ${known.join(', ')}, or gate for ${GATE.join(', ')}`,
       `Flags: ${FLAGS.join(', ')}`,
     ]);
   }
   const named = [...new Set(words.filter((word) => known.includes(word)))];
   const parts = named.length > 0 ? named : known;
   return { parts, isAgain: words.includes('--again'), isList: words.includes('--list') };
-}
-
-/** The tests of all parts, each with its kept `result`, and the `reason` if that is not valid now. */
-async function currentTests() {
-  const files = await listTestFiles();
-  const helpers = helpersOf(files.map(({ file }) => file));
-  const tree = recordTree('.');
-  const changes = new Map();
-  const changedSince = (trees) => {
-    if (!changes.has(String(trees))) changes.set(String(trees), changedPaths('.', trees, tree));
-    return changes.get(String(trees));
-  };
-  return Object.keys(PARTS).flatMap((part) => {
-    const kept = keptResults(part);
-    return files
-      .filter(({ parts }) => parts.includes(part))
-      .map(({ file, project }) => {
-        const test = { part, file, project, uses: filesUsedBy(file), result: kept[file] };
-        const changed = test.result && changedSince(test.result.trees);
-        return { ...test, reason: reasonToRun(test, { changed, node: process.version, helpers }) };
-      });
-  });
 }
 
 async function runVitest(part, batch, path) {
@@ -93,20 +74,39 @@ async function runVitest(part, batch, path) {
   const end = existsSync(endReport) ? JSON.parse(readFileSync(endReport, 'utf8')) : undefined;
   const results = readResults(report, part);
   rmSync(directory, { recursive: true });
-  return { status: exitCode ?? signal, end, results };
+  const files = batch.map(({ file }) => file);
+  return resultsOf(files, { status: exitCode ?? signal, end, results });
 }
 
-async function runBatch(part, batch, path) {
-  const [commit, before] = [headCommit('.'), recordTree('.')];
-  const files = batch.map(({ file }) => file);
-  const results = resultsOf(files, await runVitest(part, batch, path));
-  // A file that was edited meanwhile may have been tested in either state.
-  const trees = [...new Set([before, recordTree('.')])];
-  const facts = { commit, trees, node: process.version };
-  keepResults(
-    part,
-    results.map((result, at) => ({ ...result, ...facts, isRepeat: batch[at].reason === FAILED })),
-  );
+async function runCommand(line) {
+  const [program, ...words] = line.split(' ');
+  const { failed, shortMessage, durationMs } = await run(program, words);
+  const failures = failed ? [{ name: line, message: shortMessage }] : [];
+  return { file: line, seconds: durationMs / 1_000, passed: failed ? 0 : 1, failures, skips: [] };
+}
+
+async function runPart(part, tests, path) {
+  const { commands, reset } = PARTS[part];
+  const { stdout: node } = await execa({ env: { PATH: path } })`node --version`;
+  const first = readSource('.');
+  if (reset !== undefined) await runCommand(reset);
+  for (const batch of batchesOf(tests)) {
+    if (isInterrupted) break;
+    // The commands between two resets share what the first one has built.
+    const { commit, tree, version } = reset === undefined ? readSource('.') : first;
+    const results = commands
+      ? [await runCommand(batch[0].file)]
+      : await runVitest(part, batch, path);
+    // An interrupted test has neither passed nor failed.
+    if (isInterrupted) break;
+    // A file that was edited meanwhile may have been tested in either state.
+    const facts = { commit, trees: [...new Set([tree, recordTree('.')])], version, node };
+    keepResults(
+      part,
+      results.map((result, at) => ({ ...result, ...facts, isRepeat: batch[at].reason === FAILED })),
+    );
+  }
+  if (reset !== undefined) await runCommand(reset);
 }
 
 async function runTests(tests, isAgain) {
@@ -120,9 +120,13 @@ async function runTests(tests, isAgain) {
     await run('node', ['scripts/redis-clients.js', '--python'], { reject: true });
   }
   if (!isAgain) for (const part of provided.keys()) forgetResults(part);
+  // Ctrl-C ends the running test, and its part must still be reset after that.
+  process.once('SIGINT', () => (isInterrupted = true));
   for (const [part, { path }] of provided) {
     const ofPart = tests.filter((test) => test.part === part);
-    for (const batch of batchesOf(ofPart)) await runBatch(part, batch, path);
+    await runPart(part, ofPart, path);
+    if (isInterrupted)
+      exit(INTERRUPTED, ['The check was interrupted. Add --again to continue it.']);
   }
 }
 
@@ -153,19 +157,19 @@ function report(parts, tests) {
     if (reason !== undefined || !result.isRepeat) continue;
     console.log(`${file} (${part}) failed, and then passed unchanged. Find the cause.`);
   }
-  const open = tests.filter(({ reason }) => reason !== undefined);
-  const openParts = [...new Set(open.map(({ part }) => part))].join(', ');
+  const open = openParts(tests);
+  if (open.length > 0) console.log(['\nA release still needs', ...open].join('\n'));
   console.log(
     open.length === 0
       ? `The release check has passed: all ${tests.length} results are valid.`
-      : `The release check has not passed: ${open.length} of ${tests.length} results are missing, outdated or failed, in ${openParts}. Continue with: npm run test:release -- --again`,
+      : 'The release check has not passed. Continue with: npm run test:release -- --again',
   );
   return hasPassed;
 }
 
 process.chdir(inRoot());
 const { parts, isAgain, isList } = readArguments(process.argv.slice(2));
-const all = await currentTests();
+const all = await currentTests(readSource('.'));
 const tests = parts.flatMap((name) => all.filter(({ part }) => part === name));
 const selected = isAgain ? tests.filter(({ reason }) => reason !== undefined) : tests;
 for (const { part, file, reason } of isList ? selected : []) {
@@ -174,5 +178,5 @@ for (const { part, file, reason } of isList ? selected : []) {
 printPlan(selected, tests.length - selected.length);
 if (!isList) {
   if (selected.length > 0) await runTests(selected, isAgain);
-  process.exitCode = report(parts, await currentTests()) ? 0 : 1;
+  process.exitCode = report(parts, await currentTests(readSource('.'))) ? 0 : 1;
 }

@@ -6,12 +6,14 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 
 import { inRoot } from '../build/files.js';
+import { listTests, PARTS } from './parts.js';
+import { reasonToRun } from './validity.js';
 
 const FOLDER = 'reports/release-check';
 const pathOf = (part) => inRoot(FOLDER, `${part}.json`);
 
 /** Returns the part's results by the path of their test file. */
-export function keptResults(part) {
+function keptResults(part) {
   if (!existsSync(pathOf(part))) return {};
   try {
     return JSON.parse(readFileSync(pathOf(part), 'utf8'));
@@ -20,6 +22,14 @@ export function keptResults(part) {
     process.stderr.write(`${FOLDER}/${part}.json is damaged, so this part has no results.\n`);
     return {};
   }
+}
+
+/** The tests of all parts, each with its kept `result`, and the `reason` if that does not count for `source`. */
+export async function currentTests(source) {
+  const kept = new Map(Object.keys(PARTS).map((part) => [part, keptResults(part)]));
+  return (await listTests())
+    .map((test) => ({ ...test, result: kept.get(test.part)[test.file] }))
+    .map((test) => ({ ...test, reason: reasonToRun(test, source) }));
 }
 
 export function keepResults(part, results) {

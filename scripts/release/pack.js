@@ -1,4 +1,7 @@
-/** Packs the checkout, tries the tarball elsewhere, and writes it to release/ with an SBOM and checksums. */
+/**
+ * Packs a commit that has passed the release check, and tries the tarball elsewhere. It then writes the
+ * tarball to release/, with the record of that check, an SBOM and checksums.
+ */
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -9,6 +12,9 @@ import { execa } from 'execa';
 import { Redis } from 'ioredis';
 
 import { inRoot } from '../build/files.js';
+import { currentTests } from './kept-results.js';
+import { openParts, recordOf } from './validity.js';
+import { readSource, recordTree } from './working-tree.js';
 
 const ENTRY_POINTS = ['omnikv', 'omnikv/client', 'omnikv/testing'];
 
@@ -44,13 +50,24 @@ function writeRelease(files) {
   }
 }
 
-const inCheckout = execa({ cwd: inRoot() });
-const { stdout: changes } = await inCheckout`git status --porcelain`;
-if (changes !== '') {
-  process.stderr.write(
-    `A release must match a commit. Commit or remove these changes:\n${changes}\n`,
-  );
+function refuse(...lines) {
+  process.stderr.write(`${lines.join('\n')}\n`);
   process.exit(1);
+}
+
+const inCheckout = execa({ cwd: inRoot() });
+const { stdout: changes } = await inCheckout`git status --porcelain --untracked-files=normal`;
+if (changes !== '')
+  refuse('A release must match a commit. Commit or remove these changes:', changes);
+const source = readSource(inRoot());
+const tests = await currentTests(source);
+const open = openParts(tests);
+if (open.length > 0) {
+  refuse(
+    'Nothing was packed, because the release check has not passed:',
+    ...open,
+    'Continue it with: npm run test:release -- --again',
+  );
 }
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-release-'));
 try {
@@ -58,8 +75,10 @@ try {
   const stem = `${name}-${version}`;
   await inCheckout`npm pack --ignore-scripts=false --pack-destination ${directory}`;
   await tryTarball(directory, `${stem}.tgz`);
+  assert.equal(recordTree(inRoot()), source.tree, 'the source has changed while it was packed');
   writeRelease([
     [`${stem}.tgz`, readFileSync(join(directory, `${stem}.tgz`))],
+    [`${stem}.checks.json`, `${JSON.stringify(recordOf(tests, source), undefined, 2)}\n`],
     [`${stem}.cdx.json`, readFileSync(join(directory, 'node_modules/omnikv/dist/sbom.cdx.json'))],
   ]);
 } finally {

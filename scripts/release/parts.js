@@ -1,10 +1,11 @@
-/** The parts of the release check, and the test files of each. */
+/** The parts of the release check, and the tests of each. */
 
 import { readFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { execa } from 'execa';
 
 import { inRoot } from '../build/files.js';
+import { DRILLS } from '../kubernetes/drills/index.js';
 
 /** A test file that matches does more under `OMNIKV_SWEEPS=whole` than in CI. */
 const HAS_SWEEP = /\bsweep\(|\bIS_WHOLE_SWEEP\b|\/(crash-checks|host-cluster)\.js/;
@@ -60,15 +61,23 @@ const PROGRAMS_OF_NPM_TEST = ['redis-server', 'strace', 'cc', 'openssl'];
 
 /**
  * For each part: the programs that it needs, and the size of its sweeps. A part with `projects` runs
- * all files of those Vitest projects.
+ * all files of those Vitest projects. A part with `commands` runs those, and its `reset` before and after them.
  */
 export const PARTS = {
+  ci: { programs: [], commands: ['bash .ci/run', 'npm run typecheck:tests'] },
   ...Object.fromEntries(
     Object.entries(SWEEPS).map(([name, { programs }]) => [name, { programs, sweeps: 'whole' }]),
   ),
   portable: { programs: ['cc'], sweeps: 'whole', projects: ['portable'] },
   'node-24': { ...NPM_TEST, programs: ['node-24', ...PROGRAMS_OF_NPM_TEST] },
   'node-26': { ...NPM_TEST, programs: ['node-26', ...PROGRAMS_OF_NPM_TEST] },
+  soak: { programs: [], commands: ['npm run soak -- --minutes 30'] },
+  lab: {
+    programs: [],
+    commands: Object.keys(DRILLS).map((name) => `npm run check:kubernetes -- --keep ${name}`),
+    // A lab that is already up has the images of another source.
+    reset: 'scripts/kubernetes/lab/lab down',
+  },
 };
 
 export const VITEST = 'node_modules/vitest/vitest.mjs';
@@ -82,11 +91,22 @@ function partsOf(file, project) {
 }
 
 /** Every test file with its Vitest project, and the parts that run it there. */
-export async function listTestFiles() {
+async function listTestFiles() {
   const options = { cwd: inRoot(), env: { OMNIKV_SWEEPS: 'whole' } };
   const { stdout } = await execa(options)`${process.execPath} ${VITEST} list --filesOnly --json`;
   return JSON.parse(stdout).map(({ file: path, projectName: project }) => {
     const file = relative(inRoot(), path);
     return { file, project, parts: partsOf(file, project) };
+  });
+}
+
+/** The tests of all parts. A command has no `project`, and its line is its `file`. */
+export async function listTests() {
+  const files = await listTestFiles();
+  return Object.entries(PARTS).flatMap(([part, { commands }]) => {
+    const own =
+      commands?.map((file) => ({ file })) ?? files.filter(({ parts }) => parts.includes(part));
+    if (own.length === 0) throw new Error(`the part ${part} has no test`);
+    return own.map(({ file, project }) => ({ part, file, project }));
   });
 }

@@ -1,6 +1,6 @@
-/** Compares states of the working tree, including uncommitted and untracked files. */
+/** Identifies the state of the working tree, including uncommitted and untracked files. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execaSync } from 'execa';
@@ -20,17 +20,10 @@ export function recordTree(cwd) {
   }
 }
 
-export function headCommit(cwd) {
-  return execaSync({ cwd })`git rev-parse --short HEAD`.stdout;
-}
-
-/**
- * The paths in which any of `trees` differs from `current`, with both names of a renamed file.
- * Returns undefined if Git has pruned one of them.
- */
-export function changedPaths(cwd, trees, current) {
-  const git = execaSync({ cwd, reject: false });
-  const diffs = trees.map((tree) => git`git diff-tree -r -z --name-only ${tree} ${current}`);
-  if (diffs.some(({ failed }) => failed)) return undefined;
-  return diffs.flatMap(({ stdout }) => stdout.split('\0')).filter((path) => path !== '');
+/** The `tree` of the files, the package's `version`, the last `commit`, and the tree of each commit in its `history`. */
+export function readSource(cwd) {
+  const { stdout } = execaSync({ cwd })`git log --no-show-signature --format=%H:%T HEAD`;
+  const commits = stdout.split('\n').map((line) => line.split(':'));
+  const { version } = JSON.parse(readFileSync(join(cwd, 'package.json'), 'utf8'));
+  return { tree: recordTree(cwd), version, commit: commits[0][0], history: new Map(commits) };
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { execaSync } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { changedPaths, recordTree } from '../../scripts/release/working-tree.js';
+import { readSource, recordTree } from '../../scripts/release/working-tree.js';
 
 let cwd;
 const write = (name, text) => writeFileSync(join(cwd, name), text);
@@ -16,42 +16,36 @@ const commit = () => {
   git('add', '--all');
   git('commit', '--no-gpg-sign', '--message', 'test');
 };
-const changedSince = (...trees) => changedPaths(cwd, trees, recordTree(cwd));
 
 beforeEach(() => {
   cwd = mkdtempSync(join(tmpdir(), 'omnikv-tree-'));
   git('init');
   write('.gitignore', 'ignored\n');
+  write('package.json', '{ "version": "2.0.0" }');
   write('edited', 'old');
   write('moved', 'the same text');
   commit();
 });
 afterEach(() => rmSync(cwd, { recursive: true }));
 
-it('sees uncommitted edits, new files and both names of a renamed file, and stages nothing', () => {
+it.each([
+  ['an uncommitted edit', () => write('edited', 'new')],
+  ['a new file', () => write('new é "file"', '')],
+  ['a renamed file', () => renameSync(join(cwd, 'moved'), join(cwd, 'renamed'))],
+])('sees %s, and stages nothing', (_, change) => {
   const before = recordTree(cwd);
-  write('edited', 'new');
-  write('ignored', '');
-  write('new é "file"', '');
-  renameSync(join(cwd, 'moved'), join(cwd, 'renamed'));
-  expect(changedSince(before)).toEqual(['edited', 'moved', 'new é "file"', 'renamed']);
+  change();
+  expect(recordTree(cwd)).not.toBe(before);
   expect(git('diff', '--cached').stdout).toBe('');
 });
 
-it('sees no change if the tested edit is committed, and one if it is taken back', () => {
+it('sees no change in an ignored file or in the commit of a tested edit, and knows each commit', () => {
+  const first = readSource(cwd);
   write('edited', 'new');
   const tested = recordTree(cwd);
+  write('ignored', '');
   commit();
-  expect(changedSince(tested)).toEqual([]);
-  write('edited', 'old');
-  expect(changedSince(tested)).toEqual(['edited']);
-});
-
-it('sees an edit that existed only at the end of a test, and reports a tree that is gone', () => {
-  const before = recordTree(cwd);
-  write('edited', 'new');
-  const after = recordTree(cwd);
-  write('edited', 'old');
-  expect(changedSince(before, after)).toEqual(['edited']);
-  expect(changedSince(before, '1'.repeat(40))).toBeUndefined();
+  const { tree, version, commit: last, history } = readSource(cwd);
+  expect([tree, version]).toEqual([tested, '2.0.0']);
+  expect(Object.fromEntries(history)).toEqual({ [last]: tested, [first.commit]: first.tree });
 });
