@@ -10,7 +10,7 @@
  * An upgrade from the last release also runs under BullMQ, which `node scripts/redis-clients.js` installs.
  * Every job must run exactly once.
  *
- * node scripts/upgrade.js --from 22742a1d --concurrency 16 --pause-ms 0
+ * node scripts/upgrade.js --from 0a76e47e --concurrency 16 --pause-ms 0
  */
 
 import { once } from 'node:events';
@@ -30,9 +30,9 @@ const FIRST = '35b0596';
 const SECOND = '220eb36';
 /** Release 0.2.0. Its gateway has only strings, and needs feature level 3. */
 const THIRD = '18c3494f';
-const PREVIOUS = '22742a1d';
+const PREVIOUS = '0a76e47e';
 /** The feature levels of the releases from 0.3.0 on. */
-const LEVELS = { '38d8db21': 4, '7d7b0918': 5, da5c3d9a: 6, [PREVIOUS]: 7 };
+const LEVELS = { '38d8db21': 4, '7d7b0918': 5, da5c3d9a: 6, '22742a1d': 7, [PREVIOUS]: 7 };
 /** `restart redis` raises the level this far, and only `upgrade finish` goes further. */
 const AUTOMATIC_LEVEL = 6;
 const HIGHEST_LEVEL = 8;

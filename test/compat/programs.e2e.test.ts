@@ -89,6 +89,8 @@ describe.each(RELEASES)('release %s', (release) => {
     const missing = Object.entries(recorded).flatMap(([command, facts]) =>
       facts
         .filter((fact) => answers[command]?.includes(fact) !== true)
+        // A release noted that its own cluster had nothing to finish, but a later one raises the level.
+        .filter((fact) => !(command.includes('upgrade finish') && fact.startsWith('.notes')))
         // In every release, a node that has just applied a write may report no digest.
         .filter(
           (fact) =>

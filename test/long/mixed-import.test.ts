@@ -1,4 +1,4 @@
-/** A cluster in the middle of its upgrade from 0.6.0 imports and undoes, whichever release leads or asks. */
+/** A cluster in the middle of its upgrade imports and undoes, whichever release leads or asks. */
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -10,7 +10,7 @@ import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
-const PREVIOUS_RELEASE = '22742a1d';
+const RELEASES = Object.entries({ '0.6.0': '22742a1d', '0.7.0': '0a76e47e' });
 /** This many small keys need several runs. */
 const KEY_COUNT = 6_000;
 
@@ -30,57 +30,66 @@ for _, key in ipairs(keys) do
 end
 return #keys .. ' ' .. digest`;
 
-it('nodes and commands of 0.6.0 and of this release import and undo the same keys', async () => {
-  const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
-  const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
-  const programs = { old: join(builtCommit(PREVIOUS_RELEASE), 'bin/run.js'), new: RUN_JS };
-  const cluster = new TempCluster('c');
-  onTestFinished(() => cluster.dispose());
-  const options = { cwd: cluster.directory, env: cliEnvironment(), extendEnv: false };
-  const run = (program: string, ...words: string[]) =>
-    execa(process.execPath, [program, ...words, '--timeout', '90s'], options);
-  const redis = async (...words: string[]) =>
-    (await execa('redis-cli', ['-e', '-s', cluster.path('run/redis.sock'), ...words])).stdout;
-  await execa(process.execPath, [programs.old, 'init', '--nodes', '3', '--redis'], options);
-  await run(programs.old, 'start');
-  const archiver = run(programs.old, 'backup', '../archive', '--follow');
-  const ended = archiver.catch(() => undefined);
-  onTestFinished(async () => {
-    archiver.kill('SIGKILL');
-    await ended;
-  });
-  await redis('EVAL', FILL, '0');
-  const expected = await redis('EVAL', DIGEST, '0');
-  expect(expected).toMatch(`${KEY_COUNT} `);
-  await cluster.ok('backup', 'keys.omnikv');
-  await until(async () => (await cluster.run(['export', '../archive'])).status === 0, 'an archive');
-  await cluster.ok('restart', '1');
+it.each(RELEASES)(
+  '%s and this release import and undo the same keys',
+  async (_, commit) => {
+    const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
+    const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
+    const programs = { old: join(builtCommit(commit), 'bin/run.js'), new: RUN_JS };
+    const cluster = new TempCluster('c');
+    onTestFinished(() => cluster.dispose());
+    const options = { cwd: cluster.directory, env: cliEnvironment(), extendEnv: false };
+    const run = (program: string, ...words: string[]) =>
+      execa(process.execPath, [program, ...words, '--timeout', '90s'], options);
+    const redis = async (...words: string[]) =>
+      (await execa('redis-cli', ['-e', '-s', cluster.path('run/redis.sock'), ...words])).stdout;
+    await execa(process.execPath, [programs.old, 'init', '--nodes', '3', '--redis'], options);
+    await run(programs.old, 'start');
+    const archiver = run(programs.old, 'backup', '../archive', '--follow');
+    const ended = archiver.catch(() => undefined);
+    onTestFinished(async () => {
+      archiver.kill('SIGKILL');
+      await ended;
+    });
+    await redis('EVAL', FILL, '0');
+    const expected = await redis('EVAL', DIGEST, '0');
+    expect(expected).toMatch(`${KEY_COUNT} `);
+    await cluster.ok('backup', 'keys.omnikv');
+    await until(
+      async () => (await cluster.run(['export', '../archive'])).status === 0,
+      'an archive',
+    );
+    await cluster.ok('restart', '1');
 
-  for (const leader of ['1', '2']) {
-    for (const [release, program] of Object.entries(programs)) {
-      const expectAllKeys = async (step: string) =>
-        expect(await redis('EVAL', DIGEST, '0'), `${release} ${step} at ${leader}`).toBe(expected);
-      await cluster.ok('leader', 'move', leader);
-      await redis('FLUSHALL');
-      await run(program, 'import', 'keys.omnikv');
-      await expectAllKeys('import');
+    for (const leader of ['1', '2']) {
+      for (const [release, program] of Object.entries(programs)) {
+        const expectAllKeys = async (step: string) =>
+          expect(await redis('EVAL', DIGEST, '0'), `${release} ${step} at ${leader}`).toBe(
+            expected,
+          );
+        await cluster.ok('leader', 'move', leader);
+        await redis('FLUSHALL');
+        await run(program, 'import', 'keys.omnikv');
+        await expectAllKeys('import');
 
-      await redis('SET', 'late', '1');
-      await redis('DEL', 'key:1', 'key:2');
-      await run(program, 'import', 'keys.omnikv', '--replace', '--yes');
-      await expectAllKeys('replacement');
+        await redis('SET', 'late', '1');
+        await redis('DEL', 'key:1', 'key:2');
+        await run(program, 'import', 'keys.omnikv', '--replace', '--yes');
+        await expectAllKeys('replacement');
 
-      const { version } = await cluster.json('put', 'late', '1');
-      await redis('FLUSHALL');
-      await cluster.ok('put', 'after', `${String(version)} archived`);
-      await until(async () => {
-        const { stdout } = await cluster.run(['export', '../archive']);
-        return stdout.includes(`${String(version)} archived`);
-      }, 'the flush in the archive');
-      await run(program, 'undo', '../archive', '--before', String(version), '--yes');
-      await expectAllKeys('undo');
-      await cluster.ok('verify');
+        const { version } = await cluster.json('put', 'late', '1');
+        await redis('FLUSHALL');
+        await cluster.ok('put', 'after', `${String(version)} archived`);
+        await until(async () => {
+          const { stdout } = await cluster.run(['export', '../archive']);
+          return stdout.includes(`${String(version)} archived`);
+        }, 'the flush in the archive');
+        await run(program, 'undo', '../archive', '--before', String(version), '--yes');
+        await expectAllKeys('undo');
+        await cluster.ok('verify');
+      }
     }
-  }
-  expect((await cluster.ok('upgrade')).match(/^node \d +0\.6\.0$/gm)).toHaveLength(2);
-}, 1_200_000);
+    expect((await cluster.ok('upgrade')).match(/^node \d +0\.6\.0$/gm)).toHaveLength(2);
+  },
+  1_200_000,
+);

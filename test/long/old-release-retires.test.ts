@@ -11,7 +11,7 @@ import { cliEnvironment } from '../support/cli.js';
 import { rotate, TwoHosts } from '../support/two-hosts.js';
 import { until } from '../support/until.js';
 
-const PREVIOUS_RELEASE = '22742a1d';
+const RELEASE_0_6 = '22742a1d';
 const RETIRED = 78;
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 1_200_000 });
@@ -23,7 +23,7 @@ let oldProgram = '';
 beforeAll(async () => {
   const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
   const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
-  oldProgram = join(builtCommit(PREVIOUS_RELEASE), 'bin/run.js');
+  oldProgram = join(builtCommit(RELEASE_0_6), 'bin/run.js');
   await hosts.form('127.0.0.144');
   await hosts.restoreSecond();
 });
