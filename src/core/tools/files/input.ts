@@ -73,11 +73,12 @@ export function readError(
 /** Returns the data directory, if the path is that of a cluster, of its data, or of one node's data. */
 export function nodeDataIn(path: string): string | undefined {
   const has = (name: string): boolean => existsSync(join(path, name));
-  if (has('config/cluster.toml')) return join(path, 'data');
   const isData = ['', ...Array.from('123456789')].some((n) =>
     has(n === '' ? 'IDENTITY' : `node${n}/IDENTITY`),
   );
-  return isData ? path : undefined;
+  // The directory that a rescue sets aside has `config/` directly beside the node's data.
+  if (isData) return path;
+  return has('config/cluster.toml') ? join(path, 'data') : undefined;
 }
 
 /** Undefined unless the directory belongs to a cluster or to a Redis. */
