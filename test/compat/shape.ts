@@ -75,7 +75,7 @@ class Comparison {
   #shapes(before: Shape, after: Shape, direction: Direction, path: string): string[] {
     if (before === 'any' || after === 'any') return [];
     const [olds, news] = [alternatives(before, this.#before), alternatives(after, this.#after)];
-    const breaks = olds.flatMap((old) => {
+    const breaks = olds.flatMap(splitByTag).flatMap((old) => {
       const attempts = news.flatMap((now) =>
         isSameKind(old, now) ? [this.#single(old, now, direction, path)] : [],
       );
@@ -133,6 +133,14 @@ function alternatives(shape: Shape, report: Report): Shape[] {
     return shape.startsWith('#') ? alternatives(report.types[shape.slice(1)]!, report) : [shape];
   }
   return 'union' in shape ? shape.union.flatMap((part) => alternatives(part, report)) : [shape];
+}
+
+/** A variant with several tags is as good as one variant for each of them. */
+function splitByTag(shape: Shape): Shape[] {
+  if (typeof shape === 'string' || !('fields' in shape)) return [shape];
+  const tags = shape.fields?.kind;
+  if (typeof tags !== 'object' || !('union' in tags)) return [shape];
+  return tags.union.map((kind) => ({ ...shape, fields: { ...shape.fields, kind } }));
 }
 
 function isSameKind(before: Shape, after: Shape): boolean {
