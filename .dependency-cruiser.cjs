@@ -62,7 +62,7 @@ const MODULES = {
   files:     { imports: ['platform'], node: ANY },
   'object-store': { imports: ['files', 'platform'], node: ANY, packages: ['@aws-sdk/client-s3', '@aws-sdk/credential-provider-node', '@smithy/core', 'age-encryption', 'agent-base', 'debug', 'http-proxy-agent', 'https-proxy-agent'] },
   'redis-transfer': { imports: ['client/(client|large-batches)', 'redis-commands/batch', 'redis-commands/execution/redis-overlay', 'redis-commands/model/cluster-slots', 'files', 'kv/model', 'kv/redis', 'rdb'], types: ['client', 'redis-commands'], node: ['net', 'timers', 'tls'] },
-  'job-queues': { imports: ['kv/model', 'redis-transfer'] },
+  'job-queues': { imports: ['kv/model', 'redis-transfer'], node: ['zlib'] },
   survey:    { imports: ['job-queues', 'redis-commands/batch', 'redis-transfer'] },
   formats:   { imports: ['files', 'kv/model', 'kv/redis/(libraries|native-keys)', 'rdb', 'redis-transfer/(key-piece|piece-edits)'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
   backup:    { imports: ['certificates', 'client', 'cluster', 'config/(backups-file|cluster-layout|network-config)', 'files', 'formats', 'kv', 'object-store', 'platform', 'storage', 'redis-transfer/piece-edits', 'wire', BALLOT], types: ['config', 'redis-transfer'], node: ['crypto', 'path', 'timers'] },

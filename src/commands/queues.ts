@@ -12,7 +12,7 @@ import { QueueFinder } from '../core/tools/survey/index.js';
 
 /** The leader serves only other clients for at least this long after each step. */
 const PAUSE_MS = 2;
-/** The time between the two readings that give the trends. */
+/** The time between the first and the last reading. */
 const TREND_MS = 1_000;
 
 export default class Queues extends StoreCommand {
@@ -20,16 +20,20 @@ export default class Queues extends StoreCommand {
   static override summary = 'List the job queues, those that need attention first.';
   static override description =
     'The queues of BullMQ, Bull, Celery, Sidekiq, RQ and Laravel are recognised by what the library ' +
-    'has written. They are ranked by the jobs that wait, are overdue or have failed in the last ' +
-    'minute. A stream shows the lag of its consumer groups. Any other list is ' +
-    'marked as unrecognised, and shows its length. The trends are measured over one second. A ' +
+    'has written. Those with stalled jobs come first, and the others are ranked by the jobs that wait, ' +
+    'are overdue or have failed in the last minute. The commonest reason of the latest failures ' +
+    'follows the table. A stream shows the lag of its consumer groups. Any other list is ' +
+    'marked as unrecognised, and shows its length. A trend appears only if a count moves clearly throughout one second. A ' +
     'restricted credential sees only its own queues.';
   static override examples = [
     '<%= config.bin %> queues',
     '<%= config.bin %> queues jobs: --db 0 --top 50',
   ];
   static override args = {
-    prefix: string({ description: 'only keys with this prefix', ignoreStdin: true }),
+    prefix: string({
+      description: 'only keys with this prefix, or else the queues with this name',
+      ignoreStdin: true,
+    }),
   };
   static override flags = {
     db: databaseFlag('only this database'),
@@ -54,9 +58,12 @@ export default class Queues extends StoreCommand {
       nowMs: () => Date.now(),
     };
     const report = await withExchange(await this.openClient(flags), flags, (exchange) =>
-      runStep(this.output, 'looking for queues', () =>
-        observe(new QueueFinder(exchange, options), flags.top),
-      ),
+      runStep(this.output, 'looking for queues', async () => {
+        const byPrefix = await observe(new QueueFinder(exchange, options), flags.top);
+        if (byPrefix.queueCount > 0 || options.prefix === '') return byPrefix;
+        const byName = { ...options, prefix: '', name: options.prefix };
+        return await observe(new QueueFinder(exchange, byName), flags.top);
+      }),
     );
     for (const line of renderQueues(report, flags.all)) this.output.line(line);
     const { queues, queueCount, skippedKeyCount } = report;
@@ -74,6 +81,10 @@ async function observe(finder: QueueFinder, count: number): Promise<QueueReport>
   while (!(await finder.step())) await sleep(PAUSE_MS);
   const { queues: earlier } = await finder.read(count);
   const startMs = performance.now();
-  if (earlier.length > 0) await sleep(TREND_MS);
-  return { ...(await finder.read(count)), earlier, durationMs: performance.now() - startMs };
+  const readLater = async () => {
+    if (earlier.length > 0) await sleep(TREND_MS / 2);
+    return await finder.read(count);
+  };
+  const { queues: halfway } = await readLater();
+  return { ...(await readLater()), earlier, halfway, durationMs: performance.now() - startMs };
 }

@@ -99,8 +99,8 @@ it('usage sums by database and prefix, and names the largest key', async () => {
 
 it('queues lists the lists, but no other sorted set or stream', async () => {
   expect(await linesOf('queues')).toEqual([
-    'QUEUE    DB  KIND          WAITING  OVERDUE  RUNNING  FAILED  OLDEST  TREND   PARTS',
-    'million  0   unrecognised  1000000  -        -        -       -       steady  list 1000000',
+    'QUEUE    DB  KIND          WAITING  OVERDUE  RUNNING  FAILED  OLDEST  TREND  PARTS',
+    'million  0   unrecognised  1000000  -        -        -       -       -      list 1000000',
   ]);
   expect(await cluster.json('queues', '--db', '3')).toMatchObject({ queues: [], queueCount: 0 });
 });
@@ -154,6 +154,13 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
     await textOf('.queues li').toContain(`${ODD_QUEUE} BullMQ, database 32 waiting`);
     await redis.rpush(wait!, 'd', 'e');
     await textOf('.queues li .parts').toBe('wait 4 ▲ 2failed 1');
+    await redis
+      .multi()
+      .hset(`${ODD_QUEUE}:c`, 'failedReason', MARKUP)
+      .zadd(failed!, 9e12, 'c')
+      .exec();
+    await textOf('.queues .failure-reason').toContain(MARKUP);
+    await redis.del(`${ODD_QUEUE}:c`);
     await follow('failed 1');
     await textOf('.pane h2').toContain(failed);
     await textOf('.keys tbody th').toBe(failed);

@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 
 import { startCluster } from '../../dist/esm/testing.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
+import { until } from '../support/until.js';
 import { Clients } from './clients.js';
 import { LACKS_VENV, OMNIKV, startRounds, startService, VENV_PYTHON } from './programs.js';
 
@@ -82,6 +83,8 @@ function bullmq(clients) {
         overdueCount: 2,
         runningCount: counts.active,
         failedCount: counts.failed,
+        stalledCount: 0,
+        commonestFailure: step === 'work' ? { reason: 'broken', count: 1 } : null,
         isPaused: await queue.isPaused(),
       };
     }
@@ -119,6 +122,7 @@ function bull(clients) {
         overdueCount: 2,
         runningCount: await queue.getActiveCount(),
         failedCount: await queue.getFailedCount(),
+        commonestFailure: step === 'work' ? { reason: 'broken', count: 1 } : null,
         isPaused: await queue.isPaused(),
       };
     }
@@ -142,6 +146,27 @@ const program = (command, worker) => (clients) => {
 it('BullMQ', () => compare('BullMQ', bullmq));
 
 it('Bull', () => compare('Bull', bull));
+
+it('the jobs of workers that are gone show as stalled, under the name of their queue', async () => {
+  const clients = new Clients(cluster.redisUrl, cluster.dir);
+  onTestFinished(() => clients.close());
+  const redis = clients.ioredis();
+  const connection = { url: clients.url };
+  const queue = new Queue('mail', { connection });
+  const worker = new Worker('mail', null, {
+    connection,
+    lockDuration: 100,
+    skipStalledCheck: true,
+  });
+  const old = new Bull('mail', clients.url, { prefix: 'old', settings: { lockDuration: 100 } });
+  await queue.add('job', {}).then(() => worker.getNextJob('token'));
+  await old.add({}).then(() => old.getNextJob());
+  await Promise.all([queue.close(), worker.close(true), old.close(true)]);
+  await until(async () => (await redis.keys('*:mail:*:lock')).length === 0, 'expired locks');
+  const [node, ...script] = OMNIKV;
+  const { stdout } = await execa`${node} ${script} queues mail --dir ${cluster.dir}`;
+  expect(stdout).toMatch(/^bull:mail .* 1 \(1 stalled\).*\nold:mail .* 1 \(1 stalled\)/m);
+});
 
 it.for([
   ['Celery', 'python/celery_counts.py'],

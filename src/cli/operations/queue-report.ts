@@ -1,6 +1,6 @@
 /** The table and the JSON of `omnikv queues`. */
 
-import { formatDuration } from '../../core/base/text.js';
+import { formatDuration, printableLine } from '../../core/base/text.js';
 import type { Queue, QueuePart, QueueReading } from '../../core/tools/survey/index.js';
 import { bytesToJson, keyToLine } from './database-reads.js';
 import { renderTable, type JsonObject } from '../terminal/output.js';
@@ -8,20 +8,23 @@ import { renderTable, type JsonObject } from '../terminal/output.js';
 export interface QueueReport extends QueueReading {
   /** The queues as they were `durationMs` before. */
   readonly earlier: readonly Queue[];
+  readonly halfway: readonly Queue[];
   readonly durationMs: number;
 }
 
 const SHOWN_PARTS = 12;
+/** A smaller change within half a second may be a few jobs that are passing through. */
+const MIN_STEP = 5;
 const HEADINGS = 'QUEUE DB KIND WAITING OVERDUE RUNNING FAILED OLDEST TREND PARTS'.split(' ');
 
 export function renderQueues(report: QueueReport, showsBookkeeping = false): string[] {
   if (report.queues.length === 0) return ['no queues found'];
   const rows = report.queues.map((queue) => {
-    const { recentFailureCount, oldestAgeMs } = queue;
+    const { stalledCount, recentFailureCount, oldestAgeMs } = queue;
     const parts = queue.parts.filter(({ state }) => showsBookkeeping || state !== 'bookkeeping');
     const shown = parts.slice(0, SHOWN_PARTS).map((part) => {
-      const rate = rateOf(report, queue, part);
-      return `${keyToLine({ key: part.name })} ${part.count}${rate ? ` (${rateText(rate)})` : ''}`;
+      const trend = trendOf(report, queue, part);
+      return `${keyToLine({ key: part.name })} ${part.count}${trend ? ` (${trend})` : ''}`;
     });
     if (parts.length > shown.length) shown.push(`and ${parts.length - shown.length} more`);
     return [
@@ -30,14 +33,29 @@ export function renderQueues(report: QueueReport, showsBookkeeping = false): str
       queue.isPaused === true ? `${queue.kind}, paused` : queue.kind,
       String(queue.waitingCount),
       String(queue.overdueCount ?? '-'),
-      String(queue.runningCount ?? '-'),
+      `${queue.runningCount ?? '-'}${stalledCount ? ` (${stalledCount} stalled)` : ''}`,
       `${queue.failedCount ?? '-'}${recentFailureCount ? ` (+${recentFailureCount}/min)` : ''}`,
       oldestAgeMs === null ? '-' : formatDuration(oldestAgeMs),
-      rateText(rateOf(report, queue)),
+      trendOf(report, queue) ?? '-',
       shown.join(', '),
     ];
   });
-  return renderTable([HEADINGS, ...rows]);
+  const causes = report.queues.flatMap(causesOf);
+  return [...renderTable([HEADINGS, ...rows]), ...(causes.length > 0 ? ['', ...causes] : [])];
+}
+
+function causesOf({ name, db, stalledCount, commonestFailure }: Queue): string[] {
+  const causes: string[] = [];
+  if (stalledCount)
+    causes.push('no worker holds its stalled jobs; check that one is running and is not blocked');
+  if (commonestFailure !== null) {
+    const { reason, count, sampledCount } = commonestFailure;
+    const share =
+      sampledCount === 1 ? 'the last failure' : `${count} of the last ${sampledCount} failures`;
+    causes.push(`${share}: ${printableLine(reason)}`);
+  }
+  const queue = `${keyToLine({ key: name })}${db > 0 ? ` of database ${db}` : ''}`;
+  return causes.map((cause) => `in ${queue}, ${cause}`);
 }
 
 export function queuesToJson(report: QueueReport): JsonObject {
@@ -57,16 +75,25 @@ export function queuesToJson(report: QueueReport): JsonObject {
 
 /** The change per second of a part or of the waiting work. Undefined if it was measured only once. */
 function rateOf({ earlier, durationMs }: QueueReport, queue: Queue, part?: QueuePart) {
-  const old = earlier.find(({ db, name }) => db === queue.db && name === queue.name);
+  const change = changeSince(earlier, queue, part);
+  return change === undefined ? undefined : Math.round((1_000 * change) / durationMs);
+}
+
+/**
+ * One second cannot show that a queue is steady, and one batch of jobs is no rate. So a trend needs
+ * a clear change in the same direction in both halves of that time.
+ */
+function trendOf(report: QueueReport, queue: Queue, part?: QueuePart): string | undefined {
+  const second = changeSince(report.halfway, queue, part) ?? 0;
+  const first = (changeSince(report.earlier, queue, part) ?? second) - second;
+  if (Math.min(first, second) < MIN_STEP && Math.max(first, second) > -MIN_STEP) return undefined;
+  return `${first > 0 ? '+' : ''}${rateOf(report, queue, part)!}/s`;
+}
+
+function changeSince(reading: readonly Queue[], queue: Queue, part?: QueuePart) {
+  const old = reading.find(({ db, name }) => db === queue.db && name === queue.name);
   const before = part
     ? old?.parts.find(({ key, name }) => key === part.key && name === part.name)?.count
     : old?.waitingCount;
-  if (before === undefined) return undefined;
-  const change = (part?.count ?? queue.waitingCount) - before;
-  return Math.round((1_000 * change) / durationMs);
-}
-
-function rateText(rate: number | undefined): string {
-  if (rate === undefined) return '-';
-  return rate === 0 ? 'steady' : `${rate > 0 ? '+' : ''}${rate}/s`;
+  return before === undefined ? undefined : (part?.count ?? queue.waitingCount) - before;
 }

@@ -2,6 +2,7 @@
 
 import type { JSX } from 'preact';
 
+import { printableLine } from '../../core/base/text.js';
 import type {
   Change,
   OverviewFigures,
@@ -16,6 +17,8 @@ import { Chart } from './chart.js';
 
 /** A healthy queue changes by this much whenever a job passes through it. */
 const PASSING_JOBS = 1;
+/** A count must have stayed the same for this long to be called steady. */
+const STEADY_MS = 10_000;
 
 export function QueuesCard({ figures }: { figures: OverviewFigures | undefined }): JSX.Element {
   const queues = figures?.queues;
@@ -37,14 +40,14 @@ function noteOf({ rows, queueCount, skippedKeyCount, isSearching }: QueueListing
   const notes = [
     isSearching && 'searching…',
     queueCount > rows.length && `${rows.length} of ${countText(queueCount)}`,
-    'most waiting, overdue and newly failed jobs first',
+    'stalled first, then by waiting, overdue and newly failed jobs',
     skippedKeyCount > 0 && `${countText(skippedKeyCount)} shorter keys with similar names skipped`,
   ];
   return notes.filter((note) => note !== false).join(' · ');
 }
 
 function rowOf(row: QueueRow): JSX.Element {
-  const { db, name, kind, waitingCount, trend, change, parts } = row;
+  const { db, name, kind, waitingCount, trend, change, parts, commonestFailure: failure } = row;
   const listing = { view: 'Keys', filter: filterOf(row), listedDb: db } as const;
   return (
     <li key={`${db} ${name.text} ${name.isTruncated ? parts[0]?.key : ''}`}>
@@ -80,13 +83,22 @@ function rowOf(row: QueueRow): JSX.Element {
           </a>
         ))}
         <small>{remarksOf(row).join(' · ')}</small>
+        {failure && (
+          <small class="failure-reason">{`latest failures (${failure.count} of ${failure.sampledCount}): ${printableLine(failure.reason)}`}</small>
+        )}
       </p>
     </li>
   );
 }
 
-function warningsOf({ isPaused, overdueCount, recentFailureCount }: QueueRow): string[] {
+function warningsOf({
+  isPaused,
+  stalledCount,
+  overdueCount,
+  recentFailureCount,
+}: QueueRow): string[] {
   const warnings = [
+    stalledCount && `${countText(stalledCount)} stalled`,
     isPaused && 'paused',
     overdueCount && `${countText(overdueCount)} overdue`,
     recentFailureCount && `${countText(recentFailureCount)} failed in the last minute`,
@@ -114,6 +126,7 @@ function filterOf({ name, parts }: QueueRow): string {
 }
 
 function changeText(change: Change): string {
+  if (change.by === 0 && change.durationMs < STEADY_MS) return 'measuring…';
   return change.by === 0 ? 'steady' : `${arrowText(change)} in ${countdownText(change.durationMs)}`;
 }
 

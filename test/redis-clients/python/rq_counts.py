@@ -16,7 +16,7 @@ for line in sys.stdin:
     if line == "work\n":
         for queue in queues:
             queue.enqueue("math.sqrt", 4, result_ttl=-1)
-            queue.enqueue("math.sqrt", -1)
+            queue.enqueue("operator.getitem", {}, "missing")
         SimpleWorker(queues, connection=connection).work(burst=True, logging_level="CRITICAL")
         suspend(connection)
     counts = {}
@@ -32,6 +32,8 @@ for line in sys.stdin:
             "overdueCount": len(queue.scheduled_job_registry.get_jobs_to_schedule()),
             "runningCount": queue.started_job_registry.count,
             "failedCount": queue.failed_job_registry.count,
+            "stalledCount": len(queue.started_job_registry.get_expired_job_ids()),
+            "commonestFailure": {"reason": "KeyError: 'missing'"} if line == "work\n" else None,
             "isPaused": bool(is_suspended(connection)),
         }
     with open(os.environ["COUNTS_FILE"], "w") as file:

@@ -71,6 +71,88 @@ it('waiting, overdue and newly failed jobs rank a queue, and its history does no
   ]);
 });
 
+it('a queue whose jobs have lost their locks or leases precedes any backlog', async () => {
+  const { redis, list, bullmq, find } = setUp();
+  for (const name of [...ids(30), 'dead', 'live']) bullmq(`bull:${name}`);
+  for (const name of ids(30)) list(`bull:${name}:wait`, 9);
+  for (const name of ['dead', 'live']) {
+    list(`bull:${name}:active`, 300);
+    for (const id of ids(300)) redis.run('HSET', `bull:${name}:${id}`, 'processedOn', '1');
+  }
+  for (const id of ids(300)) redis.run('SET', `bull:live:${id}:lock`, 'token');
+  redis.run('SADD', 'rq:queues', 'rq:queue:a');
+  for (const score of [-1, NOW_MS / 1_000 - 5, NOW_MS / 1_000 + 5].map(String)) {
+    redis.run('ZADD', 'rq:wip:a', score, score);
+    redis.run('ZADD', 'queues:a:reserved', score, `{"job":"a","attempts":1,"id":"${score}"}`);
+  }
+  expect((await find()).queues.slice(0, 4)).toMatchObject([
+    { name: 'bull:dead', runningCount: 300, stalledCount: 200 },
+    { name: 'queues:a', runningCount: 3, stalledCount: 1 },
+    { name: 'rq:queue:a', runningCount: 3, stalledCount: 1 },
+    { waitingCount: 9, stalledCount: 0 },
+  ]);
+});
+
+it('a job that ends between two reads is not stalled', async () => {
+  const { redis, bullmq } = setUp();
+  bullmq('q');
+  let id = 0;
+  const takeNext = () => {
+    redis.run('DEL', 'q:active', `q:${id++}:lock`);
+    redis.run('LPUSH', 'q:active', `${id}`);
+    redis.run('HSET', `q:${id}`, 'processedOn', '1');
+    redis.run('SET', `q:${id}:lock`, 'token');
+  };
+  takeNext();
+  const exchange = clusterExchange(localClient(redis, takeNext), {});
+  const finder = new QueueFinder(exchange, { databases: [0], prefix: '', nowMs: () => NOW_MS });
+  while (!(await finder.step()));
+  expect((await finder.read(1)).queues).toMatchObject([{ runningCount: 1, stalledCount: 0 }]);
+});
+
+it('names the commonest recent reason of failure, whatever ids it contains, as one safe line', async () => {
+  const { redis, bullmq, find } = setUp();
+  bullmq('q');
+  const fail = (id: string, ageMs: number, reason: string) => {
+    redis.run('ZADD', 'q:failed', `${NOW_MS - ageMs}`, id);
+    redis.run('HSET', `q:${id}`, 'failedReason', reason);
+  };
+  for (const id of ids(50)) fail(`old${id}`, 30 * HOUR_MS, 'long ago');
+  for (const id of ids(3)) fail(id, HOUR_MS, `\x1b[2J 503 for user ${id}\n  at main`);
+  for (const id of ids(4)) fail(`huge${id}`, 2, 'x'.repeat(70_000));
+  fail('last', 1, 'timeout');
+  const error = {
+    error_class: 'Oops',
+    error_message: '\xc3\xa9'.repeat(200),
+    failed_at: NOW_MS / 1_000,
+  };
+  redis.run('ZADD', 'dead', '1', sidekiqJob('a', error));
+  const report = { ...(await find()), earlier: [], halfway: [], durationMs: 1 };
+  expect(renderQueues(report).slice(-2)).toEqual([
+    'in q, 3 of the last 8 failures: \\x1b[2J 503 for user *',
+    `in dead, the last failure: Oops: ${'é'.repeat(97)}…`,
+  ]);
+});
+
+it('finds a queue by the name that its application uses', async () => {
+  const { exchange, list, bullmq } = setUp();
+  for (const name of ['bull:mail', 'bull:{mail}', 'bull:email']) {
+    bullmq(name);
+    list(`${name}:wait`, 1);
+  }
+  const finder = new QueueFinder(exchange, {
+    databases: [0],
+    prefix: '',
+    name: 'mail',
+    nowMs: () => 0,
+  });
+  while (!(await finder.step()));
+  expect((await finder.read(9)).queues.map(({ name }) => name)).toEqual([
+    'bull:mail',
+    'bull:{mail}',
+  ]);
+});
+
 it("a library's name for a key proves nothing, and neither does another library's payload", async () => {
   const { redis, list, zset, stream, find } = setUp();
   const lists = ['app:mail:wait', 'celery', 'celery:1', 'queues:default', 'rq:queue:high'];
@@ -259,13 +341,18 @@ it('the command shows the change per second, escapes names, and hides bookkeepin
   zset('a\x1b[2J:failed', 12);
   const { queues: earlier } = await find();
   list('a\x1b[2J:wait', 6);
+  const { queues: halfway } = await find();
+  list('a\x1b[2J:wait', 6);
   list('\xff', 1);
-  const report = { ...(await find()), earlier, durationMs: 2_000 };
+  const report = { ...(await find()), earlier, halfway, durationMs: 4_000 };
   expect(renderQueues(report).map((line) => line.replaceAll(/ {2,}/g, '|'))).toEqual([
     'QUEUE|DB|KIND|WAITING|OVERDUE|RUNNING|FAILED|OLDEST|TREND|PARTS',
-    'a\\x1b[2J|0|BullMQ, paused|16|0|0|12|-|+3/s|wait 16 (+3/s), failed 12',
+    'a\\x1b[2J|0|BullMQ, paused|22|0|0|12|-|+3/s|wait 22 (+3/s), failed 12',
     'base64:/w==|0|unrecognised|1|-|-|-|-|-|list 1',
   ]);
+  // Neither one batch of jobs nor a quiet moment is a trend.
+  for (const other of [{ halfway: earlier }, { earlier: report.queues, halfway: report.queues }])
+    expect(renderQueues({ ...report, ...other })[1]).not.toMatch(/\/s|steady/);
   expect(renderQueues(report, true)[1]).toContain('events 2');
   expect(queuesToJson(report)).toMatchObject({
     queues: [{ changePerSecond: 3 }, { changePerSecond: null }],

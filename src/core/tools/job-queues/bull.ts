@@ -14,6 +14,9 @@ const END = { of: 'end', scorePerMs: 1 } as const;
 /** The score of a prioritized job is its priority times this, plus a counter. */
 const SCORE_PER_PRIORITY = 2 ** 32;
 const MAX_SAMPLED_PRIORITIES = 10;
+/** The jobs of a dead worker soon are the oldest, so a healthy queue costs only this many reads. */
+const PROBED_LOCKS = 10;
+const MAX_EXAMINED_LOCKS = 200;
 
 const BULL_STORES: readonly Omit<JobStore, 'key'>[] = [
   { name: 'wait', type: 'list', state: 'waiting' },
@@ -102,6 +105,21 @@ function bullQueue(name: ByteString): JobQueue {
     jobKeyPrefix: `${name}:`,
     idOf: (element) => element,
     isPaused: async (keys) => (await keys.string(`${name}:meta-paused`)) !== undefined,
+    async countStalled({ key }, _nowMs, keys) {
+      if ((await unlockedJobs(name, key, PROBED_LOCKS, keys)).length === 0) return 0;
+      // A job that ends between two reads has no lock either, so only a second sighting counts.
+      const first = new Set(await unlockedJobs(name, key, MAX_EXAMINED_LOCKS, keys));
+      const second = await unlockedJobs(name, key, MAX_EXAMINED_LOCKS, keys);
+      return second.filter((attempt) => first.has(attempt)).length;
+    },
+    async lastFailures(count, keys) {
+      const last = await keys.range(`${name}:failed`, 'zset', -count, -1);
+      return await Promise.all(
+        last.map(async ({ value, score }) => {
+          return { atMs: score, reason: await keys.shortField(`${name}:${value}`, 'failedReason') };
+        }),
+      );
+    },
     async readyAtMs(id, keys) {
       const job = await keys.fields(`${name}:${id}`, ['timestamp', 'opts', 'processedOn']);
       const [addedAtMs, triedAtMs = 0] = [numberIn(job[0]), numberIn(job[2])];
@@ -125,6 +143,26 @@ function bullMqQueue(name: ByteString): JobQueue {
     oldestIn: (store, keys) =>
       store.type === 'zset' ? firstOfEachPriority(store.key, keys) : endsOf(store, keys),
   };
+}
+
+/**
+ * Returns the id and the start time of each job without a lock, among the `count` oldest in `active`.
+ * Bull moves a job there first, and then writes its lock and `processedOn` in one step.
+ */
+async function unlockedJobs(
+  name: ByteString,
+  active: ByteString,
+  count: number,
+  keys: KeyReader,
+): Promise<string[]> {
+  const jobs = (await keys.range(active, 'list', -count, -1)).map(async ({ value: id }) => {
+    if ((await keys.string(`${name}:${id}:lock`)) !== undefined) return [];
+    const [startedAt, endedAt] = await keys.fields(`${name}:${id}`, ['processedOn', 'finishedOn']);
+    return startedAt === undefined || Number(endedAt) >= Number(startedAt)
+      ? []
+      : [`${id} ${startedAt}`];
+  });
+  return (await Promise.all(jobs)).flat();
 }
 
 /** Begins with the least urgent priority, whose jobs usually wait longest. */

@@ -3,13 +3,14 @@
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
 import { DatabaseReader, RejectionError, type Exchange } from '../redis-transfer/index.js';
-import type { KeyReader } from './key-reader.js';
+import type { MessageReader } from './key-reader.js';
 
 const LENGTH_COMMANDS = { list: 'LLEN', zset: 'ZCARD', stream: 'XLEN' } as const;
 const MAX_MEMBERS = 1_000;
+const MAX_SHORT_FIELD_BYTES = 64 * 1_024;
 
 /** The reads of one turn of the event loop share a round trip. They are not one atomic step. */
-export function clusterKeys(exchange: Exchange, db: number): KeyReader {
+export function clusterKeys(exchange: Exchange, db: number): MessageReader {
   const reader = new DatabaseReader(exchange, db);
   async function call<Result>(
     command: string,
@@ -43,6 +44,16 @@ export function clusterKeys(exchange: Exchange, db: number): KeyReader {
     async fields(key, names) {
       const values = await call<(ByteString | null)[]>('HMGET', key, ...names);
       return names.map((_, at) => values?.[at] ?? undefined);
+    },
+    async shortField(key, name) {
+      const length = await call<number>('HSTRLEN', key, name);
+      if (!length || length > MAX_SHORT_FIELD_BYTES) return undefined;
+      return (await call<ByteString | null>('HGET', key, name)) ?? undefined;
+    },
+    async lastField(key, name) {
+      const last = await call<[ByteString, ByteString[]][]>('XREVRANGE', key, '+', '-', 'COUNT', 1);
+      const words = last?.[0]?.[1];
+      return words?.find((_, at) => at % 2 === 1 && words[at - 1] === name);
     },
     values: async (key) => (await call<ByteString[]>('HVALS', key)) ?? [],
     members: async (key) => (await call<ByteString[]>('SRANDMEMBER', key, MAX_MEMBERS)) ?? [],

@@ -1,7 +1,7 @@
 /** Counts the jobs of a recognised queue as its library's own API does. */
 
 import type { JobQueue, JobState, JobStore } from './declaration.js';
-import { endsOf } from './elements.js';
+import { countExpired, endsOf } from './elements.js';
 import type { KeyReader } from './key-reader.js';
 
 /** A figure is null if the library does not record it for a single queue. */
@@ -11,6 +11,8 @@ export interface JobCounts {
   /** The delayed jobs that are due. Only a worker or a scheduler makes them waiting. */
   readonly overdueCount: number | null;
   readonly runningCount: number | null;
+  /** The running jobs that no worker holds any more. `runningCount` includes them. */
+  readonly stalledCount: number | null;
   readonly failedCount: number | null;
   /** The failed jobs that have failed within the last minute. */
   readonly recentFailureCount: number | null;
@@ -52,7 +54,9 @@ export async function countJobs(
     return counts.length === 0 ? null : counts.reduce((sum, count) => sum + count);
   };
   const sinceMs = nowMs - RECENT_MS;
-  const [overdueCount, recentFailureCount] = await Promise.all([
+  const { countStalled } = queue;
+  const [stalledCount, overdueCount, recentFailureCount] = await Promise.all([
+    countStalled ? sumOf('running', (store) => countStalled(store, nowMs, keys)) : null,
     sumOf('delayed', (store) => countUntil(store, nowMs, keys)),
     sumOf(
       'failed',
@@ -66,6 +70,7 @@ export async function countJobs(
     delayedCount: await sumOf('delayed'),
     overdueCount,
     runningCount: await sumOf('running'),
+    stalledCount,
     failedCount: await sumOf('failed'),
     recentFailureCount,
   };
@@ -97,14 +102,8 @@ async function countIn(queue: JobQueue, store: JobStore, keys: KeyReader, nowMs:
   const { key, type, time } = store;
   const length = await keys.length(key, type);
   if (length === 0) return 0;
-  if (time?.of === 'expiry') {
-    // The library removes these before it counts. A negative score never expires.
-    const [ended, endless] = await Promise.all([
-      countUntil(store, nowMs, keys),
-      keys.countUpTo(key, -1),
-    ]);
-    return Math.max(0, length - ended + endless);
-  }
+  // The library removes the expired jobs before it counts.
+  if (time?.of === 'expiry') return Math.max(0, length - (await countExpired(store, nowMs, keys)));
   if (queue.hasMarkers !== true || type !== 'list') return length;
   // A marker waits at the tail. The worker that it wakes moves it to the head of the running jobs.
   const [from, to] = store.state === 'running' ? [0, MARKER_SEARCH_LENGTH - 1] : [-1, -1];

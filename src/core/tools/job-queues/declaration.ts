@@ -1,7 +1,7 @@
 /** How a job library declares its keys. `recognise.ts` lists the declarations. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
-import type { KeyReader } from './key-reader.js';
+import type { KeyReader, MessageReader } from './key-reader.js';
 
 export type LibraryName = 'BullMQ' | 'Bull' | 'Celery' | 'Sidekiq' | 'RQ' | 'Laravel';
 
@@ -29,6 +29,12 @@ export interface JobStore extends Candidate {
   readonly state: JobState;
   /** Set if a score is the Unix time at which the job is due, has ended, or leaves the key. */
   readonly time?: { readonly of: 'due' | 'end' | 'expiry'; readonly scorePerMs: number };
+}
+
+export interface Failure {
+  /** The Unix time. */
+  readonly atMs: number | undefined;
+  readonly reason: ByteString | undefined;
 }
 
 export interface JobQueue {
@@ -60,6 +66,10 @@ export interface JobQueue {
   /** Returns the elements of a waiting store among which the oldest is. By default, these are its ends. */
   readonly oldestIn?: (store: JobStore, keys: KeyReader) => Promise<readonly ByteString[]>;
   readonly countRunning?: (keys: KeyReader) => Promise<number>;
+  /** Counts the jobs of a running store whose worker has let its lock or its lease expire. */
+  readonly countStalled?: (store: JobStore, nowMs: number, keys: KeyReader) => Promise<number>;
+  /** Returns at most `count` of the latest failures, in any order. */
+  readonly lastFailures?: (count: number, keys: MessageReader) => Promise<readonly Failure[]>;
   readonly countFailedSince?: (sinceMs: number, keys: KeyReader) => Promise<number>;
 }
 

@@ -13,6 +13,20 @@ export async function endsOf({ key, type }: Candidate, keys: KeyReader): Promise
   return [...new Set(ends.flat().map(({ value }) => value))];
 }
 
+/** Counts the members whose score, a Unix time in seconds, has passed. A negative one never does. */
+export async function countExpired(
+  { key, type }: Candidate,
+  nowMs: number,
+  keys: KeyReader,
+): Promise<number> {
+  if (type !== 'zset') return 0;
+  const [ended, endless] = await Promise.all([
+    keys.countUpTo(key, nowMs / 1_000),
+    keys.countUpTo(key, -1),
+  ]);
+  return Math.max(0, ended - endless);
+}
+
 /** Returns an empty object for anything but a JSON object or array. */
 export function parsePayload(bytes: ByteString | undefined): Payload {
   if (bytes === undefined || !/^[[{]/.test(bytes)) return {};

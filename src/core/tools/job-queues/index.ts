@@ -10,7 +10,8 @@ export {
 } from './count-jobs.js';
 export type { Candidate, JobQueue, JobState, JobStore, LibraryName } from './declaration.js';
 export { bytesIn, objectOf, parsePayload, type Payload } from './elements.js';
-export type { KeyReader } from './key-reader.js';
+export { commonestFailure, type CommonFailure } from './failure-reasons.js';
+export type { KeyReader, MessageReader } from './key-reader.js';
 export { timeFieldsOfJob } from './bull.js';
 export {
   groupByOwner,

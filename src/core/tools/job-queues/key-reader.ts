@@ -35,6 +35,14 @@ export interface KeyReader {
   readonly string: (key: ByteString) => Promise<ByteString | undefined>;
 }
 
+/** Also reads the messages of failed jobs. */
+export interface MessageReader extends KeyReader {
+  /** Returns a field of a hash, unless it is too long to be a message. */
+  readonly shortField: (key: ByteString, name: ByteString) => Promise<ByteString | undefined>;
+  /** Returns a field of the last entry of a stream. */
+  readonly lastField: (key: ByteString, name: ByteString) => Promise<ByteString | undefined>;
+}
+
 /** Reads each fact once. The keys of one queue lead to the same evidence, and several libraries sample one key. */
 export function remembering(keys: KeyReader): KeyReader {
   const once = <Args extends unknown[], Result>(read: (...args: Args) => Result) => {

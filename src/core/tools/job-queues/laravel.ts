@@ -5,7 +5,7 @@
 
 import type { ByteString } from '../../base/codec/byte-string.js';
 import type { Candidate, JobQueue } from './declaration.js';
-import { bytesIn, endsOf, numberIn, parsePayload } from './elements.js';
+import { bytesIn, countExpired, endsOf, numberIn, parsePayload } from './elements.js';
 import type { KeyReader } from './key-reader.js';
 
 const NOTIFY = ':notify';
@@ -41,6 +41,7 @@ function laravelQueue(name: ByteString): JobQueue {
     ],
     bookkeeping: [{ key: name + NOTIFY, type: 'list', name: 'notify' }],
     idOf,
+    countStalled: countExpired,
     // Older versions record no time.
     readyAtMs(element) {
       const { createdAt, delay } = parsePayload(element);

@@ -3,10 +3,12 @@
  * each job is the hash `rq:job:ID`. The prefix `rq` can be changed, and both it and a name can contain colons.
  */
 
+import { inflateSync } from 'node:zlib';
+
 import type { ByteString } from '../../base/codec/byte-string.js';
 import type { Candidate, JobQueue, JobStore } from './declaration.js';
-import { endsOf } from './elements.js';
-import type { KeyReader } from './key-reader.js';
+import { countExpired, endsOf } from './elements.js';
+import type { KeyReader, MessageReader } from './key-reader.js';
 
 const EXPIRY = { of: 'expiry', scorePerMs: 0.001 } as const;
 const REGISTRIES: readonly Omit<JobStore, 'key' | 'type'>[] = [
@@ -26,6 +28,7 @@ const MIDDLE_WORDS = {
 const INTERMEDIATE = ':intermediate';
 const MAX_READINGS = 4;
 const MAX_EXAMINED_FAILURES = 100;
+const MAX_TRACEBACK_BYTES = 256 * 1_024;
 
 export async function recogniseRq(
   found: Candidate,
@@ -56,6 +59,28 @@ function idOf(element: ByteString): ByteString {
   return element.split(':', 1)[0]!;
 }
 
+/** Older versions keep the compressed traceback in the job, and newer ones in a stream of results. */
+async function tracebackOf(
+  prefix: ByteString,
+  id: ByteString,
+  keys: MessageReader,
+): Promise<ByteString> {
+  const result = await keys.lastField(`${prefix}:results:${id}`, 'exc_string');
+  const stored = result ?? (await keys.shortField(`${prefix}:job:${id}`, 'exc_info')) ?? '';
+  try {
+    const compressed = Buffer.from(stored, result === undefined ? 'latin1' : 'base64');
+    return inflateSync(compressed, { maxOutputLength: MAX_TRACEBACK_BYTES }).toString('latin1');
+  } catch {
+    return '';
+  }
+}
+
+/** The exception follows the indented lines of the last frame, and its message can have many lines. */
+function exceptionIn(traceback: ByteString): ByteString | undefined {
+  const lines = traceback.slice(traceback.lastIndexOf('\n  File "') + 1).split('\n');
+  return lines.find((line) => /^\S/.test(line));
+}
+
 function rqQueue(prefix: ByteString, name: ByteString): JobQueue {
   const key = `${prefix}:queue:${name}`;
   const timeOf = async (id: ByteString, field: string, keys: KeyReader) => {
@@ -78,6 +103,17 @@ function rqQueue(prefix: ByteString, name: ByteString): JobQueue {
     // `rq suspend` stops the workers of all queues.
     isPaused: async (keys) => (await keys.string(`${prefix}:suspended`)) !== undefined,
     readyAtMs: (id, keys) => timeOf(id, 'enqueued_at', keys),
+    // A worker's heartbeat postpones the score of its job in `wip`.
+    countStalled: countExpired,
+    async lastFailures(count, keys) {
+      const last = await keys.range(`${prefix}:failed:${name}`, 'zset', -count, -1);
+      return await Promise.all(
+        last.map(async ({ value: id }) => ({
+          atMs: await timeOf(id, 'ended_at', keys),
+          reason: exceptionIn(await tracebackOf(prefix, id, keys)),
+        })),
+      );
+    },
     // The registry is ordered by expiry, which is the order of the failures if their TTLs are equal.
     async countFailedSince(sinceMs, keys) {
       const countAmongLast = async (count: number) => {

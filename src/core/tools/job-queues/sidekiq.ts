@@ -4,7 +4,7 @@
  */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, JobStore } from './declaration.js';
+import type { Candidate, Failure, JobQueue, JobStore } from './declaration.js';
 import { bytesIn, endsOf, numberIn, parsePayload } from './elements.js';
 import type { KeyReader } from './key-reader.js';
 
@@ -25,20 +25,39 @@ export async function recogniseSidekiq(
   if (type === 'zset' ? shared === undefined : !key.includes('queue:')) return undefined;
   const jobs = (await endsOf(found, keys)).map(jobOf).filter((job) => job !== undefined);
   const common = { library: 'Sidekiq', name: key, bookkeeping: [], idOf } as const;
-  if (type === 'zset')
-    return jobs.length > 0 ? { ...common, stores: [{ ...shared!, key, type }] } : undefined;
+  if (type === 'zset') {
+    if (jobs.length === 0) return undefined;
+    // A first failure is due again soonest, so the latest ones tend to be at the start of `retry`.
+    const lastFailures = async (count: number, reader: KeyReader) => {
+      const [from, to] = shared!.name === 'retry' ? [0, count - 1] : [-count, -1];
+      return (await reader.range(key, type, from, to)).map(({ value }) => failureOf(value));
+    };
+    return {
+      ...common,
+      stores: [{ ...shared!, key, type }],
+      ...(shared!.name !== 'schedule' && { lastFailures }),
+    };
+  }
   const queue = jobs.find((job) => key.endsWith(`queue:${job.queue}`))?.queue;
   if (queue === undefined) return undefined;
   const namespace = key.slice(0, -`queue:${queue}`.length);
   return {
     ...common,
     stores: [{ key, type: 'list', name: 'queue', state: 'waiting' }],
-    readyAtMs(element) {
-      const time = numberIn(parsePayload(element).enqueued_at);
-      return time && (time < MAX_SECONDS ? 1_000 * time : time);
-    },
+    readyAtMs: (element) => unixMsIn(parsePayload(element).enqueued_at),
     countRunning: (reader) => countRunning(namespace, queue, reader),
   };
+}
+
+function unixMsIn(value: unknown): number | undefined {
+  const time = numberIn(value);
+  return time && (time < MAX_SECONDS ? 1_000 * time : time);
+}
+
+function failureOf(element: ByteString): Failure {
+  const job = parsePayload(element);
+  const reason = [job.error_class, job.error_message].map(bytesIn).filter(Boolean).join(': ');
+  return { atMs: unixMsIn(job.retried_at ?? job.failed_at), reason };
 }
 
 /** Resque has the same keys, but its payloads have no `jid`. */

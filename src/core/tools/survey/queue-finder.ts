@@ -7,13 +7,16 @@ import type { ByteString } from '../../base/codec/byte-string.js';
 import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import { thinOut, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
 import {
+  commonestFailure,
   countJobs,
   detailsOf,
   keysOfQueue,
   type Candidate,
+  type CommonFailure,
   type CountedQueue,
   type JobQueue,
   type KeyReader,
+  type MessageReader,
 } from '../job-queues/index.js';
 import type { Exchange } from '../redis-transfer/index.js';
 import { copyOf } from './key-survey.js';
@@ -47,27 +50,37 @@ const MAX_KNOWN_KEYS = 5_000;
 const MAX_MEASURED_PARTS = 40;
 /** An empty list has no key. A queue that has drained stays listed for this long. */
 const DRAINED_MS = 600_000;
+/** The reasons of failures cost more than the counts, and change less often. */
+const FAILURES_VALID_MS = 10_000;
+
+export interface FinderOptions {
+  readonly databases: readonly number[];
+  readonly prefix: ByteString;
+  /** Lists only the queues that an application calls so, such as `bull:mail` for `mail`. */
+  readonly name?: ByteString;
+  /** Returns the Unix time. */
+  readonly nowMs: () => number;
+}
 
 export class QueueFinder {
   readonly #exchange: Exchange;
   readonly #databases: readonly number[];
   readonly #prefix: ByteString;
+  readonly #name: ByteString | undefined;
   readonly #nowMs: () => number;
   readonly #owners: ReadonlyMap<number, QueueOwners>;
   /** The counts of the recognised queues, since the end of the last search. */
   readonly #counts = new Map<string, CountedQueue>();
+  readonly #failures = new Map<string, { failure: CommonFailure | null; atMs: number }>();
   #known = new Map<string, KnownKey>();
   #search = { number: 0, at: 0, cursor: 0, skippedKeyCount: 0 };
   #skippedKeyCount = 0;
 
-  /** `nowMs` returns the Unix time. */
-  constructor(
-    exchange: Exchange,
-    options: { databases: readonly number[]; prefix: ByteString; nowMs: () => number },
-  ) {
+  constructor(exchange: Exchange, options: FinderOptions) {
     this.#exchange = exchange;
     this.#databases = options.databases;
     this.#prefix = options.prefix;
+    this.#name = options.name;
     this.#nowMs = options.nowMs;
     this.#owners = new Map(options.databases.map((db) => [db, new QueueOwners(exchange, db)]));
   }
@@ -97,6 +110,8 @@ export class QueueFinder {
 
   /** Measures the first `count` queues again. The lengths that the search has found choose them. */
   async read(count: number): Promise<QueueReading> {
+    for (const [id, { atMs }] of this.#failures)
+      if (Math.abs(this.#nowMs() - atMs) >= FAILURES_VALID_MS) this.#failures.delete(id);
     const first = (await this.#rank()).slice(0, count);
     for (const db of new Set(first.map(({ row }) => row.db))) {
       const keys = first.flatMap(({ row, queue }) => {
@@ -132,7 +147,10 @@ export class QueueFinder {
       ranked.push(...(await Promise.all(rows)));
       for (const row of rowsOfOthers(db, unrecognised)) ranked.push({ row });
     }
-    return ranked.sort((a, b) => compareQueues(a.row, b.row));
+    const name = this.#name;
+    return ranked
+      .filter(({ row }) => name === undefined || isCalled(row.name, name))
+      .sort((a, b) => compareQueues(a.row, b.row));
   }
 
   /** Reads every key of a recognised queue, also one that the search has not found. */
@@ -145,7 +163,23 @@ export class QueueFinder {
     return {
       ...rowOfQueue(db, queue, counted, (key) => this.#lengthOf(db, key)),
       ...(await detailsOf(queue, counted, keys, this.#nowMs())),
+      commonestFailure:
+        counted.counts.failedCount === 0 ? null : await this.#failureOf(db, queue, keys),
     };
+  }
+
+  async #failureOf(
+    db: number,
+    queue: JobQueue,
+    keys: MessageReader,
+  ): Promise<CommonFailure | null> {
+    const [id, atMs] = [idOf(db, queue.name), this.#nowMs()];
+    const known = this.#failures.get(id) ?? {
+      failure: await commonestFailure(queue, keys, atMs),
+      atMs,
+    };
+    this.#failures.set(id, known);
+    return known.failure;
   }
 
   #lengthOf(db: number, { key, type }: Candidate): number | undefined {
@@ -188,6 +222,12 @@ export class QueueFinder {
       keys.filter(({ searchNumber }) => searchNumber === this.#search.number).length;
     return countCurrent(all) - countCurrent(kept);
   }
+}
+
+/** Every library puts its prefix and a colon before the name. Braces only mark a hash tag. */
+function isCalled(queue: ByteString, name: ByteString): boolean {
+  const plain = (text: ByteString) => `:${text.replaceAll(/[{}]/g, '')}`;
+  return plain(queue).endsWith(plain(name));
 }
 
 function idOf(db: number, key: ByteString): string {

@@ -6,7 +6,7 @@ import {
   clusterKeys,
   groupByOwner,
   ownersOf,
-  type KeyReader,
+  type MessageReader,
   type Owner,
   type Recognition,
 } from '../job-queues/index.js';
@@ -27,7 +27,7 @@ const KEYS_PER_MEASUREMENT = 1_000;
 
 export class QueueOwners {
   /** Finds no elements in a key whose elements were too large when it was last examined. */
-  readonly keys: KeyReader;
+  readonly keys: MessageReader;
   readonly #reader: DatabaseReader;
   #findings = new Map<ByteString, Finding>();
   #costlyKeys = new Set<ByteString>();

@@ -3,6 +3,7 @@
 import { compareBytes, type ByteString } from '../../base/codec/byte-string.js';
 import { shapeOf, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
 import type {
+  CommonFailure,
   CountedQueue,
   JobCounts,
   JobQueue,
@@ -26,6 +27,7 @@ export interface Queue extends JobCounts, QueueDetails {
   /** A key, a prefix without its colon, or a pattern. */
   readonly name: ByteString;
   readonly kind: LibraryName | 'stream' | 'unrecognised';
+  readonly commonestFailure: CommonFailure | null;
   /** The waiting parts come first. */
   readonly parts: readonly QueuePart[];
 }
@@ -36,7 +38,9 @@ const UNKNOWN = {
   delayedCount: null,
   overdueCount: null,
   runningCount: null,
+  stalledCount: null,
   failedCount: null,
+  commonestFailure: null,
   recentFailureCount: null,
   isPaused: null,
   oldestAgeMs: null,
@@ -86,13 +90,15 @@ export function rowsOfOthers(db: number, keys: readonly QueueKey[]): Queue[] {
 }
 
 /**
- * Ranks by the jobs that wait, are overdue or have just failed. An unrecognised list may hold no jobs
+ * A queue with stalled jobs comes first, because its workers are probably gone.
+ * The others rank by the jobs that wait, are overdue or have just failed. An unrecognised list may hold no jobs
  * at all, so it precedes only the idle queues. Ties keep the order of the names, so that idle rows do not move.
  */
 export function compareQueues(a: Queue, b: Queue): number {
   const hasKnownWork = (queue: Queue) =>
     Number(queue.kind !== 'unrecognised' && urgencyOf(queue) > 0);
   return (
+    Math.sign(b.stalledCount ?? 0) - Math.sign(a.stalledCount ?? 0) ||
     hasKnownWork(b) - hasKnownWork(a) ||
     urgencyOf(b) - urgencyOf(a) ||
     a.db - b.db ||
