@@ -57,7 +57,7 @@ export default class Import extends BatchCommand {
     'or consul kv export, plain or gzip. The whole file is validated before the first key is written, ' +
     'and existing keys are named and overwritten. A list of operations, such as the default output of omnikv ' +
     'export, runs line by line as in omnikv batch; --format jsonl validates an export first. ' +
-    "Redis's dump.rdb, or the redis:// or rediss:// URL of a running Redis or Valkey, is copied " +
+    "Redis's dump.rdb, or the socket or the redis:// or rediss:// URL of a running Redis or Valkey, is copied " +
     'with all its types, databases and deadlines, and so is a backup or a moment of an archive. ' +
     'If something cannot be copied, the command names it and writes nothing. ' +
     '--replace also removes the keys that the source lacks, changes all keys in one step, and saves the previous ones. ' +

@@ -35,6 +35,15 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     await Promise.all([redis, first, second].map(async (each) => await each.dispose()));
   });
 
+  it('is read from a Unix socket, by its path or its URL', async () => {
+    for (const source of [redis.socketPath, `unix://${redis.socketPath}`])
+      expect(await first.json('import', source, '--dry-run')).toMatchObject({
+        keys: SAMPLE_KEY_COUNT,
+      });
+    const { stderr } = await first.run(['import', `unix://${redis.socketPath}.gone`]);
+    expect(stderr).toContain('a Redis listens at this socket');
+  });
+
   it('is not written by a dry run, or while anything cannot be copied', async () => {
     const dryRun = await first.json('import', redis.url, '--dry-run');
     expect(dryRun).toMatchObject({ ok: true, keys: SAMPLE_KEY_COUNT, imported: 0 });

@@ -38,7 +38,7 @@ import { runMeasuredStep } from '../terminal/progress.js';
 import { noteAgeing } from '../views/render-ageing.js';
 import { noteMoment } from '../views/render-archive.js';
 import { isOperation, recordsOfLine } from './import-lines.js';
-import { openServerSource } from './redis-server-source.js';
+import { isSocketFile, openServerSource } from './redis-server-source.js';
 
 export interface SourceContext {
   readonly flags: SourceFlags;
@@ -64,7 +64,7 @@ export async function openSource(
   context: SourceContext,
 ): Promise<ImportData | Input> {
   const { flags } = context;
-  if (isUrl(path) && !isBucketUrl(path)) return await openUrl(path, context);
+  if (isUrl(path) ? !isBucketUrl(path) : isSocketFile(path)) return await openUrl(path, context);
   rejectFlags(flags, redisUrlFlags(), 'a Redis URL');
   if (!/^[^"\r\n]+$/.test(flags.delimiter ?? ',')) {
     throw usageError('import', "--delimiter takes a separator, such as ';' or tab");

@@ -1,10 +1,14 @@
 /** Connects to the running Redis or Redis Cluster that `omnikv import` is to copy. */
 
+import { realpathSync, statSync } from 'node:fs';
+
 import { OmnikvError } from '../../core/base/errors.js';
 import { openRawInput, readError } from '../../core/tools/files/index.js';
 import {
   ALL_DATABASES,
+  isUrl,
   parseRedisUrl,
+  socketAddress,
   SourceConnection,
   RedisClusterSource,
   RedisSource,
@@ -41,9 +45,18 @@ const WARNINGS = {
   unknown: `the Redis may have accepted writes meanwhile, and the copy may lack them; ${REMEDY}`,
 } as const;
 
-/** The caller closes the source. */
+/** An inherited stream such as /dev/stdin can be a socket too, but no server listens at it. */
+export function isSocketFile(path: string): boolean {
+  try {
+    return statSync(path).isSocket() && !realpathSync.native(path).startsWith('/dev/fd/');
+  } catch {
+    return false;
+  }
+}
+
+/** `url` may also be the path of a socket. The caller closes the source. */
 export async function openServerSource(url: string, options: ServerOptions): Promise<ImportSource> {
-  const address = parseRedisUrl(url);
+  const address = isUrl(url) ? parseRedisUrl(url) : socketAddress(url);
   const { passwordFile, authorityFile } = options;
   if (authorityFile !== undefined && !address.isTls) {
     throw new OmnikvError('OMNIKV_USAGE', '--redis-ca needs a URL that begins with rediss://');

@@ -30,7 +30,7 @@ export class SourceRedis {
   /** Sees the bytes that clients send. Returning false closes the connection instead. */
   onRequest: (bytes: Buffer) => boolean = () => true;
   readonly #directory = mkdtempSync(join(tmpdir(), 'omnikv-redis-'));
-  readonly #path = join(this.#directory, 'redis.sock');
+  readonly socketPath = join(this.#directory, 'redis.sock');
   readonly #listeners: Server[] = [];
   #process: ChildProcess | undefined;
   #admin: SocketExchange | undefined;
@@ -38,12 +38,19 @@ export class SourceRedis {
   /** `file` is an RDB file for the server to load. */
   async start(program = 'redis-server', file?: Uint8Array): Promise<void> {
     if (file !== undefined) writeFileSync(join(this.#directory, 'dump.rdb'), file);
-    const settings = ['--unixsocket', this.#path, '--dir', this.#directory, '--databases', '20'];
+    const settings = [
+      '--unixsocket',
+      this.socketPath,
+      '--dir',
+      this.#directory,
+      '--databases',
+      '20',
+    ];
     this.#process = spawn(program, ['--port', '0', '--save', '', ...settings], {
       stdio: 'ignore',
     });
-    await untilListening(this.#path);
-    this.#admin = await SocketExchange.open(this.#path, 2);
+    await untilListening(this.socketPath);
+    this.#admin = await SocketExchange.open(this.socketPath, 2);
     await until(async () => (await this.ask('DBSIZE'))[0] === ':', 'the end of loading');
     this.url = `redis://127.0.0.1:${await this.listen()}`;
   }
@@ -51,7 +58,7 @@ export class SourceRedis {
   /** Opens a port that forwards to the server, which cannot choose a free one itself. */
   async listen(tls?: TlsOptions): Promise<number> {
     const forward = (near: Socket): void => {
-      const far = connect(this.#path);
+      const far = connect(this.socketPath);
       for (const [one, other] of [
         [near, far],
         [far, near],

@@ -241,6 +241,16 @@ describe('a Redis URL', () => {
     });
   });
 
+  it('may name a socket', () => {
+    expect(parseRedisUrl('unix://me:a%40b@/run/redis@1.sock?db=3')).toMatchObject({
+      socketPath: '/run/redis@1.sock',
+      name: '/run/redis@1.sock',
+      username: 'me',
+      password: 'a@b',
+      db: 3,
+    });
+  });
+
   it('may have the schemes of Valkey', () => {
     expect(['valkey://h', 'valkeys://h'].map((url) => parseRedisUrl(url).isTls)).toEqual([
       false,
@@ -251,6 +261,8 @@ describe('a Redis URL', () => {
   it.each([
     'redis+sentinel://:secret@h',
     'redis://:secret@',
+    'unix://:secret@relative.sock',
+    'unix:///a.sock?password=secret',
     'redis://:secret@h/x',
     'redis://h?password=secret',
     'redis://:secret%@h',

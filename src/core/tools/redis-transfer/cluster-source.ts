@@ -203,9 +203,9 @@ function primariesOf(ranges: readonly Answer[][], seed: RedisAddress): Map<strin
     const given = (endpoint === '?' ? ip : endpoint) ?? '';
     const named = given === '' ? seed.host : given;
     const host = seed.isTls && isIP(named) !== 0 && hostname ? hostname : named;
-    const scheme = seed.name.slice(0, seed.name.indexOf('//'));
+    const scheme = seed.socketPath ? 'redis:' : seed.name.slice(0, seed.name.indexOf('//'));
     const name = `${scheme}//${formatEndpoint(tcpEndpoint(host, port))}`;
-    primaries.set(id, { ...seed, host, port, name });
+    primaries.set(id, { ...seed, host, port, name, socketPath: undefined });
   }
   return primaries;
 }

@@ -35,6 +35,6 @@ export {
 } from './import-source.js';
 export { RdbSource } from './rdb-source.js';
 export { pairsOf } from './read-key.js';
-export { isUrl, parseRedisUrl, type RedisAddress } from './redis-address.js';
+export { isUrl, parseRedisUrl, socketAddress, type RedisAddress } from './redis-address.js';
 export { SourceConnection, type ConnectOptions } from './source-connection.js';
 export { RedisSource, writesBetween, type Overview, type Writes } from './redis-source.js';

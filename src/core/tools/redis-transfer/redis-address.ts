@@ -5,6 +5,8 @@ import { OmnikvError } from '../../base/errors.js';
 export interface RedisAddress {
   readonly host: string;
   readonly port: number;
+  /** If this is set, the host only stands in for a cluster node that announces none. */
+  readonly socketPath?: string | undefined;
   readonly isTls: boolean;
   readonly username: string | undefined;
   readonly password: string | undefined;
@@ -23,17 +25,22 @@ const SCHEMES: ReadonlyMap<string, boolean> = new Map([
   ['valkeys:', true],
 ]);
 
+const SOCKET_SCHEME = /^(?:redis\+|valkey\+)?unix:\/\//i;
+/** The class URL rejects a user without a host. */
+const SOCKET_PARTS = /^(?:([^:/]*)(?::([^/]*))?@)?(\/[^?#]+)(?:\?db=(\d{1,9}))?$/;
+
 /** Accepts any scheme, so that no URL is taken for a file, whose name an error would repeat. */
 export function isUrl(text: string): boolean {
   return /^\s*[a-z][\w+.-]*:\/\//i.test(text);
 }
 
 export function parseRedisUrl(text: string): RedisAddress {
+  if (SOCKET_SCHEME.test(text)) return parseSocketUrl(text.replace(SOCKET_SCHEME, ''));
   if (!URL.canParse(text)) throw invalid('cannot be parsed');
   const url = new URL(text);
   const isTls = SCHEMES.get(url.protocol);
   if (isTls === undefined)
-    throw invalid('must begin with redis://, rediss://, valkey:// or valkeys://');
+    throw invalid('must begin with redis://, rediss://, valkey://, valkeys:// or unix://');
   if (url.hostname === '') throw invalid('has no host');
   if (url.search !== '' || url.hash !== '') throw invalid('must not have a query or a fragment');
   const path = /^(?:\/(\d{1,9})?)?$/.exec(url.pathname);
@@ -47,6 +54,21 @@ export function parseRedisUrl(text: string): RedisAddress {
     password: decoded(url.password),
     db: path[1] === undefined ? undefined : Number(path[1]),
     name: `${url.protocol}//${url.hostname}:${port}`,
+  };
+}
+
+export function socketAddress(socketPath: string): RedisAddress {
+  return { ...parseRedisUrl('redis://localhost'), socketPath, name: socketPath };
+}
+
+function parseSocketUrl(rest: string): RedisAddress {
+  const [, username = '', password = '', path, db] = SOCKET_PARTS.exec(rest) ?? [];
+  if (path === undefined) throw invalid('of a socket must be unix://[USER@]/PATH[?db=DATABASE]');
+  return {
+    ...socketAddress(decoded(path)!),
+    username: decoded(username),
+    password: decoded(password),
+    db: db === undefined ? undefined : Number(db),
   };
 }
 

@@ -56,8 +56,9 @@ export class SourceConnection {
 
   /** The caller closes the connection. */
   static async open(address: RedisAddress, options: ConnectOptions): Promise<SourceConnection> {
-    const { host, port, isTls } = address;
-    const socket = isTls ? await connectWithTls(address, options) : connect({ host, port });
+    const { host, port, isTls, socketPath: path } = address;
+    const target = path === undefined ? { host, port } : { path };
+    const socket = isTls ? await connectWithTls(address, options) : connect(target);
     const connection = new SourceConnection(socket, address, options.timeoutMs);
     try {
       // The password must not be written before the certificate has been verified.
@@ -134,7 +135,7 @@ export class SourceConnection {
   }
 
   #lost(cause: unknown): OmnikvError {
-    const { name, isTls } = this.#address;
+    const { name, isTls, socketPath } = this.#address;
     const message = `the connection to ${name} failed: ${reasonOf(cause).slice(0, 200)}`;
     if (isError(cause) && 'code' in cause && /CERT|SIGNATURE/.test(String(cause.code))) {
       const advice =
@@ -143,7 +144,11 @@ export class SourceConnection {
     }
     const scheme = isTls ? 'a port without TLS needs redis://' : 'a port with TLS needs rediss://';
     return new OmnikvError('OMNIKV_UNREACHABLE', message, {
-      suggestions: [`Check the host and the port; ${scheme}.`],
+      suggestions: [
+        socketPath === undefined
+          ? `Check the host and the port; ${scheme}.`
+          : 'Check that a Redis listens at this socket, and that its unixsocketperm admits your user.',
+      ],
     });
   }
 }
