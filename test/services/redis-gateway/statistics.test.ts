@@ -183,6 +183,24 @@ describe('SLOWLOG', () => {
     ]);
   });
 
+  test('gives a reader of all keys true counts, but no arguments of others (G39)', async () => {
+    const reader = async (name: string, rights = {}) =>
+      await gateway.logIn(await gateway.addUser(name, { role: 'reader', ...rights }));
+    const agent = await reader('agent');
+    const confined = [await reader('ofdb', { db: 0 }), await reader('ofshop', { prefix: 'shop:' })];
+    const ofShop = await gateway.logIn(shop);
+    await redis.run('CONFIG SET slowlog-max-len 99 slowlog-log-slower-than 0', 'SLOWLOG RESET');
+    await ofShop.run('SET shop:secret 1', 'pasted-secret');
+    await redis.run('CONFIG SET slowlog-log-slower-than -1');
+    await cluster.pass(2_000);
+    await agent.run('SLOWLOG RESET');
+    expect(await logged(agent)).toContain('shop: SET (redacted)');
+    expect(JSON.stringify(await agent.run('SLOWLOG GET -1'))).not.toContain('secret');
+    expect(await agent.run('SLOWLOG LEN')).toEqual(await redis.run('SLOWLOG LEN'));
+    expect(await info('clients', agent)).toEqual(await info('clients'));
+    for (const other of confined) expect(await logged(other)).toEqual([]);
+  });
+
   test('has the commands of every gateway itself, without their passwords', async () => {
     const other = await cluster.startGateway().logIn(shop);
     await redis.run('CONFIG SET slowlog-max-len 9 slowlog-log-slower-than 0', 'SLOWLOG RESET');

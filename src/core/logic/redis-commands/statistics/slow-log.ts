@@ -3,7 +3,7 @@
 import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import type { Arguments } from '../model/command.js';
 import type { Rights } from '../model/rights.js';
-import { includesPrefixes } from '../../kv/model/prefixes.js';
+import { coversAll, includesPrefixes } from '../../kv/model/prefixes.js';
 
 /** An entry takes up to 6 KiB, so the log has this limit whatever the setting says. */
 const MAX_ENTRIES = 4_096;
@@ -34,6 +34,11 @@ function maySee(viewer: Caller, { user, rights }: Caller): boolean {
   return includesPrefixes(viewer.rights.prefixes, rights.prefixes);
 }
 
+/** A monitoring agent logs in as a reader of all keys, which also gets every counter of INFO. */
+function isMonitor({ rights }: Caller): boolean {
+  return !rights.mayWrite && coversAll(rights.prefixes) && rights.db === undefined;
+}
+
 export class SlowLog {
   /** The oldest entry is the first. */
   #entries: SlowCommand[] = [];
@@ -52,9 +57,13 @@ export class SlowLog {
     this.#entries.splice(0, this.#entries.length - Math.min(maxLength, MAX_ENTRIES));
   }
 
-  /** The newest entry is the first. */
+  /** The newest entry is the first. A monitoring user gets those of others without their arguments. */
   visibleTo(viewer: Caller): SlowCommand[] {
-    return this.#entries.filter((entry) => maySee(viewer, entry)).reverse();
+    const visible = this.#entries.flatMap((entry) => {
+      if (maySee(viewer, entry)) return entry;
+      return isMonitor(viewer) ? { ...entry, args: [...entry.args.slice(0, 1), '(redacted)'] } : [];
+    });
+    return visible.reverse();
   }
 
   /** A reader cannot remove the entries of others, even if it sees them. */
