@@ -20,6 +20,19 @@ const ONE = libraryOf('f', 'return 1');
 it('runs the code of a restricted user only for that user', runsPrivateCodeOnlyForItsOwner);
 it('leaves nothing in a variable for the next call', leavesNothingForTheNextCall);
 
+it("accepts Valkey's name server, which is read-only and can be shadowed", () => {
+  const redis = new LocalRedis();
+  const code = "server.register_function('f', function() return server.call('incr', 'n') end)";
+  redis.run('FUNCTION', 'LOAD', `#!lua name=valkey\n${code}`);
+  expect(redis.run('FCALL', 'f', '0')).toBe(':1\r\n');
+  expect(redis.run('EVAL', "return server == redis and server.pcall('incr', 'n')", '0')).toBe(
+    ':2\r\n',
+  );
+  expect(redis.run('EVAL', 'local server = 3 return server', '0')).toBe(':3\r\n');
+  for (const change of ['server = 1', 'server.call = 1'])
+    expect(redis.run('EVAL', change, '0')).toContain('readonly');
+});
+
 it('does not repeat the top level for calls that change no variable', () => {
   const redis = new LocalRedis();
   redis.run(

@@ -31,17 +31,17 @@ const REGISTER = 'redis.register_function';
 
 let onRegister: ((args: Value[]) => void) | undefined;
 
-/** As in Redis, the top level sees no other global, so each run of it has the same result. */
-const GLOBALS = strictTableOf({
-  redis: strictTableOf({
-    ...COMMON_MEMBERS,
-    register_function: (args) => {
-      if (onRegister === undefined) fail(`${REGISTER} can only be called on FUNCTION LOAD command`);
-      onRegister(args);
-      return NO_VALUES;
-    },
-  }),
+const API = strictTableOf({
+  ...COMMON_MEMBERS,
+  register_function: (args) => {
+    if (onRegister === undefined) fail(`${REGISTER} can only be called on FUNCTION LOAD command`);
+    onRegister(args);
+    return NO_VALUES;
+  },
 });
+
+/** As in Redis, the top level sees no other global, so each run of it has the same result. */
+const GLOBALS = strictTableOf({ redis: API, server: API });
 
 /** Returns the functions by their names in lower case. A run of the sandbox must be in progress. */
 export function register(chunk: LuaFunction, meter: Meter): Map<ByteString, Registration> {

@@ -94,7 +94,8 @@ export function redisGlobals(current: () => Invocation, minor: number): Members 
     debug: () => NO_VALUES,
   });
   const os = readOnlyTableOf({ clock: () => current().context.usedWork * SECONDS_PER_WORK });
-  return { redis, os, pcall: pcallWithMessage, KEYS: false, ARGV: false };
+  // `server` is Valkey's name for the same table.
+  return { redis, server: redis, os, pcall: pcallWithMessage, KEYS: false, ARGV: false };
 }
 
 export function fail(message: string): never {
