@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { boolean } from '@oclif/core/flags';
 import { advice, launch, omnikv, START_NEW_NODE, startNodes } from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
+import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
@@ -115,6 +116,7 @@ export default class Init extends BaseCommand {
     if (nodeCount < DEFAULT_INIT_NODES)
       this.output.note(`${count} cannot survive any failure; 3 nodes survive one`);
     if (!this.output.isJson) this.output.note(advice`next: ${START_NEW_NODE}`);
+    warnIfDockerWouldCopy(this.output, report.directory);
     this.output.success({ ...report, movedTo: report.movedTo ?? null });
   }
 }

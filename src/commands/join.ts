@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { string as argument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
+import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
@@ -91,6 +92,7 @@ export default class Join extends BaseCommand {
     const warning = network && (await loopbackWarning(network));
     if (warning !== undefined) this.output.note(warning);
     const joined = renderJoin(this.output, report);
+    warnIfDockerWouldCopy(this.output, report.directory);
     this.output.success({ ...joined, ...(await setUpGateway(this.output, report, plan)) });
   }
 }

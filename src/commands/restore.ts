@@ -5,6 +5,7 @@ import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
+import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
@@ -139,6 +140,7 @@ export default class Restore extends BaseCommand {
     const access = { ...kept, ...report.holders, authorityMatch, droppedNext };
     const fields = report.archived && noteMoment(this.output, report.archived);
     const shown = this.#show(report.made, report.node, access, isAwaited);
+    warnIfDockerWouldCopy(this.output, report.made.directory);
     this.output.success({ ...shown, ...fields, sources: report.ends.map(sourceEndToJson) });
   }
 

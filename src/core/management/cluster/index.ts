@@ -68,3 +68,4 @@ export { placementToWrite, type Placement } from '../../io/config/placement.js';
 export { fetchRenewedFile, renewCredentials } from './renewal/renew-credentials.js';
 export { findSuccessor, moveToSuccessor } from './renewal/find-successor.js';
 export { reachesQuorum, withCredential } from './with-credential.js';
+export { dockerWarning } from './directory/ignore-files.js';

@@ -50,7 +50,7 @@ import {
   type Cluster,
   type ClusterEnvironment,
 } from './directory/find-cluster.js';
-import { hideFromGit } from './directory/git-ignore.js';
+import { writeIgnoreFiles } from './directory/ignore-files.js';
 import { moveAside } from './directory/move-aside.js';
 import { forgetNode, inspectNode, isLive } from './processes/node-process.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
@@ -183,7 +183,7 @@ async function build(
   const { createDataDirectory } = await import('../../io/storage/index.js');
   const directories = [layout.configDirectory, layout.dataDirectory, layout.logDirectory];
   for (const directory of directories) ensureDirectory(fileSystem, directory);
-  hideFromGit(layout);
+  writeIgnoreFiles(layout);
   await prepareSocketDirectory(cluster, { isAnyNodeRunning: false });
   // Do not inherit the link faults of an earlier cluster.
   removeIfThere(fileSystem, layout.linksFile);

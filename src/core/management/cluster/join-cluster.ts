@@ -45,7 +45,7 @@ import {
   writing,
 } from './directory/cluster-files.js';
 import type { Cluster, ClusterEnvironment } from './directory/find-cluster.js';
-import { hideFromGit } from './directory/git-ignore.js';
+import { writeIgnoreFiles } from './directory/ignore-files.js';
 import { writeGuestDirectory } from './directory/guest-directory.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
 import { findRemains, replaceExisting, requireNoneRunning } from './init-cluster.js';
@@ -209,7 +209,7 @@ async function install(
   const seeds = [...given.filter((address) => !addresses.includes(address)), ...addresses];
   const credentials = options.privateKey + welcome.certificate;
   const report = { directory, clusterId, offer, pid: node?.pid, seeds };
-  hideFromGit(layout);
+  writeIgnoreFiles(layout);
   if (node === undefined) {
     const movedTo = await replaceExisting(before);
     const pem = credentials + welcome.authorityCertificate;

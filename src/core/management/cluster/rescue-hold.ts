@@ -37,7 +37,7 @@ import {
   writing,
 } from './directory/cluster-files.js';
 import { findCluster, type Cluster } from './directory/find-cluster.js';
-import { hideFromGit } from './directory/git-ignore.js';
+import { writeIgnoreFiles } from './directory/ignore-files.js';
 import { freeName } from './directory/move-aside.js';
 import { isConfigName, requireNoneRunning } from './init-cluster.js';
 import { forgetNode } from './processes/node-process.js';
@@ -121,7 +121,7 @@ export class RescueHold {
   /** Completes a swap that has been committed. */
   complete(): string | undefined {
     const { layout } = this.#place;
-    hideFromGit(layout);
+    writeIgnoreFiles(layout);
     ensureDirectory(fileSystem, layout.logDirectory);
     removeIfThere(fileSystem, layout.linksFile);
     this.#renameSupervisedNode();

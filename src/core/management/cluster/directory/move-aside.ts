@@ -32,6 +32,7 @@ import {
   writing,
 } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
+import { isIgnoreFile } from './ignore-files.js';
 
 interface Move {
   readonly from: string;
@@ -60,7 +61,7 @@ export function moveAside(
   const isMarker = (name: string) => (name === basename(layout.clusterFile) ? 0 : 1);
   const names = [...configNames].sort((a, b) => isMarker(a) - isMarker(b));
   const data = listIfThere(fileSystem, layout.dataDirectory).filter(
-    (name) => !isSetAside(name) && isData(name),
+    (name) => !isSetAside(name) && !isIgnoreFile(name) && isData(name),
   );
   const moves: Move[] = [
     ...names.map((name) => ({

@@ -21,7 +21,7 @@ import {
   writing,
 } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
-import { removeGitIgnore } from './git-ignore.js';
+import { removeGitIgnore, removeNestedIgnores } from './ignore-files.js';
 import { isSetAside, listSetAside } from './move-aside.js';
 
 type Remains = Pick<Cluster, 'layout' | 'fileSystem'>;
@@ -93,7 +93,9 @@ export function removeAll({ layout, fileSystem }: Remains, plan: RemovalPlan): r
   }
   for (const path of plan.files) removeIfThere(fileSystem, path);
   for (const directory of plan.directories) removeIfEmpty(directory);
-  if (listSetAside({ layout, fileSystem }).length === 0) removeGitIgnore(layout);
+  const setAside = listSetAside({ layout, fileSystem });
+  if (setAside.length === 0) removeGitIgnore(layout);
+  removeNestedIgnores(layout, setAside.some(isSetAside));
   removeIfThere(fileSystem, destroyedFile);
   removeIfEmpty(layout.configDirectory);
   const left = plan.directories.flatMap((directory) => {

@@ -27,6 +27,7 @@ import {
   writing,
 } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
+import { hideFromPackages } from '../directory/ignore-files.js';
 import { loadSpawner, type Detached } from './spawn-detached.js';
 
 /**
@@ -63,6 +64,8 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
   const { pid, loggerFile } = options;
   const spawn = await loadSpawner();
   const server = await findServer(cluster);
+  // The project may have gained its package.json or an ignore file since the cluster was created.
+  hideFromPackages(layout);
   removeIfThere(fileSystem, layout.failureFile(pid));
   removeIfThere(fileSystem, layout.runFile(pid));
   ensureDirectory(fileSystem, dirname(loggerFile));

@@ -17,7 +17,7 @@ import { requireOwner } from '../../../io/platform/node/ownership.js';
 import { bind } from '../../../io/transport/port/bind.js';
 import { readIfThere, writeFileAtomically } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
-import { hideFromGit } from '../directory/git-ignore.js';
+import { writeIgnoreFiles } from '../directory/ignore-files.js';
 import { gatewayNetwork } from './gateway-network.js';
 import { findGateway, type PlacedCluster } from './gateway-record.js';
 
@@ -58,7 +58,7 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
       ? undefined
       : (config.passwordFile ?? join(layout.directory, PASSWORD_FILE));
   if (passwordFile !== undefined && config.passwordFile === undefined) {
-    hideFromGit(layout);
+    writeIgnoreFiles(layout);
     createKeyFile(passwordFile, `${randomBytes(16).toString('hex')}\n`);
     text = withSetting(text, 'password_file', PASSWORD_FILE);
   }
