@@ -24,6 +24,10 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   ELOOP: 'Check the path: its symbolic links form a loop.',
 };
 
+export function adviceForErrno(errno: string): Advice | undefined {
+  return Object.hasOwn(ADVICE, errno) ? ADVICE[errno] : undefined;
+}
+
 /** Whether a call failed because the disk is full or a disk quota is exhausted. */
 export function isOutOfSpace(error: unknown): boolean {
   return isError(error) && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
@@ -49,7 +53,7 @@ export function systemError(cause: unknown, what?: string): OmnikvError {
     if (PROCESS_LIMITS.has(errno)) {
       return new OmnikvError('OMNIKV_PROCESS_LIMIT', message, { cause });
     }
-    const next = Object.hasOwn(ADVICE, errno) ? ADVICE[errno] : undefined;
+    const next = adviceForErrno(errno);
     if (next !== undefined) {
       return new OmnikvError('OMNIKV_IO', message, { suggestions: [next], cause });
     }

@@ -61,7 +61,12 @@ it.each<[string, Partial<ExitTraces>, string, string]>([
     'TypeError: x',
     'omnikv logs 2',
   ],
-  ['an error on a full disk', { lines: ['OMNIKV_IO: no space', STARTED] }, 'no space', 'disk'],
+  [
+    'an error on a full disk',
+    { lines: ['OMNIKV_IO: ENOSPC: no space', STARTED] },
+    'no space',
+    'disk',
+  ],
 ])('names %s', (_name, traces, message, remedy) => {
   const cause = causeOf(traces);
   expect(cause?.message).toContain(message);

@@ -17,6 +17,7 @@ import {
 } from '../../../base/advice/index.js';
 import type { NodeFailure } from '../../admin/nodes/managed-cluster.js';
 import { adviceFor, isErrorId } from '../../../base/errors.js';
+import { adviceForErrno } from '../../../base/system-error.js';
 import { printable } from '../../../base/text.js';
 
 export interface ExitTraces {
@@ -32,6 +33,7 @@ export interface ExitTraces {
 
 /** What a node prints when it cannot write a failure file, for example on a full disk. */
 const OWN_ERROR = /^(OMNIKV_[A-Z_]+): (.+)$/;
+const ERRNO = /\bE[A-Z]+\b/;
 const HEAP_LIMIT = /JavaScript heap out of memory|Fatal JavaScript out of memory/;
 const NO_MEMORY = /Fatal process (?:out of memory|OOM)|process out of memory|std::bad_alloc/;
 const BAD_OPTIONS = /NODE_OPTIONS|bad option|illegal value for flag|internal\/preload/;
@@ -47,7 +49,11 @@ export function exitCauseOf(traces: ExitTraces): NodeFailure | undefined {
   const printed = lines.filter((line) => !line.startsWith('{"') && line.trim() !== '');
   const find = (pattern: RegExp) => printed.findLast((line) => pattern.test(line));
   const [, code = '', message = ''] = OWN_ERROR.exec(find(OWN_ERROR) ?? '') ?? [];
-  if (isErrorId(code)) return { code, message, suggestions: [forNode(adviceFor(code), pid)] };
+  if (isErrorId(code)) {
+    const remedy =
+      code === 'OMNIKV_IO' ? adviceForErrno(ERRNO.exec(message)?.[0] ?? '') : undefined;
+    return { code, message, suggestions: [forNode(remedy ?? adviceFor(code), pid)] };
+  }
   if (find(HEAP_LIMIT) !== undefined) {
     return exited('it reached its JavaScript heap limit', [
       advice`Give the nodes a larger heap with ${RAISE_HEAP}, then run ${startNodes()}.`,
