@@ -44,7 +44,7 @@ export async function main() {
   const cluster = await startCluster({ nodes: 1, redis: true });
   try {
     const kv = await cluster.connect();
-    await kv.put('key', 5);
+    await kv.put('key', 5n);
     if (process.versions.bun) await cluster.replace('1');
     console.log('read', String(await kv.get('key')));
   } finally {
@@ -67,7 +67,7 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
     runAsUser('env', [...SETTINGS, ...settings, program, ...line.split(' ')], project);
   const write = (path: string, text: string) => appendFileSync(join(project, path), text);
   const writeManifest = (more = {}) => {
-    const scripts = { test: name === 'bun' ? 'bun test' : 'node start.mjs' };
+    const scripts = { test: 'node start.mjs' };
     const devDependencies = { omnikv: `file:${tarball}` };
     const manifest = { name: 'shop', version: '1.0.0', scripts, devDependencies, ...more };
     writeFileSync(join(project, 'package.json'), JSON.stringify(manifest));
@@ -85,7 +85,7 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
   }, INSTALL_TIMEOUT_MS);
 
   it('starts a cluster in its tests', async () => {
-    expect(await run('run test')).toContain('read 5');
+    expect(await run('test')).toContain('read 5');
   });
 
   it('runs a cluster from the command line, and packs none of its files', async () => {

@@ -94,7 +94,9 @@ function headingOf(patterns: string): string {
 function patternsBelow(subdirectory: string): string {
   const [heading, ...lines] = readPatterns().split('\n');
   const below = lines.filter((line) => line.startsWith(`/${subdirectory}/`));
-  return [heading, ...below.map((line) => line.slice(subdirectory.length + 1)), ''].join('\n');
+  const anchored = below.map((line) => line.slice(subdirectory.length + 1));
+  // Yarn takes a leading slash for the root of the package, and only Yarn understands `./`.
+  return [heading, ...anchored, ...anchored.map((line) => `.${line}`), ''].join('\n');
 }
 
 /** The patterns are added once, so that the user can edit them below their heading. */
