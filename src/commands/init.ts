@@ -85,12 +85,8 @@ export default class Init extends BaseCommand {
       const { isAdded, ...cluster } = existing;
       const outcome = isAdded ? 'now has' : 'already has';
       this.output.line(`the cluster in ${cluster.directory} ${outcome} a Redis gateway`);
-      if (!this.output.isJson)
-        this.output.note(
-          cluster.pids.length > 0
-            ? advice`next: ${startNodes()}`
-            : advice`next: ${omnikv`start redis`}`,
-        );
+      const next = cluster.pids.length > 0 ? startNodes() : omnikv`start redis`;
+      if (!this.output.isJson) this.output.note(advice`next: ${next}`);
       this.output.success({ ...cluster, movedTo: null });
       return;
     }
@@ -112,11 +108,11 @@ export default class Init extends BaseCommand {
     }
     const warning = network && (await loopbackWarning(network));
     if (warning !== undefined) this.output.note(warning);
+    warnIfDockerWouldCopy(this.output, report.directory);
     if (report.movedTo !== undefined) this.output.note(`the old data is in ${report.movedTo}`);
     if (nodeCount < DEFAULT_INIT_NODES)
       this.output.note(`${count} cannot survive any failure; 3 nodes survive one`);
     if (!this.output.isJson) this.output.note(advice`next: ${START_NEW_NODE}`);
-    warnIfDockerWouldCopy(this.output, report.directory);
     this.output.success({ ...report, movedTo: report.movedTo ?? null });
   }
 }
