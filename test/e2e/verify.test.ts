@@ -2,13 +2,11 @@
  * `verify` and `entries` on real nodes whose state is too large for the digest of `status`.
  */
 
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { readSnapshot } from '../../src/core/tools/backup/index.js';
 import { findCluster } from '../../src/core/management/cluster/index.js';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
 import { snapshotFile } from '../../src/core/io/storage/index.js';
-import { SnapshotEncoder } from '../../src/core/logic/wire/snapshot-codec.js';
+import { rewritten, stopAtSnapshot } from '../support/changed-snapshot.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 import { connectToCluster, type Client } from '../support/handle.js';
@@ -35,31 +33,6 @@ afterAll(async () => {
   await cluster.dispose();
 });
 
-/** Stops node 3, and finds the snapshot that its log names. */
-async function stopAtSnapshot() {
-  await cluster.ok('stop', '3');
-  const { nodes } = await cluster.json('entries', '3', '--to', '1');
-  const [{ snapshotIdx }] = nodes as [{ snapshotIdx: number }];
-  const path = snapshotFile(cluster.path('data/node3'), snapshotIdx);
-  return { snapshotIdx, path, bytes: readFileSync(path) };
-}
-
-/** Rewrites the snapshot with valid checksums. */
-function rewritten(
-  path: string,
-  change: { idx?: number; clusterId?: string; flip?: number },
-): Buffer {
-  const parts = [...readSnapshot(nodeFileSystem, path)];
-  const encoder = new SnapshotEncoder(change.idx ?? parts[0]!.snapshotIdx);
-  const chunks = parts.map(({ part }) => {
-    if (part.kind === 'end') return encoder.end();
-    // Corrupt the value of the first key.
-    if (part.kind === 'rows' && part.firstRow === 0) part.records[8]! ^= change.flip ?? 0;
-    return encoder.encode(part.kind === 'head' ? { ...part, ...change } : part).slice();
-  });
-  return Buffer.concat(chunks);
-}
-
 it('verify compares all earlier writes, both when idle and under load (D38)', async () => {
   expect((await client.status(1)).digest).toBeUndefined();
   expect(await verify()).toMatchObject({ status: 0, verdict: 'equal' });
@@ -81,7 +54,7 @@ it('entries shows nothing that a snapshot has replaced, and says where the log b
 });
 
 it('verify --files finds each snapshot from which the node could not start', async () => {
-  const { path, bytes, snapshotIdx } = await stopAtSnapshot();
+  const { path, bytes, snapshotIdx } = await stopAtSnapshot(cluster);
   expect(await cluster.ok('verify', '--files', '3')).toContain(`snapshot of 0..${snapshotIdx}`);
   const expectDamage = async (): Promise<void> => {
     const { status, error } = await cluster.json('verify', '--files', '3');
@@ -106,7 +79,7 @@ it('verify --files finds each snapshot from which the node could not start', asy
 });
 
 it('status reports a flipped bit in a state after the next snapshot, and a new node repairs it (D38)', async () => {
-  const { path } = await stopAtSnapshot();
+  const { path } = await stopAtSnapshot(cluster);
   writeFileSync(path, rewritten(path, { flip: 1 }));
   await cluster.ok('start');
   await until(async () => {

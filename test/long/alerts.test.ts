@@ -30,6 +30,7 @@ import { connectToCluster } from '../../src/core/management/cluster/directory/co
 import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.js';
 import { ALERT_NAMES, AlertRules, type Course } from '../support/alert-rules.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
+import { rewritten, stopAtSnapshot } from '../support/changed-snapshot.js';
 import { DamagedHosts } from '../support/damaged-hosts.js';
 import { OMNIKV, RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -112,6 +113,23 @@ describe('on three nodes', () => {
       process.kill(osPidOf('node3'), 'SIGCONT');
     },
   });
+  tested.add('OmnikvStatesDiffer');
+  it('OmnikvStatesDiffer: a value has changed in the snapshot of one node', async () => {
+    const redis = openRedis();
+    const snapshot = async () =>
+      /^omnikv_snapshot_index .*/m.exec(await cluster.ok('metrics', '3'))![0];
+    const earlier = await snapshot();
+    for (let at = 0; at < 6 || (await snapshot()) === earlier; at++)
+      await redis.set(`large${at % 6}`, 'x'.repeat(1_000_000));
+    await commands('verify')();
+    await rules.expectSilence();
+    const { path, bytes } = await stopAtSnapshot(cluster);
+    writeFileSync(path, rewritten(path, { flip: 1 }));
+    await commands('start', 'wait --for synced', 'incr other')();
+    await rules.expectFiring(['OmnikvStatesDiffer'], { repeat: () => cluster.run(['verify']) });
+    await commands('stop 3')();
+    writeFileSync(path, bytes);
+  });
   // This fault is the last one, because it stays.
   itFires('ZoneLossRisksWrites', 'two nodes share a zone', async () => {
     const path = cluster.path('config', 'node2.toml');
@@ -166,7 +184,7 @@ describe('on one node under omnikv run', () => {
     for (let at = 0; at < 4_000; at++) await cache.set(`page:${at}`, 'x'.repeat(5_000));
     await pushUntilRejected();
   });
-  itFires('QuotaAlmostUsed', 'a queue fills the quota', async () => {
+  itFires('QuotaAlmostUsed QuotaUsedUp', 'a queue fills the quota', async () => {
     await commands('quota 1MiB')();
     await pushUntilRejected();
   });
@@ -245,13 +263,17 @@ describe('on one node under omnikv run', () => {
       await node.readiness(200);
     },
   });
-  itFires('RedisConnectionsAlmostUsed', 'clients use all connections', async () => {
-    for (let count = 0; count < FILE_LIMIT; count++) {
-      const socket = connect(cluster.path('run', 'redis.sock')).on('error', () => undefined);
-      onTestFinished(() => void socket.destroy());
-      await once(socket, 'connect');
-    }
-  });
+  itFires(
+    'RedisConnectionsAlmostUsed RedisRejectsClients',
+    'clients use all connections',
+    async () => {
+      for (let count = 0; count < FILE_LIMIT; count++) {
+        const socket = connect(cluster.path('run', 'redis.sock')).on('error', () => undefined);
+        onTestFinished(() => void socket.destroy());
+        await once(socket, 'connect');
+      }
+    },
+  );
   itFires('RedisLoginsFail', 'clients send a wrong password ten times a minute', commands(), {
     async repeat() {
       const failures = async () =>
@@ -261,16 +283,22 @@ describe('on one node under omnikv run', () => {
       await until(async () => (await failures()) > before, 'the failed logins');
     },
   });
-  itFires('RedisCertificateExpires', 'the certificate has ten days left', async () => {
-    const request = 'req -x509 -newkey rsa:2048 -nodes -days 10 -subj /CN=db1 -keyout key -out crt';
-    await execa('openssl', request.split(' '), { cwd: cluster.directory });
-    await node.stop('SIGTERM');
-    writeFileSync(
-      cluster.path('config', 'redis.toml'),
-      'certificate_file = "crt"\nkey_file = "key"',
-    );
-    await start();
-  });
+  itFires(
+    'RedisCertificateExpires RedisCertificateExpired',
+    'the last day of the certificate passes',
+    async () => {
+      const request =
+        'req -x509 -newkey rsa:2048 -nodes -days 1 -subj /CN=db1 -keyout key -out crt';
+      await execa('openssl', request.split(' '), { cwd: cluster.directory });
+      await node.stop('SIGTERM');
+      writeFileSync(
+        cluster.path('config', 'redis.toml'),
+        'certificate_file = "crt"\nkey_file = "key"',
+      );
+      await start();
+    },
+    { minutes: 25 * 60 },
+  );
 });
 
 describe('with a gateway beside an application', () => {

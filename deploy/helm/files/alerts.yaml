@@ -27,6 +27,18 @@ groups:
         annotations:
           summary: No node of {{ $labels.job }} answers.
 
+      - alert: OmnikvStatesDiffer
+        # Equal states have one checksum for each index. Under load, only some scrapes find the nodes at the same index.
+        expr: >-
+          max by (job) (max_over_time((
+          count by (job, format) (count_values by (job, format) ("value", omnikv_state_checksum))
+          > count by (job, format) (count_values by (job, format) ("value", omnikv_state_checksum_index))
+          )[10m:]))
+        labels:
+          severity: critical
+        annotations:
+          summary: Nodes of {{ $labels.job }} hold different states after the same entries. Run omnikv verify.
+
       - alert: OmnikvTwoClusters
         expr: max by (job, cluster, successor, rival) (omnikv_successor_running or omnikv_rival_running) == 1
         labels:
@@ -157,7 +169,7 @@ groups:
           summary: '{{ $labels.instance }} will soon reject writes for lack of disk space.'
 
       - alert: OmnikvQuotaAlmostUsed
-        # A cache is meant to be full, so this alert and the next two subtract what can be evicted.
+        # A cache is meant to be full, so this alert and the next three subtract what can be evicted.
         expr: >-
           max by (job) ((omnikv_state_bytes - omnikv_evictable_bytes or omnikv_state_bytes)
           / omnikv_quota_bytes) > 0.8
@@ -179,6 +191,17 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.job }} uses {{ $value | humanizePercentage }} of its memory budget. Run omnikv status.'
+
+      - alert: OmnikvQuotaUsedUp
+        # A write that does not fit is rejected, so a full store usually stays just below its quota.
+        expr: >-
+          count by (job) ((omnikv_state_bytes - omnikv_evictable_bytes or omnikv_state_bytes)
+          >= 0.99 * omnikv_quota_bytes)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.job }} has used up its quota, and rejects writes that do not fit. Run omnikv status.'
 
       - alert: OmnikvMemoryFull
         # A node rejects writes just below its budget. The ratios cover nodes before version 0.5.0.
@@ -278,6 +301,14 @@ groups:
         annotations:
           summary: The Redis gateway of {{ or $labels.gateway $labels.instance }} uses {{ $value | humanizePercentage }} of its connections.
 
+      - alert: OmnikvRedisRejectsClients
+        expr: omnikv_redis_clients >= omnikv_redis_max_clients and omnikv_redis_connections_rejected_total > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The Redis gateway of {{ or $labels.gateway $labels.instance }} rejects new clients, because all its connections are in use.
+
       - alert: OmnikvRedisLoginsFail
         expr: rate(omnikv_redis_logins_failed_total[5m]) > 0.1
         for: 5m
@@ -285,6 +316,13 @@ groups:
           severity: warning
         annotations:
           summary: Clients of {{ or $labels.gateway $labels.instance }} keep sending wrong passwords.
+
+      - alert: OmnikvRedisCertificateExpired
+        expr: omnikv_redis_certificate_expiry_timestamp_seconds <= time()
+        labels:
+          severity: critical
+        annotations:
+          summary: The Redis certificate of {{ or $labels.gateway $labels.instance }} has expired, so clients cannot connect. Replace its files.
 
       - alert: OmnikvRedisCertificateExpires
         # Only a certificate that the operator has supplied expires.

@@ -56,8 +56,21 @@ describe('the table of conditions', () => {
     'OmnikvRedisLoginsFail',
   ];
 
+  const rules = readFileSync(new URL('../../../deploy/alerts.yaml', import.meta.url), 'utf8');
+
+  it('gives every critical finding a critical alert', () => {
+    const paging = Array.from(rules.matchAll(/- alert: (\w+).*?severity: (\w+)/gs)).flatMap(
+      ([, name, severity]) => (severity === 'critical' ? name! : []),
+    );
+    const silent = Object.entries<Condition>(CONDITIONS).filter(
+      ([, { severity, alerts }]) =>
+        severity === 'critical' &&
+        ('none' in alerts || !alerts.some((name) => paging.includes(name))),
+    );
+    expect(silent.map(([id]) => id)).toEqual([]);
+  });
+
   it('names every alert that is not about a span of time, and no other', () => {
-    const rules = readFileSync(new URL('../../../deploy/alerts.yaml', import.meta.url), 'utf8');
     const defined = Array.from(rules.matchAll(/- alert: (\w+)/g), ([, name]) => name!);
     const named = Object.values<Condition>(CONDITIONS).flatMap(({ alerts }) =>
       'none' in alerts ? [] : alerts,

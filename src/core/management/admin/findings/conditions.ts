@@ -53,7 +53,7 @@ export const CONDITIONS = {
   stopped:               { severity: 'critical', impact: 'outage',   read: leadership.stopped,      alerts: ['OmnikvClusterDown'] },
   noQuorum:              { severity: 'critical', impact: 'outage',   read: leadership.noQuorum,     alerts: ['OmnikvNoLeader'] },
   electing:              { severity: 'critical', impact: 'outage',   read: leadership.electing,     alerts: ['OmnikvNoLeader'] },
-  statesDiffer:          { severity: 'critical', impact: 'sickness', read: members.statesDiffer,    alerts: { none: 'It takes a comparison of all nodes, which no single node exports.' } },
+  statesDiffer:          { severity: 'critical', impact: 'sickness', read: members.statesDiffer,    alerts: ['OmnikvStatesDiffer'] },
   twoClusters:           { severity: 'critical',                     read: reports.twoClusters,     alerts: ['OmnikvTwoClusters'] },
 
   writesRefused:         { severity: 'critical', impact: 'noWrites', read: resources.writesRefused, alerts: ['OmnikvDiskAlmostFull'] },
@@ -85,7 +85,7 @@ export const CONDITIONS = {
   diskFaultInjected:     { severity: 'warning',  impact: 'sickness', read: resources.diskFaultInjected, alerts: INJECTED },
   notListening:          { severity: 'warning',                      read: reports.notListening,    alerts: ['OmnikvNodeNotReady'] },
 
-  quotaUsedUp:           { severity: 'critical', read: resources.quota('usedUp'),        alerts: ['OmnikvQuotaAlmostUsed'] },
+  quotaUsedUp:           { severity: 'critical', read: resources.quota('usedUp'),        alerts: ['OmnikvQuotaUsedUp'] },
   quotaAlmostUsed:       { severity: 'warning',  read: resources.quota('almostUsed'),    alerts: ['OmnikvQuotaAlmostUsed'] },
   memoryFull:            { severity: 'critical', read: reports.memoryFull,               alerts: ['OmnikvMemoryFull'] },
   memoryLow:             { severity: 'warning',  read: reports.memoryLow,                alerts: ['OmnikvMemoryAlmostUsed'] },
@@ -108,9 +108,9 @@ export const CONDITIONS = {
   archiverAssertionFailed: { severity: 'note',   read: archives.assertionFailed,         alerts: ['OmnikvAssertionFailed'] },
 
   gatewayNotReady:       { severity: 'warning',  read: gateways.notReady,                alerts: ['OmnikvRedisGatewayNotReady', 'OmnikvRedisUnavailable'] },
-  gatewayRejectsClients: { severity: 'critical', read: gateways.rejectsClients,          alerts: ['OmnikvRedisConnectionsAlmostUsed'] },
+  gatewayRejectsClients: { severity: 'critical', read: gateways.rejectsClients,          alerts: ['OmnikvRedisRejectsClients'] },
   gatewayAlmostFull:     { severity: 'warning',  read: gateways.connectionsAlmostUsed,   alerts: ['OmnikvRedisConnectionsAlmostUsed'] },
-  certificateExpired:    { severity: 'critical', read: gateways.certificate('expired'),  alerts: ['OmnikvRedisCertificateExpires'] },
+  certificateExpired:    { severity: 'critical', read: gateways.certificate('expired'),  alerts: ['OmnikvRedisCertificateExpired'] },
   certificateExpiring:   { severity: 'warning',  read: gateways.certificate('expiring'), alerts: ['OmnikvRedisCertificateExpires'] },
   gatewayAssertionFailed: { severity: 'warning', read: gateways.assertionFailed,         alerts: ['OmnikvAssertionFailed'] },
   clientLockedOut:       { severity: 'warning',  read: reports.lockedOut,                alerts: ['OmnikvClientLockedOut'] },

@@ -30,6 +30,7 @@ import type { ReportedGateways } from './reported-gateways.js';
 import type { RequestMeter } from './request-meter.js';
 import type { SymptomWatch } from './symptom-watch.js';
 import type { ZoneWatch } from './zone-watch.js';
+import { writeStateChecksum } from './state-checksum.js';
 
 export interface MonitoredNode {
   readonly pid: number;
@@ -196,6 +197,7 @@ export class NodeMonitor implements HealthSource {
     const { snapshotIdx } = storage.state();
     out.gauge('omnikv_snapshot_index', 'Entries that the last snapshot covers.', snapshotIdx);
     out.gauge('omnikv_is_loading_snapshot', 'Whether a snapshot is loading.', replica.isLoading);
+    writeStateChecksum(out, replica.snapshots?.digests.status);
   }
 
   #writeLinks(out: Exposition): void {
