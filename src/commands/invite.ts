@@ -9,7 +9,12 @@ import type { DirectoryFlags } from '../cli/base/cluster-command.js';
 import { addressBookOf, type ReachedCluster } from '../core/management/cluster/index.js';
 import { renderInvitation } from '../cli/views/render-access.js';
 import { warnIfRetiringEnds } from '../cli/views/render-retiring.js';
-import { readRetiring, createInvitation, hostsOf } from '../core/management/admin/index.js';
+import {
+  readRetiring,
+  createInvitation,
+  describeReplacedHost,
+  hostsOf,
+} from '../core/management/admin/index.js';
 import { CLIENT_ROLES } from '../core/base/identity.js';
 import type { Offer } from '../core/logic/kv/model/access.js';
 import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/base/limits.js';
@@ -50,14 +55,14 @@ export default class Invite extends StoreCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Invite);
-    const { replace, hosts } = await this.#replaced(flags);
+    const { replace, ...replaced } = await this.#replaced(flags);
     const offer = offerOf(args, { ...flags, replace }, this.output);
     const created = await this.withClient(flags, async (client) => {
       if (replace !== undefined)
         warnIfRetiringEnds(this.output, await readRetiring(client), [replace]);
       return await createInvitation(client, { offer, validForMs: flags.for });
     });
-    renderInvitation(this.output, offer, created, hosts);
+    renderInvitation(this.output, offer, created, replaced);
   }
 
   async #replaced(flags: DirectoryFlags & { readonly replace: string | undefined }) {
@@ -65,7 +70,7 @@ export default class Invite extends StoreCommand {
       return { replace: undefined, hosts: new Map<number, string>() };
     const cluster = this.reachCluster(flags);
     const replace = await this.nodeId(cluster, flags.replace, { isFresh: true });
-    return { replace, hosts: hostsOf(cluster) };
+    return { replace, hosts: hostsOf(cluster), ...(await describeReplacedHost(cluster, replace)) };
   }
 
   /** Only the leader creates an invitation, and no node relays that request. */

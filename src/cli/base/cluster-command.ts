@@ -112,7 +112,9 @@ export abstract class ClusterCommand extends BaseCommand {
   }
 
   override async catch(thrown: Error): Promise<void> {
-    await super.catch(this.#cluster === undefined ? thrown : withHostAdvice(this.#cluster, thrown));
+    await super.catch(
+      this.#cluster === undefined ? thrown : await withHostAdvice(this.#cluster, thrown),
+    );
   }
 
   /** Resolves the argument NODES. A word such as `leader` may have to wait for the cluster. */

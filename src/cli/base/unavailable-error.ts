@@ -8,11 +8,19 @@ import { existsSync } from 'node:fs';
 import {
   advice,
   elsewhere,
+  mapActions,
   omnikv,
   recoverNodes,
   startNodes,
 } from '../../core/base/advice/index.js';
-import { isRemote, manage, type ClusterLocation } from '../../core/management/cluster/index.js';
+import { formatEndpoint } from '../../core/base/endpoint.js';
+import { readCredentials } from '../../core/io/certificates/credentials.js';
+import {
+  isRemote,
+  manage,
+  type Cluster,
+  type ClusterLocation,
+} from '../../core/management/cluster/index.js';
 import {
   describeFailures,
   findDeadNodes,
@@ -37,7 +45,7 @@ const UNAVAILABLE: readonly ErrorId[] = [
  */
 export async function withNextStep(cluster: ClusterLocation, thrown: Error): Promise<Error> {
   if (!(thrown instanceof OmnikvError) || !UNAVAILABLE.includes(thrown.code)) return thrown;
-  if (isRemote(cluster)) return withoutLocalAdvice(thrown);
+  if (isRemote(cluster)) return withOwnName(cluster.credentialsPath, withoutLocalAdvice(thrown));
   const managed = manage(cluster);
   const nodes = await whoRuns(managed);
   const { down, paused } = nodes;
@@ -70,7 +78,7 @@ export async function withNextStep(cluster: ClusterLocation, thrown: Error): Pro
  * Corrects advice that assumes that all nodes are on this host. A host that has lost its data has
  * also lost its certificate and the other nodes' addresses, so it looks like a lost cluster.
  */
-export function withHostAdvice(cluster: ClusterLocation, thrown: Error): Error {
+export async function withHostAdvice(cluster: ClusterLocation, thrown: Error): Promise<Error> {
   if (isRemote(cluster)) return withoutLocalAdvice(thrown);
   const error = thrown instanceof AnsweredError ? thrown.error : thrown;
   if (!(error instanceof OmnikvError)) return thrown;
@@ -79,10 +87,47 @@ export function withHostAdvice(cluster: ClusterLocation, thrown: Error): Error {
   const { layout, pids } = cluster;
   const hasData = pids.some((pid) => existsSync(`${layout.nodeDataDirectory(pid)}/IDENTITY`));
   if (hasData || !existsSync(layout.authorityKeyFile)) return thrown;
-  const replace = advice`If the cluster has nodes on other hosts, run this there: ${elsewhere(omnikv`invite node --replace ${pids[0]!}`)}. Then, on this host: ${omnikv`join INVITATION --force`}`;
+  const replace = advice`If the cluster has nodes on other hosts, run this there: ${elsewhere(omnikv`invite node --replace ${pids[0]!}`)}. Then, on this host: ${omnikv`join INVITATION --force ${await joinFlagsOf(cluster)}`}`;
   const suggestions = [replace, ...adviceOf(error)];
   const advised = new OmnikvError(error.code, error.message, { suggestions, cause: error });
   return thrown instanceof AnsweredError ? new AnsweredError(advised, thrown.answer) : advised;
+}
+
+/** The flags that give a new node the addresses and the zone in the file of this host's node. */
+async function joinFlagsOf({ fileSystem, layout, pids }: Cluster): Promise<readonly string[]> {
+  const { loadNodeConfig } = await import('../../core/io/config/node-config.js');
+  const { network, zone } =
+    ifReadable(() => loadNodeConfig({ fileSystem, layout, pid: pids[0]! })) ?? {};
+  if (network === undefined) return ['--listen', 'HOST'];
+  return [
+    ...['--listen', formatEndpoint(network.listen)],
+    ...['--advertise', formatEndpoint(network.advertise)],
+    ...(zone === undefined ? [] : ['--zone', zone]),
+  ];
+}
+
+/** A rejected certificate still says which invitation would replace it. */
+function withOwnName(credentialsPath: string, error: Error): Error {
+  if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_CERTIFICATE') return error;
+  const identity = ifReadable(() => readCredentials(credentialsPath).identity);
+  if (identity === undefined || identity.role === 'node') return error;
+  const invite = elsewhere(omnikv`invite ${identity.role} ${identity.name}`);
+  const suggestions = adviceOf(error).map((item) =>
+    mapActions(item, (action) =>
+      action.kind === 'command' && action.words[0] === 'invite' ? invite : action,
+    ),
+  );
+  return new OmnikvError(error.code, error.message, { suggestions, cause: error });
+}
+
+/** A file that only improves the advice must not hide the error. */
+function ifReadable<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof OmnikvError)) throw error;
+    return undefined;
+  }
 }
 
 /** The usual advice for these errors is to start nodes, which is not possible from here. */

@@ -71,11 +71,11 @@ export async function openRestoreSource(
       output.warn(describeOmittedArchive(node.archive.locations.map(({ path }) => path)));
     return { source: node, users: usersOf(node), grants: grantsOf(node), node, ends: [] };
   }
+  rejectNodeData(file);
   if (moment === undefined) {
     const source = await backupSource(file, key);
     return { source, users: usersOf(source), grants: grantsOf(source), ends: [] };
   }
-  rejectNodeData(file);
   const catalog = await openCatalog(file, key, clusterId);
   if (from === undefined) return { ...(await readArchive(catalog, moment, kept)), ends: [] };
   const nodes = await readNodes(from);
@@ -88,13 +88,18 @@ export async function openRestoreSource(
 }
 
 function rejectNodeData(file: string): void {
-  const from = nodeDataIn(file);
+  const owner = /^(.*\bnode\d+)\/(?:IDENTITY|log(?:\/.*)?)$/.exec(file)?.[1];
+  const from = nodeDataIn(owner ?? file);
   if (from === undefined || isArchive(file)) return;
-  throw new OmnikvError('OMNIKV_DATA_MISSING', `${file} is a directory, but not an archive`, {
-    suggestions: [
-      advice`to create a cluster from the data of stopped nodes: ${again({}, { args: [], add: { from } })}`,
-    ],
-  });
+  throw new OmnikvError(
+    'OMNIKV_DATA_MISSING',
+    `${file} belongs to a node, and is neither a backup nor an archive`,
+    {
+      suggestions: [
+        advice`to create a cluster from the data of stopped nodes: ${again({}, { args: [], add: { from } })}`,
+      ],
+    },
+  );
 }
 
 async function readArchive(

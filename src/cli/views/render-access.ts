@@ -4,6 +4,7 @@ import {
   nodesWithHosts,
   stateOfInvitation,
   type CreatedInvitation,
+  type ReplacedHost,
 } from '../../core/management/admin/index.js';
 import type { JoinReport } from '../../core/management/cluster/index.js';
 import { advice, omnikv, renderAdvice, START_NEW_NODE } from '../../core/base/advice/index.js';
@@ -24,11 +25,21 @@ export function renderInvitation(
   output: Output,
   offer: Offer,
   created: CreatedInvitation,
-  hosts: ReadonlyMap<number, string>,
+  {
+    hosts,
+    port = DEFAULT_PORT,
+    zone,
+  }: ReplacedHost & { readonly hosts: ReadonlyMap<number, string> },
 ): void {
   const { id, invitation, expiresAtMs } = created;
   // Debian resolves a host's own name to 127.0.1.1, so a node must not listen at that name.
-  const address = ['--listen', `[::]:${DEFAULT_PORT}`, '--advertise', 'HOST'];
+  const address = [
+    '--listen',
+    `[::]:${port}`,
+    '--advertise',
+    'HOST',
+    ...(zone === undefined ? [] : ['--zone', zone]),
+  ];
   const join = renderAdvice(omnikv`join ${invitation} ${offer.role === 'node' ? address : []}`);
   // A unit is started by another user than the one who joins, so `join` prints that step.
   const hasUnit = output.audience.supervisor === 'systemd';
@@ -42,6 +53,7 @@ export function renderInvitation(
     output.note(`run this on ${host}; it is a secret, and works once until ${timeOf(expiresAtMs)}`);
     if (offer.role === 'node' && offer.replaces !== undefined)
       output.note(`${nodesWithHosts([offer.replaces], hosts)} leaves when the new node enters`);
+    if (zone !== undefined) output.note('change --zone if the new host is in another zone');
   }
   output.success({
     invitation,

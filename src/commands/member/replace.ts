@@ -2,7 +2,11 @@ import { omnikv } from '../../core/base/advice/index.js';
 import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { renderInvitation } from '../../cli/views/render-access.js';
-import { createInvitation, hostsOf } from '../../core/management/admin/index.js';
+import {
+  createInvitation,
+  describeReplacedHost,
+  hostsOf,
+} from '../../core/management/admin/index.js';
 import type { ReachedCluster } from '../../core/management/cluster/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { DEFAULT_INVITATION_MS } from '../../core/base/limits.js';
@@ -42,10 +46,11 @@ export default class MemberReplace extends MemberCommand {
   /** No command can create a node on another host, so the new host joins with an invitation. */
   async #invite(cluster: ReachedCluster, replaces: number): Promise<void> {
     const offer = { role: 'node', replaces } as const;
+    const replaced = await describeReplacedHost(cluster, replaces);
     const client = await cluster.connect();
     try {
       const created = await createInvitation(client, { offer, validForMs: DEFAULT_INVITATION_MS });
-      renderInvitation(this.output, offer, created, hostsOf(cluster));
+      renderInvitation(this.output, offer, created, { ...replaced, hosts: hostsOf(cluster) });
     } finally {
       client.close();
     }

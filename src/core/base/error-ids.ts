@@ -406,7 +406,7 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'One end of a TLS connection did not accept the other: a certificate is missing, of a removed node or from another cluster, or an invitation is not valid.',
-    next: advice`Check the address. To get new credentials, run this on a node: ${elsewhere(omnikv`invite ROLE NAME`)}. Then, on this host: ${omnikv`join INVITATION --force`}`,
+    next: advice`Check the address. To get new credentials, run this on a node, with any --prefix of the old ones: ${elsewhere(omnikv`invite ROLE NAME`)}. Then, on this host: ${omnikv`join INVITATION --force`}`,
     inProgram: advice`Check the credentials file. If the cluster was restored or created again, join it with a new invitation, and call connect() again. If a rescue or a restore has kept the clients, renew the file instead: ${omnikv`authority renew`}`,
   },
   OMNIKV_NO_CREDENTIALS: {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { GatewayNotice, GatewayReport } from '../../../src/core/logic/wire/node-status.js';
 import { gatewaysOf } from '../../../src/core/management/admin/status/gateway-overview.js';
+import { warningOf } from '../../../src/core/logic/wire/node-conditions.js';
 import { Lockouts } from '../../../src/core/runtime/server/monitor/lockouts.js';
 import { ReportedGateways } from '../../../src/core/runtime/server/monitor/reported-gateways.js';
 import { labSummary } from '../../support/lab-status.js';
@@ -72,6 +73,9 @@ it('a lockout ends when its client returns with a new certificate, unless a name
   reject();
   lockouts.noteAccepted({ ...shop, name: 'billing' });
   expect(lockouts.list()).toHaveLength(1);
+  expect(warningOf({ ...lockouts.list()[0]!, kind: 'lockedOut', cause: 'invalid' })).toMatch(
+    /omnikv invite writer shop$/,
+  );
   lockouts.noteAccepted(shop);
   expect(lockouts.list()).toEqual([]);
   reject();

@@ -91,7 +91,7 @@ describe('the archiver', () => {
         suggestions: [
           line(byArchiver.idx),
           line(byLeader.idx),
-          expect.stringContaining('omnikv entries'),
+          expect.stringContaining('--flushes'),
           expect.stringContaining('--clock leader'),
         ],
       }),

@@ -29,6 +29,8 @@ export interface RetryAction {
   readonly add?: FlagChanges | undefined;
   /** Another command, which must accept the flags that remain. */
   readonly name?: string | undefined;
+  /** If set, only these of the typed flags remain. */
+  readonly keep?: readonly string[] | undefined;
   /** These replace all positional arguments. */
   readonly args?: readonly string[] | undefined;
   readonly isElsewhere?: boolean | undefined;
@@ -222,7 +224,7 @@ function withArgumentsProtected(words: readonly string[], dashedValues: readonly
  */
 export function again(
   set: FlagChanges = {},
-  more: Pick<RetryAction, 'add' | 'args' | 'name'> = {},
+  more: Pick<RetryAction, 'add' | 'args' | 'name' | 'keep'> = {},
 ): RetryAction {
   return { kind: 'retry', set, ...more };
 }

@@ -46,14 +46,16 @@ function newFlags({ set, add = {} }: RetryAction): Required<TypedPart>[] {
 function wordsOf(action: RetryAction, invocation: Invocation): string[] {
   const { parts, isAtTerminal } = invocation;
   const name = action.name === undefined ? invocation.name : [action.name];
-  const { set, args, isElsewhere } = action;
+  const { set, args, keep, isElsewhere } = action;
   const added = newFlags(action);
   const dropped = Object.keys(set).filter((flag) => set[flag] !== undefined);
   const canLoseData = added.some(({ flag }) => CAN_LOSE_DATA.includes(flag));
   if ((isAtTerminal && canLoseData) || action.name !== undefined) dropped.push('yes');
   if (isElsewhere) dropped.push('dir', 'url');
   const kept = parts.filter(({ flag }) =>
-    flag === undefined ? args === undefined : !dropped.includes(flag),
+    flag === undefined
+      ? args === undefined
+      : !dropped.includes(flag) && keep?.includes(flag) !== false,
   );
   const words = kept.filter((part) => !isTail(part)).flatMap((part) => part.words);
   words.push(...added.flatMap((part) => part.words));

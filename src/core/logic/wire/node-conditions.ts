@@ -26,6 +26,8 @@ export interface Lockout {
   readonly reason: string;
   /** `restored` means that a restore has kept the caller's credential from the cluster that it replaced. */
   readonly cause: 'restored' | 'notRenewed' | 'invalid';
+  /** What the caller's certificate says, which no node may have verified. */
+  readonly client?: { readonly role: string; readonly name: string } | undefined;
 }
 
 /** A cluster that can accept writes beside the reporting node's. */
@@ -58,12 +60,14 @@ export interface Wording {
   readonly remedy?: Advice;
 }
 
-const INVITE = omnikv`invite ROLE NAME`;
-const LOCKOUT_REMEDIES: Readonly<Record<Lockout['cause'], Advice>> = {
-  restored: advice`A gateway or an archiver follows the restore by itself. On the host of any other client, run ${elsewhere(omnikv`authority renew`)}`,
-  notRenewed: advice`If the client is yours, let it join again with ${INVITE}. Until the rotation is finished, it can also renew after ${omnikv`authority switch --back`}`,
-  invalid: advice`Stop it, or let it join again with ${INVITE}`,
-};
+function remedyForLockout({ cause, client }: Lockout): Advice {
+  if (cause === 'restored')
+    return advice`A gateway or an archiver follows the restore by itself. On the host of any other client, run ${elsewhere(omnikv`authority renew`)}`;
+  const { role, name } = client ?? { role: 'ROLE', name: 'NAME' };
+  const invite = advice`invite it again, with any --prefix that it had: ${omnikv`invite ${role} ${name}`}`;
+  if (cause === 'invalid') return advice`Stop it, or if it is yours, ${invite}`;
+  return advice`Until the rotation is finished, the client can renew after ${omnikv`authority switch --back`}. Otherwise free its name: ${omnikv`access revoke ${name}`}. If the client is yours, ${invite}`;
+}
 
 const RELATIONS: Readonly<Record<Rival['relation'], string>> = {
   successor: 'which was restored to replace it',
@@ -86,9 +90,9 @@ const WORDINGS: { readonly [Kind in NodeCondition['kind']]: (it: ConditionOf<Kin
     remedy: UPGRADE_NODES,
   }),
   damagedPeer: ({ pid }) => ({ text: `node ${pid} has damaged data, and waits to replace itself` }),
-  lockedOut: ({ caller, reason, cause }) => ({
-    text: `${caller} is locked out: ${reason}`,
-    remedy: LOCKOUT_REMEDIES[cause],
+  lockedOut: (lockout) => ({
+    text: `${lockout.caller} is locked out: ${lockout.reason}`,
+    remedy: remedyForLockout(lockout),
   }),
   memoryLow: (limit) => describeMemoryLimit('writes will soon be rejected', limit),
   memoryFull: (limit) => describeMemoryLimit('writes are rejected', limit),

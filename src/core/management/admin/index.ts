@@ -78,6 +78,7 @@ export { findMembers } from './nodes/remote-contact.js';
 export { nodesWithHosts } from './nodes/host-names.js';
 export { hostsOf, resolveNode } from './nodes/named-nodes.js';
 export { resolveSelectors, type ResolveSelectorsOptions } from './nodes/selectors.js';
+export { describeReplacedHost, type ReplacedHost } from './members/replaced-host.js';
 export { collectStatus, type ClusterStatus, type NodeView } from './status/cluster-status.js';
 export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/verify-cluster.js';
 export { watchCluster, type ClusterSample } from './status/watch-cluster.js';

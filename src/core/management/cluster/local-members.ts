@@ -5,9 +5,11 @@
  * The data of a removed node is moved aside and never deleted (P10).
  */
 
+import { isDeepStrictEqual } from 'node:util';
+
 import { encodeAddressesFile, readAddressesFile } from '../../io/config/addresses-file.js';
 import { nextNetwork } from '../../io/config/network-config.js';
-import { loadNodeConfig } from '../../io/config/node-config.js';
+import { loadNodeConfig, type NodeConfig } from '../../io/config/node-config.js';
 import { placementOf, type Placement } from '../../io/config/placement.js';
 import { renderNodeFile } from '../../io/config/templates.js';
 import { membershipOf, type Configuration } from '../../base/membership.js';
@@ -16,7 +18,7 @@ import { createJoiningDirectory, readMembershipFile } from '../../io/storage/ind
 import { listIfThere, writeFileAtomically, writing } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { moveAside } from './directory/move-aside.js';
-import { forgetNode } from './processes/node-process.js';
+import { forgetNode, inspectNode } from './processes/node-process.js';
 import { standingOf } from '../admin/nodes/current-members.js';
 import type { NodeProvisioner } from '../admin/members/change-members.js';
 import type { OnStep } from '../admin/nodes/managed-cluster.js';
@@ -32,6 +34,7 @@ export const NO_PROVISIONER: NodeProvisioner = {
   lock: () => Promise.resolve({ release: () => undefined }),
   joiningPids: () => [],
   create: () => Promise.resolve(),
+  takePorts: () => Promise.resolve(false),
   start: () => Promise.resolve([]),
   stop: () => Promise.resolve(),
   retire: () => Promise.resolve([]),
@@ -47,15 +50,20 @@ export function localProvisioner(
     lock: () => lockMembers(cluster),
     joiningPids: (inForce) => joiningPids(cluster, inForce),
     create: (pids, members, replaced) =>
-      withCliLock(cluster, { onStep, needsSpace: true }, () => {
+      withCliLock(cluster, { onStep, needsSpace: true }, async () => {
         for (const [at, pid] of pids.entries()) {
+          const old = configOfNode(cluster, replaced[at]);
+          const isDown = old && (await inspectNode(cluster, old.omniPaxos.pid)).kind === 'down';
+          const ports = isDown ? old : undefined;
           createNode(cluster, {
             pid,
             members,
-            placement: placementOfNode(cluster, replaced[at]) ?? placement,
+            placement: old ? placementOf(old) : placement,
+            ports,
           });
         }
       }),
+    takePorts: (pid, from) => withCliLock(cluster, { onStep }, () => takePorts(cluster, pid, from)),
     async start(pids) {
       const nodes = await launchNodes(cluster, { pids, purpose: 'start', channel: 'none', onStep });
       return nodes.map((node) => {
@@ -88,15 +96,17 @@ export interface NewNode {
   /** The members that the new node contacts first. */
   readonly members: readonly number[];
   readonly placement?: Placement | undefined;
+  /** The ports of a stopped node that this one replaces. Default: the next port, and none for HTTP. */
+  readonly ports?: Pick<NodeConfig, 'network' | 'http'> | undefined;
 }
 
 /** Undefined if the node has no usable file here, which may be why it is being replaced. */
-function placementOfNode(
+function configOfNode(
   { fileSystem, layout }: Cluster,
   pid: number | undefined,
-): Placement | undefined {
+): NodeConfig | undefined {
   try {
-    return pid === undefined ? undefined : placementOf(loadNodeConfig({ fileSystem, layout, pid }));
+    return pid === undefined ? undefined : loadNodeConfig({ fileSystem, layout, pid });
   } catch (error) {
     if (errorIdOf(error) === undefined) throw error;
     return undefined;
@@ -104,7 +114,7 @@ function placementOfNode(
 }
 
 /** Creates whatever the node still lacks, because an earlier command may have died halfway. */
-export function createNode(cluster: Cluster, { pid, members, placement }: NewNode): void {
+export function createNode(cluster: Cluster, { pid, members, placement, ports }: NewNode): void {
   const { fileSystem, layout, clusterId } = cluster;
   const path = layout.nodeDataDirectory(pid);
   writing(path, () => {
@@ -131,10 +141,31 @@ export function createNode(cluster: Cluster, { pid, members, placement }: NewNod
     pid,
     pids: [...peers, pid],
     like: loadNodeConfig({ fileSystem, layout, pid: like }),
-    network: nextNetwork(networks),
+    network: ports?.network ?? nextNetwork(networks),
+    http: ports?.http,
     placement,
   });
   writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
+}
+
+function takePorts(cluster: Cluster, pid: number, from: number): boolean {
+  const { fileSystem, layout } = cluster;
+  const [own, old] = [configOfNode(cluster, pid), configOfNode(cluster, from)];
+  if (own === undefined || old === undefined) return false;
+  const { network = own.network, http = own.http } = old;
+  if (isDeepStrictEqual([network, http], [own.network, own.http])) return false;
+  const pids = own.omniPaxos.membership.members;
+  const text = renderNodeFile({
+    fileSystem,
+    pid,
+    pids,
+    like: own,
+    network,
+    http,
+    placement: placementOf(own),
+  });
+  writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
+  return true;
 }
 
 /** A new node needs the addresses of the nodes on other hosts before it has a log. */

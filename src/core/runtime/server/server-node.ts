@@ -46,7 +46,6 @@ import { FaultLoader } from './fault-loader.js';
 import { FaultyDisk } from './faulty-disk.js';
 import { LowPriorityStart } from './low-priority-start.js';
 import { NodeMemory } from './memory-budget.js';
-import { describeIdentity } from '../../base/identity.js';
 import { BackupWatch } from './monitor/backup-watch.js';
 import { causeOfLockout, conditionsOf } from './monitor/own-conditions.js';
 import { DiskWatch } from './monitor/disk-watch.js';
@@ -348,14 +347,7 @@ export class ServerNode {
       credentials: () => this.#network?.credentials,
       gate: (caller) => {
         const decision = this.access.gate(caller);
-        if (decision === 'revoked')
-          this.#lockouts.record(describeIdentity(caller), 'its access was revoked');
-        if (decision === 'oldAuthority' && caller.role !== 'node')
-          this.#lockouts.record(
-            describeIdentity(caller),
-            'its certificate was not renewed',
-            'notRenewed',
-          );
+        this.#lockouts.noteDecision(caller, decision);
         return decision;
       },
       services: {

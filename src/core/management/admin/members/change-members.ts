@@ -65,13 +65,15 @@ export interface NodeProvisioner {
   joiningPids(inForce: Configuration): readonly number[];
   /**
    * Also completes a node that an interrupted command left half created. Each node inherits the zone
-   * and the priority of the node at its position in `replaced`.
+   * and the priority of the node at its position in `replaced`, and its ports if that node is down.
    */
   create(
     pids: readonly number[],
     members: readonly number[],
     replaced: readonly number[],
   ): Promise<void>;
+  /** Writes the ports of the stopped node `from` into a node's file. False if nothing had to change. */
+  takePorts(pid: number, from: number): Promise<boolean>;
   start(pids: readonly number[]): Promise<readonly JoiningNode[]>;
   stop(pids: readonly number[]): Promise<unknown>;
   /** Moves the data of stopped nodes aside. */
@@ -194,7 +196,29 @@ async function takeStep(
   const configuration = await new Change({ cluster, provisioner }, step, added).run();
   const pids = step.removed.filter((pid) => cluster.pids.includes(pid));
   if (pids.length > 0) await provisioner.stop(pids);
+  const [[pid], [old]] = [added, pids];
+  if (pid !== undefined && old !== undefined && (await provisioner.takePorts(pid, old)))
+    await restartOnOldPorts({ cluster, provisioner }, pid, step);
   return { configuration, added };
+}
+
+/** Firewalls and clients know only the old node's ports, which were not free while it ran. */
+async function restartOnOldPorts(
+  { cluster, provisioner }: { cluster: ManagedCluster; provisioner: NodeProvisioner },
+  pid: number,
+  { timeoutMs, onStep, signal }: Step,
+): Promise<void> {
+  onStep?.(`restarting node ${pid} on the ports of the old node`);
+  await provisioner.stop([pid]);
+  const [node] = await provisioner.start([pid]);
+  await askUntil(cluster, timeoutMs, async (answers, isOver) => {
+    const failure = await node?.failure();
+    if (failure !== undefined) throw failure;
+    if (answerOf(answers, pid) !== undefined && servingLeader(answers) !== undefined) return true;
+    if (!isOver && signal?.aborted !== true) return undefined;
+    const message = `node ${pid} is a member, but is still restarting on the ports of the old node`;
+    throw new OmnikvError(isOver ? 'OMNIKV_WAIT_TIMEOUT' : 'OMNIKV_INTERRUPTED', message);
+  });
 }
 
 interface Members {

@@ -1,7 +1,8 @@
 /** The callers whose certificates a node keeps rejecting, as after a restore or a revocation. */
 
-import type { Identity } from '../../../base/identity.js';
+import { describeIdentity, type Identity } from '../../../base/identity.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
+import type { GateDecision } from '../../../io/transport/access-gate.js';
 import type { Lockout } from '../../../logic/wire/node-conditions.js';
 
 /** A single command with a wrong certificate gives up sooner, and causes no warning. */
@@ -45,14 +46,25 @@ export class Lockouts {
     const nowMs = this.#clock.nowMs();
     const known = this.#callers.get(key);
     if (known === undefined && this.#callers.size >= MAX_CALLERS) return;
+    const client =
+      claimed === undefined || claimed.role === 'node'
+        ? undefined
+        : { role: claimed.role, name: claimed.name };
     this.#callers.set(key, {
-      lockout: { caller, reason, cause },
+      lockout: { caller, reason, cause, client },
       firstMs: known?.firstMs ?? nowMs,
       lastMs: nowMs,
       name: nameOf(claimed),
       accepted: known?.accepted ?? new Set(),
       mayHaveEnded: false,
     });
+  }
+
+  /** Records a caller with a valid certificate, if the gate has locked it out. */
+  noteDecision(caller: Identity, decision: GateDecision): void {
+    if (decision === 'revoked') this.record(describeIdentity(caller), 'its access was revoked', 'invalid', caller);
+    if (decision === 'oldAuthority' && caller.role !== 'node')
+      this.record(describeIdentity(caller), 'its certificate was not renewed', 'notRenewed', caller);
   }
 
   /**

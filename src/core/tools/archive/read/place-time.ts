@@ -5,7 +5,7 @@
  * that either clock suggests is a candidate, and no write may lie between the candidates.
  */
 
-import { advice, again, omnikv, type Advice } from '../../../base/advice/index.js';
+import { advice, again, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { formatDuration } from '../../../base/text.js';
 import { mayChangeData } from '../model/changes-data.js';
@@ -235,7 +235,7 @@ function uncertain(
   }
   const suggestions = [
     ...lines.values(),
-    advice`To find the index of a write, add --flushes or --key to ${omnikv`entries ${contents.location}`}`,
+    advice`To find the index of a flush, or with --key that of a write: ${again({ flushes: true }, { name: 'entries', args: [contents.location], keep: ['key-file', 'cluster'] })}`,
     ...(reason === undefined
       ? []
       : [advice`If the archiver's clock was the wrong one: ${again({ clock: 'leader' })}`]),

@@ -1,0 +1,92 @@
+/** A replaced node keeps its ports and its zone, on which firewalls, probes and placement depend. */
+
+import { appendFileSync, readFileSync, rmSync } from 'node:fs';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { freePorts } from '../../bench/processes.js';
+import { filledIn, printedIn } from '../support/printed-command.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+const cluster = new TempCluster();
+const [DB1, DB3] = [
+  ['--dir', 'db1'],
+  ['--dir', 'db3'],
+];
+let ports: number[];
+
+async function expectOnThirdHost(pid: number): Promise<void> {
+  const { nodes } = await until(async () => {
+    const status = await cluster.json('status', ...DB1);
+    return status.status === 0 && JSON.stringify(status.nodes).includes(`:${ports[2]}"`) && status;
+  }, 'three healthy nodes');
+  expect((nodes as unknown[]).at(-1)).toMatchObject({
+    pid,
+    address: `127.0.0.1:${ports[2]}`,
+    zone: 'z3',
+  });
+  expect(await cluster.ok('get', 'kept', ...DB3)).toBe('yes');
+}
+
+function expectHttpPort(pid: number): void {
+  const file = readFileSync(cluster.path('db3', 'config', `node${pid}.toml`), 'utf8');
+  expect(file).toContain(`\nlisten = "127.0.0.1:${ports[3]}"`);
+}
+
+beforeAll(async () => {
+  // A node that replaces a running one listens on the next port at first, so db3 gets the highest.
+  const [http, ...own] = (await freePorts(4)).toSorted((a, b) => a - b);
+  ports = [...own, http!];
+  for (const at of [1, 2, 3]) {
+    const flags = [
+      '--listen',
+      `127.0.0.1:${ports[at - 1]}`,
+      '--zone',
+      `z${at}`,
+      '--dir',
+      `db${at}`,
+    ];
+    if (at === 1) await cluster.ok('init', '--nodes', '1', ...flags);
+    else
+      await cluster.ok(
+        'join',
+        (await cluster.json('invite', 'node', ...DB1)).invitation as string,
+        ...flags,
+      );
+    if (at === 3)
+      appendFileSync(cluster.path('db3', 'config', 'node3.toml'), `listen = "127.0.0.1:${http}"\n`);
+    await cluster.ok('start', '--dir', `db${at}`);
+  }
+  await cluster.ok('put', 'kept', 'yes', ...DB1);
+});
+afterAll(() => cluster.dispose());
+
+it('after member replace of a dead node', async () => {
+  await cluster.ok('crash', '3', ...DB3);
+  await cluster.ok('member', 'replace', '3', ...DB3);
+  await expectOnThirdHost(4);
+  expectHttpPort(4);
+});
+
+it('after member replace of a running node', async () => {
+  await cluster.ok('member', 'replace', '4', ...DB3);
+  await expectOnThirdHost(5);
+  expectHttpPort(5);
+});
+
+it('in every join that is printed for a host without data', async () => {
+  await cluster.ok('crash', '5', ...DB3);
+  rmSync(cluster.path('db3', 'data', 'node5'), { recursive: true });
+  const own = await cluster.run(['start', ...DB3]);
+  const invited = await cluster.run([...printedIn(own, /invite/), ...DB1]);
+  const why = await until(async () => {
+    const result = await cluster.run(['why', ...DB1]);
+    return result.stdout.includes('omnikv join') && result;
+  }, 'the steps for a lost host');
+  for (const result of [own, invited, why])
+    expect(printedIn(result, /join/).join(' ')).toMatch(new RegExp(`:${ports[2]} .*--zone z3`));
+  const INVITATION = printedIn(invited, /join/)[1]!;
+  await cluster.ok(...filledIn(printedIn(own, /join/), { INVITATION }));
+  await cluster.ok('start', ...DB3);
+  await expectOnThirdHost(6);
+});
