@@ -13,7 +13,11 @@ import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { openRestoreSource, sourceEndToJson } from '../cli/operations/restore-source.js';
+import {
+  openRestoreSource,
+  sourceEndToJson,
+  warnOfOmittedArchive,
+} from '../cli/operations/restore-source.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
 import { noteMoment } from '../cli/views/render-archive.js';
 import { notePredecessors } from '../cli/views/render-predecessors.js';
@@ -97,10 +101,6 @@ export default class Restore extends BaseCommand {
     };
     const key = await keyOf(flags, this.output);
     const moment = await momentOf('restore', args.file, flags);
-    if (args.file !== undefined && flags.from !== undefined && moment === undefined) {
-      const message = `--from can be compared only with an archive, and ${args.file} is none`;
-      throw usageError('restore', message);
-    }
     const layout = new ClusterLayout({
       directory: pathOf(flags.dir ?? ''),
       fileSystem: nodeFileSystem,
@@ -108,8 +108,9 @@ export default class Restore extends BaseCommand {
     const supervised = supervisorOf(layout.directory);
     this.output.findSupervised = () => supervised;
     const isAwaited = existsSync(layout.foundingFile);
+    const from = flags.from?.map(pathOf);
     const report = await this.step('restoring', async () => {
-      const sources = { file: args.file, from: flags.from?.map(pathOf), moment, key };
+      const sources = { file: args.file, from, moment, key };
       const opened = await openRestoreSource(
         { ...sources, ...kept, clusterId: flags.cluster },
         this.output,
@@ -136,7 +137,10 @@ export default class Restore extends BaseCommand {
       });
       return { made, node, holders: { users, grants }, archived, ends };
     });
-    const { authorityMatch, droppedNext } = report.made;
+    const { authorityMatch, droppedNext, movedTo } = report.made;
+    const data = layout.dataDirectory;
+    if (args.file === undefined)
+      warnOfOmittedArchive(this.output, report.node!, from!, { data, movedTo });
     const access = { ...kept, ...report.holders, authorityMatch, droppedNext };
     const fields = report.archived && noteMoment(this.output, report.archived);
     const shown = this.#show(report.made, report.node, access, isAwaited);

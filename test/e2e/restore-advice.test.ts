@@ -130,6 +130,18 @@ it('a time that a clock has passed twice becomes an index, and keeps the key fil
   await expectNote('at 20');
 });
 
+it("a time that the archiver's clock disputes is placed by the leader's", async () => {
+  await follow(await restore(copyFixture('archive-3'), '--at', '2026-01-01T00:00:03Z'), /--clock/);
+  await expectNote('at 6');
+});
+
+it('a restore in place is compared with the omitted archive, although it has moved its source', async () => {
+  cpSync(cluster.path('old one', 'data'), cluster.path(target, 'data'), { recursive: true });
+  cpSync(cluster.path('old one', 'config'), cluster.path(target, 'config'), { recursive: true });
+  await follow(await restore('--from', `${target}/data`, '--force'), /newer of the two/);
+  await expectNote('newest');
+});
+
 it('one of several clusters is selected', async () => {
   const id = '0123456789abcdef0123456789abcdef';
   const root = copyFixture('archive-3', copyFixture('archive-pointers'));

@@ -5,13 +5,16 @@
 
 import { cpSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
+import { execa } from 'execa';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
+import { commandLine } from '../../src/core/base/text.js';
 import { openCatalog } from '../../src/core/tools/archive/index.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
-import type { CliResult } from '../support/cli.js';
+import { cliEnvironment, RUN_JS, type CliResult } from '../support/cli.js';
 import { holdAt } from '../support/held-command.js';
+import { patiently } from '../support/patient-timeout.js';
 import { filledIn, printedIn } from '../support/printed-command.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { wallClockMs } from '../support/until.js';
@@ -43,6 +46,19 @@ async function refused(...words: readonly string[]): Promise<CliResult> {
 /** A replacement shows its effect first, and then prints the command that confirms it. */
 async function confirm(words: readonly string[]): Promise<void> {
   await cluster.ok(...printedIn(await refused(...words), /--yes$/));
+}
+
+async function onTerminal(input: string, words: readonly string[]) {
+  const command = commandLine([process.execPath, RUN_JS, ...patiently(words)]);
+  const options = {
+    cwd: cluster.directory,
+    env: cliEnvironment(),
+    extendEnv: false,
+    input,
+    reject: false,
+  };
+  const { stdout } = await execa('script', ['-qec', command, '/dev/null'], options);
+  return { stdout, stderr: '' };
 }
 
 async function flush(): Promise<void> {
@@ -118,6 +134,8 @@ describe('with an archive, the advice restores only the selection', () => {
     const carry = printedIn(await refused('undo', '--db', '1'), /--keep-jobs/);
     await confirm((await proposal(...carry)).filter((word) => word !== '--yes'));
     expect(await one.lrange('queue:mail', 0, -1)).toEqual([job]);
+    // A queue would add a question to every later undo.
+    await one.del('queues', 'queue:mail');
   });
 
   it('the databases of a flush were not undone together', async () => {
@@ -137,6 +155,20 @@ describe('with an archive, the advice restores only the selection', () => {
     const save = printedIn(await refused(...words, '--only', 'x'), /--save/);
     await cluster.ok(...filledIn(save, { FILE: 'saved' }));
     expect(await cluster.ok('export', 'saved')).toContain('"replaced"');
+  });
+
+  it('those keys are discarded', async () => {
+    await flush();
+    const words = await proposal('undo', '--db', '1');
+    await (await holdAt(cluster, 'replaced all keys', words)).kill();
+    await cluster.ok(...printedIn(await refused(...words, '--only', 'x'), /--discard/));
+  });
+
+  it('a person has said --yes too early, and is asked about the moment that the advice adds', async () => {
+    await flush();
+    const words = printedIn(await onTerminal('', ['undo', '--db', '1', '--yes']), /--before/);
+    const { stdout } = await onTerminal('y\n', words);
+    expect(stdout, stdout).toMatch(/Replace the selection\?.*replaced all keys/s);
   });
 
   it('the archive is that of another cluster', async () => {

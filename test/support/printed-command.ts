@@ -5,7 +5,10 @@ import { execFileSync } from 'node:child_process';
 import type { CliResult } from './cli.js';
 
 /** Returns the words after `omnikv` in the first printed command whose line matches, as a shell reads them. */
-export function printedIn({ stdout, stderr }: CliResult, line: RegExp): string[] {
+export function printedIn(
+  { stdout, stderr }: Pick<CliResult, 'stdout' | 'stderr'>,
+  line: RegExp,
+): string[] {
   const printed = `${stdout}\n${stderr}`;
   const command = printed
     .split('\n')

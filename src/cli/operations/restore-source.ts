@@ -1,6 +1,8 @@
 /** Opens the state that `restore` is to use: a backup, an archive, or the newest of several sources. */
 
-import { advice, again, type Advice } from '../../core/base/advice/index.js';
+import { join, relative } from 'node:path';
+
+import { advice, again } from '../../core/base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import type { AccessState, Grant, StoredUser } from '../../core/logic/kv/model/access.js';
@@ -28,6 +30,7 @@ import {
 } from '../../core/tools/backup/index.js';
 import { nodeDataIn } from '../../core/tools/files/index.js';
 import type { EncryptionKey } from '../../core/tools/object-store/index.js';
+import { usageError } from '../base/to-omnikv-error.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
 export interface RestoreSources {
@@ -67,12 +70,15 @@ export async function openRestoreSource(
 ): Promise<RestoreSource> {
   if (file === undefined) {
     const node = await nodeSource(...from!);
-    if (node.archive !== undefined)
-      output.warn(describeOmittedArchive(node.archive.locations.map(({ path }) => path)));
     return { source: node, users: usersOf(node), grants: grantsOf(node), node, ends: [] };
   }
   rejectNodeData(file);
   if (moment === undefined) {
+    if (from !== undefined)
+      throw usageError(
+        'restore',
+        `--from can be compared only with an archive, and ${file} is none`,
+      );
     const source = await backupSource(file, key);
     return { source, users: usersOf(source), grants: grantsOf(source), ends: [] };
   }
@@ -140,10 +146,25 @@ async function latestAuthority(catalog: Catalog, selected: Moment) {
   }
 }
 
-function describeOmittedArchive(paths: readonly string[]): Advice {
+/** Follows a restore from nodes alone, which may have moved those nodes from `data` to `movedTo`. */
+export function warnOfOmittedArchive(
+  output: Output,
+  { archive }: NodeSource,
+  given: readonly string[],
+  { data, movedTo = data }: { readonly data: string; readonly movedTo: string | undefined },
+): void {
+  if (archive === undefined) return;
+  const paths = archive.locations.map(({ path }) => path);
   const subject = paths.length > 1 ? 'archives' : 'an archive';
-  const archive = paths.length === 0 ? subject : `${subject} in ${printable(paths.join(' and '))}`;
-  return advice`the cluster has ${archive}, which may have later writes; to take the newer of the two, before you start the new cluster: ${again({ force: true }, { args: [paths.length === 1 ? paths[0]! : 'ARCHIVE'] })}`;
+  const named = paths.length === 0 ? subject : `${subject} in ${printable(paths.join(' and '))}`;
+  const from = given.map((path) => {
+    const inData = relative(data, nodeDataIn(path) ?? path);
+    return /^(?:node\d+)?$/.test(inData) ? join(movedTo, inData) : path;
+  });
+  const command = again({ from, force: true }, { args: [paths[0] ?? 'ARCHIVE'] });
+  output.warn(
+    advice`the cluster has ${named}, which may have later writes; to take the newer of the two, before you start the new cluster: ${command}`,
+  );
 }
 
 function describeEnd({ path, endIdx, timeMs, isCompared }: SourceEnd): string {

@@ -62,9 +62,15 @@ export class Lockouts {
 
   /** Records a caller with a valid certificate, if the gate has locked it out. */
   noteDecision(caller: Identity, decision: GateDecision): void {
-    if (decision === 'revoked') this.record(describeIdentity(caller), 'its access was revoked', 'invalid', caller);
+    if (decision === 'revoked')
+      this.record(describeIdentity(caller), 'its access was revoked', 'invalid', caller);
     if (decision === 'oldAuthority' && caller.role !== 'node')
-      this.record(describeIdentity(caller), 'its certificate was not renewed', 'notRenewed', caller);
+      this.record(
+        describeIdentity(caller),
+        'its certificate was not renewed',
+        'notRenewed',
+        caller,
+      );
   }
 
   /**
