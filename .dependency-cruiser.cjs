@@ -80,13 +80,14 @@ const MODULES = {
   cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'founding', 'gateway-simulator', 'import', 'kv', 'load', 'object-store', 'platform', 'rescue', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'undo', 'wire', BALLOT], node: ANY, packages: ['@oclif/core', 'execa'] },
   commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|development|files|formats|founding|gateway-simulator|import|load|object-store|rdb|redis-gateway|redis-transfer|rescue|simulator|storage|survey|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
   page:      { imports: ['text'], types: ['admin', 'dashboard'], packages: ['preact', 'uplot'] },
+  playground: { imports: ['omnipaxos', 'page/draw', 'simulator/base/describe-message', 'storage/memory-storage'], packages: ['preact'] },
 };
 
 const SHARED_FILES = '^src/core/base/(advice/|limits/|text/)?[^/]+$';
 const SHARED = [SHARED_FILES, pathOf('codec')];
 
 function pathOf(name) {
-  const parent = /^(cli|commands|page)\b/.test(name) ? 'src' : 'src/core/[^/]+';
+  const parent = /^(cli|commands|page|playground)\b/.test(name) ? 'src' : 'src/core/[^/]+';
   return `^${parent}/${name}(/|[.]ts$)`;
 }
 

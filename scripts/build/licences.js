@@ -37,7 +37,7 @@ function componentOf(directory) {
   return { type: 'library', name, version, purl, licenses: license && [{ expression: license }] };
 }
 
-function licenceOf(directory) {
+export function licenceOf(directory) {
   const read = (file) => readFileSync(join(directory, file), 'utf8');
   const { name, version, license } = JSON.parse(read('package.json'));
   const file = readdirSync(directory).find((path) => /^licen[cs]e/i.test(path));

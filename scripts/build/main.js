@@ -12,6 +12,7 @@ import { writeDeclarations } from './declarations.js';
 import { inRoot, writeOutput } from './files.js';
 import { writeLicences } from './licences.js';
 import { writeModules } from './modules.js';
+import { writePlayground } from './playground.js';
 
 /** With a manifest, oclif starts a command without loading the others. */
 async function writeManifest() {
@@ -29,7 +30,12 @@ async function writeManifest() {
 for (const path of ['oclif.manifest.json', 'dist', 'build']) {
   rmSync(inRoot(path), { recursive: true, force: true });
 }
-const [moduleIds] = await Promise.all([writeBundles(), writeDeclarations(), writeModules()]);
+const [moduleIds] = await Promise.all([
+  writeBundles(),
+  writeDeclarations(),
+  writeModules(),
+  writePlayground(),
+]);
 writeLicences(moduleIds);
 // The manifest comes last, so its presence tells the tests that the build is complete.
 await writeManifest();

@@ -2,7 +2,6 @@
 
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 import { omnikv } from '../core/base/advice/index.js';
 import { findMembers } from '../core/management/admin/index.js';
@@ -10,13 +9,7 @@ import type { ReachedCluster } from '../core/management/cluster/index.js';
 import type { Interruption } from './terminal/interruption.js';
 import type { JsonObject, Output } from './terminal/output.js';
 import { openPastEvents } from './views/read-past-events.js';
-import { browserOpeners } from '../core/io/platform/system.js';
-
-/**
- * A program that opens a URL, such as xdg-open, exits at once, or becomes the browser and keeps
- * running.
- */
-const OPENER_TIMEOUT_MS = 2_000;
+import { openInBrowser } from './open-in-browser.js';
 
 export interface ShowOptions {
   readonly cluster: ReachedCluster;
@@ -51,7 +44,7 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   const { url, port } = dashboard;
   output.line(url);
   output.streamItem({ url, port });
-  if (options.opensBrowser) await open(dashboard.urlForBrowser(), output);
+  if (options.opensBrowser) await openInBrowser(dashboard.urlForBrowser(), output);
   output.note(`Ctrl-C stops the dashboard; ${options.exitNote}`);
   try {
     if (!signal.aborted) await Promise.race([dashboard.watched, once(signal, 'abort')]);
@@ -65,24 +58,4 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
     }
   }
   return { url, port };
-}
-
-/**
- * Opens a browser. `url` appears in the process list, so it must not contain the dashboard's access
- * token.
- */
-async function open(url: string, output: Output): Promise<void> {
-  const openers = browserOpeners();
-  const { execa } = await import('execa');
-  for (const opener of openers) {
-    // The browser is detached so that Ctrl-C in this terminal does not reach it.
-    // Without `cwd`, execa throws if the working directory has been removed.
-    const child = execa(opener, [url], { stdio: 'ignore', detached: true, cwd: '/' });
-    child.unref();
-    const result = await Promise.race([child, sleep(OPENER_TIMEOUT_MS)]).catch(() => 'failed');
-    if (result !== 'failed') return;
-  }
-  const problem =
-    openers.length === 0 ? 'there is no display here' : `${openers.join(' and ')} failed`;
-  output.note(`no browser was opened: ${problem}`);
 }

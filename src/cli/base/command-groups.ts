@@ -77,6 +77,6 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Testing',
     about: 'Load or partition the cluster, and check that its guarantees held.',
-    commands: ['bench', 'scenario', 'wait', 'check', 'verify', 'simulate'],
+    commands: ['bench', 'scenario', 'wait', 'check', 'verify', 'simulate', 'playground'],
   },
 ];

@@ -10,7 +10,7 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
   /** These need no cluster, or create a cluster directory. */
   noCluster: [
     'check', 'clusters', 'completion', 'demo', 'dev', 'explain', 'init', 'join', 'keygen',
-    'restore', 'simulate', 'token',
+    'playground', 'restore', 'simulate', 'token',
   ],
   /**
    * These need only a connection, so they also work with a URL or in a guest directory.

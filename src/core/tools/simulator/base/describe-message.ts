@@ -9,50 +9,50 @@ import type {
   ServerReplyBody,
 } from '../../../logic/wire/index.js';
 
-export function describeMessage<T>({ body }: Message<T>): string {
+export function describeMessage<T>({ body }: Message<T>, ballotText = formatBallot): string {
   switch (body.kind) {
     case 'prepare':
       return (
-        `Prepare ${formatBallot(body.ballot)}, accepted ${body.acceptedIdx} in ` +
-        `${formatBallot(body.acceptedRound)}, decided ${body.decidedIdx}`
+        `Prepare ${ballotText(body.ballot)}, accepted ${body.acceptedIdx} in ` +
+        `${ballotText(body.acceptedRound)}, decided ${body.decidedIdx}`
       );
     case 'promise':
       return (
-        `Promise ${formatBallot(body.ballot)}, accepted ${body.acceptedIdx} in ` +
-        `${formatBallot(body.acceptedRound)}, decided ${body.decidedIdx}, suffix ${range(body.suffix)}`
+        `Promise ${ballotText(body.ballot)}, accepted ${body.acceptedIdx} in ` +
+        `${ballotText(body.acceptedRound)}, decided ${body.decidedIdx}, suffix ${range(body.suffix)}`
       );
     case 'prepareRequest':
-      return `PrepareRequest from ${formatBallot(body.ballot)}`;
+      return `PrepareRequest from ${ballotText(body.ballot)}`;
     case 'acceptSync':
-      return `AcceptSync ${formatBallot(body.ballot)} ${range(body)}, decided ${body.decidedIdx}`;
+      return `AcceptSync ${ballotText(body.ballot)} ${range(body)}, decided ${body.decidedIdx}`;
     case 'acceptDecide':
-      return `AcceptDecide ${formatBallot(body.ballot)} ${range(body)}, decided ${body.decidedIdx}`;
+      return `AcceptDecide ${ballotText(body.ballot)} ${range(body)}, decided ${body.decidedIdx}`;
     case 'decide':
-      return `Decide ${formatBallot(body.ballot)}, decided ${body.decidedIdx}`;
+      return `Decide ${ballotText(body.ballot)}, decided ${body.decidedIdx}`;
     case 'accepted':
-      return `Accepted ${formatBallot(body.ballot)}, ${body.acceptedIdx}`;
+      return `Accepted ${ballotText(body.ballot)}, ${body.acceptedIdx}`;
     case 'notAccepted':
-      return `NotAccepted, promised ${formatBallot(body.promise)}`;
+      return `NotAccepted, promised ${ballotText(body.promise)}`;
     case 'proposalForward':
       return `ProposalForward, ${body.entries.length} entries`;
     case 'decidedRequest':
       return `DecidedRequest from ${body.fromIdx}`;
     case 'decidedEntries':
-      return `DecidedEntries ${range(body)} of ${body.decidedIdx}, round ${formatBallot(body.decidedRound)}`;
+      return `DecidedEntries ${range(body)} of ${body.decidedIdx}, round ${ballotText(body.decidedRound)}`;
     case 'snapshotOffer':
       return `SnapshotOffer of ${body.snapshot.snapshotIdx}, decided ${body.decidedIdx}`;
     case 'readRequest':
-      return `ReadRequest ${formatBallot(body.ballot)}, round ${body.readRound}`;
+      return `ReadRequest ${ballotText(body.ballot)}, round ${body.readRound}`;
     case 'readConfirmation':
-      return `ReadConfirmation ${formatBallot(body.ballot)}, round ${body.readRound}`;
+      return `ReadConfirmation ${ballotText(body.ballot)}, round ${body.readRound}`;
     case 'handOver':
-      return `HandOver ${formatBallot(body.ballot)}, accepted ${body.acceptedIdx}`;
+      return `HandOver ${ballotText(body.ballot)}, accepted ${body.acceptedIdx}`;
     case 'heartbeatRequest':
       return `HeartbeatRequest ${body.heartbeatRound}, decided ${body.decidedIdx}`;
     case 'heartbeatReply':
       return (
-        `HeartbeatReply ${body.heartbeatRound}, ballot ${formatBallot(body.ballot)}, follows ` +
-        `${formatBallot(body.followed)}, ${body.isHappy ? 'happy' : 'unhappy'}`
+        `HeartbeatReply ${body.heartbeatRound}, ballot ${ballotText(body.ballot)}, follows ` +
+        `${ballotText(body.followed)}, ${body.isHappy ? 'happy' : 'unhappy'}`
       );
   }
 }

@@ -1,0 +1,5 @@
+import { render } from 'preact';
+
+import { App } from './view/app.js';
+
+render(<App />, document.getElementById('playground')!);

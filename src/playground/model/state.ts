@@ -1,0 +1,74 @@
+/** An immutable record of the cluster after one step, which is all that the page draws. */
+
+import type { Ballot } from '../../core/logic/omnipaxos/model/ballot.js';
+import type { Message } from '../../core/logic/omnipaxos/model/messages.js';
+
+export interface Entry {
+  /** Tells two puts of the same key and value apart. */
+  readonly id: number;
+  readonly key: string;
+  readonly value: string;
+}
+
+export interface Stored {
+  readonly promise: Ballot;
+  readonly acceptedRound: Ballot;
+  readonly log: readonly Entry[];
+}
+
+/** A crashed server has only what its disk holds. */
+export interface ServerState extends Stored {
+  readonly pid: number;
+  /** A candidate is a leader in the Prepare phase. */
+  readonly role: 'leader' | 'candidate' | 'follower' | 'recovering' | 'crashed';
+  /** Whether the server's last heartbeat round found a leader with a majority. */
+  readonly isHappy: boolean;
+  /** Whether a majority followed this server in that round. */
+  readonly hasQuorum: boolean;
+  readonly decidedIdx: number;
+  readonly durable: Stored;
+  readonly disk: 'idle' | 'syncing' | 'stalled';
+}
+
+export interface Packet extends Message<Entry> {
+  readonly id: number;
+  readonly fate: 'flying' | 'held' | 'delivered' | 'lost';
+}
+
+export interface State {
+  readonly servers: readonly ServerState[];
+  /** The messages that this step delivered or lost, and those in flight in their order of arrival. */
+  readonly packets: readonly Packet[];
+  readonly cutLinks: readonly string[];
+  readonly showsHeartbeats: boolean;
+  readonly sentence: string;
+  /** The server at which the step happened. */
+  readonly actor: number | undefined;
+  /** True if nothing more happens until the user acts. */
+  readonly isIdle: boolean;
+  /** The longest log that any server has ever decided. */
+  readonly decided: readonly Entry[];
+  readonly violation: string | undefined;
+}
+
+export function linkBetween(a: number, b: number): string {
+  return a < b ? `${a}-${b}` : `${b}-${a}`;
+}
+
+export function isHeartbeat({ body }: Message<Entry>): boolean {
+  return body.kind === 'heartbeatRequest' || body.kind === 'heartbeatReply';
+}
+
+/** Returns the entries of `log` that `other` does not have at the same index. */
+export function missingFrom(other: readonly Entry[], log: readonly Entry[]): Entry[] {
+  return log.filter(({ id }, idx) => other[idx]?.id !== id);
+}
+
+export function countDisksWith({ id }: Entry, servers: readonly ServerState[]): number {
+  return servers.filter(({ durable }) => durable.log.some((entry) => entry.id === id)).length;
+}
+
+/** Applies the decided entries in order. */
+export function storeOf({ log, decidedIdx }: ServerState): Map<string, string> {
+  return new Map(log.slice(0, decidedIdx).map(({ key, value }) => [key, value]));
+}

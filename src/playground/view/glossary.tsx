@@ -1,0 +1,35 @@
+import type { JSX } from 'preact';
+
+const TERMS = {
+  Majority:
+    'Two of three servers, or three of five, are a majority or quorum. Any two majorities share a server.',
+  Ballot:
+    'A ballot names one attempt to lead: 2@3 is attempt 2, by server 3. The higher attempt wins, and then the higher server.',
+  Promise:
+    'A server’s promise is the highest ballot that it has agreed to follow. It rejects every lower one, even after a crash.',
+  'Accepted round':
+    'This is the ballot of the last leader whose log the server accepted. It tells a new leader which log is the most recent.',
+  'Safe and decided':
+    'An entry is safe once a majority has it on disk with the same accepted round. A server marks it as decided when it learns that.',
+  Agreement:
+    'After each step, the page checks that no two servers have ever decided different entries at one position, and that a majority has each decided entry on disk.',
+  'Message fields':
+    '“accepted 2 in 1@1” is a log of two entries with accepted round 1@1, and “decided 1” says that the first is decided. [0, 2) are the entries 0 and 1.',
+  'Keyboard and links':
+    'The keys ← and → take a step, and P plays or pauses. This page’s address holds your run, so you can share it as a link.',
+};
+
+export function Glossary(): JSX.Element {
+  return (
+    <footer>
+      <dl>
+        {Object.entries(TERMS).map(([term, meaning]) => (
+          <div key={term}>
+            <dt>{term}</dt>
+            <dd>{meaning}</dd>
+          </div>
+        ))}
+      </dl>
+    </footer>
+  );
+}

@@ -1,0 +1,101 @@
+/** The sentence of the current step, and the controls of time. */
+
+import type { JSX } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
+
+import { UserText } from '../../page/draw/user-text.js';
+import { STEP } from '../model/moves.js';
+import type { RunProps } from './use-run.js';
+
+const SPEEDS = [0.5, 1, 2, 4, 8];
+const STEP_MS = 2_000;
+/** The first step of a chapter stays longer, because the guide has a new text. */
+const CHAPTER_MS = 6_000;
+
+export function Player(props: RunProps): JSX.Element {
+  const { run, at, frame, play, seek } = props;
+  const [isPlaying, setPlaying] = useState(false);
+  const [speed, setSpeed] = useState(1);
+  const isOver = at === run.moves.length && frame.isIdle;
+  const advance = () => {
+    if (!isOver) play(STEP);
+  };
+  const next = () => {
+    setPlaying(false);
+    advance();
+  };
+  const goTo = (to: number) => {
+    setPlaying(false);
+    seek(to);
+  };
+  const toggle = () => {
+    if (!isPlaying) advance();
+    setPlaying(!isPlaying);
+  };
+  usePlayback(props, isPlaying && !isOver ? speed : 0, () => setPlaying(false));
+  useKeys({ ArrowLeft: () => goTo(at - 1), ArrowRight: next, p: toggle });
+  return (
+    <section class="card player" aria-label="Time">
+      <p role="status">
+        <UserText text={frame.sentence} />
+      </p>
+      <div class="buttons">
+        <button aria-disabled={at === 0} onClick={() => goTo(at - 1)}>
+          ← Back
+        </button>
+        <button class="primary" aria-disabled={isOver} onClick={next}>
+          Next →
+        </button>
+        <button onClick={toggle}>{isPlaying ? 'Pause' : 'Play'}</button>
+        <select
+          aria-label="Speed"
+          value={speed}
+          onChange={(event) => setSpeed(Number(event.currentTarget.value))}
+        >
+          {SPEEDS.map((each) => (
+            <option key={each} value={each}>{`${each}×`}</option>
+          ))}
+        </select>
+        <input
+          type="range"
+          aria-label="Step"
+          max={run.moves.length}
+          value={at}
+          onInput={(event) => goTo(event.currentTarget.valueAsNumber)}
+        />
+        <small>{`Step ${at} of ${run.moves.length}`}</small>
+      </div>
+    </section>
+  );
+}
+
+/** Takes the next step after a delay, unless `speed` is 0. */
+function usePlayback(
+  { run, at, frame, problem, play }: RunProps,
+  speed: number,
+  pause: () => void,
+): void {
+  useLayoutEffect(() => {
+    if (speed === 0) return undefined;
+    const newPart = frame.part === run.frames[at - 1]?.part ? undefined : frame.part;
+    if (newPart === 'outcome' || problem !== undefined) {
+      pause();
+      return undefined;
+    }
+    const delayMs = typeof newPart === 'number' ? CHAPTER_MS : STEP_MS;
+    const timer = setTimeout(() => play(STEP), delayMs / speed);
+    return () => clearTimeout(timer);
+  }, [frame, problem, speed]);
+}
+
+function useKeys(handlers: Readonly<Record<string, () => void>>): void {
+  useLayoutEffect(() => {
+    const handle = ({ key, target, altKey, ctrlKey, metaKey }: KeyboardEvent) => {
+      const isTyping =
+        target instanceof Element && target.matches('input:not([type=checkbox]), select');
+      if (!isTyping && !altKey && !ctrlKey && !metaKey) handlers[key]?.();
+    };
+    addEventListener('keydown', handle);
+    return () => removeEventListener('keydown', handle);
+  });
+}

@@ -1,0 +1,141 @@
+/** The playground without a browser. test/e2e/playground.test.ts uses the page. */
+
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+
+import { formatAddress, parseAddress } from '../../src/playground/model/address.js';
+import { Agreement } from '../../src/playground/model/agreement.js';
+import { MoveError, STEP, type Move } from '../../src/playground/model/moves.js';
+import { Run } from '../../src/playground/model/run.js';
+import { SCENES } from '../../src/playground/model/scenes.js';
+import { linkBetween, storeOf, type State } from '../../src/playground/model/state.js';
+import { sweep } from '../support/sweep.js';
+
+const GUIDED = SCENES.filter(({ chapters }) => chapters.length > 0);
+
+function replay(address: string): Run {
+  const { scene, moves } = parseAddress(address);
+  return new Run(scene, moves);
+}
+
+const endOf = (address: string) => replay(address).frames.at(-1)!;
+const valuesOf = ({ servers }: State, key: string) => servers.map((each) => storeOf(each).get(key));
+
+describe('a scene', () => {
+  // After a change to the protocol, update the file with -u, and check that the texts still hold.
+  it('takes the steps that its texts describe', async () => {
+    const lines = GUIDED.flatMap((scene) =>
+      new Run(scene).frames.flatMap(({ part, sentence }, at, frames) => {
+        if (part === 'intro') return [`# ${scene.title}`, '', scene.intro];
+        if (typeof part !== 'number') return ['', scene.outcome, ''];
+        const text = part === frames[at - 1]!.part ? [] : ['', scene.chapters[part]!.text];
+        return [...text, `    ${sentence}`];
+      }),
+    );
+    await expect(lines.join('\n')).toMatchFileSnapshot('scenes.txt');
+  });
+
+  it.each(GUIDED)('$id ends with the same logs if heartbeats are shown', ({ id }) => {
+    const resultOf = ({ servers }: State) =>
+      servers.map((each) => [each.promise, each.log, each.decidedIdx]);
+    const end = endOf(`#${id}/heartbeats`);
+    expect(end.part).toBe('outcome');
+    expect(resultOf(end)).toEqual(resultOf(endOf(`#${id}`)));
+  });
+});
+
+describe('a run', () => {
+  it('decides nothing while a majority of the disks stall', () => {
+    const stalled = '#crash/stall:2/stall:3/put:1:a:1/20';
+    expect(endOf(stalled)).toMatchObject({ isIdle: true, decided: [] });
+    expect(valuesOf(endOf(`${stalled}/resume:2/20`), 'a')).toEqual(['1', '1', '1']);
+  });
+
+  it('loses a promise in a crash only if it was not synced', () => {
+    const promiseAfter = (steps: number) =>
+      endOf(`#election/${steps}/crash:2/recover:2`).servers[1]!.promise.n;
+    expect([promiseAfter(4), promiseAfter(5)]).toEqual([0, 1]);
+  });
+
+  it.each([
+    ['#election/put:2:a:1', 'queues it until a leader can take it'],
+    ['#crash/put:2:a:1', 'sends ProposalForward to server 1'],
+    ['#crash/crash:2/crash:3/5/put:1:a:1', 'rejects it for lack of a majority'],
+    ['#crash/lead:1', 'keeps its ballot'],
+  ])('explains %s', (address, text) => {
+    expect(endOf(address).sentence).toContain(text);
+  });
+
+  it('forgets the later steps when the user acts in the past', () => {
+    const run = replay('#election').after(3, { kind: 'crash', pid: 1 });
+    expect(formatAddress(run.scene, run.moves)).toBe('#election/3/crash:1');
+  });
+
+  it('keeps agreement under any moves, and its address replays every frame', () => {
+    const choices = fc.array(fc.tuple(fc.nat(39), fc.nat(59), fc.string({ unit: 'binary' })), {
+      minLength: 200,
+      maxLength: 200,
+    });
+    const property = fc.property(fc.constantFrom(...SCENES), fc.noBias(choices), (scene, picks) => {
+      let run = new Run(scene, [{ kind: 'lead', pid: 1 }]);
+      for (const pick of picks) {
+        try {
+          run = run.after(run.moves.length, moveOf(run.frames.at(-1)!, ...pick));
+        } catch (error) {
+          if (!(error instanceof MoveError)) throw error;
+        }
+      }
+      expect(run.frames.at(-1)!.violation).toBeUndefined();
+      const again = replay(formatAddress(scene, run.moves));
+      expect(JSON.stringify(again.frames)).toBe(JSON.stringify(run.frames));
+    });
+    fc.assert(property, { numRuns: sweep({ part: 10, whole: 200 }) });
+  });
+});
+
+function moveOf(
+  { servers, packets, cutLinks }: State,
+  kind: number,
+  target: number,
+  key: string,
+): Move {
+  const pid = (target % servers.length) + 1;
+  const id = packets[target % packets.length]?.id ?? 0;
+  const moves: Move[] = [
+    ...(['crash', 'recover', 'recover', 'stall', 'resume', 'resume', 'lead'] as const).map(
+      (each) => ({ kind: each, pid }),
+    ),
+    ...(['drop', 'hold', 'release'] as const).map((each) => ({ kind: each, id })),
+    { kind: 'put', pid, key, value: '%/:#' },
+    { kind: 'put', pid, key: '__proto__', value: key },
+    { kind: 'cut', links: [linkBetween(pid, (target % 4) + 1)] },
+    { kind: 'heal', links: [cutLinks[0] ?? '1-2'] },
+    target < 6 ? { kind: 'heartbeats' } : STEP,
+  ];
+  return moves[kind] ?? STEP;
+}
+
+it('the check of agreement notices a decision that contradicts an earlier one', () => {
+  const agreement = new Agreement();
+  agreement.check(endOf('#election').servers);
+  expect(agreement.violation).toBeUndefined();
+  agreement.check(endOf('#overwrite').servers);
+  expect(agreement.violation).toBe('Server 1 decided key=new in place of an earlier decision.');
+});
+
+it.each([
+  ['There is no scene “raft”.', '#raft'],
+  ['“crash” is not an action.', '#election/crash'],
+  ['“-1” is not an action.', '#election/-1'],
+  ['“%E2%8” has a broken % escape.', '#election/put:1:a:%E2%8'],
+  ['There is no server 4.', '#election/crash:4'],
+  ['There is no link 1-1.', '#election/cut:1-1'],
+  ['Message 99 is not in flight.', '#election/drop:99'],
+  ['Server 1 has crashed. Recover it first.', '#election/crash:1/put:1:a:b'],
+  ['A key and a value must each have 1 to 24 characters.', `#election/put:1:a:${'b'.repeat(25)}`],
+  ['A run can have at most 100 puts.', `#election${'/put:1:a:b'.repeat(101)}`],
+  ['It has more than 2000 steps.', `#election/${'9'.repeat(400)}`],
+  ['It has more than 100000 characters.', `#election${'/0'.repeat(50_000)}`],
+])('a bad link is rejected with: %s', (sentence, address) => {
+  expect(() => replay(address)).toThrow(new MoveError(sentence));
+});
