@@ -34,8 +34,10 @@ const STAGING_LIMITS = ['memoryBytes', 'heapBytes'] as const;
 const CATCH_UP_BYTES = 512;
 /** Samples come from the applied state, so they are a poor choice once a round has replaced more of it. */
 const MAX_EVICTED_SHARE = 1 / 8;
+/** No further write starts in a round with this many victims, because all clients wait for it (R8). */
+const MAX_ROUND_VICTIMS = 128;
 /** One round works off this much of an excess over the quota (R8). A long key counts as several. */
-const MAX_SHRINK_KEYS = 2_048;
+const MAX_SHRINK_KEYS = 256;
 const MAX_SHRINK_BYTES = 8 * 1_024 * 1_024;
 
 export class RoundEvictor implements Evictor {
@@ -48,6 +50,7 @@ export class RoundEvictor implements Evictor {
   readonly #unapplied: Record<Limit, number>;
   #reservedBytes = 0;
   #isSpent = false;
+  #victimCount = 0;
 
   constructor(
     policies: Policies,
@@ -66,7 +69,7 @@ export class RoundEvictor implements Evictor {
   }
 
   get isSpent(): boolean {
-    return this.#isSpent;
+    return this.#isSpent || this.#victimCount >= MAX_ROUND_VICTIMS;
   }
 
   /** The space that is set aside for the native writes that follow the round. */
@@ -103,6 +106,7 @@ export class RoundEvictor implements Evictor {
       for (const limit of LIMITS) missing[limit] -= victim[limit];
     }
     this.#evict(context, victims);
+    this.#victimCount += victims.length;
     this.#isSpent = this.#unapplied.sizeBytes > MAX_EVICTED_SHARE * sumOf(sources, 'sizeBytes');
     return true;
   }
