@@ -141,4 +141,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [364, 20002n],
   [367, 5061n],
   [395, 1011n],
+  [400, 12001n],
+  [401, 12001n],
 ]);

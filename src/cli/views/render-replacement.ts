@@ -1,5 +1,6 @@
 /** What `undo`, `import --replace` and `replaced` say about a replacement. */
 
+import { advice, omnikv } from '../../core/base/advice/index.js';
 import { textOfBytes } from '../../core/base/codec/byte-string.js';
 import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
 import { describeLibraries, type ImportData, type Preview } from '../../core/tools/import/index.js';
@@ -8,6 +9,11 @@ import { quoteForMessage, type JsonObject, type Output } from '../terminal/outpu
 import { listKeys } from './render-import.js';
 
 const EXAMPLE_COUNT = 5;
+const LONG_PAUSE = 'all clients may wait for more than a second';
+const PAUSE_NOTES = {
+  part: `${LONG_PAUSE}, because the keys move one by one unless a whole database is replaced`,
+  level: advice`${LONG_PAUSE}, because the strings of database 0 move one by one until the upgrade is finished. To see its state: ${omnikv`upgrade`}`,
+};
 
 export function describeScope({ databases, prefix, isNativeOnly }: ImportData['scope']): string {
   const under = prefix === '' ? '' : ` under ${quoteForMessage(textOfBytes(prefix) ?? prefix)}`;
@@ -24,6 +30,7 @@ export function notePreview(output: Output, { scope }: ImportData, preview: Prev
   if (unchangedCount > 0) output.note(`unchanged: ${counted(unchangedCount, 'key')}`);
   for (const [verb, libraries] of Object.entries(preview.libraries))
     if (libraries.length > 0) output.note(`to ${verb}: ${describeLibraries(libraries)}`);
+  if (preview.pause !== undefined) output.note(PAUSE_NOTES[preview.pause]);
 }
 
 /** `replaced` counts every key that both sides have, and so includes the unchanged ones. */

@@ -1,6 +1,10 @@
 /** Mutants of `omnikv undo` and `import --replace` (G48 to G51, G78, G79, G95, Y33). */
 
-import { FIRST_REPLACEMENT_SEED } from '../../../src/core/tools/simulator/base/plan.js';
+import {
+  FIRST_REPLACEMENT_SEED,
+  FIRST_SWAP_SEED,
+} from '../../../src/core/tools/simulator/base/plan.js';
+import type * as Swaps from '../../logic/kv/redis/table-swap-scenarios.js';
 import type * as Scenarios from '../../runtime/replica/replacement-scenarios.js';
 import type * as Flushes from '../../tools/archive/flush-scenarios.js';
 import type * as Interrupted from '../../tools/import/interrupted-replacement.js';
@@ -16,6 +20,8 @@ const firstSeed = FIRST_REPLACEMENT_SEED;
 
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/runtime/replica/replacement-scenarios.ts');
+
+const swapsOf = (load: Load) => load<typeof Swaps>('test/logic/kv/redis/table-swap-scenarios.ts');
 
 const interruptedOf = (load: Load) =>
   load<typeof Interrupted>('test/tools/import/interrupted-replacement.ts');
@@ -60,7 +66,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G48',
     edits: [{ file: APPLIER, find: 'this.#copyOut(name)', replace: '0' }],
     firstSeed,
-    kill: async (load) => (await scenariosOf(load)).keepsWhatItReplaces(),
+    kill: async (load) => (await scenariosOf(load)).keepsWhatItReplaces({ versionOf: () => 14 }),
   },
   {
     id: 188,
@@ -182,5 +188,47 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
       const { runScenario } = await carryingOf(load);
       await runScenario({ step: BEFORE_CUSTOM_ID, fault: 'none', ending: 'survives' });
     },
+  },
+  {
+    id: 400,
+    title: 'a snapshot gives swapped keys the versions that they were staged with',
+    takenFrom: 'rule O16',
+    edits: [
+      {
+        file: 'src/core/logic/kv/table/frozen-rows.ts',
+        find: 'this.#minVersion = source.minVersion;',
+        replace: 'this.#minVersion = 0;',
+      },
+    ],
+    firstSeed: FIRST_SWAP_SEED,
+    kill: async (load) => (await swapsOf(load)).writesEqualSnapshots(0),
+  },
+  {
+    id: 401,
+    title: 'a watch is answered before the changes of a swap are recorded',
+    takenFrom: 'rule W10',
+    edits: [
+      {
+        file: 'src/core/runtime/replica/watch/watch-polls.ts',
+        find: '(W10).\n    if (!this.#backlog.isEmpty) return;',
+        replace: '(W10).',
+      },
+    ],
+    firstSeed: FIRST_SWAP_SEED,
+    kill: async (load) => (await swapsOf(load)).watchesMissNothing(0),
+  },
+  {
+    id: 402,
+    title: 'a SCAN continues at its row in a swapped table',
+    takenFrom: 'rule G4',
+    edits: [
+      {
+        file: 'src/core/logic/redis-commands/execution/row-cursors.ts',
+        find: '(Number(generation ?? 0) + 1) % GENERATION_COUNT',
+        replace: '0',
+      },
+    ],
+    unseenBySimulator: 'no seed has more keys than one page of a SCAN',
+    kill: async (load) => (await scenariosOf(load)).hidesNoKeyFromAScan(),
   },
 ];

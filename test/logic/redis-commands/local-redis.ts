@@ -147,7 +147,8 @@ export class LocalRedis {
       return decodeResults(Buffer.concat(parts));
     });
     if (mode === 'round') {
-      for (const { effects } of entries) store.beginEffects(effects, this.index++).run(Infinity);
+      for (const { effects } of entries)
+        store.beginEffects(effects, this.index++, this.level).run(Infinity);
       if (store.hasUnstartedTtls) this.advance(0);
     }
     return answers;

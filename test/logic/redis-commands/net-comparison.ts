@@ -62,7 +62,7 @@ class Side {
   constructor(level: number, eventFlags: string) {
     const setting = [set(STORED_SETTINGS.eventFlags.key, eventFlags, SETTINGS_DATABASE)];
     this.leader.level = level;
-    this.leader.store.beginEffects(encodeEffects(setting), 0).run(Infinity);
+    this.leader.store.beginEffects(encodeEffects(setting), 0, this.leader.level).run(Infinity);
     const note = (...change: unknown[]) => this.#nativeChanges.push(change);
     this.#follower.store.observe({ ...NO_OBSERVER, onPut: note, onDelete: note, onTouch: note });
   }

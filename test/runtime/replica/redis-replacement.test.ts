@@ -24,6 +24,7 @@ describe('an exchange', () => {
     ['is seen by the commands that follow it in its batch (G49)', scenarios.endsItsRound],
     ['is seen by a batch that arrives while it is in flight (G49)', scenarios.overlapsNoRound],
     ['keeps what it replaces until exactly that is dropped (G50)', scenarios.keepsWhatItReplaces],
+    ['hides no key from a running SCAN (G4)', scenarios.hidesNoKeyFromAScan],
     ['is neither repeated nor followed by staged keys (G50)', scenarios.happensOnce],
     ['leaves other databases, prefixes and kept keys alone', scenarios.staysWithinItsSelection],
   ])('%s', (_, scenario) => {
@@ -130,6 +131,18 @@ describe('G51: a full store', () => {
       expect(world.evictedCount).toBe(0);
     },
   );
+
+  it.each([14, 15])('counts the digits of a staged text, with protocol %i', (version) => {
+    const world = new ReplacingWorld({ versionOf: () => version });
+    world.run(0, 'SET a 123456');
+    world.setPolicy('noeviction', 0, world.usedBytes);
+    world.begin();
+    world.stage(0, 'SET a 654321');
+    world.stage('notes', 'HSET kinds a text');
+    expect(world.run(0, exchangeOf())[0]).toMatch(/^OOM the result/);
+    world.stage('notes', 'DEL kinds');
+    expect(world.run(0, exchangeOf())).toEqual(['+OK']);
+  });
 
   it('stops staging before a client has to evict, and can still drop the staged keys', () => {
     const world = staged();

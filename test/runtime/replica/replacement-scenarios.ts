@@ -61,8 +61,8 @@ export function overlapsNoRound(): void {
   assert.deepEqual(repliesOf(world.results(leader, id)), [':4']);
 }
 
-export function keepsWhatItReplaces(): void {
-  const world = staged();
+export function keepsWhatItReplaces(options?: ReplacingWorld['replicaOptions']): void {
+  const world = staged(options);
   world.run(0, 'SET late x');
   world.run(0, exchangeOf());
   assert.deepEqual(world.keys(0), ['id', 'jobs']);
@@ -75,6 +75,24 @@ export function keepsWhatItReplaces(): void {
   assert.equal(world.status?.keys, 4);
   world.run(0, `${HIDDEN.endReplacement.name} one exchanged`);
   assert.equal(world.status, undefined);
+}
+
+export function hidesNoKeyFromAScan(): void {
+  const world = new ReplacingWorld(undefined, 1);
+  const pairs = range(2_500).map((at) => `k${at} 1`);
+  world.run(0, `MSET ${pairs.join(' ')}`);
+  world.begin();
+  world.stage(0, `MSET ${pairs.reverse().join(' ')}`);
+  const seen = new Set<string>();
+  const scan = (cursor: string): string => {
+    const lines = world.run(0, `SCAN ${cursor}`)[0]!.split('\r\n');
+    for (const line of lines) if (line.startsWith('k')) seen.add(line);
+    return lines[2]!;
+  };
+  let cursor = scan('0');
+  world.run(0, exchangeOf());
+  for (let count = 0; cursor !== '0' && count < 3; count++) cursor = scan(cursor);
+  assert.deepEqual([cursor, seen.size], ['0', pairs.length]);
 }
 
 export function happensOnce(): void {

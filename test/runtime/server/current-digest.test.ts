@@ -13,6 +13,7 @@ class State {
   isReadable = true;
   count = 0;
   readonly store = this;
+  readonly staged = { usedBytes: 0 };
 
   constructor(
     public keyCount: number,

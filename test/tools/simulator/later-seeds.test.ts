@@ -11,6 +11,7 @@ import {
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
   FIRST_SUSPENSION_SEED,
+  FIRST_SWAP_SEED,
 } from '../../../src/core/tools/simulator/base/plan.js';
 import { sweep } from '../../support/sweep.js';
 import { describeSeeds } from './seeds.js';
@@ -21,6 +22,7 @@ describeSeeds(Number(FIRST_PARTS_SEED), sweep({ part: 1, whole: 100 }));
 describeSeeds(Number(FIRST_ARCHIVE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SLOW_LINK_SEED), sweep({ part: 1, whole: 60 }));
 describeSeeds(Number(FIRST_REPLACEMENT_SEED), sweep({ part: 1, whole: 50 }));
+describeSeeds(Number(FIRST_SWAP_SEED), sweep({ part: 2, whole: 50 }));
 describeSeeds(Number(FIRST_PREFERENCE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_ARCHIVER_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SUSPENSION_SEED), sweep({ part: 1, whole: 75 }));

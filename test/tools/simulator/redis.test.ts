@@ -17,6 +17,7 @@ const REDIS = {
   hasCache: true,
   hasFullCaches: false,
   hasReplacements: false,
+  swapsTables: false,
   hasFieldTtls: false,
 };
 

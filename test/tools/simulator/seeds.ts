@@ -35,6 +35,7 @@ import {
   FIRST_SLOW_LINK_SEED,
   FIRST_SUSPENSION_SEED,
   prefersLeader,
+  swapsTables,
 } from '../../../src/core/tools/simulator/base/plan.js';
 import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
 import { MARKS } from '../../../src/core/tools/simulator/index.js';
@@ -62,6 +63,7 @@ const RARE: ReadonlySet<string> = new Set([
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
   if (first >= FIRST_GATEWAY_SEED) return GATEWAY_MARKS;
+  if (swapsTables(BigInt(first))) return REPLACEMENT_MARKS;
   if (prefersLeader(BigInt(first))) return PREFERENCE_MARKS;
   if (first === Number(FIRST_NARROWING_SEED)) return NARROWING_MARKS;
   if (first === Number(FIRST_SUSPENSION_SEED)) return SUSPENSION_MARKS;

@@ -1,19 +1,19 @@
 /**
  * Applies the effects of one log entry to the Redis databases and the native table. Any sequence of
  * well-formed effects can be applied.
- *
- * Changes of native keys are collected and written at the end, so that an entry reports each key at
- * most once, and a key that exists before and after keeps its row.
  */
 
 import { ByteReader } from '../../base/codec/byte-reader.js';
-import { ExchangeApplier } from './apply-exchange.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { ExchangeApplier, type EffectTarget } from './apply-exchange.js';
 import { ENDLESS, type Lifetime } from './model/expiry.js';
+import { FIRST_STAGING_DATABASE, TABLE_SWAP_LEVEL } from './model/format-constants.js';
+import { NativeChanges, STEP_BYTES } from './native-changes.js';
 import type { Store } from './store.js';
 import { readEffect } from './redis/effect-codec.js';
 import type { Edit, Effect, Exchange, KeyEffect } from './redis/model/effect.js';
 import { countEviction } from './redis/eviction.js';
-import { fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
+import { fitsNativeValue, nativeKeyOf } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
 import {
   collectionOfContent,
@@ -26,16 +26,8 @@ import { MAX_UNPAGED_BYTES, PagedString, type StringValue } from './model/paged-
 import { workOfCopy, workOfPass, workOfPatch, workOfRemoval } from './model/replay-work.js';
 import { stagingOf } from './redis/replacement.js';
 
-type NativeChange =
-  /** `value` is undefined if only the expiry has changed. */
-  | { readonly kind: 'kept'; readonly value: StringValue | undefined; readonly lifetime: Lifetime }
-  | { readonly kind: 'removed'; readonly isExpired: boolean };
-
 type RangeEdit = Extract<Edit, { readonly count: number }>;
 
-const FLUSHED: NativeChange = { kind: 'removed', isExpired: false };
-/** An effect counts as one step, and as another for each such amount of its bytes. */
-const STEP_BYTES = 2_048;
 /** A small effect may copy a long string, so its replay work counts too. */
 const STEP_WORK = workOfCopy(STEP_BYTES);
 /** What it takes to append the up to 128 elements of a packed leaf. */
@@ -53,19 +45,21 @@ export class EffectApplier {
   readonly #redis: RedisData;
   readonly #reader: ByteReader;
   readonly #index: number;
-  /** The order of first change determines the rows that new keys get (O12). */
-  readonly #changes = new Map<string, NativeChange>();
-  /** Whether a flush has deleted the native keys that are not in `#changes`. */
-  #isFlushed = false;
+  readonly #target: EffectTarget;
+  #live: NativeChanges;
+  /** Undefined until an effect concerns the staged table. */
+  #staged: NativeChanges | undefined;
   /** The work that precedes the next effect. Each value is a number of steps. */
   #unfinished: Iterator<number, void> | undefined;
   #hasCommitted = false;
   /** What the effects so far cost beyond their size (D44). */
   replayWork = 0;
 
-  constructor(store: Store, redis: RedisData, effects: Uint8Array, index: number) {
-    this.#store = store;
-    this.#redis = redis;
+  constructor(target: EffectTarget, effects: Uint8Array, index: number) {
+    this.#target = target;
+    this.#store = target.store;
+    this.#redis = target.redis;
+    this.#live = new NativeChanges(target.store);
     this.#reader = new ByteReader(effects);
     this.#index = index;
   }
@@ -87,7 +81,8 @@ export class EffectApplier {
         steps +=
           1 + (reader.offset - from) / STEP_BYTES + (this.replayWork - replayWork) / STEP_WORK;
         if (effect.kind === 'edit' && effect.edit.kind === 'listAppend') steps += LEAF_STEPS;
-      } else if (this.#hasCommitted || (this.#changes.size === 0 && !this.#isFlushed)) return true;
+      } else if (this.#hasCommitted || (this.#live.isEmpty && this.#staged === undefined))
+        return true;
       else {
         this.#hasCommitted = true;
         this.#unfinished = this.#commit();
@@ -99,9 +94,9 @@ export class EffectApplier {
   #apply(effect: Effect): void {
     if (effect.kind === 'clear') {
       this.#redis.clear(effect.db);
+      if (effect.db === FIRST_STAGING_DATABASE) this.#staged = undefined;
       if (effect.hasNative !== true) return;
-      this.#changes.clear();
-      this.#isFlushed = true;
+      this.#live.flush();
       this.replayWork += workOfPass(this.#store.rows.rowCount);
     } else if (effect.kind === 'swap') this.#redis.swap(effect.db, effect.otherDb);
     else if (effect.kind === 'exchange') this.#unfinished = this.#exchange(effect);
@@ -136,10 +131,10 @@ export class EffectApplier {
   /** An exchange works on the native table itself, which must have the earlier changes first. */
   *#exchange(effect: Exchange): Generator<number, void> {
     yield* this.#commit();
-    this.#changes.clear();
-    this.#isFlushed = false;
+    this.#live = new NativeChanges(this.#store);
+    this.#staged = undefined;
     this.replayWork += this.#workOfExchange(effect);
-    const applier = new ExchangeApplier(this.#store, this.#redis, effect, this.#index);
+    const applier = new ExchangeApplier(this.#target, effect, this.#index);
     for (const copiedBytes of applier.steps()) yield EXCHANGED_KEY_STEPS + copiedBytes / STEP_BYTES;
   }
 
@@ -152,28 +147,8 @@ export class EffectApplier {
   }
 
   *#commit(): Generator<number, void> {
-    const [store, index] = [this.#store, this.#index];
-    for (let row = 0; this.#isFlushed && row < store.rows.rowCount; row++) {
-      const key = store.rows.keyOf(row);
-      if (key !== undefined && !this.#changes.has(key)) store.remove(key, index);
-      yield 1;
-    }
-    for (const [key, change] of this.#changes) {
-      if (change.kind === 'removed') store.remove(key, index, change.isExpired);
-      else if (change.value === undefined) store.setLifetime(key, change.lifetime);
-      else {
-        const { value, lifetime } = change;
-        store.setWithLifetime(
-          key,
-          typeof value === 'string' ? valueOfBytes(value) : value,
-          index,
-          lifetime,
-        );
-      }
-      yield change.kind === 'kept' && typeof change.value === 'string'
-        ? 1 + change.value.length / STEP_BYTES
-        : 1;
-    }
+    yield* this.#live.commit(this.#index, this.#target.level);
+    if (this.#staged !== undefined) yield* this.#staged.commit(this.#index, this.#target.level);
   }
 
   #applyToKey(effect: KeyEffect): void {
@@ -184,7 +159,8 @@ export class EffectApplier {
     if (effect.kind === 'edit' && database.edit(key, [effect.edit])) return;
     if (effect.kind === 'drop' && database.remove(key)) return;
     if (effect.kind === 'expire' && database.setLifetime(key, lifetimeOfEffect(effect))) return;
-    const native = nativeKeyOf(db, key);
+    const native = this.#nativeKeyOf(db, key);
+    const table = this.#tableOf(db);
     switch (effect.kind) {
       case 'set': {
         const lifetime = effect.keepsTtl ? this.#lifetimeOf(effect, native) : ENDLESS;
@@ -192,7 +168,7 @@ export class EffectApplier {
         return;
       }
       case 'patch': {
-        const old = database.get(key)?.value ?? this.#nativeValue(native);
+        const old = database.get(key)?.value ?? table.get(native);
         const value = patched(isString(old) ? old : '', effect);
         this.replayWork += workOfPatch(value.length, effect.replacedCount !== undefined);
         const stored = typeof value === 'string' ? value : value.compacted();
@@ -200,12 +176,14 @@ export class EffectApplier {
         return;
       }
       case 'drop':
-        this.#removeNative(native, effect.isExpired);
+        table.remove(native, effect.isExpired);
         return;
       case 'copy': {
         const source = this.#redis.writable(effect.fromDb);
         const entry = source.get(effect.fromKey);
-        const value = entry?.value ?? this.#nativeValue(nativeKeyOf(effect.fromDb, effect.fromKey));
+        const value =
+          entry?.value ??
+          this.#tableOf(effect.fromDb).get(this.#nativeKeyOf(effect.fromDb, effect.fromKey));
         if (isString(value)) {
           // The next patch of either key may have to copy the string.
           this.replayWork += workOfCopy(value.length);
@@ -217,22 +195,22 @@ export class EffectApplier {
         // Storing the original again marks it as shared, so that both keys fork it before an edit.
         source.put(effect.fromKey, entry.value, entry);
         database.put(key, entry.value, ENDLESS);
-        this.#removeNative(native, false);
+        table.remove(native, false);
         return;
       }
       case 'expire':
-        this.#expireNative(native, lifetimeOfEffect(effect));
+        table.expire(native, lifetimeOfEffect(effect));
         return;
       case 'content': {
         const old = database.get(key);
         const lifetime = effect.keepsTtl ? (old ?? ENDLESS) : ENDLESS;
         if (effect.content.size === 0) database.remove(key);
         else database.put(key, collectionOfContent(effect.type, effect.content), lifetime);
-        if (old === undefined) this.#removeNative(native, false);
+        if (old === undefined) table.remove(native, false);
         return;
       }
       case 'edit':
-        this.#removeNative(native, false);
+        table.remove(native, false);
     }
   }
 
@@ -245,49 +223,29 @@ export class EffectApplier {
     const database = this.#redis.writable(db);
     if (native === undefined || !fitsNativeValue(value)) {
       database.put(key, value, lifetime);
-      this.#removeNative(native, false);
+      this.#tableOf(db).remove(native, false);
       return;
     }
     if (database.size > 0) database.remove(key);
-    this.#changes.set(native, { kind: 'kept', value, lifetime });
+    this.#tableOf(db).set(native, value, lifetime);
   }
 
   #lifetimeOf({ db, key }: KeyEffect, native: string | undefined): Lifetime {
-    const entry = this.#redis.database(db).get(key);
-    if (entry !== undefined || native === undefined) return entry ?? ENDLESS;
-    const change = this.#changeOf(native);
-    if (change === undefined)
-      return { expiry: this.#store.expiryOf(native), unixMs: this.#store.unixTimeOf(native) };
-    return change.kind === 'kept' ? change.lifetime : ENDLESS;
+    return this.#redis.writable(db).get(key) ?? this.#tableOf(db).lifetimeOf(native);
   }
 
-  #nativeValue(native: string | undefined): StringValue | undefined {
-    if (native === undefined) return undefined;
-    const change = this.#changeOf(native);
-    if (change?.kind === 'removed') return undefined;
-    const value = change?.value ?? this.#store.stringOf(native);
-    return typeof value === 'object' ? value.detached() : value;
+  #hasStagedTable(db: number): boolean {
+    return db === FIRST_STAGING_DATABASE && this.#target.level >= TABLE_SWAP_LEVEL;
   }
 
-  #changeOf(native: string): NativeChange | undefined {
-    return this.#changes.get(native) ?? (this.#isFlushed ? FLUSHED : undefined);
+  #nativeKeyOf(db: number, key: ByteString): string | undefined {
+    return nativeKeyOf(this.#hasStagedTable(db) ? 0 : db, key);
   }
 
-  #hasNative(native: string): boolean {
-    const change = this.#changeOf(native);
-    return change === undefined ? this.#store.has(native) : change.kind === 'kept';
-  }
-
-  #removeNative(native: string | undefined, isExpired: boolean): void {
-    if (native === undefined || !this.#hasNative(native)) return;
-    this.#changes.set(native, { kind: 'removed', isExpired });
-  }
-
-  #expireNative(native: string | undefined, lifetime: Lifetime): void {
-    if (native === undefined || !this.#hasNative(native)) return;
-    const change = this.#changes.get(native);
-    const value = change?.kind === 'kept' ? change.value : undefined;
-    this.#changes.set(native, { kind: 'kept', value, lifetime });
+  /** The table for the results of `#nativeKeyOf`. */
+  #tableOf(db: number): NativeChanges {
+    if (!this.#hasStagedTable(db)) return this.#live;
+    return (this.#staged ??= new NativeChanges(this.#target.staged));
   }
 }
 

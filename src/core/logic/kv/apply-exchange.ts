@@ -2,6 +2,9 @@
  * Applies an `exchange` effect: the selected keys of one database move into the staging area, and the
  * staged keys take their place (G48). Every key keeps its deadline. The order of the moves depends
  * only on the state, so new native keys get the same rows on all nodes (O12).
+ *
+ * From feature level 8 on, the native strings of database 0 are staged in a table of their own. If all
+ * native keys are selected, the two tables are swapped (O16).
  */
 
 import {
@@ -10,7 +13,7 @@ import {
   textOfBytes,
   type ByteString,
 } from '../../base/codec/byte-string.js';
-import { REPLACEMENT_DATABASE } from './model/format-constants.js';
+import { REPLACEMENT_DATABASE, TABLE_SWAP_LEVEL } from './model/format-constants.js';
 import type { Value } from './model/value.js';
 import type { Database } from './redis/database.js';
 import { copiedBytesOf } from './redis/directory/record.js';
@@ -21,6 +24,15 @@ import { keptNoteOf, KINDS_NOTE, stagingOf } from './redis/replacement.js';
 import type { Store } from './store.js';
 import { isString } from './redis/model/values.js';
 
+/** The state that Redis effects change. */
+export interface EffectTarget {
+  readonly store: Store;
+  /** The native strings in the staging area. It is empty below feature level 8. */
+  readonly staged: Store;
+  readonly redis: RedisData;
+  readonly level: number;
+}
+
 /** Each value is the number of bytes that were copied for one key. */
 type Steps = Generator<number, void>;
 
@@ -30,6 +42,8 @@ const PASSED_PAGE_BYTES = 64 * 1_024;
 
 export class ExchangeApplier {
   readonly #store: Store;
+  /** Undefined unless this exchange uses the staged table. */
+  readonly #staged: Store | undefined;
   readonly #redis: RedisData;
   readonly #effect: Exchange;
   readonly #index: number;
@@ -37,8 +51,9 @@ export class ExchangeApplier {
   readonly #kept: RedisValue | undefined;
   readonly #incomingKinds: RedisValue | undefined;
 
-  constructor(store: Store, redis: RedisData, effect: Exchange, index: number) {
+  constructor({ store, staged, redis, level }: EffectTarget, effect: Exchange, index: number) {
     this.#store = store;
+    this.#staged = effect.db === 0 && level >= TABLE_SWAP_LEVEL ? staged : undefined;
     this.#redis = redis;
     this.#effect = effect;
     this.#index = index;
@@ -51,11 +66,65 @@ export class ExchangeApplier {
   *steps(): Steps {
     const { db, prefix, isNativeOnly } = this.#effect;
     const isWhole = prefix === '' && !isNativeOnly && this.#kept === undefined;
+    const staged = this.#staged;
+    if (staged !== undefined) yield* this.#completeTable(staged);
     if (isWhole) this.#redis.swap(db, stagingOf(db));
     else yield* this.#takeRedisKeys();
-    if (db === 0) yield* this.#takeNativeKeys();
+    if (staged !== undefined) yield* this.#exchangeTables(staged);
+    else if (db === 0) yield* this.#takeNativeKeys();
     if (!isWhole) yield* this.#putStagedKeys();
-    else if (db === 0) yield* this.#putNativeKeys();
+    else if (db === 0 && staged === undefined) yield* this.#putNativeKeys();
+  }
+
+  /** Adds the strings that were staged before the level rose, and gives the values their noted kinds. */
+  *#completeTable(staged: Store): Steps {
+    yield* this.#putNativeKeys();
+    const kinds = this.#incomingKinds;
+    this.#redis.writable(REPLACEMENT_DATABASE).remove(KINDS_NOTE);
+    if (typeof kinds !== 'object' || kinds.type !== 'hash') return;
+    for (const [key] of kinds.entries()) {
+      const name = nativeKeyOf(0, key);
+      const bytes = name === undefined ? undefined : staged.stringOf(name)?.slice();
+      if (bytes !== undefined) staged.set(name!, this.#valueOf(key, bytes), this.#index, 'keep');
+      yield bytes?.length ?? 0;
+    }
+  }
+
+  *#exchangeTables(staged: Store): Steps {
+    const [store, kept] = [this.#store, this.#kept];
+    let selectsAll = this.#effect.prefix === '';
+    for (const key of typeof kept === 'object' && kept.type === 'set' ? kept.members() : []) {
+      selectsAll &&= !hasNative(store, key) && !hasNative(staged, key);
+      yield 0;
+    }
+    if (selectsAll) {
+      store.exchange(staged, this.#index);
+      return;
+    }
+    const incoming = staged.take();
+    const index = this.#index;
+    // The keys leave `incoming` as they arrive, so that the memory never holds a third copy.
+    const arrive = (name: string): number => {
+      const sizeBytes = copyNative(name, incoming, store, index);
+      incoming.remove(name, index);
+      return sizeBytes;
+    };
+    yield* this.#forSelected(store, (name) => {
+      const sizeBytes = copyNative(name, store, staged, index);
+      // A key that stays native is overwritten, so that it keeps its row and is reported once.
+      if (incoming.has(name)) return sizeBytes + arrive(name);
+      store.remove(name, index);
+      return sizeBytes;
+    });
+    yield* this.#forSelected(incoming, arrive);
+  }
+
+  *#forSelected({ rows }: Store, visit: (name: string) => number): Steps {
+    for (let row = 0; row < rows.rowCount; row++) {
+      if ((row + 1) % PAGE_KEYS === 0) yield PASSED_PAGE_BYTES;
+      const name = rows.keyOf(row);
+      if (name !== undefined && this.#isSelected(bytesOfText(name))) yield visit(name);
+    }
   }
 
   *#putStagedKeys(): Steps {
@@ -65,7 +134,7 @@ export class ExchangeApplier {
     }
   }
 
-  /** After a swap, only the strings that belong in the native table have to move. */
+  /** Moves those incoming keys that belong in a native table. */
   *#putNativeKeys(): Steps {
     let cursor = 0;
     do {
@@ -78,10 +147,9 @@ export class ExchangeApplier {
 
   *#takeRedisKeys(): Steps {
     const { db, isNativeOnly } = this.#effect;
-    this.#redis.clear(stagingOf(db));
+    this.#redis.renew(stagingOf(db));
     for (const key of namesOf(this.#live())) {
-      const leaves =
-        this.#isSelected(key) && (!isNativeOnly || this.#incoming.get(key) !== undefined);
+      const leaves = this.#isSelected(key) && (!isNativeOnly || this.#isIncoming(key));
       yield leaves ? move(key, this.#live(), this.#outgoing()) : 0;
     }
   }
@@ -116,17 +184,18 @@ export class ExchangeApplier {
     return bytes.length;
   }
 
-  /** Moves a staged string into the native table, or returns undefined if none belongs there. */
+  /** Moves a staged string into its native table, or returns undefined if none belongs there. */
   #putNative(key: ByteString): number | undefined {
     const name = nativeKeyOf(this.#effect.db, key);
     if (name === undefined) return undefined;
     const entry = this.#incoming.get(key);
     if (entry === undefined || !isString(entry.value) || !fitsNativeValue(entry.value))
       return undefined;
-    this.#store.setWithLifetime(name, this.#valueOf(key, entry.value.slice()), this.#index, entry);
+    const value = this.#valueOf(key, entry.value.slice());
+    (this.#staged ?? this.#store).setWithLifetime(name, value, this.#index, entry);
     // After a swap, the incoming database is the live one, whose sums must follow the change.
     const live = this.#live();
-    if (!live.remove(key)) this.#incoming.remove(key);
+    if (this.#staged !== undefined || !live.remove(key)) this.#incoming.remove(key);
     return entry.value.length;
   }
 
@@ -138,6 +207,10 @@ export class ExchangeApplier {
     return text === undefined
       ? { kind: 'bytes', value: arrayOfBytes(bytes) }
       : { kind: 'text', value: text };
+  }
+
+  #isIncoming(key: ByteString): boolean {
+    return this.#incoming.get(key) !== undefined || hasNative(this.#staged, key);
   }
 
   #isSelected(key: ByteString): boolean {
@@ -157,6 +230,18 @@ export class ExchangeApplier {
   #outgoing(): Database {
     return this.#redis.writable(stagingOf(this.#effect.db));
   }
+}
+
+function copyNative(name: string, from: Store, to: Store, index: number): number {
+  const { value } = from.get(name)!;
+  const lifetime = { expiry: from.expiryOf(name), unixMs: from.unixTimeOf(name) };
+  to.setWithLifetime(name, value, index, lifetime);
+  return value.kind === 'u64' ? 0 : value.value.length;
+}
+
+function hasNative(store: Store | undefined, key: ByteString): boolean {
+  const name = nativeKeyOf(0, key);
+  return name !== undefined && store?.has(name) === true;
 }
 
 /** The caller may remove the keys that it has been given. */

@@ -60,7 +60,7 @@ export interface Coordination {
 
 /**
  * A piece of a snapshot. The order is: head, sessions, replies by idempotency key (`oneShots`),
- * tickets, rows and Redis keys. A user's machine has `machineState` instead of the last three. Each
+ * tickets, rows, staged rows and Redis keys. A user's machine has `machineState` for the last four. Each
  * kind but the head may take several parts.
  */
 export type StatePart =
@@ -75,8 +75,21 @@ export type ContentPart =
   | { readonly kind: 'machineState'; readonly bytes: Uint8Array }
   | { readonly kind: 'tickets'; readonly tickets: readonly Ticket[] }
   | RowsPart
+  | StagedRowsPart
   | RedisKeysPart
   | FragmentPart;
+
+/** Rows of the staged table. Each part says of that table what the head says of the live one. */
+export interface StagedRowsPart extends Pick<StateHead, 'rowCount' | 'firstFreeRow'> {
+  readonly kind: 'stagedRows';
+  readonly rows: RowsPart;
+}
+
+export interface FrozenTable extends Pick<StateHead, 'rowCount' | 'firstFreeRow'> {
+  readonly rows: FrozenRows;
+  /** The memory that is held only for this view, which is the whole table once that is dropped. */
+  keptBytes(): number;
+}
 
 /** What the application contributes to the head of a snapshot. */
 type ContentHead = Pick<StateHead, 'rowCount' | 'firstFreeRow'> & Pick<Coordination, 'quotaBytes'>;
@@ -127,22 +140,28 @@ export class FrozenState {
 
 /** The content of the key-value store. */
 export function frozenKeys(
-  head: ContentHead,
+  quotaBytes: number | undefined,
   tickets: readonly Ticket[],
-  rows: FrozenRows,
+  { live, staged }: Record<'live' | 'staged', FrozenTable>,
   redis: FrozenRedisData,
 ): FrozenContent {
   function* parts(): Generator<ContentPart> {
     for (const some of slicesOf(tickets, ticketBytes)) yield { kind: 'tickets', tickets: some };
-    for (let part = rows.next(); part !== undefined; part = rows.next()) yield part;
+    for (let rows = live.rows.next(); rows !== undefined; rows = live.rows.next()) yield rows;
+    const { rowCount, firstFreeRow } = staged;
+    for (let rows = staged.rows.next(); rows !== undefined; rows = staged.rows.next())
+      yield { kind: 'stagedRows', rowCount, firstFreeRow, rows };
     for (const part of redisParts(redis.databases)) yield* fragmentsOf(part);
   }
   return {
-    ...head,
+    rowCount: live.rowCount,
+    firstFreeRow: live.firstFreeRow,
+    quotaBytes,
     parts: parts(),
-    keptBytes: () => rows.keptBytes + redis.keptBytes(),
+    keptBytes: () => live.keptBytes() + staged.keptBytes() + redis.keptBytes(),
     thaw: () => {
-      rows.thaw();
+      live.rows.thaw();
+      staged.rows.thaw();
       redis.thaw();
     },
   };
@@ -173,6 +192,9 @@ export function* splitPart(part: StatePart, count: number): Generator<StatePart,
       return;
     case 'redisKeys':
       yield* splitRedisPart(part, count);
+      return;
+    case 'stagedRows':
+      for (const rows of splitRows(part.rows, count)) yield { ...part, rows };
       return;
     case 'rows':
       yield* splitRows(part, count);

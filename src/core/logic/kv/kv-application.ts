@@ -13,10 +13,11 @@ import {
   frozenKeys,
   type ContentPart,
   type FrozenContent,
+  type FrozenTable,
   type StateHead,
 } from './frozen-state.js';
 import { Locks } from './locks.js';
-import { estimateMemory, type MemoryUse } from './memory-use.js';
+import { estimateMemory, tableBytes, type MemoryUse } from './memory-use.js';
 import { isVolatile, type SpaceUse, type KeyPool } from './model/eviction.js';
 import type { Expiry } from './model/expiry.js';
 import { BASE_LEVEL } from './model/format-constants.js';
@@ -47,6 +48,8 @@ export class KvApplication implements Application {
   #observer: StateObserver = NO_OBSERVER;
   readonly #hashSeed: number | undefined;
   #store!: Store;
+  /** From feature level 8 on, the native strings in the staging area of a replacement. */
+  #staged!: Store;
   #locks!: Locks;
   #redis!: RedisData;
   #executor!: OperationExecutor;
@@ -62,6 +65,11 @@ export class KvApplication implements Application {
   /** The Redis keys that are not native strings. Loading a snapshot replaces the object. */
   get redis(): RedisData {
     return this.#redis;
+  }
+
+  /** The staged strings. Only a tool that builds a state without a log may write them. */
+  get staged(): Pick<Store, 'usedBytes' | 'setWithLifetime'> {
+    return this.#staged;
   }
 
   /** The number of native keys. */
@@ -119,6 +127,7 @@ export class KvApplication implements Application {
   get hasUnstartedTtls(): boolean {
     return (
       this.#store.expiries.hasUnstarted ||
+      this.#staged.expiries.hasUnstarted ||
       this.#locks.expiries.hasUnstarted ||
       this.#redis.hasUnstartedTtls
     );
@@ -129,6 +138,7 @@ export class KvApplication implements Application {
     const ofKeys = this.#store.expiries.nextDeadlineMs ?? Infinity;
     return Math.min(
       ofKeys,
+      this.#staged.expiries.nextDeadlineMs ?? Infinity,
       this.#locks.expiries.nextDeadlineMs ?? Infinity,
       this.#redis.nextDeadlineMs,
     );
@@ -160,14 +170,26 @@ export class KvApplication implements Application {
   }
 
   /** Prepares the encoded Redis effects of the entry at `index`. The leader has checked the quota. */
-  beginEffects(effects: Uint8Array, index: number): EffectApplier {
+  beginEffects(effects: Uint8Array, index: number, level: number): EffectApplier {
     this.#observer.onRedisEntry?.(index);
-    return new EffectApplier(this.#store, this.#redis, effects, index);
+    const target = { store: this.#store, staged: this.#staged, redis: this.#redis, level };
+    return new EffectApplier(target, effects, index);
+  }
+
+  /** Starts about `count` TTLs ahead of `advance`, and returns false if more may be left. */
+  startTtls(nowMs: number, count: number): boolean {
+    return (
+      this.#store.expiries.start(nowMs, count) < count &&
+      this.#staged.expiries.start(nowMs, count) < count &&
+      this.#redis.startKeyTtls(nowMs, count) &&
+      this.#redis.startFieldTtls(nowMs, count)
+    );
   }
 
   advance({ nowMs }: LogTime, index: number): void {
     this.#executor.nowMs = nowMs;
     this.#store.advance(nowMs, index);
+    this.#staged.advance(nowMs, index);
     this.#locks.advance(nowMs, index);
     this.#redis.advance(nowMs, (db, key) => {
       this.#observer.onEffect?.(index, { kind: 'drop', db, key, isExpired: true });
@@ -288,25 +310,28 @@ export class KvApplication implements Application {
   }
 
   contentBytes(level: number): number {
-    const freeRowCount = this.#store.rows.rowCount - this.keyCount;
-    const freeRowBytes = level === BASE_LEVEL ? RECORD_BYTES : SPARSE_ROW_BYTES;
-    const rowBytes = this.keyCount * RECORD_BYTES + freeRowCount * freeRowBytes;
-    return rowBytes + this.valueLength + this.#redis.storedBytes;
+    const rowBytes = storedBytesOf(this.#store, level) + storedBytesOf(this.#staged, level);
+    return rowBytes + this.#redis.storedBytes;
   }
 
   memoryUse(replyBytes: number): MemoryUse {
-    return estimateMemory(this.#store, this.#locks, this.#redis, replyBytes);
+    return estimateMemory(this.#store, this.#staged, this.#locks, this.#redis, replyBytes);
   }
 
   freeze(): FrozenContent {
-    const { rowCount, firstFreeRow } = this.#store.rows;
-    const head = { rowCount, firstFreeRow, quotaBytes: this.quotaBytes };
-    return frozenKeys(
-      head,
-      this.#locks.copyTickets(),
-      this.#store.rows.freeze(),
-      this.#redis.freeze(),
-    );
+    const tables = {
+      live: this.#freezeTable(this.#store),
+      staged: this.#freezeTable(this.#staged),
+    };
+    return frozenKeys(this.quotaBytes, this.#locks.copyTickets(), tables, this.#redis.freeze());
+  }
+
+  #freezeTable(table: Store): FrozenTable {
+    const source = table.rows;
+    const [rows, sizeBytes] = [source.freeze(), Math.ceil(tableBytes(table))];
+    const isDropped = (): boolean => source !== this.#store.rows && source !== this.#staged.rows;
+    const keptBytes = (): number => rows.keptBytes + (isDropped() ? sizeBytes : 0);
+    return { rows, rowCount: source.rowCount, firstFreeRow: source.firstFreeRow, keptBytes };
   }
 
   beginLoading(head: StateHead): void {
@@ -319,7 +344,10 @@ export class KvApplication implements Application {
   load(part: ContentPart): void {
     assert(part.kind !== 'machineState', "the store's snapshot holds no state of a machine");
     if (part.kind === 'rows') this.#store.load(part);
-    else if (part.kind === 'redisKeys') loadRedisPart(this.#redis, part);
+    else if (part.kind === 'stagedRows') {
+      if (part.rows.firstRow === 0) this.#staged.expect(part);
+      this.#staged.load(part.rows);
+    } else if (part.kind === 'redisKeys') loadRedisPart(this.#redis, part);
     else if (part.kind === 'tickets') for (const ticket of part.tickets) this.#locks.add(ticket);
   }
 
@@ -329,13 +357,8 @@ export class KvApplication implements Application {
   }
 
   digestContent(digest: Digest): void {
-    digest.number(this.#store.size);
-    for (const { key, value, version } of this.#store.entries()) {
-      digest.text(key).versionedValue({ value, version });
-      digestExpiry(digest, this.#store.expiryOf(key));
-      const unixMs = this.#store.unixTimeOf(key);
-      if (unixMs !== undefined) digest.text('at').number(unixMs);
-    }
+    digestTable(digest, this.#store);
+    if (this.#staged.size > 0) digestTable(digest.text('staged'), this.#staged);
     // A state without Redis keys has no such parts, so it keeps its digest (O5).
     for (const part of redisParts(this.#redis.storedKeys())) {
       digest.encoded({ write: writeRedisPart }, part);
@@ -355,8 +378,25 @@ export class KvApplication implements Application {
     this.#store = new Store(this.#hashSeed);
     this.#store.observer = this.#observer;
     this.#locks = new Locks((ticket) => this.#observer.onTicket(ticket));
-    this.#redis = new RedisData();
+    this.#staged = new Store(this.#hashSeed);
+    this.#redis = new RedisData(this.#staged);
     this.#executor = new OperationExecutor(this.#store, this.#locks, this.#redis, quotaBytes);
+  }
+}
+
+/** The approximate size of a table in a snapshot. */
+function storedBytesOf({ rows, size }: Store, level: number): number {
+  const freeRowBytes = level === BASE_LEVEL ? RECORD_BYTES : SPARSE_ROW_BYTES;
+  return size * RECORD_BYTES + (rows.rowCount - size) * freeRowBytes + rows.besideLength;
+}
+
+function digestTable(digest: Digest, store: Store): void {
+  digest.number(store.size);
+  for (const { key, value, version } of store.entries()) {
+    digest.text(key).versionedValue({ value, version });
+    digestExpiry(digest, store.expiryOf(key));
+    const unixMs = store.unixTimeOf(key);
+    if (unixMs !== undefined) digest.text('at').number(unixMs);
   }
 }
 

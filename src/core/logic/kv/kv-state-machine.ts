@@ -78,7 +78,7 @@ export class KvStateMachine {
   readonly #parts = new CommandParts();
   /** Set while the effects of the next entry are partly applied. */
   #effects: EffectApplier | undefined;
-  /** Whether the next entry is a clock entry that has started some of the TTLs of fields. */
+  /** Whether the next entry is a clock entry that has started some of its TTLs. */
   #isStartingTtls = false;
 
   /**
@@ -177,10 +177,7 @@ export class KvStateMachine {
    */
   applyAhead(index: number, command: SlicedCommand, stepCount: number): boolean {
     if (command.kind === 'clock') {
-      const isDone = this.store.redis.startFieldTtls(
-        Math.max(this.#nowMs, command.logMs),
-        stepCount,
-      );
+      const isDone = this.store.startTtls(Math.max(this.#nowMs, command.logMs), stepCount);
       this.#isStartingTtls = !isDone;
       return isDone;
     }
@@ -189,7 +186,7 @@ export class KvStateMachine {
       const counts =
         isOwnEffects(command) || this.isNextOfSession(command.sessionId, command.sequence);
       if (effects === undefined || !counts) return true;
-      this.#effects = this.store.beginEffects(effects, index);
+      this.#effects = this.store.beginEffects(effects, index, this.#level);
     }
     return this.#effects.run(stepCount);
   }
@@ -340,6 +337,7 @@ export class KvStateMachine {
         return;
       case 'tickets':
       case 'rows':
+      case 'stagedRows':
       case 'redisKeys':
       case 'machineState':
         this.#application.load(part);
@@ -436,7 +434,7 @@ export class KvStateMachine {
       ? undefined
       : sessions.classify(command.sessionId, command.sequence);
     if (verdict?.kind === 'answered') return verdict.reply;
-    const applier = this.#effects ?? this.store.beginEffects(effects, index);
+    const applier = this.#effects ?? this.store.beginEffects(effects, index, this.#level);
     applier.run(Infinity);
     this.#addReplayWork(applier.replayWork);
     this.#effects = undefined;

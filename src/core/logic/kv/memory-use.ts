@@ -6,6 +6,7 @@
  */
 
 import type { Locks } from './locks.js';
+import { expiryBytesOf, recordBytesOf } from './redis/directory/key-sizes.js';
 import type { RedisData } from './redis/redis-data.js';
 import type { Store } from './store.js';
 
@@ -29,29 +30,42 @@ export interface MemoryUse {
 
 export function estimateMemory(
   store: Store,
+  staged: Store,
   locks: Locks,
   redis: RedisData,
   replyBytes: number,
 ): MemoryUse {
-  const { values, keyHeapBytes, unixTimeCount } = store.rows;
   // A ticket (a holder or waiter of a lock) is a few objects and two strings.
-  const lockBytes = 2 * locks.usedBytes;
+  const otherBytes = 2 * locks.usedBytes + replyBytes;
+  return {
+    heapBytes: tableHeapBytes(store) + tableHeapBytes(staged) + redis.heapBytes + otherBytes,
+    totalBytes: Math.ceil(tableBytes(store) + stagedBytes(staged) + redis.memoryBytes + otherBytes),
+    replyBytes,
+  };
+}
+
+export function tableBytes(store: Store): number {
+  const { values, keyHeapBytes, unixTimeCount } = store.rows;
   const expiryBytes =
     store.expiries.size * EXPIRY_MEMORY_BYTES + unixTimeCount * Float64Array.BYTES_PER_ELEMENT;
   // A free row is no data. Until a new key reuses it, it is part of the measured overhead (R13).
   const rowBytes = store.size * ROW_MEMORY_BYTES;
   const valueBytes = Math.max(values.sizeBytes * SLOT_OVERHEAD, values.heapBytes);
-  return {
-    heapBytes: keyHeapBytes + values.heapBytes + lockBytes + redis.heapBytes + replyBytes,
-    totalBytes: Math.ceil(
-      rowBytes +
-        keyHeapBytes +
-        valueBytes +
-        expiryBytes +
-        lockBytes +
-        redis.memoryBytes +
-        replyBytes,
-    ),
-    replyBytes,
-  };
+  return rowBytes + keyHeapBytes + valueBytes + expiryBytes;
+}
+
+/**
+ * Staged strings count as they do below feature level 8, so that finishing an upgrade makes no undo too
+ * large. They need no space for sorting, and any rest is part of the measured overhead (R13).
+ */
+function stagedBytes(staged: Store): number {
+  const { size, rows, expiries } = staged;
+  if (size === 0) return 0;
+  const expiryBytes = expiryBytesOf(expiries.size, (rows.keyBytes * expiries.size) / size);
+  const recordBytes = recordBytesOf(size, rows.keyBytes + rows.values.sizeBytes);
+  return Math.max(recordBytes + expiryBytes, tableHeapBytes(staged));
+}
+
+function tableHeapBytes({ rows }: Store): number {
+  return rows.keyHeapBytes + rows.values.heapBytes;
 }

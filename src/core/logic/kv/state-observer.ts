@@ -1,6 +1,7 @@
 import type { Effect } from './redis/model/effect.js';
 import type { Expiry } from './model/expiry.js';
 import type { StoredValue } from './model/paged-string.js';
+import type { TableDifference } from './table/table-difference.js';
 
 /**
  * An observer is notified of puts, deletes and the progress of lock queues while an entry is being
@@ -12,6 +13,11 @@ export interface StateObserver {
   /** `index` is that of the entry, and the key's new version. Redis effects omit the flags. */
   onPut(index: number, key: string, value: StoredValue, isNew?: boolean, setsTtl?: boolean): void;
   onDelete(index: number, key: string, isExpired: boolean): void;
+  /**
+   * A Redis effect has replaced all native keys. The observer may read the difference at any time, and
+   * must close it. Without this method, it gets each put and delete at once.
+   */
+  onTableReplaced?(difference: TableDifference): void;
   /** Only the TTL of a native key has changed. */
   onTouch?(key: string, oldExpiry: Expiry, expiry: Expiry): void;
   /** The changes that follow for this index are the effects of Redis commands. */
@@ -38,3 +44,18 @@ export const NO_OBSERVER: StateObserver = {
   onTicket: () => undefined,
   onLoaded: () => undefined,
 };
+
+export function reportDifference(observer: StateObserver, difference: TableDifference): void {
+  if (observer.onTableReplaced !== undefined) {
+    observer.onTableReplaced(difference);
+    return;
+  }
+  const isObserved = observer !== NO_OBSERVER;
+  while (isObserved && !difference.isDone) {
+    const change = difference.next();
+    if (change === undefined) continue;
+    if (change.readValue === undefined) observer.onDelete(difference.index, change.key, false);
+    else observer.onPut(difference.index, change.key, change.readValue());
+  }
+  difference.close();
+}

@@ -14,6 +14,7 @@ import { KeyTable, NO_ROW } from './table/key-table.js';
 import { OrderedKeys } from './table/ordered-keys.js';
 import { poolOfAllRows, poolOfExpiringRows } from './table/row-pools.js';
 import { Rows } from './table/rows.js';
+import { PastTable, TableDifference } from './table/table-difference.js';
 import type { SlabCopies } from '../../base/codec/slab-copies.js';
 import { compareKeys, utf8SizeBytes } from '../../base/codec/utf8.js';
 import type { RowPage, RowRange, ScanRange, ScanResult, StoredItem } from './model/scan.js';
@@ -27,13 +28,15 @@ import {
   type TtlChange,
 } from './model/expiry.js';
 import { KEY_OVERHEAD_BYTES, MAX_EXPIRED_PER_ENTRY } from './model/format-constants.js';
-import { NO_OBSERVER, type StateObserver } from './state-observer.js';
+import { NO_OBSERVER, reportDifference, type StateObserver } from './state-observer.js';
 import { ExpiryQueue } from './table/expiry-queue.js';
 import type { StoredValue, StringValue } from './model/paged-string.js';
 import { bytesOfValue } from './redis/native-keys.js';
 
 /** With fewer keys than this, the whole store fits the CPU cache. */
 const LARGE_SIZE = 32_768;
+/** `flushKeepingRows` yields after this many rows. */
+const FLUSHED_ROWS = 1_024;
 
 /** The placeholder for the value in a keys-only scan. */
 const NO_VALUE: Value = { kind: 'bytes', value: new Uint8Array(0) };
@@ -41,10 +44,10 @@ const NO_VALUE: Value = { kind: 'bytes', value: new Uint8Array(0) };
 const ITEM_OVERHEAD_BYTES = 32;
 
 export class Store implements KeySpace {
-  readonly #rows: Rows;
+  #rows: Rows;
   #table: KeyTable;
   #keys: OrderedKeys;
-  readonly expiries: ExpiryQueue;
+  #expiries: ExpiryQueue;
   observer: StateObserver = NO_OBSERVER;
   /** The part of `usedBytes` that belongs to keys with a TTL. */
   #expiringBytes = 0;
@@ -53,7 +56,11 @@ export class Store implements KeySpace {
     this.#rows = new Rows(hashSeed);
     this.#table = new KeyTable(this.#rows);
     this.#keys = new OrderedKeys(this.#rows);
-    this.expiries = new ExpiryQueue(this.#rows);
+    this.#expiries = new ExpiryQueue(this.#rows);
+  }
+
+  get expiries(): ExpiryQueue {
+    return this.#expiries;
   }
 
   /** What the keys count under the quota (O14). */
@@ -165,6 +172,70 @@ export class Store implements KeySpace {
     return true;
   }
 
+  /** Moves all rows into a new store in constant time, and reports nothing. */
+  take(): Store {
+    const taken = new Store(this.#rows.hashSeed);
+    this.#swap(taken);
+    return taken;
+  }
+
+  /** Swaps all keys with `other` in constant time. Those that arrive get the version `index`. */
+  exchange(other: Store, index: number): void {
+    this.#swap(other);
+    this.#rows.minVersion = index;
+    const after = new PastTable(this.#rows, this.#table);
+    this.#reportReplaced(other, index, (key) => after.has(key), after);
+  }
+
+  /** Drops all rows in constant time. The caller must write the keys that it calls rewritten. */
+  flush(index: number, isRewritten: (key: string) => boolean): void {
+    this.#reportReplaced(this.take(), index, isRewritten);
+  }
+
+  /**
+   * The flush below feature level 8. It leaves the free rows that removing each key in row order would
+   * leave, because older nodes do that (O5). The caller must write or remove the rewritten keys, which
+   * keep only their rows. Each value is a number of rows.
+   */
+  *flushKeepingRows(
+    index: number,
+    rewritten: ReadonlyMap<string, unknown>,
+  ): Generator<number, void> {
+    const old = this.take();
+    this.#reportReplaced(old, index, (key) => rewritten.has(key));
+    this.#rows.setFirstFree(old.#rows.firstFreeRow);
+    for (let row = 0; row < old.#rows.rowCount; row++) {
+      const key = rewritten.size === 0 ? undefined : old.#rows.keyOf(row);
+      const keepsKey = key !== undefined && rewritten.has(key);
+      this.#rows.addEmptied(old.#rows, keepsKey);
+      if (keepsKey) {
+        this.#table.add(key, row);
+        this.#keys.added(row, this.size);
+      }
+      if ((row + 1) % FLUSHED_ROWS === 0) yield FLUSHED_ROWS;
+    }
+  }
+
+  /** A frozen view stays with its rows, so a running snapshot keeps the table that it froze. */
+  #swap(other: Store): void {
+    [this.#rows, other.#rows] = [other.#rows, this.#rows];
+    [this.#table, other.#table] = [other.#table, this.#table];
+    [this.#keys, other.#keys] = [other.#keys, this.#keys];
+    [this.#expiries, other.#expiries] = [other.#expiries, this.#expiries];
+    [this.#expiringBytes, other.#expiringBytes] = [other.#expiringBytes, this.#expiringBytes];
+  }
+
+  #reportReplaced(
+    old: Store,
+    index: number,
+    isRewritten: (key: string) => boolean,
+    after?: PastTable,
+  ): void {
+    const tables = { before: new PastTable(old.#rows, old.#table), after, isRewritten };
+    const heldBytes = after === undefined ? old.usedBytes : 0;
+    reportDifference(this.observer, new TableDifference(index, heldBytes, tables));
+  }
+
   /**
    * Applies a clock entry, which advances the replicated time to `nowMs`: starts new TTLs, and
    * removes the first keys that are due (V5).
@@ -226,7 +297,7 @@ export class Store implements KeySpace {
     return { keys, nextRow, rowCount, keyCount: this.size };
   }
 
-  /** How many keys were added to this store. Emptying a large store resets the count. */
+  /** How many keys were added to this store. Emptying or replacing the table changes the count. */
   get addedKeyCount(): number {
     return this.#keys.addedCount;
   }

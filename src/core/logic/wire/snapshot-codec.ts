@@ -27,6 +27,7 @@
  *            9 Redis keys    see kv/redis/snapshot-parts.ts
  *           10 fragment   size of a body of kind 9 | a slice of it; the next slices follow at once
  *           11 rows with Unix times   size of the times | an f64 for each row | as kind 6
+ *           13 staged rows   row count | first free row + 1 | kind 4, 6, 8 or 11 | as that kind
  *           20 head of a user's machine   its name | as kind 1
  *           21 state of a user's machine  a piece of text, see machine/machine-application.ts
  *
@@ -43,7 +44,7 @@
 import { bytesOfHex, hexOf } from '../../base/bytes.js';
 import type { BesideRecord, RowsPart } from '../kv/table/frozen-rows.js';
 import { RECORD_BYTES } from '../kv/model/record.js';
-import type { Coordination, StateHead, StatePart } from '../kv/frozen-state.js';
+import type { Coordination, StagedRowsPart, StateHead, StatePart } from '../kv/frozen-state.js';
 import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/model/nonce.js';
 import type { EncodedValue } from '../kv/table/row-values.js';
 import { isUtf8 } from '../../base/codec/utf8.js';
@@ -132,6 +133,7 @@ const KIND = {
   fragment: 10,
   rowsWithUnixTimes: 11,
   stampedHead: 12,
+  stagedRows: 13,
   machineHead: 20,
   machineState: 21,
 } as const;
@@ -213,6 +215,7 @@ export class SnapshotEncoder {
     if (part.kind === 'head') this.#allowsSparseRows = part.coordination !== undefined;
     const kind = this.#kindOf(part);
     if (part.kind === 'rows') writeRows(writer, part, kind);
+    else if (part.kind === 'stagedRows') writeStagedRows(writer, part, this.#kindOf(part.rows));
     else writeBody(writer, part);
     const bodyBytes = writer.sizeBytes - CHUNK_HEADER_BYTES;
     while (writer.sizeBytes % 8 !== 0) writer.u8(0);
@@ -329,7 +332,10 @@ export function decodeChunk(chunk: Uint8Array): Decoded<SnapshotPart> {
   return decodeAll(body, (reader) => readBody(reader, chunk[4]!));
 }
 
-function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): void {
+function writeBody(
+  writer: ByteWriter,
+  part: Exclude<SnapshotPart, RowsPart | StagedRowsPart>,
+): void {
   switch (part.kind) {
     case 'head':
       if (part.machineName !== undefined) machineNameField.write(writer, part.machineName);
@@ -418,6 +424,8 @@ function readBody(reader: ByteReader, kind: number): SnapshotPart {
       return readRowsWithColumn(reader, 'unixTimes', () =>
         readRowsWithColumn(reader, 'expiries', readRows),
       );
+    case KIND.stagedRows:
+      return readStagedRows(reader);
     case KIND.tickets:
       return { kind: 'tickets', tickets: readItems(reader, () => ticket.read(reader)) };
     case KIND.redisKeys:
@@ -499,6 +507,20 @@ function readRows(reader: ByteReader, areSparse = false): RowsPart {
     : { records: reader.view(MAX_SNAPSHOT_CHUNK_BYTES, 'records') };
   const beside = readItems(reader, () => readBeside(reader, firstRow));
   return { kind: 'rows', firstRow, ...records, beside };
+}
+
+function writeStagedRows(writer: ByteWriter, part: StagedRowsPart, kind: ChunkKind): void {
+  writer.uint(part.rowCount);
+  writer.uint(part.firstFreeRow + 1);
+  writer.u8(KIND[kind]);
+  writeRows(writer, part.rows, kind);
+}
+
+function readStagedRows(reader: ByteReader): StagedRowsPart {
+  const [rowCount, firstFreeRow, kind] = [reader.uint(), reader.uint() - 1, reader.u8()];
+  const rows = kind === KIND.stagedRows ? undefined : readBody(reader, kind);
+  if (rows?.kind !== 'rows') throw new DecodeFailure('a chunk of staged rows has no rows');
+  return { kind: 'stagedRows', rowCount, firstFreeRow, rows };
 }
 
 function writeColumn(writer: ByteWriter, column: Float64Array): void {

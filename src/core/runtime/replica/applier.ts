@@ -29,6 +29,10 @@ import type { StateMachine } from './ports/state-machine.js';
 const GROUP_SIZE = 64;
 /** How much of the log is read at once. Entries that a slice does not reach are read again. */
 const READ_BYTES = 16 * 1_024;
+/** Within one entry, the clock is read after this many steps. */
+const TIMED_STEPS = 256;
+/** No read is answered before the entry is complete, so its slices need only let heartbeats through. */
+const ENTRY_SLICE_MS = 10;
 
 /** Matches applied entries to this node's pending proposals, and answers their clients. */
 export interface AppliedListener {
@@ -44,7 +48,7 @@ export interface ApplierOptions {
   readonly listener: AppliedListener;
   /** Called after an entry with the effects of Redis commands was applied. */
   readonly onEffects: (command: EffectsCommand, reply: CommandReply) => void;
-  /** How many Redis effects of one entry are applied in a turn. */
+  /** The most Redis effects of one entry that are applied in a turn. */
   readonly sliceEffects: number;
   readonly snapshots: Pick<Snapshots, 'isLoading' | 'applied'> | undefined;
   /** Undefined for the store. */
@@ -129,15 +133,27 @@ export class Applier {
   }
 
   #applyInSlices(command: SlicedCommand, sizeBytes: number): void {
-    const { stateMachine, snapshots, sliceEffects, onEffects } = this.#options;
+    const { stateMachine, snapshots, onEffects } = this.#options;
     const index = stateMachine.appliedIdx;
-    if (!stateMachine.applyAhead(index, command, sliceEffects)) {
+    if (!this.#applyAhead(index, command)) {
       this.#unfinished = { command, sizeBytes };
       return;
     }
     const reply = stateMachine.apply(index, command);
     snapshots?.applied(sizeBytes);
     if (command.kind === 'effects') onEffects(command, reply);
+  }
+
+  /** Counted steps can take any time on a busy machine, so the clock ends a slice too (R8). */
+  #applyAhead(index: number, command: SlicedCommand): boolean {
+    const { stateMachine, sliceEffects, clock } = this.#options;
+    let endsAtMs: number | undefined;
+    for (let left = sliceEffects; left > 0; left -= TIMED_STEPS) {
+      if (stateMachine.applyAhead(index, command, Math.min(left, TIMED_STEPS))) return true;
+      const nowMs = clock.nowMs();
+      if (nowMs >= (endsAtMs ??= nowMs + ENTRY_SLICE_MS)) break;
+    }
+    return false;
   }
 }
 

@@ -202,6 +202,7 @@ export class ReplicaParts {
         redis.onDelete(index, key, isExpired);
         nativePolls.onDelete(index, key, isExpired);
       },
+      onTableReplaced: (difference) => nativePolls.onTableReplaced(difference),
       onTicket: (ticket) => nativePolls.onTicket(ticket),
       onLoaded: (appliedIdx) => {
         redis.onLoaded(appliedIdx);

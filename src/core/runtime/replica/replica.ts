@@ -140,6 +140,11 @@ export class Replica {
     return this.#parts.longPolls.count;
   }
 
+  /** The size of the flushed keys that the watches still need. It soon becomes garbage (W10). */
+  get flushedBytes(): number {
+    return this.#parts.nativePolls.heldBytes;
+  }
+
   get isDiskFull(): boolean {
     return refusesWrites(this.#parts.diskRoom(), this.leaderHint === this.#options.pid);
   }

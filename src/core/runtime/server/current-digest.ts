@@ -18,6 +18,7 @@ import {
 type State = Pick<KvStateMachine, 'appliedIdx' | 'digest' | 'isReadable'> & {
   readonly store: Pick<KvStateMachine['store'], 'keyCount' | 'valueLength'> & {
     readonly redis: Pick<KvStateMachine['store']['redis'], 'usedBytes' | 'memoryBytes'>;
+    readonly staged: { readonly usedBytes: number };
   };
 };
 
@@ -47,7 +48,7 @@ export class CurrentDigest {
     const { valueLength } = store;
     // The quota counts each element fully, but leaves out the hidden databases.
     const redisBytes = Math.max(store.redis.usedBytes, store.redis.memoryBytes);
-    const keyCount = store.keyCount + redisBytes / REDIS_BYTES_PER_KEY;
+    const keyCount = store.keyCount + (redisBytes + store.staged.usedBytes) / REDIS_BYTES_PER_KEY;
     if (this.#last.appliedIdx === appliedIdx) return this.#last.text;
     const maxKeys = isAtRest ? MAX_DIGEST_KEYS : MAX_DIGEST_KEYS_AT_WORK;
     if (keyCount > maxKeys || valueLength >= maxKeys * DIGEST_VALUE_LENGTH) return undefined;

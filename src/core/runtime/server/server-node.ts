@@ -309,7 +309,7 @@ export class ServerNode {
       members: () => this.#replica.configuration?.members,
       isHere: (member) => nodeFileSystem.status(layout.nodeDataDirectory(member)) !== undefined,
       hasGateway: () => this.gateway.isExpected,
-      dataBytes: () => this.#stateMachine.memoryUse.totalBytes,
+      dataBytes: () => this.#stateMachine.memoryUse.totalBytes + this.#replica.flushedBytes,
     });
   }
 

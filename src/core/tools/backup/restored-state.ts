@@ -95,6 +95,7 @@ export class RestoredState {
         return part.db === SETTINGS_DATABASE ? withoutPredecessors(part) : part;
       case 'fragment':
         return undefined;
+      case 'stagedRows':
       case 'machineState':
         return part;
     }

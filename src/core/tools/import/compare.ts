@@ -14,8 +14,14 @@ const GROUP_BYTES = 256 * 1_024;
 export class KeyTally {
   count = 0;
   readonly named: KeyPlace[] = [];
+  readonly #counts: number[] = [];
+
+  countIn(db: number): number {
+    return this.#counts[db] ?? 0;
+  }
 
   add({ db, key }: KeyPlace): void {
+    this.#counts[db] = this.countIn(db) + 1;
     if (this.count++ < MAX_NAMED_KEYS) this.named.push({ db, key });
   }
 }

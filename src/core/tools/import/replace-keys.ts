@@ -14,6 +14,7 @@ import type { Client, SendOptions } from '../../runtime/client/index.js';
 import { clusterExchange, RejectionError } from '../redis-transfer/index.js';
 import { compareNames, KeyTally } from './compare.js';
 import { compareValues } from './compare-values.js';
+import { predictPause, type PauseCause } from './exchange-pause.js';
 import type { ImportData } from './import-data.js';
 import { compareLibraries } from './libraries.js';
 import { ReplacementClient, type Replacement } from './replacement-client.js';
@@ -26,6 +27,8 @@ export interface Preview {
   /** The keys that already equal those of the source. Only an undo counts them apart from `replace`. */
   readonly unchangedCount: number | undefined;
   readonly libraries: Readonly<Record<Change, readonly OwnedLibrary[]>>;
+  /** Set if the exchange may stop the clients for more than a second. */
+  readonly pause?: PauseCause | undefined;
 }
 
 export type ReplaceStep = 'waiting' | 'staging' | 'comparing' | 'exchanging';
@@ -109,10 +112,16 @@ export async function previewReplacement(
   const [add, existing] = [new KeyTally(), new KeyTally()];
   for (const place of data.keys()) (exists?.(place) === true ? existing : add).add(place);
   const libraries = await compareLibraries(cluster, data);
+  const pause = await predictPause(client, data, { add, existing, remove }, options);
   if (data.undo === undefined)
-    return { keys: { add, replace: existing, remove }, unchangedCount: undefined, libraries };
+    return {
+      keys: { add, replace: existing, remove },
+      unchangedCount: undefined,
+      libraries,
+      pause,
+    };
   const { changed, unchangedCount } = await compareValues(cluster, data, exists);
-  return { keys: { add, replace: changed, remove }, unchangedCount, libraries };
+  return { keys: { add, replace: changed, remove }, unchangedCount, libraries, pause };
 }
 
 /** Moves the keys that a replacement has replaced out of the cluster. Any admin may do that. */

@@ -44,7 +44,9 @@ export async function replacedKeysIn(backup: OpenBackup, id: string): Promise<Re
   const file = new KeyFile();
   for (const { part } of readOpenSnapshot(backup.file, backup.name)) {
     if (part.kind === 'head') file.begin(part);
-    else if (part.kind === 'redisKeys' && belongsToReplacement(part.db))
+    else if (part.kind === 'stagedRows') {
+      for (const row of rowsOf(part.rows)) file.staged.setWithLifetime(row.key, row.value, 0, row);
+    } else if (part.kind === 'redisKeys' && belongsToReplacement(part.db))
       loadRedisPart(file.redis, part);
     await setImmediate();
   }
@@ -83,6 +85,7 @@ export async function selectedKeysIn(
 class KeyFile {
   readonly #machine = new KvStateMachine();
   readonly redis = this.#machine.store.redis;
+  readonly staged = this.#machine.store.staged;
   #clusterId = '';
 
   begin(head: Extract<StatePart, { kind: 'head' }>): void {

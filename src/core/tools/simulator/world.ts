@@ -226,13 +226,14 @@ export class World {
     const prng = this.#options.prng.split(`client ${id}`);
     const { marks } = this;
     const log = this.invariants.coordination;
+    const callerCount = this.#options.plan.redis?.swapsTables === true ? 0 : 1;
     const client = new SimulatedClient({
       id,
       prng,
       queue: this.queue,
       network: this.clientNetwork,
       history: this.history.recorder,
-      plan: { ...drawClientPlan(prng.split('plan')), thinkUs: plan.thinkUs, callerCount: 1 },
+      plan: { ...drawClientPlan(prng.split('plan')), thinkUs: plan.thinkUs, callerCount },
       mixFor: (callerId, own) => new CoordinationMix(callerId, plan, own),
       actorsFor: (process) => [
         ...Array.from({ length: plan.lockUserCount }, (_, i) => {

@@ -13,7 +13,7 @@ test.each(['', 'page:'])('a slice of an exchange moves at most 512 keys (prefix 
   state.run(Array.from({ length: KEY_COUNT }, (_, at) => set(`page:${at}`, 'v', stagingOf(0))));
   const { store, machine } = state;
   const effects = encodeEffects([{ kind: 'exchange', db: 0, prefix, isNativeOnly: false }]);
-  const applier = store.beginEffects(effects, machine.appliedIdx);
+  const applier = store.beginEffects(effects, machine.appliedIdx, machine.level);
   for (let isDone = false; !isDone;) {
     const before = store.keyCount;
     isDone = applier.run(REDIS_SLICE_EFFECTS);

@@ -266,13 +266,14 @@ export class Database implements RedisDatabase {
     return old !== undefined;
   }
 
-  /** Turns the waiting TTL of every key into a deadline. */
-  startTtls(nowMs: number): void {
-    const { unstartedCount } = this.#expiring.front;
-    if (unstartedCount === 0) return;
-    for (const { key, expiry } of [...this.#expiring.list(unstartedCount)]) {
+  /** Turns up to `maxCount` waiting TTLs of keys into deadlines, and returns their number. */
+  startTtls(nowMs: number, maxCount = Infinity): number {
+    const count = Math.min(this.#expiring.front.unstartedCount, maxCount);
+    if (count === 0) return 0;
+    for (const { key, expiry } of [...this.#expiring.list(count)]) {
       this.setLifetime(key, { expiry: nowMs - expiry, unixMs: this.get(key)!.unixMs });
     }
+    return count;
   }
 
   /** Turns up to `maxCount` waiting TTLs of fields into deadlines, and returns their number. */

@@ -6,6 +6,7 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { isDue } from '../model/expiry.js';
 import {
+  FIRST_STAGING_DATABASE,
   MAX_EXPIRED_PER_ENTRY,
   REDIS_DATABASES,
   REPLACEMENT_DATABASE,
@@ -15,6 +16,7 @@ import { Database, type RedisDatabase } from './database.js';
 import type { StoredKey } from './directory/key-directory.js';
 import type { Collection } from './model/effect.js';
 import { fieldExpiriesOf } from './model/values.js';
+import { withStagedStrings, type StagedStrings } from './staged-strings.js';
 
 export type { RedisDatabase } from './database.js';
 export type { RedisEntry } from './directory/record.js';
@@ -40,10 +42,20 @@ export class RedisData {
   #changeCount = 0;
   /** A new object replaces this one whenever a stored setting may have changed. */
   settingsRevision: object = {};
+  readonly #staged: StagedStrings | undefined;
+
+  /** The caller writes, expires and stores `staged`. This class shows and drops it with its database. */
+  constructor(staged?: StagedStrings) {
+    this.#staged = staged;
+  }
 
   /** The result is valid until the next entry is applied. */
   database(index: number): RedisDatabase {
-    return this.#databases[index] ?? UNUSED;
+    const database = this.#databases[index] ?? UNUSED;
+    const staged = index === FIRST_STAGING_DATABASE ? this.#staged : undefined;
+    return staged === undefined || staged.size === 0
+      ? database
+      : withStagedStrings(database, staged);
   }
 
   /** The number of keys. Like the next two sums, it leaves out the hidden databases. */
@@ -129,6 +141,14 @@ export class RedisData {
   }
 
   clear(index: number): void {
+    // No leader clears a database without keys, so a table of free rows goes with the notes.
+    const isSpent = index === REPLACEMENT_DATABASE && this.#staged?.size === 0;
+    if (index === FIRST_STAGING_DATABASE || isSpent) this.#staged?.take();
+    this.renew(index);
+  }
+
+  /** Like `clear`, but leaves the staged strings. */
+  renew(index: number): void {
     if (index === SETTINGS_DATABASE) this.settingsRevision = {};
     this.#totals = undefined;
     if (index < this.#databases.length) this.#databases[index] = new Database();
@@ -143,10 +163,7 @@ export class RedisData {
    * order of deadline, database and key.
    */
   advance(nowMs: number, onExpired: (db: number, key: ByteString) => void): void {
-    if (this.hasUnstartedTtls) {
-      for (const database of this.#databases) database.startTtls(nowMs);
-      this.#totals = undefined;
-    }
+    this.startKeyTtls(nowMs, Infinity);
     for (let count = 0; count < MAX_EXPIRED_PER_ENTRY; count++) {
       const deadlineMs = this.#sums().keyDeadlineMs;
       if (!isDue(deadlineMs, nowMs)) return;
@@ -155,8 +172,19 @@ export class RedisData {
       this.writable(db).remove(key);
       // The staged keys of a replacement end with its lease (G50).
       if (db === REPLACEMENT_DATABASE) this.#databases.length = REPLACEMENT_DATABASE;
+      if (db === REPLACEMENT_DATABASE) this.#staged?.take();
       onExpired(db, key);
     }
+  }
+
+  /** Starts `count` TTLs ahead of `advance`, and returns false if more may be left. */
+  startKeyTtls(nowMs: number, count: number): boolean {
+    if (!this.hasUnstartedTtls) return true;
+    let startedCount = 0;
+    for (const database of this.#databases)
+      startedCount += database.startTtls(nowMs, count - startedCount);
+    if (startedCount > 0) this.#totals = undefined;
+    return startedCount < count;
   }
 
   /** Does `count` steps of `advanceFields` in advance, and returns false if more may be left. */

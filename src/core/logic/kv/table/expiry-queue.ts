@@ -17,7 +17,7 @@ export class ExpiryQueue {
   readonly #column: ExpiryColumn;
   readonly #heap = new DeadlineHeap();
   /** The items that got a TTL since the last clock entry. Some may have lost it again. */
-  #unstarted: number[] = [];
+  readonly #unstarted: number[] = [];
   #size = 0;
 
   constructor(column: ExpiryColumn) {
@@ -61,15 +61,18 @@ export class ExpiryQueue {
     else if (old >= 0) this.#unstarted.push(item);
   }
 
-  /** Turns every waiting TTL into a deadline. A clock entry calls this before `firstDue`. */
-  start(nowMs: number): void {
-    if (this.#unstarted.length === 0) return;
-    const items = this.#unstarted;
-    this.#unstarted = [];
+  /**
+   * Turns up to `maxCount` waiting TTLs into deadlines, and returns their number. A clock entry starts
+   * all of them before it calls `firstDue`.
+   */
+  start(nowMs: number, maxCount = Infinity): number {
+    if (this.#unstarted.length === 0) return 0;
+    const items = this.#unstarted.splice(Math.max(0, this.#unstarted.length - maxCount));
     for (const item of items) {
       const expiry = this.#column.expiryOf(item);
       if (expiry < 0) this.set(item, nowMs - expiry);
     }
+    return items.length;
   }
 
   /** The item with the earliest deadline, if that has passed. The caller removes its expiry. */

@@ -13,7 +13,7 @@ import { SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
 import { Arena } from './arena.js';
 import { RowValues, type EncodedValue } from './row-values.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import { RECORD_BYTES } from '../model/record.js';
+import { FREE, KEY_LENGTH_AT, RECORD_BYTES } from '../model/record.js';
 
 const RECORD_INTS = RECORD_BYTES / Int32Array.BYTES_PER_ELEMENT;
 
@@ -41,6 +41,7 @@ export interface RowsPart {
 /** The live rows, which a frozen view reads from. */
 export interface RowSource {
   readonly rowCount: number;
+  readonly minVersion: number;
   /** Copies the row's record to position `at` of `records`. */
   copyRecord(row: number, records: Int32Array, at: number): void;
   copyRecords(firstRow: number, records: Uint8Array): void;
@@ -71,6 +72,7 @@ const FIRST_KEPT_ROWS = 64;
 export class FrozenRows {
   readonly #source: RowSource;
   readonly #rowCount: number;
+  readonly #minVersion: number;
   readonly #hasUnixTimes: boolean;
   /** The saved rows of each block, or undefined if none of its rows has changed. */
   readonly #kept: (KeptRows | undefined)[];
@@ -86,6 +88,7 @@ export class FrozenRows {
   constructor(source: RowSource) {
     this.#source = source;
     this.#rowCount = source.rowCount;
+    this.#minVersion = source.minVersion;
     this.#hasUnixTimes = source.unixTimeCount > 0;
     this.#records = new Int32Array(Math.min(BLOCK_ROWS, source.rowCount) * RECORD_INTS);
     this.#kept = Array.from({ length: Math.ceil(source.rowCount / BLOCK_ROWS) });
@@ -122,6 +125,7 @@ export class FrozenRows {
     const records = new Uint8Array(this.#records.buffer, 0, (endRow - firstRow) * RECORD_BYTES);
     this.#source.copyRecords(firstRow, records);
     kept?.layOver(this.#records, firstRow, endRow);
+    if (this.#minVersion > 0) raiseVersions(records, this.#minVersion);
     const expiries = this.#columnOf('expiryOf', firstRow, endRow, kept);
     const unixTimes = this.#hasUnixTimes && this.#columnOf('unixTimeOf', firstRow, endRow, kept);
     this.#nextRow = endRow;
@@ -255,6 +259,14 @@ class KeptRows {
     const records = new Int32Array(2 * this.#records.length);
     records.set(this.#records);
     this.#records = records;
+  }
+}
+
+/** `records` must begin at the start of its buffer. */
+function raiseVersions(records: Uint8Array, minVersion: number): void {
+  const words = new Float64Array(records.buffer);
+  for (let at = 0; at < records.length; at += RECORD_BYTES) {
+    if (records[at + KEY_LENGTH_AT] !== FREE) words[at / 8] = Math.max(words[at / 8]!, minVersion);
   }
 }
 

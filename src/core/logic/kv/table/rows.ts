@@ -59,6 +59,11 @@ interface Page {
   readonly numbers: BigUint64Array;
 }
 
+/** A view of the past, which is notified before a row changes. */
+export interface RowKeeper {
+  keep(row: number): void;
+}
+
 export class Rows implements RowSource {
   readonly #pages: Page[] = [];
   /** The keys that do not fit their records, in pages that are allocated on first use. */
@@ -67,8 +72,8 @@ export class Rows implements RowSource {
   readonly values = new RowValues();
   #firstFree = NO_ROW;
   #count = 0;
-  /** The views of running snapshots and digests, which are notified before a row changes. */
-  #frozen: readonly FrozenRows[] | undefined;
+  /** The views of running snapshots and digests, and those for watches. */
+  #frozen: readonly RowKeeper[] | undefined;
   #readAheadCount = 0;
   #keysLength = 0;
   #keyHeapBytes = 0;
@@ -79,6 +84,11 @@ export class Rows implements RowSource {
   readonly #unixTimes = new Map<number, Float64Array>();
   #unixTimeCount = 0;
   readonly #arena = new Arena();
+  /**
+   * The index of the exchange that made these rows the live table. Reads and snapshots raise each
+   * version to it, so that the exchange need not visit the rows (O16).
+   */
+  minVersion = 0;
 
   constructor(readonly hashSeed = DEFAULT_HASH_SEED) {}
 
@@ -159,6 +169,11 @@ export class Rows implements RowSource {
   }
 
   versionOf(row: number): number {
+    return Math.max(this.minVersion, this.#firstWordOf(row));
+  }
+
+  /** The stored version, or for a free row the next free one. */
+  #firstWordOf(row: number): number {
     return this.#pageOf(row).versions[(row & PAGE_MASK) * RECORD_WORDS]!;
   }
 
@@ -167,7 +182,7 @@ export class Rows implements RowSource {
     const page = this.#pageOf(row);
     const word = (row & PAGE_MASK) * RECORD_WORDS;
     const value = this.values.get(row, copies) ?? { kind: 'u64', value: page.numbers[word + 1]! };
-    return { value, version: page.versions[word]! };
+    return { value, version: Math.max(this.minVersion, page.versions[word]!) };
   }
 
   /** The number of prefetched records. It exists so that the compiler cannot drop the reads. */
@@ -267,11 +282,15 @@ export class Rows implements RowSource {
   /** Returns a view of the rows as they are now, which stays valid until it is thawed. */
   freeze(): FrozenRows {
     const frozen = new FrozenRows(this);
-    this.#frozen = [...(this.#frozen ?? []), frozen];
+    this.addKeeper(frozen);
     return frozen;
   }
 
-  thaw(frozen: FrozenRows): void {
+  addKeeper(keeper: RowKeeper): void {
+    this.#frozen = [...(this.#frozen ?? []), keeper];
+  }
+
+  thaw(frozen: RowKeeper): void {
     const others = this.#frozen?.filter((other) => other !== frozen);
     this.#frozen = others?.length === 0 ? undefined : others;
   }
@@ -311,6 +330,25 @@ export class Rows implements RowSource {
     for (let row = firstRow; row < this.#count; row++) this.#keyBytes += this.#keyBytesOf(row);
   }
 
+  /**
+   * Adds the next row of `old` as it would be after its key was removed. With `keepsKey`, the row keeps
+   * its key instead, and has the value 0.
+   */
+  addEmptied(old: Rows, keepsKey: boolean): void {
+    const row = this.#addRows(1);
+    if (keepsKey) {
+      this.#setKey(row, old.keyOf(row)!);
+      this.#keyBytes += this.#keyBytesOf(row);
+      return;
+    }
+    const { bytes, versions } = this.#pageOf(row);
+    const from = (row & PAGE_MASK) * RECORD_BYTES;
+    const wasFree = old.isFree(row);
+    bytes[from + KEY_LENGTH_AT] = FREE;
+    versions[from / 8] = wasFree ? old.#firstWordOf(row) : this.#firstFree;
+    if (!wasFree) this.#firstFree = row;
+  }
+
   /** Sets the head of the free list. Call this before loading rows. */
   setFirstFree(row: number): void {
     this.#firstFree = row;
@@ -337,7 +375,7 @@ export class Rows implements RowSource {
   #takeFree(): number {
     const row = this.#firstFree;
     this.#keep(row);
-    this.#firstFree = this.versionOf(row);
+    this.#firstFree = this.#firstWordOf(row);
     return row;
   }
 

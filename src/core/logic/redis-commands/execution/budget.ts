@@ -11,7 +11,7 @@
 
 import { RAISE_HEAP, renderAdvice } from '../../../base/advice/index.js';
 import type { Meter } from '../model/command.js';
-import { DiscardError } from '../model/errors.js';
+import { LimitError } from '../model/errors.js';
 
 export interface BudgetLimits {
   /** What a unit may use without making progress. */
@@ -60,7 +60,7 @@ const CHECK_WORK = 250_000;
 const SUBJECT = 'ERR the command, script or transaction';
 const RAISE_LIMIT = 'raise work_limit under [redis] in the configuration of every node';
 
-export class OutOfWork extends DiscardError {}
+export class OutOfWork extends LimitError {}
 
 /** The unit has made so much progress that it must run again, with a `fixed` ceiling. */
 export class NeedsCeiling extends Error {}
@@ -222,7 +222,7 @@ export class Budget implements Meter {
     const allowedBytes = isFinite ? spareBytes : this.#checkAtBytes;
     if (this.#usedBytes <= allowedBytes) return;
     const start = `${SUBJECT} allocates more than ${allowedBytes} bytes`;
-    throw new DiscardError(
+    throw new LimitError(
       allowedBytes < spareBytes
         ? `${start} while it changes little or nothing, and was discarded. Look for an endless loop, or read large data in ranges`
         : `${start}, which is all that the leader's heap and memory can spare, and was discarded. ` +

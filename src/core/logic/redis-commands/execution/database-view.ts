@@ -60,6 +60,8 @@ export interface ViewOwner extends Meter {
   requireLevel(level: number): void;
   /** Adds work to the budget, for a step that is certain to end in a change. */
   earn(work: number): void;
+  /** Discards the unit now if further effects of this size would exceed a limit. */
+  expectChanges(sizeBytes: number): void;
   /** Counts a hit or a miss, if the running command only reads. */
   noteLookup(key: ByteString, isFound: boolean): void;
   random(): number;
@@ -243,6 +245,7 @@ export class DatabaseView implements Database {
     other.#checkAccess('');
     if (other.index === this.index) return;
     const hasNative = this.index === 0 || other.index === 0;
+    if (hasNative) this.#owner.expectChanges(this.#owner.overlay.minNativeBytes(this.#owner.logMs));
     const leaving = hasNative ? this.#takeNativeStrings() : [];
     const arriving = hasNative ? other.#takeNativeStrings() : [];
     this.#write({ kind: 'swap', db: this.index, otherDb: other.index });

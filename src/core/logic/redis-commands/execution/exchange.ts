@@ -3,15 +3,20 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { isVolatile } from '../../kv/model/eviction.js';
 import { NO_EXPIRY } from '../../kv/model/expiry.js';
-import { MAX_REDIS_KEY_BYTES, REPLACEMENT_DATABASE } from '../../kv/model/format-constants.js';
+import {
+  MAX_REDIS_KEY_BYTES,
+  REPLACEMENT_DATABASE,
+  TABLE_SWAP_LEVEL,
+} from '../../kv/model/format-constants.js';
 import { parsePolicies, POLICIES_SETTING, type Policies } from '../../kv/redis/eviction.js';
 import { keptNoteOf, KINDS_NOTE, stagingOf, type Selection } from '../../kv/redis/replacement.js';
 import type { Context } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 import { keyTooLong, type ViewOwner } from './database-view.js';
 import { isNative, usageIn } from './redis-overlay.js';
+import { GENERATION_SETTING, nextGeneration } from './row-cursors.js';
 
-type Owner = ViewOwner & Pick<Context, 'usage' | 'database'>;
+type Owner = ViewOwner & Pick<Context, 'usage' | 'database' | 'setSetting'>;
 
 /** An amount by which the result is smaller than the live and the staged keys together. */
 interface Saving {
@@ -27,6 +32,8 @@ export function emitExchange(owner: Owner, selection: Selection): void {
   const { prefix, isNativeOnly } = selection;
   if (prefix.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(prefix);
   checkQuota(owner, selection);
+  if (owner.level >= TABLE_SWAP_LEVEL && prefix === '' && selection.databases.includes(0))
+    owner.setSetting(GENERATION_SETTING, nextGeneration(owner.overlay.setting(GENERATION_SETTING)));
   const isEmpty = (db: number): boolean => owner.overlay.counts(db).keyCount === 0;
   for (const db of selection.databases) {
     if (isEmpty(db) && isEmpty(stagingOf(db))) continue;
@@ -42,10 +49,18 @@ export function emitExchange(owner: Owner, selection: Selection): void {
 function checkQuota(owner: Owner, selection: Selection): void {
   const { overlay, usage } = owner;
   const { quotaBytes = Infinity } = usage;
+  if (quotaBytes === Infinity) return;
   const policies = parsePolicies(overlay.setting(POLICIES_SETTING));
   const usedBytes = usage.usedBytes + overlay.growthBytes;
   let resultBytes = usedBytes;
   for (const db of selection.databases) resultBytes += overlay.usedBytesOf(stagingOf(db));
+  // A value with a noted kind does not become a number.
+  const kinds = owner.database(REPLACEMENT_DATABASE).collection(KINDS_NOTE, 'hash');
+  for (const [key] of kinds?.entries() ?? []) {
+    owner.earn(EXAMINED_KEY_WORK);
+    owner.charge(EXAMINED_KEY_WORK);
+    resultBytes += digitBytesOf(owner, key);
+  }
   let evictableBytes = 0;
   for (const db of policies.keys()) evictableBytes += evictableBytesOf(owner, db, policies);
   const savings = savingsOf(owner, selection, policies);
@@ -93,14 +108,15 @@ function* savingsOf(
       yield { sizeBytes, evictableBytes: isEvictable ? sizeBytes : 0 };
     }
   }
-  // The digits of a number count in the staging area, but not in the native table.
-  const kinds = owner.database(REPLACEMENT_DATABASE).collection(KINDS_NOTE, 'hash');
-  for (const key of keysOf(owner, stagingOf(0), '')) {
-    if (kinds?.get(key) !== undefined) continue;
-    const { value } = overlay.find(stagingOf(0), key)!;
-    const sizeBytes = usageIn(stagingOf(0), key, value) - usageIn(0, key, value);
-    yield { sizeBytes, evictableBytes: 0 };
-  }
+  // The listing omits the strings in the staged table, whose digits do not count in the first place.
+  for (const key of keysOf(owner, stagingOf(0), ''))
+    yield { sizeBytes: digitBytesOf(owner, key), evictableBytes: 0 };
+}
+
+/** The digits of a staged number, which count in a Redis database, but not in a native table. */
+function digitBytesOf({ overlay }: Owner, key: ByteString): number {
+  const value = overlay.find(stagingOf(0), key)?.value;
+  return value === undefined ? 0 : usageIn(stagingOf(0), key, value) - usageIn(0, key, value);
 }
 
 function* keysOf(owner: Owner, db: number, prefix: ByteString): Generator<ByteString, void> {

@@ -39,6 +39,7 @@ import { MAX_KEY_BYTES } from '../../../base/limits.js';
 import { MAX_UNPAGED_BYTES, type StringValue } from '../../kv/model/paged-string.js';
 import { isLibraryKey } from '../../kv/redis/libraries.js';
 import { currentValue, STORED_SETTINGS } from '../model/stored-settings.js';
+import { cursorOfRow, GENERATION_SETTING, rowOfCursor } from './row-cursors.js';
 
 /** The part of the state that commands read. */
 export type State = Pick<
@@ -155,6 +156,13 @@ export class RedisOverlay {
   counts(db: number): Record<'keyCount' | 'expiringCount' | 'expiringHashCount', number> {
     const { keyCount, expiringCount, base } = this.#layerOf(db);
     return { keyCount, expiringCount, expiringHashCount: base?.expiringHashCount ?? 0 };
+  }
+
+  /** A lower bound for the size of the native keys and values that are not overdue. */
+  minNativeBytes(logMs: number): number {
+    const { hasNative, changes } = this.#layerOf(0);
+    if (!hasNative || changes.size > 0 || this.mayHaveOverdue(logMs)) return 0;
+    return this.#state.nativeBytes - this.#state.keyCount * KEY_OVERHEAD_BYTES;
   }
 
   usedBytesOf(db: number): number {
@@ -281,13 +289,15 @@ export class RedisOverlay {
     let items: ByteString[] = [];
     let examined = 0;
     if (cursor < offset && hasNative && this.#state.keyCount > 0) {
-      const range = { fromRow: cursor, limit: count, prefix: textPrefixOf(prefix) };
+      const generation = this.setting(GENERATION_SETTING);
+      const fromRow = rowOfCursor(cursor, generation, this.#rowCount());
+      const range = { fromRow, limit: count, prefix: textPrefixOf(prefix) };
       const { keys, nextRow } = this.#state.listRows(range);
       items = keys.map(bytesOfText).filter((key) => key.startsWith(prefix));
       // Deleted keys leave free rows, which a page must pass.
-      const passedRows = Math.max(0, (nextRow || this.#rowCount()) - cursor);
+      const passedRows = Math.max(0, (nextRow || this.#rowCount()) - fromRow);
       examined = Math.min(count, this.#state.keyCount) + Math.floor(passedRows / ROWS_PER_KEY);
-      if (nextRow !== 0) return { items, cursor: nextRow, examined };
+      if (nextRow !== 0) return { items, cursor: cursorOfRow(nextRow, generation), examined };
     }
     const from = Math.max(0, cursor - offset);
     if (base === undefined || from >= FIRST_HASH_CURSOR) return { items, cursor: 0, examined };

@@ -7,7 +7,7 @@ import {
   MAX_REDIS_UNIT_BYTES,
   MAX_VALUE_BYTES,
 } from '../../../base/limits.js';
-import { DiscardError } from '../model/errors.js';
+import { DiscardError, LimitError } from '../model/errors.js';
 
 /** What the leader's memory and disk allow for one unit, with the copies that it causes. */
 export interface Capacity {
@@ -81,8 +81,8 @@ function tooLarge(
   maxBytes: number,
   reason = '',
   advice = 'Let it handle fewer keys or elements at a time',
-): DiscardError {
-  return new DiscardError(
+): LimitError {
+  return new LimitError(
     `ERR the ${what} of one command, script or transaction have at most ${maxBytes} bytes${reason}. This one needed more, so it was discarded. ${advice}`,
   );
 }

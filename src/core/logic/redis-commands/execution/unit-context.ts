@@ -20,11 +20,11 @@ import { isSentinelChannel } from '../commands/sentinel-channels.js';
 import { findCommand } from '../commands/table.js';
 import { ArgumentCursor } from '../model/argument-cursor.js';
 import type { Arguments, Command, Context, Database, Login, Wait } from '../model/command.js';
-import { CommandError, DiscardError } from '../model/errors.js';
+import { CommandError, DiscardError, LimitError } from '../model/errors.js';
 import { EVENT_CLASSES, type EventClass } from '../model/notifications.js';
 import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
 import { shortenCommand } from '../statistics/slow-log.js';
-import type { Budget } from './budget.js';
+import { OutOfWork, type Budget } from './budget.js';
 import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
 import { assertEffect } from './effect-rules.js';
@@ -88,6 +88,8 @@ const ITEM_BYTES = 32;
 const MAX_EAGER_ITEMS = 2_048;
 /** The calls that MONITOR shows are stored with the unit's reply. */
 const MAX_SHOWN_BYTES = 32 * 1_024;
+const SWAP_ADVICE =
+  'SWAPDB with database 0 moves every string. Swap two other databases, which takes constant time';
 const CREATING_EFFECTS: ReadonlySet<Effect['kind']> = new Set(['set', 'patch', 'copy', 'edit']);
 
 export class UnitContext implements Context, ViewOwner {
@@ -222,7 +224,17 @@ export class UnitContext implements Context, ViewOwner {
 
   swapDatabases(a: number, b: number): void {
     this.#isSwapping = true;
-    this.database(a).swap(this.database(b));
+    try {
+      this.database(a).swap(this.database(b));
+    } catch (error) {
+      if (!(error instanceof LimitError) || (a !== 0 && b !== 0)) throw error;
+      const text = `${error.message}. ${SWAP_ADVICE}`;
+      throw error instanceof OutOfWork ? new OutOfWork(text) : new LimitError(text);
+    }
+  }
+
+  expectChanges(sizeBytes: number): void {
+    if (this.#scope.mode === 'round') this.#checkEntrySize(sizeBytes);
   }
 
   exchange(selection: Selection): void {
@@ -453,9 +465,9 @@ export class UnitContext implements Context, ViewOwner {
     if (this.allowsLevel(LARGE_DATA_LEVEL)) throw new Postponed('needsLevel');
   }
 
-  #checkEntrySize(): void {
+  #checkEntrySize(comingBytes = 0): void {
     const { draft, capacity } = this.#scope;
-    const changeBytes = draft.sizeBytes - this.#startBytes;
+    const changeBytes = draft.sizeBytes - this.#startBytes + comingBytes;
     const replyBytes = this.#replyBytes;
     if (changeBytes + replyBytes <= MAX_REDIS_UNIT_BYTES) return;
     this.requireLevel(LARGE_DATA_LEVEL);

@@ -27,6 +27,9 @@ export class DiscardError extends Error {
   }
 }
 
+/** Discards a unit that needs more work, memory or log than one unit may have. */
+export class LimitError extends DiscardError {}
+
 /** Discards an EVALSHA whose script is not in the cache, so that the gateway sends its body. */
 export class MissingScript extends Error {}
 

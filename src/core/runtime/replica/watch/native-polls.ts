@@ -10,6 +10,7 @@
 
 import type { StateObserver } from '../../../logic/kv/state-observer.js';
 import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
+import type { TableDifference } from '../../../logic/kv/table/table-difference.js';
 import { MAX_LONG_POLL_MS, MAX_LONG_POLLS } from '../../../base/limits.js';
 import type { RequestOf } from '../../../logic/wire/requests.js';
 import type { StateMachine } from '../ports/state-machine.js';
@@ -103,6 +104,15 @@ export class NativePolls implements LongPollQueue<RequestOf<'watch' | 'ticket'>>
     this.#watches.onDelete(index, key, isExpired);
   }
 
+  onTableReplaced(difference: TableDifference): void {
+    this.#watches.onTableReplaced(difference);
+  }
+
+  /** See `ChangeBacklog.heldBytes`. */
+  get heldBytes(): number {
+    return this.#watches.heldBytes;
+  }
+
   onTicket(ticket: number): void {
     const polls = this.#parkedTickets.get(ticket);
     if (polls === undefined) return;
@@ -144,6 +154,7 @@ export class NativePolls implements LongPollQueue<RequestOf<'watch' | 'ticket'>>
 
   /** Gives the quiet watches the newest cursor. The state must not be loading. */
   reportProgress(): void {
+    this.#watches.catchUp();
     this.#watches.reportProgressBelow(this.#stateMachine.appliedIdx);
   }
 

@@ -6,8 +6,11 @@
  * which makes it due again.
  */
 
+import { WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
 import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
+import type { TableDifference } from '../../../logic/kv/table/table-difference.js';
 import { hasWaitEnded, refuse, type LongPoll, type Refusal } from '../requests/request.js';
+import { ChangeBacklog } from './change-backlog.js';
 import { ChangeHistory, type ChangeRecord, type ChangeHistorySizes } from './change-history.js';
 import { ChangeHistoryPass, type Cursor, type PassHandlers } from './history-pass.js';
 import { SelectorIndex } from './selector-index.js';
@@ -37,6 +40,15 @@ export class WatchPolls {
   #pass: ChangeHistoryPass<WatchPoll> | undefined;
   readonly #ready: Ready[] = [];
   readonly #parked = new SelectorIndex<WatchPoll[]>();
+  readonly #backlog = new ChangeBacklog({
+    put: (index, key, value) => this.#recordPut(index, key, value),
+    delete: (index, key, isExpired) => this.#recordDelete(index, key, isExpired),
+    wake: (index, key) => this.#wakeMatches(index, key),
+    needOf: (index) => {
+      if (index >= this.#history.firstIdx) return 'changes';
+      return this.#parked.isEmpty ? 'nothing' : 'keys';
+    },
+  });
   #count = 0;
   /** The index of the change that is being recorded. */
   #changeIdx = 0;
@@ -57,6 +69,7 @@ export class WatchPolls {
 
   /** Whether `answer` has work left. */
   get hasDue(): boolean {
+    if (!this.#backlog.isEmpty) return true;
     return this.#due.length + this.#ready.length > 0 || this.#pass !== undefined;
   }
 
@@ -65,18 +78,43 @@ export class WatchPolls {
     this.#due.push(poll);
   }
 
+  /** See `ChangeBacklog.heldBytes`. */
+  get heldBytes(): number {
+    return this.#backlog.heldBytes;
+  }
+
   onPut(index: number, key: string, value: StoredValue): void {
+    if (this.#backlog.isEmpty) this.#recordPut(index, key, value);
+    else this.#backlog.addChange(index, key, value);
+  }
+
+  onDelete(index: number, key: string, isExpired: boolean): void {
+    if (this.#backlog.isEmpty) this.#recordDelete(index, key, isExpired);
+    else this.#backlog.addChange(index, key, undefined, isExpired);
+  }
+
+  onTableReplaced(difference: TableDifference): void {
+    this.#backlog.addTable(difference);
+  }
+
+  /** Records the whole backlog at once, if a request waits for it. */
+  catchUp(): void {
+    if (this.#count > 0) this.#backlog.record(Infinity);
+  }
+
+  #recordPut(index: number, key: string, value: StoredValue): void {
     this.#history.put(index, key, value);
     if (!this.#parked.isEmpty) this.#wakeMatches(index, key);
   }
 
-  onDelete(index: number, key: string, isExpired: boolean): void {
+  #recordDelete(index: number, key: string, isExpired: boolean): void {
     this.#history.delete(index, key, isExpired);
     if (!this.#parked.isEmpty) this.#wakeMatches(index, key);
   }
 
   /** The history begins anew at the snapshot, so every request is examined again (W6). */
   onLoaded(appliedIdx: number): void {
+    this.#backlog.clear();
     this.#history = new ChangeHistory(appliedIdx, this.#sizes);
     this.#progressAtBytes = 0;
     this.#due = this.#takeAll();
@@ -84,6 +122,9 @@ export class WatchPolls {
 
   /** Reads a slice of the history, and sends a slice of the responses. */
   answer(nowMs: number, snapshotIdx = 0): void {
+    this.#backlog.record(this.#sizes.responseBytes ?? WATCH_RESPONSE_BYTES);
+    // A cursor would pass the changes that the history still lacks (W10).
+    if (!this.#backlog.isEmpty) return;
     // After a restart, the history begins at the snapshot. A quiet watch gets a cursor that is not
     // below it as soon as the snapshot is started, because the node may crash at any time (W5).
     if (snapshotIdx > this.#snapshotIdx) {
@@ -122,6 +163,7 @@ export class WatchPolls {
   }
 
   #reportProgressTo(isChosen: (poll: WatchPoll) => boolean): void {
+    if (!this.#backlog.isEmpty) return;
     const { appliedIdx } = this.#stateMachine;
     for (const polls of this.#parked.values()) {
       if (!polls.some(isChosen)) continue;

@@ -119,8 +119,9 @@ export class HeldRuns {
 
   /** Waiting for a busy leader is not a lost quorum (G30). */
   async #checkQuorum(hold: Hold): Promise<void> {
-    const isBusy = this.#ports.clock.nowMs() < this.#quorum.busyUntilMs;
-    if (isBusy || (await this.#isQuorumConfirmed())) {
+    const isBusy = (): boolean => this.#ports.clock.nowMs() < this.#quorum.busyUntilMs;
+    // A long command that begins during the check keeps the leader from answering it.
+    if (isBusy() || (await this.#isQuorumConfirmed()) || isBusy()) {
       this.#after(hold, this.#ageOf(hold) + CHECK_MS, () => void this.#checkQuorum(hold));
       return;
     }

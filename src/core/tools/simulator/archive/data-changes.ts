@@ -24,6 +24,7 @@ function dataOf(machine: KvStateMachine): string {
   const chunks: string[] = [];
   for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
     if (part.kind === 'head' || part.kind === 'sessions' || part.kind === 'oneShots') continue;
+    if (part.kind === 'stagedRows') continue;
     if (part.kind === 'redisKeys' && part.db >= REDIS_DATABASES) continue;
     chunks.push(new SnapshotEncoder(0).encode(part).join());
   }

@@ -119,6 +119,14 @@ export function narrowsMembers(seed: bigint): boolean {
   return seed >= FIRST_NARROWING_SEED && seed <= LAST_NARROWING_SEED;
 }
 
+export const FIRST_SWAP_SEED = 12_001n;
+const LAST_SWAP_SEED = 12_500n;
+
+/** In one range of seeds, replacements swap the whole native table under watches (O16, W10). */
+export function swapsTables(seed: bigint): boolean {
+  return seed >= FIRST_SWAP_SEED && seed <= LAST_SWAP_SEED;
+}
+
 /** Only an even number of members has a half that is too small for an ordinary quorum. */
 const NARROWING_NODE_COUNTS = [2, 2, 3, 4, 4, 4, 4, 4, 5, 6];
 
@@ -332,6 +340,18 @@ export function drawCoordination(prng: Prng) {
   };
 }
 
+/** A swap takes every native key away, so the run has no client that relies on one. */
+export function drawSwapPlan(prng: Prng, nodeCount: number | undefined, safetyMs: number): RunPlan {
+  const hasSmallParts = prng.split('small parts').chance(0.3);
+  const plan = drawPlan(prng, { nodeCount, safetyMs, hasReplacements: true, hasSmallParts });
+  return {
+    ...plan,
+    cluster: { ...plan.cluster, snapshots: { pointBytes: 2_048, keptBytes: 512 } },
+    redis: { ...plan.redis!, swapsTables: true },
+    coordination: { ...drawCoordination(prng.split('watches')), startMs: 0, watcherCount: 3 },
+  };
+}
+
 /** How the clients use Redis commands, which need feature level 4. */
 function drawRedis(prng: Prng, hasReplacements: boolean, hasFullCaches: boolean) {
   return {
@@ -354,6 +374,8 @@ function drawRedis(prng: Prng, hasReplacements: boolean, hasFullCaches: boolean)
     /** Whether each client fills the caches with several callers, whose rounds overlap (G57). */
     hasFullCaches,
     hasReplacements,
+    /** Only `drawSwapPlan` sets this. */
+    swapsTables: false,
     /** Like replacements, the TTLs of hash fields need feature level 6. */
     hasFieldTtls: hasReplacements && prng.chance(0.5),
   };

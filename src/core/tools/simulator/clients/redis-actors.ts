@@ -10,6 +10,8 @@ import type { Actor } from './simulated-client.js';
 export function redisActors(clientId: number, shared: Omit<RedisActorOptions, 'name'>): Actor[] {
   const optionsOf = (name: string) => ({ ...shared, name, prng: shared.prng.split(name) });
   const names = Array.from({ length: shared.plan.userCount }, (_, i) => `${clientId}.${i}`);
+  const replacers = (): Actor[] => names.map((name) => new RedisReplacer(optionsOf(`r${name}`)));
+  if (shared.plan.swapsTables) return replacers();
   const { hasQuota, hasCache, hasFullCaches, hasReplacements } = shared.plan;
   const cacheNames = hasFullCaches ? [0, 1, 2].map((i) => `${clientId}.${i}`) : [clientId];
   return [
@@ -19,6 +21,6 @@ export function redisActors(clientId: number, shared: Omit<RedisActorOptions, 'n
     ...(hasQuota && hasCache
       ? cacheNames.map((name) => new RedisCache(optionsOf(`c${name}`)))
       : []),
-    ...(hasReplacements ? names.map((name) => new RedisReplacer(optionsOf(`r${name}`))) : []),
+    ...(hasReplacements ? replacers() : []),
   ];
 }

@@ -45,7 +45,7 @@ export class RedisReplacer implements Actor {
       if (!this.#isTakingNew) return;
       this.#isCalling = true;
       if (prng.chance(0.2)) this.#read();
-      else if (this.#id === NO_ID || prng.chance(0.3)) this.#begin();
+      else if (this.#id === NO_ID || prng.chance(plan.swapsTables ? 0.8 : 0.3)) this.#begin();
       else if (prng.chance(0.3)) this.#fill();
       else this.#send([...this.#steps(), this.#unit(this.#write())]);
     });
@@ -62,16 +62,20 @@ export class RedisReplacer implements Actor {
   }
 
   #begin(): void {
-    const { name, prng } = this.#options;
-    const end = [HIDDEN.endReplacement.name, this.#id, prng.pick(PHASES)];
+    const { name, prng, plan } = this.#options;
+    // Ending a replacement in either phase lets more of them reach their exchange.
+    const phases = plan.swapsTables ? PHASES : [prng.pick(PHASES)];
+    const ends = phases.map((phase) => this.#unit([HIDDEN.endReplacement.name, this.#id, phase]));
     this.#id = `${name}-${++this.#count}`;
     const begin = [HIDDEN.beginReplacement.name, this.#id, 'plan'];
-    this.#send([this.#unit(end), this.#unit(begin), ...this.#steps()]);
+    this.#send([...ends, this.#unit(begin), ...this.#steps()]);
   }
 
   /** An exchange has an entry of its own, so the leader often answers only a part of a batch. */
   #send(units: readonly Unit[]): void {
-    sendWrite(this.#options, units, (answer) => {
+    // A swap must raise the versions of keys that an earlier entry has staged.
+    const holdsBack = this.#options.plan.swapsTables && units.length > 1;
+    sendWrite(this.#options, holdsBack ? units.slice(0, -1) : units, (answer) => {
       const { results = [] } = answer ?? {};
       const begun =
         results[
@@ -88,17 +92,25 @@ export class RedisReplacer implements Actor {
     const { prng } = this.#options;
     const stage = [HIDDEN.stage.name, this.#id];
     const steps = Array.from({ length: prng.int(0, 3) }, () => this.#unit(stage, this.#write()));
+    if (this.#options.plan.swapsTables)
+      steps.push(unitOf([stage, ['APPEND', prng.pick(REPLACED_KEYS), 's']]));
     if (prng.chance(0.4)) {
       const keep = ['SADD', keptNoteOf(prng.pick(REPLACED_DATABASES)), prng.pick(REPLACED_KEYS)];
       steps.push(this.#unit([...stage, 'notes'], keep));
     }
     if (prng.chance(0.4)) return steps;
     const [shared, own] = REPLACED_DATABASES.map(String) as [string, string];
+    const swaps = [
+      ['', 'all', shared, own],
+      ['', 'all', shared],
+      ['', 'native', shared],
+    ];
     const selection = prng.pick([
       ['x/', 'all', shared, own],
       ['x/a', 'all', shared, own],
       ['x/', 'native', shared],
       ['', 'all', own],
+      ...(this.#options.plan.swapsTables ? swaps : []),
     ]);
     return [...steps, this.#unit([HIDDEN.exchange.name, this.#id, ...selection])];
   }

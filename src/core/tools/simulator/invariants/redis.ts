@@ -32,7 +32,7 @@ import { checkLeaseEnd, type Lease } from './leases.js';
 import { RedisModel, type ModelKeys, type ModelValue } from './redis-model.js';
 import { blocked, isBlocked, NULL_ARRAY } from './redis-replies.js';
 import { GROUP, type ModelStream } from './redis-stream.js';
-import { isOfReplacement, ReplacementCheck } from './replacement.js';
+import { isOfReplacement, ReplacementCheck, replacesDatabase0 } from './replacement.js';
 import { isCollection, lifetimeOfField } from '../../../logic/kv/redis/model/values.js';
 
 /** The keys that Redis commands write. Native writes use them too. */
@@ -353,6 +353,7 @@ export class RedisCheck {
     results.forEach((result, at) => {
       const unit = batch.units[at]!;
       const expected = this.#expectedOf(model, unit, result);
+      if (replacesDatabase0(unit, expected)) keys.clear();
       for (const key of model.changed) this.#changedIdx.set(key, index);
       if (textOf(result) === expected) return;
       throw new InvariantViolation(32, describe(`in entry ${index}`, unit, result, expected));

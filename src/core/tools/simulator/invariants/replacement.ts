@@ -38,6 +38,12 @@ export function isOfReplacement({ commands: [args = []] }: Unit): boolean {
   return STEPS.has(args[0]!) || REPLACED_KEYS.includes(args[1]!);
 }
 
+/** Whether the unit has taken the keys of all other clients away. */
+export function replacesDatabase0({ commands: [args = []] }: Unit, reply: string): boolean {
+  const [name, , prefix, , ...databases] = args;
+  return name === HIDDEN.exchange.name && reply === OK && prefix === '' && databases.includes('0');
+}
+
 export class ReplacementCheck {
   readonly #store: KvApplication;
   readonly #mark: (mark: Mark) => void;

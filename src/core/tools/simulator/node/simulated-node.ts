@@ -479,6 +479,7 @@ function optionsForClients({
       versionOf,
     }),
     // A new cluster of this release starts at its highest feature level.
+    ...(redis?.swapsTables === true && { versionOf: () => Infinity }),
     ...(gateways && { versionOf: () => Infinity, redisOverlapMarginBytes: 256 }),
     ...(cache?.limit === 'memory' && {
       memoryBudget: () => ({ heapBytes: Infinity, totalBytes: cache.limitBytes }),

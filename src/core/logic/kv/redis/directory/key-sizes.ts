@@ -66,9 +66,14 @@ function sizesOfSmall(
 ): KeySizes {
   const ownBytes = keyLength + valueBytes;
   const heapBytes = indexCount * expiryBytesOf(1, keyLength);
-  // A slot can be an eighth larger than its record.
-  const memoryBytes = RECORD_BYTES + ownBytes + (ownBytes >> 3) + heapBytes;
+  const memoryBytes = recordBytesOf(1, ownBytes) + heapBytes;
   return { sizeBytes, storedBytes: STORED_KEY_BYTES + ownBytes, memoryBytes, heapBytes };
+}
+
+/** The memory of small keys without a TTL, whose names and values have this many bytes in all. */
+export function recordBytesOf(keyCount: number, ownBytes: number): number {
+  // A slot can be an eighth larger than its record.
+  return keyCount * RECORD_BYTES + ownBytes + Math.floor(ownBytes / 8);
 }
 
 /** What the index of expiries takes for keys with this many bytes in all. */
