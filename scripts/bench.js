@@ -19,6 +19,7 @@ const USERS_OF_REDIS_CLIENTS = [
   'dashboard',
   'import',
   'undo',
+  'sessions',
   'large-store',
   'redis',
   'redis-demo',

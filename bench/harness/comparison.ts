@@ -32,7 +32,7 @@ type Goal = { readonly atLeast: number } | { readonly atMost: number };
 /** `own` and `other` are the medians of their rounds, or with an `interval` their geometric means. */
 export interface Comparison {
   readonly what: string;
-  readonly unit: '/s' | 'ms' | 'MB';
+  readonly unit: '/s' | 'ms' | 'MB' | 'bytes';
   readonly against: string;
   readonly own: number;
   readonly other: number;

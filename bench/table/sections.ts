@@ -112,6 +112,11 @@ export const SECTIONS: readonly Section[] = [
     ],
   },
   {
+    name: 'sessions',
+    title: 'A store of sessions',
+    measure: () => figuresOf('sessions/main.js', '--keys 200000'),
+  },
+  {
     name: 'hosts',
     title: 'Several hosts',
     repeatedLoads: /^Puts/,
