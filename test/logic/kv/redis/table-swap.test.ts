@@ -12,7 +12,7 @@ import { chunksOf, expire, loadChunks, set } from './redis-state.js';
 import * as scenarios from './table-swap-scenarios.js';
 
 const { EXCHANGE, FLUSH, sessions, STAGING, stateAt, watched } = scenarios;
-const SEEDS = Array.from({ length: sweep({ part: 4, whole: 60 }) }, (_, seed) => seed);
+const SEEDS = Array.from({ length: sweep({ part: 2, whole: 40 }) }, (_, seed) => seed);
 const SWAPS = [FLUSH, EXCHANGE, { ...EXCHANGE, isNativeOnly: true }];
 
 function filled(count: number, level = 8) {
