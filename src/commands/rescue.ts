@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
-import { advice, omnikv } from '../core/base/advice/index.js';
+import { advice, again, omnikv } from '../core/base/advice/index.js';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
@@ -31,6 +31,8 @@ import {
   awaitLeader,
   crowdsOutNode,
   parseSecrets,
+  readRecord,
+  removeRecord,
   rescueEmpty,
   setVariables,
   startHere,
@@ -42,12 +44,13 @@ import {
 } from '../core/tools/rescue/index.js';
 
 export default class Rescue extends ClusterCommand {
-  static override summary = 'Go on after half or more of the hosts are lost for good.';
+  static override summary = 'Go on after half or more of the nodes are lost for good.';
   static override description =
     'Run it on a surviving host. It finds out what is lost, says what it will do and what that ' +
     'can cost, and asks. If the survivors have every acknowledged write, they abandon the other ' +
     'members. Otherwise this node founds a new cluster from the newest of its own data, --from and ' +
-    'the archives, and keeps its address, users, clients and certificate authority. The node stops ' +
+    'the archives, and keeps its address, users, clients and certificate authority. A directory ' +
+    'with several nodes gets as many new ones. The node stops ' +
     'and starts by itself, and its old files are moved aside. Nothing changes beside a quorum, or ' +
     'while a missing host or an archive shows a sign of life. A directory without a node needs ' +
     'ARCHIVE, --advertise and the saved tls/. Never use this command after an intrusion.';
@@ -68,7 +71,7 @@ export default class Rescue extends ClusterCommand {
     }),
     ...keyFileFlag(),
     from: string({
-      description: 'a copy of the data directory of another, stopped node',
+      description: 'a copy of the data directory of another, stopped node, or of an archive',
       helpValue: 'DIR',
       multiple: true,
       multipleNonGreedy: true,
@@ -108,7 +111,7 @@ export default class Rescue extends ClusterCommand {
       throw usageError('rescue', 'a name is empty or -, but must be that of a file or a directory');
     await completeRescue(pathOf(flags.dir ?? ''));
     const cluster = this.#findNode(flags);
-    if (cluster !== undefined && flags.cluster !== undefined)
+    if (cluster !== undefined && flags.cluster !== undefined && !readRecord(cluster.layout))
       throw usageError('rescue', '--cluster is only for a directory without a node');
     const directory = cluster?.layout.directory ?? pathOf(flags.dir ?? '');
     const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
@@ -139,8 +142,7 @@ export default class Rescue extends ClusterCommand {
       this.interruption.end();
       for (const undo of this.#undo.toReversed()) undo();
     });
-    const wasEmpty = cluster === undefined;
-    await this.#conclude(outcome, { directory, hosts, wasEmpty, timeoutMs: flags.timeout });
+    await this.#conclude(outcome, { layout, hosts, timeoutMs: flags.timeout });
   }
 
   #findNode(flags: { readonly dir?: string | undefined }): LocalCluster | undefined {
@@ -207,14 +209,11 @@ export default class Rescue extends ClusterCommand {
     if (isYes === true) return;
     if (isYes === false) throw new OmnikvError('OMNIKV_INTERRUPTED', 'nothing was changed');
     throw new OmnikvError('OMNIKV_USAGE', 'nothing was changed: without a terminal, say --yes', {
-      suggestions: [omnikv`rescue ${this.argv} --yes`],
+      suggestions: [again({ yes: true })],
     });
   }
 
-  async #conclude(
-    outcome: RescueOutcome,
-    { directory, hosts, wasEmpty, timeoutMs }: Place,
-  ): Promise<void> {
+  async #conclude(outcome: RescueOutcome, { layout, hosts, timeoutMs }: Place): Promise<void> {
     const { output } = this;
     if (outcome.kind === 'unneeded' || outcome.kind === 'started') {
       const done =
@@ -230,31 +229,37 @@ export default class Rescue extends ClusterCommand {
       output.success({ outcome: outcome.kind, members, recovery });
       return;
     }
-    const sources = outcome.sources.ends.map(sourceEndToJson);
-    const fields = { outcome: outcome.kind, ...renderRestored(output, outcome), sources };
+    const { directory } = layout;
+    const { others, movedTo, nodeCount, ends } = outcome.record;
+    const sources = ends.map((end) => sourceEndToJson({ ...end, timeMs: end.timeMs }));
+    const fields = {
+      outcome: outcome.kind,
+      ...renderRestored(output, directory, outcome),
+      sources,
+    };
     const isStarting = outcome.restart === 'byCommand' || outcome.restart === 'byItself';
     const isAwaited = isStarting && !crowdsOutNode();
     if (outcome.restart === 'byCommand')
-      await startHere(directory, timeoutMs, isAwaited ? 'leader' : 'none');
+      await startHere(directory, timeoutMs, { readiness: isAwaited ? 'leader' : 'none' });
     if (isStarting && !isAwaited)
-      output.note(advice`the node is loading its data; ${omnikv`status`} says when it serves`);
+      output.note(advice`the node is loading its data; to see when it serves: ${omnikv`status`}`);
     const isServing =
       isAwaited && (await this.step('starting the node', () => awaitLeader(directory, timeoutMs)));
-    if (isServing) output.line('the cluster serves again, without a spare node');
-    const recovery = renderRebuilding(output, outcome.others, wasEmpty);
+    const size = nodeCount > 1 ? `with ${nodeCount} nodes` : 'without a spare node';
+    if (isServing) output.line(`the cluster serves again, ${size}`);
+    const recovery = renderRebuilding(output, others, movedTo === undefined);
+    removeRecord(layout);
     const answer = { ...fields, isServing, recovery };
     const late = new OmnikvError('OMNIKV_WAIT_TIMEOUT', 'the rescued node does not serve yet', {
-      suggestions: [advice`The rescue is complete. ${omnikv`why`} says what the node is doing.`],
+      suggestions: [advice`The rescue is complete. To see what the node is doing: ${omnikv`why`}`],
     });
     this.conclude(answer, isAwaited && !isServing ? late : undefined);
   }
 }
 
 interface Place {
-  readonly directory: string;
+  readonly layout: ClusterLayout;
   readonly hosts: ReadonlyMap<number, string>;
-  /** Whether the directory had no node. */
-  readonly wasEmpty: boolean;
   readonly timeoutMs: number;
 }
 

@@ -115,7 +115,7 @@ describe('status', () => {
     });
     expect(errorOf(status)?.suggestions).toEqual(['omnikv member replace 3']);
     const other = { ...lost, pid: 2 };
-    const rescue = ['omnikv stop', 'omnikv restore --from /lost/data --dir rescued'];
+    const rescue = ['omnikv rescue'];
     const lostMost = { ...status, health: 'noQuorum', nodes: [node(1), other, lost] } as const;
     expect(errorOf(lostMost)?.suggestions.slice(1)).toEqual(rescue);
     expect(notesOf(status)).toEqual(['node 3: data/node3 is gone']);

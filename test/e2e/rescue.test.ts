@@ -76,6 +76,7 @@ it('serves again from the newer source, and stores no key', async () => {
   expect(status, stderr).toBe(0);
   expect(stdout).toContain('the cluster serves again');
   expect(stdout).toContain(`omnikv join INVITATION --force --listen ${addresses[0]}`);
+  expect(stdout).toContain(`${addresses[0]} --zone zone1`);
   expect(await db3.ok('get', 'late')).toBe('2');
   expect(readFileSync(db3.path('config', 'node1.toml'), 'utf8')).toMatch(/^zone = "zone3"/m);
   const files = readdirSync(db3.directory, { recursive: true, withFileTypes: true });

@@ -22,6 +22,18 @@ const renewalAnswer = fc.record({
   isRotating: fc.boolean(),
 });
 
+const introduction = fc.record({
+  address,
+  predecessorIds: fc.array(clusterId, { maxLength: 3 }),
+  branch: fc.record({
+    restoredAtMs: number,
+    sourceIdx: maybe(number),
+    entryCount: maybe(number),
+    nodeCount: number,
+    gatewayCount: number,
+  }),
+});
+
 const welcome = fc.record({
   clusterId,
   offer: fc.oneof(
@@ -75,6 +87,7 @@ export const PORT_MESSAGES: {
   renewal: { request: fc.constant({}), response: renewalAnswer },
   successorRenewal: { request: fc.record({ clusterId }), response: renewalAnswer },
   abandonment: { request: fc.record({ address }), response: fc.record({ isMutual: fc.boolean() }) },
+  siblings: { request: introduction, response: maybe(introduction) },
   succession: {
     request: maybe(fc.record({ clusterId, address, ageMs: number })),
     response: maybe(fc.record({ address, ageMs: maybe(number) })),

@@ -11,9 +11,10 @@ import { RUN_JS } from '../support/cli.js';
 import { codeBlocks } from '../support/console-examples.js';
 import { lacksHosts, type Host, type HostOptions } from '../support/hosts.js';
 import { afterRestore, IN_FLIGHT, lacksLibraries, type JobCounter } from '../support/job-load.js';
+import { advised } from '../support/rescue-hosts.js';
 import { BUCKET, startS3OnHost } from '../support/s3-server.js';
 import { clusterIdOf, commandsIn, PATIENCE_MS, SiteDrill } from '../support/site-drill.js';
-import { during, until, wallClockMs } from '../support/until.js';
+import { during, pace, until, wallClockMs } from '../support/until.js';
 
 const ARCHIVE = `s3://${BUCKET}/shop`;
 const KEY = ['--key-file', 'backup.key'];
@@ -30,8 +31,33 @@ async function startArchive(drill: SiteDrill): Promise<Host> {
   return host;
 }
 
+/** Starts an archiver that writes into a directory of its own host, as in the manual. */
+async function startDirectoryArchive(drill: SiteDrill): Promise<Host> {
+  const host = await drill.hosts.add('backup');
+  const { invitation } = await drill.db(1).json('invite', 'admin', 'archive');
+  await host.ok('join', String(invitation));
+  const named = ['unshare', '--uts', 'sh', '-c', 'hostname backup && exec "$@"', 'sh'];
+  const archiver = host.spawn([
+    ...named,
+    process.execPath,
+    RUN_JS,
+    'backup',
+    'archive',
+    '--follow',
+  ]);
+  for (const stream of [archiver.child.stdout, archiver.child.stderr]) stream?.resume();
+  return host;
+}
+
+/** Runs `ssh -- HOST COMMAND | COMMAND`, although no host has an SSH server. */
+async function pipeThroughSsh(drill: SiteDrill, here: Host, line: string): Promise<void> {
+  const [, name, remote, local] = /^ssh -- (\w+) (.*) \| (.*)$/.exec(line)!;
+  const { stdoutBytes } = await drill.hosts.get(name!).exec(['sh', '-c', `sh -c ${remote}`]);
+  expect(await drill.type(here, local!, { input: stdoutBytes })).toMatchObject({ status: 0 });
+}
+
 /** Waits until the node has been told of the archive, and the archive has every write so far. */
-async function untilArchived(node: Host, backup: Host): Promise<void> {
+async function untilArchived(node: Host, backup: Host, archive = [ARCHIVE, ...KEY]): Promise<void> {
   const data = join(node.disk, 'data');
   const reports = () => readdirSync(data).map((name) => join(data, name, 'backups.json'));
   const isKnown = (path: string) =>
@@ -39,7 +65,7 @@ async function untilArchived(node: Host, backup: Host): Promise<void> {
   await until(() => reports().some(isKnown), `${node.name} to know of the archive`, PATIENCE_MS);
   const marker = `marker-${wallClockMs()}`;
   await node.ok('put', marker, '1');
-  const words = ['export', ARCHIVE, ...KEY, '--native-only', '--cluster', clusterIdOf(node)];
+  const words = ['export', ...archive, '--native-only', '--cluster', clusterIdOf(node)];
   await until(async () => (await backup.run(words)).stdout.includes(marker), marker, PATIENCE_MS);
 }
 
@@ -60,7 +86,7 @@ interface Disaster {
   readonly lost: readonly Host[];
   readonly rescuer: Host;
   /** Default: what `why` advises, with `--yes` for the answer at a terminal. */
-  readonly lines?: readonly string[];
+  readonly lines?: () => Promise<readonly string[]>;
   readonly secrets?: HostOptions;
   /** What the rescue must print. */
   readonly printed: RegExp;
@@ -89,12 +115,15 @@ class Disasters {
       ? afterRestore(securedAtMs, wallClockMs())
       : { repeated: IN_FLIGHT };
     const flags = secrets === undefined ? '--yes' : '--yes --stdin';
-    const [line, ...others] = disaster.lines ?? [`${await drill.advice(rescuer)} ${flags}`];
+    const [line, ...others] = (await disaster.lines?.()) ?? [
+      `${await drill.advice(rescuer)} ${flags}`,
+    ];
     drill.typedCount = 0;
     if (lost.includes(rescuer)) drill.hosts.heal();
     const { status, stdout, stderr } = await drill.type(rescuer, line!, secrets);
     expect(status, stdout + stderr).toBe(0);
     expect(stdout).toMatch(disaster.printed);
+    expect(stdout + stderr).not.toContain('delete');
     await drill.paste(others.map((each) => ({ host: rescuer.name, line: each })));
     const counts = await jobs.check(allowance);
     process.stderr.write(
@@ -194,12 +223,74 @@ describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_
       name: 'a lost cluster',
       lost: drill.nodes,
       rescuer: db2,
-      lines: [`rm -r config data tls run && ${line}`, 'omnikv start'],
+      lines: () => Promise.resolve([`rm -r config data tls run && ${line}`, 'omnikv start']),
       secrets: secretsOf(backup, ...tls),
       printed: /with the data of s3:/,
       secure: () => untilArchived(db3, backup),
     });
   });
+
+  it('survives a partition and then a loss, with its archive in a directory on another host', async () => {
+    const drill = await SiteDrill.create();
+    const [db1, db2, db3] = [drill.db(1), drill.db(2), drill.db(3)];
+    const backup = await startDirectoryArchive(drill);
+    const disasters = new Disasters(drill, await drill.startApplications(), ['app', 'backup']);
+    await untilArchived(db3, backup, ['archive']);
+    drill.cutSites();
+    await pipeThroughSsh(
+      drill,
+      db3,
+      "ssh -- backup 'tar -C archive -c .' | (mkdir early-copy && tar -C early-copy -x)",
+    );
+    const rescue = `${await drill.advice(db3)} early-copy --yes`;
+    // Neither a copy, which never grows, nor a waiver gets past the archiver's reports.
+    const waived = await drill.type(db3, `${rescue} --skip-unreadable`);
+    expect(waived.stderr).toMatch(/nothing was changed: the archive .* still grows/);
+    const cutOff = await drill.type(db3, rescue);
+    expect(clusterIdOf(db3)).toBe(clusterIdOf(db1));
+
+    await disasters.survive({
+      name: 'an archive on another host',
+      lost: [db1, db2],
+      rescuer: db3,
+      async lines() {
+        const stale = await drill.type(db3, advised(cutOff, 'rescue'));
+        expect(stale.stderr).toContain('early-copy ends before that');
+        await pipeThroughSsh(drill, db3, advised(stale, 'ssh'));
+        return [advised(stale, '--from')];
+      },
+      printed: /with the data of .*archive-copy/,
+      secure: () => untilArchived(db1, backup, ['archive']),
+    });
+    await untilArchived(db3, backup, ['archive']);
+  });
+
+  // The pause has a meaning only on an idle machine, so it is reported and not checked.
+  it.each([0, 35])(
+    'runs its jobs again if the rescue is typed %i s after the loss',
+    async (seconds) => {
+      const drill = await SiteDrill.create();
+      const db3 = drill.db(3);
+      const backup = await startArchive(drill);
+      const jobs = await drill.startApplications();
+      const securedAtMs = wallClockMs();
+      await untilArchived(db3, backup);
+      const lostAtMs = wallClockMs();
+      await drill.lose([drill.db(1), drill.db(2)], ['app', 'backup']);
+      const allowance = afterRestore(securedAtMs, wallClockMs());
+      await during(seconds * 1_000, pace);
+      const sinceLoss = () => `${((wallClockMs() - lostAtMs) / 1_000).toFixed(1)} s`;
+      const typed = sinceLoss();
+      const { status, stderr } = await drill.type(
+        db3,
+        'omnikv rescue --yes --stdin',
+        secretsOf(backup),
+      );
+      expect(status, stderr).toBe(0);
+      const times = `the rescue was typed ${typed} after the loss, and ended at ${sinceLoss()}`;
+      process.stderr.write(`${times} ${await jobs.check(allowance)}\n`);
+    },
+  );
 
   it('keeps serving beside a trial restore, and beside a host that was only cut off', async () => {
     const drill = await SiteDrill.create();

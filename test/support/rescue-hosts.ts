@@ -4,9 +4,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { expect } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
-import { cliEnvironment } from './cli.js';
+import { cliEnvironment, resultOf, RUN_JS, type CliResult } from './cli.js';
 import type { TempCluster } from './temp-cluster.js';
 import { until } from './until.js';
 
@@ -71,4 +72,27 @@ export async function rescueUntil(host: TempCluster, step: string, options = {})
 /** Runs a whole rescue with a short silence, and returns its outcome or its error. */
 export async function rescueQuickly(host: TempCluster, options = {}): Promise<string> {
   return await (await rescueUntil(host, 'none', options)).finish();
+}
+
+/** Runs a line in a shell on the host, and requires this exit status. */
+export async function paste(
+  host: TempCluster,
+  line: string,
+  status = 0,
+  input = '',
+): Promise<CliResult> {
+  const script = `node=$0; program=$1; omnikv() { "$node" "$program" "$@"; }; ${line}`;
+  const options = { cwd: host.directory, env: cliEnvironment() };
+  const child = spawn('sh', ['-c', script, process.execPath, RUN_JS], options);
+  const result = await resultOf(child, { input, timeoutMs: 300_000 });
+  expect(result.status, `${line}\n${result.stdout}${result.stderr}`).toBe(status);
+  return result;
+}
+
+/** The first advised command that contains this text, up to the end of its line. */
+export function advised({ stderr }: Pick<CliResult, 'stderr'>, text: string): string {
+  const commands = stderr.match(/(?<=^ *|: +|[*•›-] +)(?:omnikv|ssh) .*/gm) ?? [];
+  const command = commands.find((each) => each.includes(text));
+  expect(command, `a command with ${text} in:\n${stderr}`).toBeDefined();
+  return command!;
 }

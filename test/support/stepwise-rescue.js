@@ -56,11 +56,11 @@ const options = { from: [], operator, silenceMs: 1_000, timeoutMs: 90_000, ...JS
 try {
   if (await completeRescue(directory)) print('completed');
   else {
-    const { kind, sources } = await new SurvivorRescue(
+    const { kind, record } = await new SurvivorRescue(
       manage(findCluster({ directory })),
       options,
     ).run();
-    print(`${kind} ${sources?.path ?? ''}`);
+    print(`${kind} ${record?.source ?? ''}`);
   }
 } catch (error) {
   print(`${error.code}: ${error.message}`);

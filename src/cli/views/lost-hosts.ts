@@ -101,9 +101,16 @@ function hostAt(address: string, zone?: string): HostAddress[] {
   ];
 }
 
-/** Lets new hosts join at the addresses of former members. */
-export function joinAgain(addresses: readonly string[], areGone = false): Action {
-  return { kind: 'joinAgain', hosts: addresses.flatMap((address) => hostAt(address)), areGone };
+/** Lets new hosts join with the addresses and zones of former members. */
+export function joinAgain(
+  members: readonly { readonly address: string; readonly zone?: string | undefined }[],
+  areGone = false,
+): Action {
+  return {
+    kind: 'joinAgain',
+    hosts: members.flatMap(({ address, zone }) => hostAt(address, zone)),
+    areGone,
+  };
 }
 
 function namesOf(hosts: readonly Host[]): string {

@@ -4,7 +4,8 @@ import { advice, omnikv, START_NEW_NODE, startNodes } from '../../core/base/advi
 import { formatDuration } from '../../core/base/text.js';
 import { nodesWithHosts } from '../../core/management/admin/index.js';
 import { formatTime } from '../../core/tools/archive/index.js';
-import type { Proposal, Restored } from '../../core/tools/rescue/index.js';
+import type { RestoreReport } from '../../core/tools/backup/index.js';
+import type { Proposal, RescueRecord, Restored } from '../../core/tools/rescue/index.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { joinAgain } from './lost-hosts.js';
 import { printSteps, renderSteps } from './recovery-steps.js';
@@ -22,67 +23,101 @@ export function describeProposal(
     const survivors = nodesWithHosts(proposal.abandonment.survivors, hosts);
     return { facts: [facts, warning], question: `Go on with ${survivors} as the same cluster?` };
   }
-  const { loss, sources } = proposal;
+  const { loss, sources, nodeCount } = proposal;
   const { ends, path, copied, skipped, hasArchive } = sources;
-  const lost = loss && loss.lost.length > 0 && nodesWithHosts(loss.lost, hosts);
+  const name = (pids: readonly number[]): string => nodesWithHosts(pids, hosts);
+  const isOneMachine = loss !== undefined && loss.silentMs === undefined && nodeCount > 1;
   const silence = loss?.silentMs === undefined ? '' : ` for ${formatDuration(loss.silentMs)}`;
   const facts = [
-    lost && `There has been no answer from ${lost}${silence}, and the rest are no quorum.`,
+    loss &&
+      loss.lost.length > 0 &&
+      (isOneMachine
+        ? `The data of ${name(loss.lost)} is gone, and the rest are no quorum. If its disk is only not mounted, mount it instead, which loses nothing.`
+        : `There has been no answer from ${name(loss.lost)}${silence}, and the rest are no quorum.`),
+    loss &&
+      loss.refusing.length > 0 &&
+      `Connections to ${name(loss.refusing)} are refused, which may mean a stopped node or a firewall instead of a lost host. If enough nodes can run and meet again, nothing is lost.`,
     ...ends.map(({ path: source, endIdx, timeMs }) => {
       const time = timeMs === undefined ? '' : `, at ${formatTime(timeMs)}`;
       return `${source} ends at index ${endIdx}${time}${source === path ? ', and is used' : ''}.`;
     }),
     ends.length === 0 && `The backup ${path} is used.`,
-    copied !== undefined && `The named archive is taken to be a current copy of ${copied}.`,
-    ...skipped.map(({ name, problem }) => `The rescue leaves out ${name}: ${problem}.`),
+    ...copied.map(
+      (archive) =>
+        `A named archive stands in for ${archive}. No report of the archiver reaches beyond it, but a copy must have been made after the loss.`,
+    ),
+    ...skipped.map(
+      ({ name: source, problem, isPartial }) =>
+        `The rescue leaves out ${isPartial ? 'the end of ' : ''}${source}: ${problem}.`,
+    ),
     loss && !hasArchive && skipped.length === 0 && 'No archive of this cluster is known.',
+    loss?.isAnyRunning === false &&
+      !isOneMachine &&
+      copied.length + skipped.length > 0 &&
+      'No survivor runs, so no archiver can report that the others still serve. To check that, start this node first.',
     'Later writes are lost, and a write that was never acknowledged may appear.',
-    loss && loss.survivors.length > 1 && 'The other survivors retire, and must be added again.',
+    'All locks are lost. A holder may go on until its TTL ends while another gets its lock, so stop the holders first.',
+    loss &&
+      !isOneMachine &&
+      loss.survivors.length > 1 &&
+      'The other survivors retire, and must be added again.',
+    isOneMachine &&
+      hasArchive &&
+      'Restart the archiver afterwards. It continues below the same location.',
     'Users, passwords and certificates stay valid, also those that were revoked later. Never do this after an intrusion.',
-    'If the missing hosts are only cut off, they may still serve: make sure that they are off, and that nobody runs this there.',
+    !isOneMachine &&
+      'If the missing hosts are only cut off, they may still serve: make sure that they are off, and that nobody runs this there.',
   ].filter((fact) => typeof fact === 'string');
-  return { facts, question: 'Go on as a new cluster on this host alone?' };
+  const layout = nodeCount > 1 ? `of ${nodeCount} nodes in this directory` : 'on this host alone';
+  return { facts, question: `Go on as a new cluster ${layout}?` };
 }
 
 /** Prints the notes, and returns the fields of the command's JSON result. */
-export function renderRestored(output: Output, outcome: Restored): JsonObject {
-  const { report, sources, warnings, restart } = outcome;
-  const { clusterId, directory, movedTo, state } = report;
-  output.line(`${directory} holds the new cluster ${clusterId}, with the data of ${sources.path}`);
-  for (const warning of warnings) output.warn(warning);
+export function renderRestored(output: Output, directory: string, outcome: Restored): JsonObject {
+  const { record, report, restart } = outcome;
+  const { clusterId, source, skipped, movedTo, predecessors, nodeCount } = record;
+  output.line(`${directory} holds the new cluster ${clusterId}, with the data of ${source}`);
+  for (const warning of record.warnings) output.warn(warning);
+  if (report === undefined) noteEarlierRun(output, record);
+  else noteChanges(output, report);
+  if (movedTo !== undefined) output.note(`the old data is in ${movedTo}`);
+  if (restart === 'withContainer') output.note('the container now restarts with the new node');
+  if (restart === 'byOperator' && nodeCount > 1)
+    output.note(`next: let their supervisor run the new nodes, whose ids are 1 to ${nodeCount}`);
+  else if (restart === 'byOperator')
+    output.note(advice`next: ${movedTo === undefined ? START_NEW_NODE : startNodes()}`);
+  return { directory, clusterId, source, skipped, movedTo: movedTo ?? null, predecessors };
+}
+
+function noteEarlierRun(output: Output, { atMs, predecessors, skipped }: RescueRecord): void {
+  output.note(
+    `an interrupted rescue created it at ${formatTime(atMs)}, in place of cluster ${predecessors[0]}, and freed all locks`,
+  );
+  for (const name of skipped) output.note(`that rescue could not read ${name}`);
+}
+
+function noteChanges(output: Output, report: RestoreReport): void {
+  const { state, authorityMatch } = report;
   noteAgeing(output, state, 'will be removed when the cluster starts', { hasFlag: false });
   if (state.droppedTicketCount > 0) output.note('all locks are free');
-  notePredecessors(output, report);
-  if (report.authorityMatch === 'other' || report.authorityMatch === 'unknown') {
-    const doubt = report.authorityMatch === 'other' ? 'is not' : 'may not be';
+  // A cluster without an authority has no other host.
+  if (authorityMatch !== undefined) notePredecessors(output, report);
+  if (authorityMatch === 'other' || authorityMatch === 'unknown') {
+    const doubt = authorityMatch === 'other' ? 'is not' : 'may not be';
     output.warn(`the kept authority ${doubt} the one that the old cluster used last`);
   }
-  if (report.grants.length > 0) {
+  if (state.oldAccess.grants.length > 0) {
     output.note(
-      advice`gateways and archivers follow by themselves, which ${omnikv`status`} shows; other clients with certificates must renew them`,
+      advice`gateways and archivers follow by themselves, and other clients with certificates must renew them; to see which have: ${omnikv`status`}`,
     );
   }
-  if (movedTo !== undefined) output.note(`the old data is in ${movedTo}`);
-  if (sources.copied !== undefined)
-    output.note('you can now delete the copy of the archive that you named');
-  if (restart === 'withContainer') output.note('the container now restarts with the new node');
-  if (restart === 'byOperator')
-    output.note(advice`next: ${movedTo === undefined ? START_NEW_NODE : startNodes()}`);
-  return {
-    directory,
-    clusterId,
-    source: sources.path,
-    skipped: sources.skipped.map(({ name }) => name),
-    movedTo: movedTo ?? null,
-    predecessors: report.predecessors.map((each) => each.clusterId),
-  };
 }
 
 /** Prints the commands that give the cluster its spare nodes back, and returns them for the JSON. */
-export function renderRebuilding(output: Output, addresses: readonly string[], areGone = false) {
+export function renderRebuilding(output: Output, others: RescueRecord['others'], areGone = false) {
   const text = 'Keep the lost hosts off until they are added again, each as a new node.';
   const steps = renderSteps(
-    addresses.length === 0 ? [] : [{ text, actions: [joinAgain(addresses, areGone)] }],
+    others.length === 0 ? [] : [{ text, actions: [joinAgain(others, areGone)] }],
     output.audience,
   );
   printSteps(output, steps);

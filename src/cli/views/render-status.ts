@@ -4,7 +4,7 @@
  * The exit status reflects health: 0 healthy, 3 degraded, 69 no quorum, 1 states differ.
  */
 
-import { omnikv, stopNodes, type Advice } from '../../core/base/advice/index.js';
+import { omnikv, type Advice } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { formatDuration, shellQuote } from '../../core/base/text.js';
 import type { DirectedFault } from '../../core/logic/wire/link-fault.js';
@@ -94,12 +94,11 @@ export function lostMajority(
   dataDirectory: string,
   half?: LostHalf,
 ): OmnikvError {
-  const source = lost === of ? ['BACKUP'] : ['--from', dataDirectory];
-  const restore = [stopNodes(), omnikv`restore ${source} --dir rescued`];
+  const rescue = omnikv`rescue ${lost === of ? ['BACKUP'] : []}`;
   return new OmnikvError('OMNIKV_NO_QUORUM', `the data of ${lost} of ${of} nodes is gone`, {
     suggestions: [
       `bring back ${shellQuote(dataDirectory)}, if that is only a disk that is not mounted`,
-      ...(half ? [omnikv`member abandon ${half.lost}`] : restore),
+      half ? omnikv`member abandon ${half.lost}` : rescue,
     ],
   });
 }

@@ -3,10 +3,17 @@
 import assert from 'node:assert/strict';
 
 import type * as Plan from '../../../src/core/tools/rescue/plan.js';
+import type * as World from '../../runtime/server/sibling-world.js';
+import type * as Damage from '../../tools/rescue/damaged-archive.js';
+import type * as Evidence from '../../tools/rescue/evidence.js';
 import type * as Surveys from '../../tools/rescue/surveys.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const PLAN = 'src/core/tools/rescue/plan.ts';
+const REPORTS = 'src/core/tools/rescue/archiver-reports.ts';
+const ARCHIVES = 'src/core/tools/rescue/archive-watch.ts';
+const SOURCES = 'src/core/tools/rescue/sources.ts';
+const SIBLINGS = 'src/core/runtime/server/succession/siblings.ts';
 const UNSEEN =
   'it runs the abandonment and the restore, but not the command that chooses between them';
 
@@ -16,6 +23,13 @@ async function kindOf(load: Load, nodes: string, hasGrown = false): Promise<stri
     'test/tools/rescue/surveys.ts',
   );
   return planRescue(surveyOf(nodes, withArchive({ hasGrown })), SILENCE_MS).kind;
+}
+
+const evidence = (load: Load) => load<typeof Evidence>('test/tools/rescue/evidence.ts');
+
+async function checkDamage(load: Load): Promise<void> {
+  const { chooseAfter } = await load<typeof Damage>('test/tools/rescue/damaged-archive.ts');
+  assert.deepEqual(await chooseAfter('lastLog'), { isReported: true, writeCount: 1 });
 }
 
 export const RESCUE_MUTANTS: readonly Mutant[] = [
@@ -36,5 +50,95 @@ export const RESCUE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: UNSEEN,
     kill: async (load) =>
       assert.equal(await kindOf(load, '*running:8 running:9 silent silent silent'), 'elsewhere'),
+  },
+  {
+    id: 500,
+    title: 'a rescue founds a second cluster while a quorum still confirms an archiver',
+    takenFrom: 'rule M31',
+    edits: [{ file: REPORTS, find: 'this.#confirm(report.id, report);', replace: '' }],
+    unseenBySimulator: UNSEEN,
+    kill: async (load) => {
+      const { decideBeside } = await evidence(load);
+      assert.equal(
+        decideBeside(() => ({ ageMs: 0, reportAgeMs: 0, error: null })),
+        'growing 6',
+      );
+    },
+  },
+  {
+    id: 501,
+    title: 'a rescue takes an archiver with a long interval for a silent one',
+    takenFrom: 'rule M31',
+    edits: [{ file: REPORTS, find: 'untroubledMs + ARCHIVER_NOTICE_MS', replace: 'Infinity' }],
+    unseenBySimulator: UNSEEN,
+    kill: async (load) => {
+      const { decideBeside } = await evidence(load);
+      assert.equal(
+        decideBeside(() => ({ ageMs: 99_000, reportAgeMs: 0, error: null })),
+        'growing 21',
+      );
+    },
+  },
+  {
+    id: 502,
+    title: 'a copy that lacks the last reported entry passes for a current one',
+    takenFrom: 'rule M30',
+    edits: [
+      { file: ARCHIVES, find: 'endOf(best) > keepFromIdx', replace: 'endOf(best) >= keepFromIdx' },
+    ],
+    unseenBySimulator: UNSEEN,
+    kill: async (load) => {
+      const { problemsOfCopy } = await evidence(load);
+      assert.equal((await problemsOfCopy(1)).length, 1);
+    },
+  },
+  {
+    id: 503,
+    title: 'any named archive stands in for the one on another host',
+    takenFrom: 'rule M30',
+    edits: [{ file: ARCHIVES, find: 'histories.includes(id)', replace: 'true' }],
+    unseenBySimulator: UNSEEN,
+    kill: async (load) => {
+      const { problemsOfCopy } = await evidence(load);
+      assert.equal((await problemsOfCopy(0, false)).length, 1);
+    },
+  },
+  {
+    id: 504,
+    title: 'a rescue silently ends at the damage in an archive',
+    takenFrom: 'rule M30',
+    edits: [{ file: ARCHIVES, find: 'if (isCovered)', replace: 'if (true)' }],
+    unseenBySimulator: UNSEEN,
+    kill: checkDamage,
+  },
+  {
+    id: 505,
+    title: 'a rescue finds the damage in an archive only after it has stopped the node',
+    takenFrom: 'rule M30',
+    edits: [{ file: SOURCES, find: 'this.#verify(archive)', replace: 'Promise.resolve(true)' }],
+    unseenBySimulator: UNSEEN,
+    kill: checkDamage,
+  },
+  {
+    id: 506,
+    title: 'a rescue goes on before the silence has passed',
+    takenFrom: 'rule M31',
+    edits: [{ file: PLAN, find: 'if (waitMs > 0)', replace: 'if (false)' }],
+    unseenBySimulator: UNSEEN,
+    kill: async (load) => assert.equal(await kindOf(load, '*running silent silent:29'), 'wait'),
+  },
+  {
+    id: 507,
+    title: 'a rescued cluster at a new address does not report the sibling that it has found',
+    takenFrom: 'rule N66',
+    edits: [{ file: SIBLINGS, find: 'if (other !== undefined)', replace: 'if (false)' }],
+    unseenBySimulator: 'it never runs two restored clusters at once',
+    kill: async (load) => {
+      const { SiblingWorld } = await load<typeof World>('test/runtime/server/sibling-world.ts');
+      const world = new SiblingWorld();
+      world.start(1, 'ba');
+      world.start(3, 'ca');
+      assert.deepEqual(await world.check(), ['c', 'b']);
+    },
   },
 ];

@@ -77,7 +77,10 @@ it('names a pod that has survived if this one has no data', () => {
 
 it('brings any number of pods back with two commands', () => {
   const pod = { supervisor: 'kubernetes', name: 'db-0', hasMembers: true } as const;
-  const lines = renderLines([joinAgain(['db-2.db:16664', 'db-1.db:16664'])], pod);
+  const lines = renderLines(
+    [joinAgain([{ address: 'db-2.db:16664' }, { address: 'db-1.db:16664' }])],
+    pod,
+  );
   expect(lines.map(({ text }) => text)).toEqual([
     'kubectl delete pvc data-db-1 data-db-2 --wait=false',
     'kubectl delete pod db-1 db-2 --force',

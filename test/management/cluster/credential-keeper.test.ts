@@ -26,6 +26,11 @@ describe('N48: following a restore', () => {
     },
   );
 
+  it('adds neither the timeouts of its polls nor pauses to those 30 s', async () => {
+    const contactAt = (nowMs: number) => (nowMs < 10_000 ? QUORUM : NO_QUORUM);
+    expect((await keepIn({ contactAt, timeoutMs: 3_000 })).movedAtMs).toBe(40_000);
+  });
+
   it('follows at once if its file already names the successor', async () => {
     expect((await keepIn({ contactAt: () => QUORUM, hasLeft: true })).movedAtMs).toBe(2_000);
   });

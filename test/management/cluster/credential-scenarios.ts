@@ -12,6 +12,8 @@ export const NO_QUORUM = { kind: 'noQuorum' } as const;
 
 export interface Scenario {
   readonly contactAt: (nowMs: number) => Contact;
+  /** How long a poll without a quorum takes. */
+  readonly timeoutMs?: number;
   readonly hasLeft?: boolean;
   readonly hasToken?: boolean;
   /** Every step fails until then, as it does for a read-only file. The file is then replaced. */
@@ -37,7 +39,11 @@ export async function keepIn(scenario: Scenario) {
   };
   const movedAtMs = await keepCredential({
     hasToken,
-    poll: () => Promise.resolve(contactAt(nowMs)),
+    poll: () => {
+      const contact = contactAt(nowMs);
+      if (contact.kind !== 'quorum') nowMs += scenario.timeoutMs ?? 0;
+      return Promise.resolve(contact);
+    },
     hasLeft: () => hasLeft,
     fileVersion: () => String(nowMs < failsUntilMs),
     steps: { renew: attempt('renew'), follow: attempt('follow'), enrol: attempt('enrol') },

@@ -59,7 +59,12 @@ async function restore(changes: Partial<RestoreOptions>, from?: { readonly direc
 
 it('records the cluster of the source if it is told to, at the level that this needs', async () => {
   const { predecessors, level, store } = await restore({ replacesSource: true });
-  const contact = { authorities: [authority.certificate], addresses: [] };
+  const contact = {
+    authorities: [authority.certificate],
+    addresses: [],
+    sourceIdx: expect.any(Number),
+    firstIdx: NOW_MS * 1_024,
+  };
   expect(predecessors).toEqual([{ clusterId: CLUSTER_ID, replacedAtMs: NOW_MS, contact }]);
   expect([level, store.keyCount, store.redis.keyCount]).toEqual([OPERATOR_LEVEL, 5, 0]);
 });
@@ -88,14 +93,17 @@ it('records nothing with a new authority, or with that of another cluster', asyn
 it('keeps the predecessors of a replaced cluster, with the times of their own restores', async () => {
   const first = await restore({ replacesSource: true });
   const nowMs = NOW_MS + 1_000;
-  const expected = [
-    { ...first.predecessors[0], clusterId: first.clusterId, replacedAtMs: nowMs },
+  const contact = { authorities: [authority.certificate], addresses: [], firstIdx: nowMs * 1_024 };
+  const expected = (sourceIdx?: number) => [
+    { clusterId: first.clusterId, replacedAtMs: nowMs, contact: { ...contact, sourceIdx } },
     ...first.predecessors,
   ];
-  expect((await restore({ replacesSource: true, nowMs }, first)).predecessors).toEqual(expected);
+  expect((await restore({ replacesSource: true, nowMs }, first)).predecessors).toEqual(
+    expected(NOW_MS * 1_024),
+  );
   // The backup does not know the cluster of this directory, as when a restore is done again.
   const again = await restore({ directory: first.directory, mode: 'replace', nowMs });
-  expect(again.predecessors).toEqual(expected);
+  expect(again.predecessors).toEqual(expected());
 });
 
 it('restores over a directory whose files are damaged', async () => {

@@ -26,7 +26,7 @@ it('takes a later end of an idle archive for a sign of life, unless that end is 
   };
   await world.follow(
     async () => {
-      await watch.open({ locations: [], hasUnlocated: false }, world.directory);
+      await watch.open(world.directory);
       const { toIdx } = endOf();
       expect(await idleUntil(world.wallMs + 1_000)).toBe(false);
       expect(await idleUntil(wallClockMs() + 1_000)).toBe(true);
@@ -34,6 +34,25 @@ it('takes a later end of an idle archive for a sign of life, unless that end is 
     },
     { intervalMs: 2 },
   );
+});
+
+it("waits after an archiver's last entries, and takes only later growth for a sign of life", async () => {
+  const world = new ArchivedWorld();
+  onTestFinished(() => world.dispose());
+  await world.follow();
+  let nowMs = 0;
+  const watch = new ArchiveWatch(
+    { key: undefined, clusterId: undefined, ignored: [] },
+    () => nowMs,
+  );
+  await watch.open(world.directory);
+  const growAt = async (timeMs: number) => {
+    await world.follow(() => world.put('order', 'paid'));
+    nowMs = timeMs;
+    return await watch.poll();
+  };
+  expect(await growAt(6_000)).toMatchObject([{ hasGrown: false, quietMs: 15_000 }]);
+  expect(await growAt(16_000)).toMatchObject([{ hasGrown: true }]);
 });
 
 it('opens the continuation that no other has superseded, and does not guess between two', async () => {
@@ -50,7 +69,7 @@ it('opens the continuation that no other has superseded, and does not guess betw
   };
   const open = async () => {
     const watch = new ArchiveWatch({ key: undefined, clusterId: undefined, ignored: [] });
-    await watch.open({ locations: [], hasUnlocated: false }, world.directory);
+    await watch.open(world.directory);
     return watch.newest!.store.location;
   };
   const [second, third] = ['b'.repeat(32), 'a'.repeat(32)];
@@ -68,7 +87,7 @@ it.for([
 ])('offers to take a key only if the unreadable archive needs one: %o', async (row) => {
   const watch = new ArchiveWatch({ key: undefined, clusterId: undefined, ignored: [] });
   const location = { host: 'another-host', path: '/backups', isEncrypted: row.isEncrypted };
-  await watch.open({ locations: [location], hasUnlocated: false }, undefined);
-  const { suggestions } = lacksSources(watch.unreadable, '/cluster');
-  expect(suggestions.some((line) => line.includes('rescue --stdin'))).toBe(row.isOffered);
+  await watch.poll([{ id: 'ab', location }]);
+  const { suggestions } = lacksSources(watch.unreadable, '/cluster', []);
+  expect(suggestions.some((line) => line.includes('--stdin'))).toBe(row.isOffered);
 });

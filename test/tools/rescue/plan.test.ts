@@ -35,6 +35,7 @@ it.each<[string, string, Partial<Survey>, Partial<RescuePlan>]>([
   ['restores from a stopped survivor', '*stopped silent silent', {}, { kind: 'restore' }],
   ['never leaves out a source silently', ALONE, { lacksSource: true }, { kind: 'lacksSource' }],
   ['says so before it waits', '*running silent:1 silent:1', { lacksSource: true }, { kind: 'lacksSource' }],
+  ['first watches an archiver that has outlived the members', ALONE, { lacksSource: true, ...withArchive({ quietMs: 2_000 }) }, { kind: 'wait' }],
   ['restores without the damaged node of this host', '*unreadable silent silent', {}, { kind: 'restore', survivors: [] }],
   ['prefers any survivor to a damaged node', '*unreadable running:1 silent', {}, { kind: 'elsewhere', pid: 2 }],
   ['names the survivor with the longer log', '*running:8 running:9 silent silent silent', {}, { kind: 'elsewhere', pid: 2 }],

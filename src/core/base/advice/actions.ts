@@ -134,6 +134,8 @@ export interface UndoAction {
 export interface RescueOnAction {
   readonly kind: 'rescueOn';
   readonly host: string;
+  /** The arguments that name its sources. */
+  readonly words?: readonly string[];
 }
 
 /** Copies the directory of an archive from its host to the path `copy`, where the node can read it. */

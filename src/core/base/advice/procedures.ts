@@ -110,13 +110,14 @@ export function undo({ path, isEncrypted, isDryRun, host }: UndoAction, audience
     : { ...onAnotherHost(words, audience), place: `on ${host}`, host };
 }
 
-export function rescueOn({ host }: RescueOnAction, audience: Audience): Line {
+export function rescueOn({ host, words = [] }: RescueOnAction, audience: Audience): Line {
+  const rescue = ['rescue', ...words];
   if (audience.supervisor === 'kubernetes')
-    return command(['rescue'], { ...audience, name: podOf(host), hasExited: false });
+    return command(rescue, { ...audience, name: podOf(host), hasExited: false });
   const line =
     audience.supervisor === 'container'
-      ? command(['rescue'], { ...audience, containerId: undefined, hasExited: false })
-      : onAnotherHost(['rescue'], audience);
+      ? command(rescue, { ...audience, containerId: undefined, hasExited: false })
+      : onAnotherHost(rescue, audience);
   return { ...line, place: `on ${host}`, host };
 }
 

@@ -165,6 +165,11 @@ export class ClusterLayout {
     return join(this.rescueDirectory, 'committed.json');
   }
 
+  /** Says what a rescue has done, until a command has printed that. See `rescue/record.ts`. */
+  get rescueRecordFile(): string {
+    return join(this.nodeDataDirectory(1), 'rescued.json');
+  }
+
   /** Exists if the node founded its cluster for a list of several nodes, which must all enter (M14). */
   founderFile(pid: number): string {
     return join(this.nodeDataDirectory(pid), 'founder');

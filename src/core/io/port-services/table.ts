@@ -30,6 +30,7 @@ import {
   enrolmentResponseCodec,
   questionCodec,
 } from '../founding/index.js';
+import { introductionField } from './sibling-messages.js';
 import { claimCodec, successorCodec } from './succession-messages.js';
 
 /** What the handshake has proved about each kind of caller. */
@@ -69,6 +70,7 @@ function row<Request, Response, Caller extends keyof Proofs>(
 
 const KEY_FAILURE = 'the key of the authority cannot be fetched';
 const HALF_FAILURE = 'cannot exchange messages about abandoned members';
+const SIBLING_FAILURE = 'cannot exchange messages with another restored cluster';
 
 export const PORT_SERVICES = {
   /** Redeems an invitation. The name of its key continues with the invitation's id. */
@@ -180,6 +182,18 @@ export const PORT_SERVICES = {
       action: 'abandon.check',
       isHourly: true,
       ofResponse: ({ isMutual }) => ({ isMutual }),
+    },
+  }),
+  /** Finds two clusters that have replaced the same one (N66). Only such a cluster responds with facts. */
+  siblings: row({
+    name: 'omnikv-siblings',
+    caller: 'node',
+    request: messageCodec(introductionField, SIBLING_FAILURE),
+    response: messageCodec(optional(introductionField), SIBLING_FAILURE),
+    audit: {
+      action: 'sibling.check',
+      isHourly: true,
+      ofRequest: (_request, { clusterId }) => ({ from: clusterId }),
     },
   }),
 };

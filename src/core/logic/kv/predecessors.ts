@@ -18,6 +18,10 @@ export interface Contact {
   readonly authorities: readonly string[];
   /** The addresses of the members. Empty if they are not known. */
   readonly addresses: readonly string[];
+  /** The length of its log in the restored data, if that came from this cluster. Since release 0.8.0. */
+  readonly sourceIdx?: number | undefined;
+  /** The index at which the log of its successor begins. Since release 0.8.0. */
+  readonly firstIdx?: number | undefined;
 }
 
 export interface Predecessor {
@@ -65,7 +69,14 @@ function parseContacts(text: string): Readonly<Record<string, unknown>> {
 }
 
 function isContact(value: unknown): value is Contact {
-  const { authorities, addresses } = { ...(value as Partial<Record<keyof Contact, unknown>>) };
+  const {
+    authorities,
+    addresses,
+    sourceIdx = 0,
+    firstIdx = 0,
+  } = { ...(value as Partial<Record<keyof Contact, unknown>>) };
+  if (![sourceIdx, firstIdx].every((idx) => Number.isSafeInteger(idx) && Number(idx) >= 0))
+    return false;
   return [authorities, addresses].every(
     (list) => Array.isArray(list) && list.every((each) => typeof each === 'string'),
   );

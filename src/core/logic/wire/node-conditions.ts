@@ -38,9 +38,29 @@ export interface Rival {
   readonly address: string;
 }
 
+/** What has become of a restored cluster. A restore before release 0.8.0 has recorded no indices. */
+export interface Branch {
+  readonly restoredAtMs: number;
+  /** The length of the old cluster's log in the restored data. */
+  readonly sourceIdx: number | undefined;
+  /** The entries that the cluster has applied since. */
+  readonly entryCount: number | undefined;
+  readonly nodeCount: number;
+  readonly gatewayCount: number;
+}
+
+/** A cluster that was restored to replace the same cluster, `parentId`, as the reporting node's. */
+export interface Sibling extends Omit<Rival, 'relation'> {
+  readonly relation: 'sibling';
+  readonly parentId: string;
+  readonly own: Branch;
+  readonly other: Branch;
+}
+
 export type NodeCondition =
   | { readonly kind: 'notListening'; readonly reason: string }
   | ({ readonly kind: 'rival'; readonly ownId: string } & Rival)
+  | ({ readonly kind: 'sibling'; readonly ownId: string } & Sibling)
   | { readonly kind: 'replacedItself'; readonly ageMs: number }
   | { readonly kind: 'installationGone'; readonly reason: string }
   | { readonly kind: 'damagedPeer'; readonly pid: number }
@@ -75,11 +95,24 @@ const RELATIONS: Readonly<Record<Rival['relation'], string>> = {
   half: 'its other half; the two have abandoned each other',
 };
 
+const CHOOSE_SIBLING = advice`Keep the cluster that the applications have written to, or else the one with more of the old log. Stop the other one, after you have saved its keys on its host: ${elsewhere(omnikv`export --output other.jsonl`)}`;
+
+function describeBranch(branch: Branch): string {
+  const { restoredAtMs, sourceIdx, entryCount, nodeCount, gatewayCount } = branch;
+  const source = sourceIdx === undefined ? '' : ` with the old log up to index ${sourceIdx}`;
+  const entries = entryCount === undefined ? '' : `log entries since then: ${entryCount}, `;
+  return `began at ${new Date(restoredAtMs).toJSON()}${source} (${entries}nodes: ${nodeCount}, gateways: ${gatewayCount})`;
+}
+
 const WORDINGS: { readonly [Kind in NodeCondition['kind']]: (it: ConditionOf<Kind>) => Wording } = {
   notListening: ({ reason }) => ({ text: reason }),
   rival: ({ ownId, clusterId, address, relation }) => ({
     text: `two clusters can accept writes: this one, ${ownId}, and ${clusterId === ownId ? 'the one' : clusterId} at ${address}, ${RELATIONS[relation]}`,
     remedy: 'Stop one of them',
+  }),
+  sibling: ({ ownId, clusterId, address, parentId, own, other }) => ({
+    text: `two clusters can accept writes, because each was restored to replace ${parentId}. This one, ${ownId}, ${describeBranch(own)}. The other one, ${clusterId} at ${address}, ${describeBranch(other)}`,
+    remedy: CHOOSE_SIBLING,
   }),
   replacedItself: ({ ageMs }) => ({
     text: `it replaced a node with damaged data ${formatDuration(ageMs)} ago`,

@@ -347,6 +347,10 @@ export interface ReportedArchive {
   readonly location?: ArchiveLocation | undefined;
   /** The archives of earlier clusters that end before `--keep` begins. Absent like `location`, or if there are none. */
   readonly outdatedPlaces?: readonly string[] | undefined;
+  /** The archive has the entry at this index. Nodes before release 0.8.0 omit it. */
+  readonly keepFromIdx?: number | undefined;
+  /** The ids of its latest histories, which identify a copy. Omitted like `keepFromIdx`. */
+  readonly histories?: readonly string[] | undefined;
 }
 
 /** The state of the worst archive, with the gaps of all (Y38). What the node was never told is null. */

@@ -36,13 +36,7 @@ export { recoverNodes, type RecoverReport } from './processes/recover-nodes.js';
 export { checkRestart, restartNodes } from './processes/restart-nodes.js';
 export { resumeNodes, type ResumeReport } from './processes/resume-nodes.js';
 export { lastReplacementMs, replaceIfDamaged } from './replace-damaged.js';
-export {
-  awaitRescue,
-  completeRescue,
-  requireSwappable,
-  RESCUED_PID,
-  RescueHold,
-} from './rescue-hold.js';
+export { awaitRescue, completeRescue, requireSwappable, RescueHold } from './rescue-hold.js';
 export { runHere } from './run-here.js';
 export { startNodes, type StartReport } from './processes/start-nodes.js';
 export { crashNodes, stopNodes, type StopReport } from './processes/stop-nodes.js';

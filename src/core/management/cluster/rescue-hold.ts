@@ -14,7 +14,6 @@ import {
 } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 
-import { advice, omnikv } from '../../base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { authorityFiles } from '../../io/certificates/index.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
@@ -50,8 +49,8 @@ import {
   stagedLayout,
 } from './directory/rescue-swap.js';
 
-/** The id of the only node of a rescued cluster. */
-export const RESCUED_PID = 1;
+/** The id of the first node of a rescued cluster. */
+const RESCUED_PID = 1;
 
 const POLL_MS = 100;
 
@@ -92,10 +91,10 @@ export class RescueHold {
   }
 
   /**
-   * Replaces the directory's node by the staged one, and returns where the old files are.
+   * Replaces the directory's nodes by the staged ones, and returns where the old files are.
    * `beforeCommit` runs when no node can open the old data any more, and may throw to change nothing.
    */
-  async swap(beforeCommit: () => void): Promise<string | undefined> {
+  async swap(beforeCommit: (aside: string) => void): Promise<string | undefined> {
     const place = this.#place;
     const { layout } = place;
     return await withCliLock(place, { needsSpace: true }, async () => {
@@ -106,11 +105,12 @@ export class RescueHold {
           const { identity } = fileSystem.status(join(layout.dataDirectory, name))!;
           guards.push(await machine.guard.acquire(identity));
         }
-        beforeCommit();
+        const aside = freeName(place);
+        beforeCommit(aside);
         const names = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
         const settings = names.map((name) => join(layout.configDirectory, name));
         const files = [...settings, ...authorityFiles(layout)];
-        commitSwap(place, { aside: freeName(place), files });
+        commitSwap(place, { aside, files });
         return this.complete();
       } finally {
         for (const guard of guards) await guard.release();
@@ -182,7 +182,7 @@ export function requireSwappable(directory: string): void {
     const message = `${fixed} is a mount point or a relative or broken link, which a rescue cannot move aside`;
     throw new OmnikvError('OMNIKV_NOT_RESCUED', `nothing was changed: ${message}`, {
       suggestions: [
-        advice`${omnikv`restore --from DIR`} creates the cluster in another directory.`,
+        'Stop the node, and put a link with an absolute path in that place; a disk must be mounted elsewhere for that. If the target of a link is lost for good, move the link out of data/. Then repeat the command.',
       ],
     });
   }

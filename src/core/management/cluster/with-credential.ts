@@ -209,7 +209,7 @@ class Tenure {
   }
 
   async #follow(unless: AbortSignal): Promise<RemoteCluster | undefined> {
-    const successor = await findSuccessor(this.#cluster);
+    const successor = await findSuccessor(this.#cluster, unless);
     return successor === undefined || unless.aborted
       ? undefined
       : moveToSuccessor(this.#cluster, successor);

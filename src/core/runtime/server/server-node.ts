@@ -601,6 +601,9 @@ export class ServerNode {
       isTaken: (peer) => links.failedDial(peer)?.isUntrusted === true,
       stateMachine: this.#stateMachine,
       retirement,
+      gatewayCount: () =>
+        this.#reportedGateways.list().filter((each) => !each.isStopped).length +
+        Number(this.gateway.isExpected),
       steadyForMs: () => this.#quorum.steadyForMs,
       network: () => this.#network!,
       onRetiring: (successor) => {

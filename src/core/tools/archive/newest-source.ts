@@ -26,14 +26,15 @@ export interface NewestSource {
 
 /**
  * Changes nothing. Throws OMNIKV_USAGE if the sources belong to different clusters or their decided
- * entries differ, and the errors of `archiveSource`.
+ * entries differ, and the errors of `archiveSource`. `end` lets a damaged archive end with its last range.
  */
 export async function findNewestSource(
   catalog: Catalog,
   nodes: readonly StoppedNode[],
+  { end = latestPlace(catalog.contents), logOf = readLogEnd } = {},
 ): Promise<NewestSource> {
   const { location } = catalog.store;
-  const { idx: endIdx } = latestPlace(catalog.contents);
+  const { idx: endIdx } = end;
   const timeMs = catalog.contents.ranges.at(-1)!.toMs;
   const ends: SourceEnd[] = [];
   const newer: StoppedNode[] = [];
@@ -44,8 +45,8 @@ export async function findNewestSource(
         suggestions: ['Name only the data and the archive of the cluster to restore.'],
       });
     }
-    const log = await readLogEnd(node);
-    const result = await runTask(compareLog(catalog, log));
+    const log = await logOf(node);
+    const result = await runTask(compareLog(catalog, log, end));
     if (result.kind === 'conflict') {
       const message = `${location} and ${path} have different decided entries at index ${result.idx}, so one of them comes from a copy of the cluster`;
       throw new OmnikvError('OMNIKV_USAGE', message, {

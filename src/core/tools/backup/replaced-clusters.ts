@@ -3,7 +3,8 @@
  *
  * A trial restore must never stop the real cluster. A restore therefore replaces a cluster only if
  * it keeps the authority, and the operator has either named that cluster with `--replace-cluster`
- * or is giving up the directory of one of its members (D47).
+ * or is giving up the directory of one of its members (D47). A rescue also replaces a cluster that has
+ * no authority. No node can meet such a cluster, but its archive is continued (Y37).
  */
 
 import { advice, again } from '../../base/advice/index.js';
@@ -29,7 +30,7 @@ import { readSnapshot } from './read-snapshot.js';
 import type { StateSource } from './state-source.js';
 
 export interface ReplacementOptions {
-  readonly source: Pick<StateSource, 'parts'>;
+  readonly source: Pick<StateSource, 'parts' | 'snapshotIdx'>;
   readonly directory: string;
   /** With `replace`, an existing cluster is moved aside first. */
   readonly mode: 'new' | 'replace';
@@ -50,18 +51,18 @@ interface Lineage {
 export function findPredecessors(
   options: ReplacementOptions,
   nowMs: number,
+  firstIdx: number,
 ): readonly Predecessor[] {
   const { source, directory, mode, authority, replacesSource } = options;
-  if (authority === undefined) return [];
   const replaced = [
     replacesSource === true ? lineageIn(source.parts()) : undefined,
-    mode === 'replace' ? lineageOfMember(directory, authority) : undefined,
+    mode === 'replace' && authority ? lineageOfMember(directory, authority) : undefined,
   ].filter((lineage) => lineage !== undefined);
   const all = [
     ...replaced.map(({ clusterId }) => ({
       clusterId,
       replacedAtMs: Math.floor(nowMs),
-      contact: contactOf(clusterId, authority, options),
+      contact: authority && { ...contactOf(clusterId, authority, options), firstIdx },
     })),
     ...replaced.flatMap(({ predecessors }) => predecessors),
   ];
@@ -81,6 +82,7 @@ function contactOf(clusterId: string, kept: Authority, options: ReplacementOptio
   return {
     authorities: [kept, ...others].map(({ certificate }) => certificate),
     addresses: isSource ? (head.access?.nodes ?? []).flatMap(({ address }) => address ?? []) : [],
+    ...(isSource && { sourceIdx: options.source.snapshotIdx }),
   };
 }
 

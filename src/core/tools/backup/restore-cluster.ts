@@ -104,7 +104,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   const [head] = source.parts();
   const level = (head?.kind === 'head' ? head.coordination?.level : undefined) ?? BASE_LEVEL;
   const kept = checkKeptAuthority(options);
-  const predecessors = findPredecessors(options, nowMs);
+  const predecessors = findPredecessors(options, nowMs, snapshotIdx);
   if (options.grants !== undefined) requireReplacement(source, predecessors);
   let lacksGateway = level >= REDIS_LEVEL && options.hasRedis !== true;
   const report = await initCluster({

@@ -1,12 +1,12 @@
 /** Asks the other survivors to agree to this rescue, and to no other (server/rescue-agreement.ts). */
 
-import { advice, elsewhere, omnikv } from '../../base/advice/index.js';
+import { advice, again, elsewhere, omnikv } from '../../base/advice/index.js';
 import { errorIdOf, reasonOf } from '../../base/errors.js';
 import { readRescuerFile } from '../../io/config/rescuer-file.js';
 import type { RequestOf } from '../../logic/wire/requests.js';
 import { hostsOf, nodesWithHosts } from '../../management/admin/index.js';
 import type { Cluster, LocalCluster } from '../../management/cluster/index.js';
-import { notRescued } from './refusals.js';
+import { notRescued, TAKE_OVER } from './refusals.js';
 
 const ATTEMPT_MS = 10_000;
 
@@ -51,9 +51,10 @@ function explain(error: unknown, name: string): unknown {
     );
   }
   if (code !== 'OMNIKV_NOT_RESCUED')
-    return notRescued(`${name} has not agreed to the rescue: ${reasonOf(error)}`, omnikv`rescue`);
+    return notRescued(`${name} has not agreed to the rescue: ${reasonOf(error)}`, again());
   return notRescued(
     reasonOf(error),
-    advice`Run ${elsewhere(omnikv`status`)} on the host that it names. If that host is lost too, keep it off, and run ${omnikv`rescue --take-over`}.`,
+    advice`Check on the host that it names: ${elsewhere(omnikv`status`)}`,
+    TAKE_OVER,
   );
 }

@@ -4,65 +4,38 @@ import { hostname } from 'node:os';
 
 import type { Advice } from '../../base/advice/index.js';
 import { adviceOf, errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import { readBackupsFile } from '../../io/config/backups-file.js';
 import { epochMs, nowMs } from '../../io/platform/node/real-time.js';
 import type { ArchiveLocation } from '../../logic/wire/node-status.js';
-import type { ClusterStatus } from '../../management/admin/index.js';
-import type { Cluster } from '../../management/cluster/index.js';
+import { historiesOf, isAfter, lossAtEnd, objectsOf } from '../archive/model/contents.js';
 import { pointersIn } from '../archive/model/names.js';
-import { latestPlace } from '../archive/model/plan-restore.js';
 import { isArchive, openCatalog } from '../archive/open-archive.js';
 import type { Catalog } from '../archive/read/catalog.js';
 import { runTask } from '../archive/real-store.js';
 import { isBucketUrl, openStore, type EncryptionKey } from '../object-store/index.js';
 import { listAll } from '../object-store/store.js';
+import { ARCHIVER_NOTICE_MS, type KnownArchive } from './archiver-reports.js';
 import type { ArchiveFacts } from './plan.js';
-
-export interface KnownArchives {
-  readonly locations: readonly ArchiveLocation[];
-  /** Whether the cluster has an archive whose location no archiver has reported. */
-  readonly hasUnlocated: boolean;
-}
 
 /** A source that may have later writes than the one that is used. */
 export interface UnreadableSource {
   readonly name: string;
   readonly problem: string;
   readonly advice: readonly Advice[];
-  /** Set for a directory without encryption. */
-  readonly needsNoSecret?: boolean;
+  /** Whether a key or a bucket's variables may make it readable. */
+  readonly needsSecret?: boolean;
+  /** Whether its earlier writes can be read, and are compared with the other sources. */
+  readonly isPartial?: boolean;
   /** Set for a directory on another host. */
-  readonly remote?: ArchiveLocation | undefined;
+  readonly remote?: (ArchiveLocation & { readonly id: string }) | undefined;
 }
+
+const ANOTHER_COPY = 'If you have a complete copy of the archive, add --from and its directory.';
 
 export const UNLOCATED: UnreadableSource = {
   name: "the cluster's archive",
   problem: 'no archiver has reported its location',
-  advice: [],
+  advice: ['Add its location to the command.'],
 };
-
-/** A stopped node reports nothing, but its file has what the archivers last told it. */
-export function knownArchives(cluster: Cluster, { nodes }: ClusterStatus): KnownArchives {
-  const { fileSystem, layout } = cluster;
-  const stopped = cluster.pids.filter((own) => !nodes.find(({ pid }) => pid === own)?.status);
-  const stored = stopped
-    .flatMap((pid) => readBackupsFile(fileSystem, layout.backupTimesFile(pid)).archives)
-    .filter(({ location, archive }) => (location ?? archive) !== undefined);
-  const reported = nodes
-    .flatMap(({ status }) => status?.archive ?? [])
-    .flatMap((archive): readonly { readonly location?: ArchiveLocation | undefined }[] => {
-      if (archive.archives?.length) return archive.archives;
-      return archive.isInherited ? [] : [archive];
-    });
-  const all = [...stored, ...reported];
-  const located = all.flatMap(({ location }) => location ?? []);
-  const byPlace = new Map(located.map((each) => [placeOf(each), each]));
-  return { locations: [...byPlace.values()], hasUnlocated: all.length > 0 && located.length === 0 };
-}
-
-function placeOf({ path, host }: ArchiveLocation): string {
-  return isBucketUrl(path) ? path : `${host}:${path}`;
-}
 
 /** A directory of the same name on this host may be an old copy of another host's archive. */
 export function isReachable({ path, host }: ArchiveLocation): boolean {
@@ -71,10 +44,14 @@ export function isReachable({ path, host }: ArchiveLocation): boolean {
 
 interface Watched {
   readonly catalog: Catalog;
-  readonly firstIdx: number;
   readonly openedAtMs: number;
   /** An idle cluster adds no entries, but only a live leader lets its archive's end pass this Unix time. */
   readonly aliveAfterMs: number;
+  endIdx: number;
+  /** The cluster is known to have served at or after this time, because the archive has grown since. */
+  servedAtMs: number;
+  /** Set if no part of the archive can be used. */
+  failure?: UnreadableSource;
 }
 
 export interface ArchiveSelection {
@@ -86,78 +63,164 @@ export interface ArchiveSelection {
 }
 
 export class ArchiveWatch {
-  readonly unreadable: UnreadableSource[] = [];
-  /** The archive of which the named one is taken to be a copy. */
-  copied: string | undefined;
   readonly #selection: ArchiveSelection;
+  readonly #nowMs: () => number;
   readonly #watched: Watched[] = [];
+  /** What was found at the location of each known archive, by its id. */
+  readonly #found = new Map<string, Watched | UnreadableSource>();
+  #known: readonly KnownArchive[] = [];
 
-  constructor(selection: ArchiveSelection) {
+  constructor(selection: ArchiveSelection, clock = nowMs) {
     this.#selection = selection;
+    this.#nowMs = clock;
   }
 
-  /** Throws only if the archive that the operator has named cannot be read. */
-  async open({ locations, hasUnlocated }: KnownArchives, named: string | undefined): Promise<void> {
-    if (named !== undefined) await this.#add(named);
-    if (hasUnlocated) this.unreadable.push(UNLOCATED);
-    let isNamedKnown = false;
-    for (const location of locations) {
-      const failure = await this.#tryToAdd(location);
-      if (failure !== undefined) this.unreadable.push(failure);
-      else isNamedKnown ||= location.path === this.#watched[0]?.catalog.store.location;
-    }
-    if (named !== undefined && !isNamedKnown && this.unreadable.length === 1)
-      this.copied = this.unreadable.pop()!.name;
+  /** Opens an archive or a copy that the operator has named. Throws if it cannot even be listed. */
+  async open(location: string): Promise<void> {
+    await this.#add(location);
   }
 
-  /** The archive with the latest writes. Every archived entry is decided, so the longest has all. */
-  get newest(): Catalog | undefined {
-    return this.#watched.map(({ catalog }) => catalog).toSorted((a, b) => endOf(b) - endOf(a))[0];
-  }
-
-  async poll(): Promise<readonly ArchiveFacts[]> {
-    for (const { catalog } of this.#watched) await runTask(catalog.refresh());
-    return this.#watched.map(({ catalog, firstIdx, openedAtMs, aliveAfterMs }) => {
+  /** The reports must be older than this call, so that a current archive has all that they mention. */
+  async poll(known = this.#known): Promise<readonly ArchiveFacts[]> {
+    for (const each of this.#usable) await this.#refresh(each);
+    for (const each of known)
+      if (!this.#found.has(each.id)) this.#found.set(each.id, await this.#find(each));
+    this.#known = known;
+    return this.#watched.map(({ catalog, openedAtMs, aliveAfterMs, servedAtMs }) => {
       const successors = pointersIn(catalog.otherNames).map(({ clusterId }) => clusterId);
       // The time of the last entry comes from another host's clock, which may be ahead of this one.
-      const ageMs = epochMs() - endTimeOf(catalog);
+      const ageMs = Math.max(epochMs() - endTimeOf(catalog), this.#nowMs() - openedAtMs);
       return {
         location: catalog.store.location,
-        hasGrown: endOf(catalog) > firstIdx || endTimeOf(catalog) > aliveAfterMs,
-        quietMs: Math.max(ageMs, nowMs() - openedAtMs),
+        hasGrown: servedAtMs > openedAtMs || endTimeOf(catalog) > aliveAfterMs,
+        quietMs: Math.min(ageMs, this.#nowMs() - servedAtMs),
         successorId: successors.find((id) => !this.#selection.ignored.includes(id)),
       };
     });
   }
 
-  async #tryToAdd(location: ArchiveLocation): Promise<UnreadableSource | undefined> {
-    const name = `the archive ${location.path}`;
-    const isDirectory = !isBucketUrl(location.path);
-    const needsNoSecret = isDirectory && !location.isEncrypted;
-    if (isDirectory && location.host !== hostname()) {
-      const problem = `it is on the host ${location.host}`;
-      return { name, problem, advice: [], needsNoSecret, remote: location };
+  /** The archive with the latest writes. Every archived entry is decided, so the longest has all. */
+  get newest(): Catalog | undefined {
+    return longestOf(this.#usable);
+  }
+
+  get unreadable(): readonly UnreadableSource[] {
+    const damaged = this.#watched.flatMap((each) => this.#damageOf(each) ?? []);
+    return [...damaged, ...this.#known.flatMap((each) => this.#lackOf(each) ?? [])];
+  }
+
+  /** The known archives that cannot be read at their own location, and for which a named one stands in. */
+  get copied(): readonly string[] {
+    return this.#known.flatMap((known) => {
+      const found = this.#found.get(known.id)!;
+      return 'catalog' in found || this.#lackOf(known) !== undefined ? [] : found.name;
+    });
+  }
+
+  giveUp(catalog: Catalog, error: OmnikvError): void {
+    const watched = this.#watched.find((each) => each.catalog === catalog)!;
+    watched.failure = unreadableFor(catalog.store.location, error);
+  }
+
+  get #usable(): readonly Watched[] {
+    return this.#watched.filter(({ failure }) => failure === undefined);
+  }
+
+  async #refresh(watched: Watched): Promise<void> {
+    await runTask(watched.catalog.refresh());
+    if (endOf(watched.catalog) <= watched.endIdx) return;
+    watched.endIdx = endOf(watched.catalog);
+    // An archiver stores its last entries only when it has noticed the loss.
+    watched.servedAtMs = this.#nowMs() - ARCHIVER_NOTICE_MS;
+  }
+
+  /** Damage costs nothing if an intact copy has all that the damaged archive lists. */
+  #damageOf({ catalog: { contents }, failure }: Watched): UnreadableSource | undefined {
+    const { location, ranges } = contents;
+    const loss = lossAtEnd(contents) ?? (ranges.length > 0 ? undefined : 'it has no snapshot yet');
+    if (failure === undefined && loss === undefined) return undefined;
+    const isCovered = this.#usable.some(({ catalog }) => {
+      const range = catalog.contents.ranges.at(-1);
+      const isCopy = range !== undefined && historiesOf(contents).includes(range.history);
+      return isCopy && !objectsOf(contents).some((object) => isAfter(object, range));
+    });
+    if (isCovered) return undefined;
+    const name = `the archive ${location}`;
+    return (
+      failure ?? { name, problem: loss!, advice: [ANOTHER_COPY], isPartial: ranges.length > 0 }
+    );
+  }
+
+  /** Says why neither the archive nor a copy has all that its archiver has reported. */
+  #lackOf(known: KnownArchive): UnreadableSource | undefined {
+    const found = this.#found.get(known.id)!;
+    const isOpen = 'catalog' in found;
+    if (isOpen && this.#damageOf(found) !== undefined) return undefined;
+    const best = longestOf([...(isOpen ? [found] : []), ...this.#copiesOf(known)]);
+    if (best === undefined) return isOpen ? undefined : found;
+    const { location, keepFromIdx = -1 } = known;
+    if (location === undefined || endOf(best) > keepFromIdx) return undefined;
+    const problem = `its archiver has stored the entry at index ${keepFromIdx}, but ${best.store.location} ends before that, at ${endOf(best)}`;
+    const source = isOpen
+      ? { name: `the archive ${location.path}`, advice: [ANOTHER_COPY] }
+      : found;
+    return { ...source, problem, needsSecret: false, isPartial: true };
+  }
+
+  #copiesOf({ histories }: KnownArchive): readonly Watched[] {
+    if (histories !== undefined) {
+      return this.#usable.filter(({ catalog }) =>
+        historiesOf(catalog.contents).some((id) => histories.includes(id)),
+      );
+    }
+    // Without the ids, a named archive can be matched only if a single one is missing.
+    const found = this.#known.map(({ id }) => this.#found.get(id)!);
+    const isSingle = found.filter((each) => !('catalog' in each)).length === 1;
+    return isSingle ? this.#usable.filter((each) => !found.includes(each)) : [];
+  }
+
+  async #find({ id, location }: KnownArchive): Promise<Watched | UnreadableSource> {
+    if (location === undefined) return UNLOCATED;
+    const { path, host, isEncrypted } = location;
+    const needsSecret = isBucketUrl(path) || isEncrypted;
+    if (!isBucketUrl(path) && host !== hostname()) {
+      const [name, problem] = [`the archive ${path}`, `it is on the host ${host}`];
+      return { name, problem, advice: [], needsSecret, remote: { ...location, id } };
     }
     try {
-      await this.#add(location.path);
-      return undefined;
+      return await this.#add(path);
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
-      const advice = errorIdOf(error) === 'OMNIKV_KEY_FILE' ? [] : adviceOf(error);
-      return { name, problem: reasonOf(error), advice, needsNoSecret };
+      return { ...unreadableFor(path, error), needsSecret };
     }
   }
 
-  async #add(location: string): Promise<void> {
+  async #add(location: string): Promise<Watched> {
     const { key, clusterId } = this.#selection;
     const latest = clusterId === undefined ? await openLatest(location, key) : undefined;
     const catalog = latest ?? (await openCatalog(location, key, clusterId));
-    const { idx } = latestPlace(catalog.contents);
-    if (this.#watched.some((each) => each.catalog.store.location === catalog.store.location))
-      return;
+    const same = this.#watched.find(
+      (each) => each.catalog.store.location === catalog.store.location,
+    );
+    if (same !== undefined) return same;
     const aliveAfterMs = Math.max(epochMs(), endTimeOf(catalog));
-    this.#watched.push({ catalog, firstIdx: idx, openedAtMs: nowMs(), aliveAfterMs });
+    const times = { openedAtMs: this.#nowMs(), aliveAfterMs, servedAtMs: -Infinity };
+    this.#watched.push({ catalog, endIdx: endOf(catalog), ...times });
+    return this.#watched.at(-1)!;
   }
+}
+
+/** The usual advice about a key or about damage names flags that only a restore has. */
+function unreadableFor(location: string, error: OmnikvError): UnreadableSource {
+  const needsSecret = errorIdOf(error) === 'OMNIKV_KEY_FILE';
+  const usual = errorIdOf(error) === 'OMNIKV_CORRUPT_DATA' ? [ANOTHER_COPY] : adviceOf(error);
+  const name = `the archive ${location}`;
+  return { name, problem: reasonOf(error), advice: needsSecret ? [] : usual, needsSecret };
+}
+
+function longestOf(watched: readonly Watched[]): Catalog | undefined {
+  const restorable = watched.map(({ catalog }) => catalog).filter((each) => endOf(each) >= 0);
+  return restorable.toSorted((a, b) => endOf(b) - endOf(a))[0];
 }
 
 /**

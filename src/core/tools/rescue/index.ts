@@ -2,6 +2,7 @@
 
 export { awaitLeader, crowdsOutNode, startHere } from './local-node.js';
 export type { Operator, Proposal, RescueOptions, RescueOutcome, Restored } from './options.js';
+export { readRecord, removeRecord, type RescueRecord } from './record.js';
 export { rescueEmpty } from './rescue-empty.js';
 export { SurvivorRescue } from './rescue-survivor.js';
 export { parseSecrets, setVariables, type Secrets } from './secrets.js';

@@ -1,9 +1,9 @@
-/** Stops the node of this host for a rescue, and gets a node running again afterwards. */
+/** Stops the nodes of this host for a rescue, and gets nodes running again afterwards. */
 
 import { existsSync } from 'node:fs';
 import { totalmem } from 'node:os';
 
-import { advice, omnikv, stopNodes } from '../../base/advice/index.js';
+import { advice, again, omnikv, stopNodes } from '../../base/advice/index.js';
 import { SHUTDOWN_GRACE_MS } from '../../base/limits.js';
 import { nowMs, sleep } from '../../io/platform/node/real-time.js';
 import { isDirectoryHeld } from '../../io/platform/held-directory.js';
@@ -17,32 +17,34 @@ import {
   supervisedAudienceOf,
   type Cluster,
 } from '../../management/cluster/index.js';
-import { inspectNode, isLive } from '../../management/cluster/processes/node-process.js';
+import { inspectNodes, isLive } from '../../management/cluster/processes/node-process.js';
+import type { Restart } from './options.js';
 import { notRescued } from './refusals.js';
-
-/**
- * How a node comes to run when the rescue has ended. This command starts a node that has no
- * supervisor. A node under `omnikv run` starts again in its process or through systemd, or else its
- * container ends, and this command with it.
- */
-export type Restart = 'byCommand' | 'byItself' | 'withContainer' | 'byOperator';
 
 const POLL_MS = 100;
 /** A stopping gateway and a stopping node each have their grace period. */
 const STOP_TIMEOUT_MS = 4 * SHUTDOWN_GRACE_MS;
 
 /** Throws for a running node of a release that does not stop for a rescue. */
-export async function restartOf(cluster: Cluster, pid: number): Promise<Restart> {
-  const process = await inspectNode(cluster, pid);
-  const supervisor = supervisedAudienceOf(cluster)?.supervisor;
-  if (!isLive(process)) return supervisor === undefined ? 'byCommand' : 'byOperator';
-  if (process.runFile?.stopsForRescue !== true) {
+export async function restartOf(cluster: Cluster): Promise<Restart> {
+  const live = (await inspectNodes(cluster)).flatMap(({ pid, process }) => {
+    if (!isLive(process)) return [];
+    if (process.runFile?.stopsForRescue === true) return process.runFile;
     const reason = `node ${pid} runs an older omnikv, which must be stopped first`;
-    throw notRescued(reason, stopNodes(), omnikv`rescue`);
-  }
-  if (supervisor === undefined) return 'byCommand';
-  if (supervisor === 'systemd' || process.runFile.restartsInPlace === true) return 'byItself';
+    throw notRescued(reason, stopNodes(), again());
+  });
+  if (!isSupervised(cluster)) return 'byCommand';
+  const supervisor = supervisedAudienceOf(cluster)?.supervisor;
+  if (live.length === 0 || supervisor === undefined) return 'byOperator';
+  if (supervisor === 'systemd' || live[0]!.restartsInPlace === true) return 'byItself';
   return supervisor === 'other' ? 'byOperator' : 'withContainer';
+}
+
+/** Whether a node of the directory was last started by `omnikv run`. */
+export function isSupervised(cluster: Cluster): boolean {
+  return cluster.pids.some(
+    (pid) => supervisedAudienceOf({ ...cluster, pids: [pid] }) !== undefined,
+  );
 }
 
 /** Without a node, the directory may have a process of `run --members` that waits for one. */
@@ -62,21 +64,24 @@ export async function awaitStop(
       await check();
       throw notRescued(
         `node ${pid} has not stopped`,
-        advice`${omnikv`why`} says what it is doing.`,
+        advice`To see what it is doing: ${omnikv`why`}`,
       );
     }
     await sleep(POLL_MS);
   }
 }
 
-/** Starts the node of the directory, whose old process may still be exiting, and its gateway. */
+/** Starts the nodes of the directory, whose old processes may still be exiting, and its gateway. */
 export async function startHere(
   directory: string,
   timeoutMs: number,
-  readiness: 'leader' | 'none' = 'none',
+  {
+    readiness = 'none',
+    pids,
+  }: { readonly readiness?: 'leader' | 'none'; readonly pids?: readonly number[] } = {},
 ): Promise<void> {
   const cluster = findCluster({ directory });
-  await startNodes(cluster, { pids: cluster.pids, timeoutMs, readiness });
+  await startNodes(cluster, { pids: pids ?? cluster.pids, timeoutMs, readiness });
   if (isGatewayConfigured(cluster)) await startGateway(cluster, { timeoutMs });
 }
 

@@ -3,13 +3,11 @@
 import { parseTcpEndpoint } from '../../base/endpoint.js';
 import { errorIdOf, reasonOf } from '../../base/errors.js';
 import { nowMs, realScheduler } from '../../io/platform/node/real-time.js';
-import { presentsCertificate } from '../../io/transport/port/probe.js';
-import {
-  collectStatus,
-  logPositionOf,
-  type ClusterStatus,
-  type NodeView,
-} from '../../management/admin/index.js';
+import { probeAddress, type ProbeResult } from '../../io/transport/port/probe.js';
+import { logPositionOf, type ClusterStatus, type NodeView } from '../../management/admin/index.js';
+import { NodeContact } from '../../management/admin/nodes/node-contact.js';
+import { describeAnswers } from '../../management/admin/status/cluster-status.js';
+import { listIfThere } from '../../management/cluster/directory/cluster-files.js';
 import type { LocalCluster } from '../../management/cluster/index.js';
 import { readNode } from '../backup/node-source.js';
 import type { NodeFacts, Survey } from './plan.js';
@@ -35,12 +33,17 @@ export class MemberWatch {
 
   async poll(): Promise<MembersSeen> {
     const cluster = this.#cluster;
+    this.damage.clear();
     const probes = new Map(cluster.network.remotePids.map((pid) => [pid, this.#probe(pid)]));
-    let status = await collectStatus(cluster, { timeoutMs: PROBE_TIMEOUT_MS });
+    let status = await this.#collect(PROBE_TIMEOUT_MS);
     const missed = status.nodes.filter(({ state }) => state === 'unreachable');
     // A member that was only too slow for the poll must not be taken for a foreign node.
-    if ((await Promise.all(missed.flatMap(({ pid }) => probes.get(pid) ?? []))).includes(true))
-      status = await collectStatus(cluster, { timeoutMs: PATIENT_TIMEOUT_MS });
+    if (
+      (await Promise.all(missed.flatMap(({ pid }) => probes.get(pid) ?? []))).includes(
+        'certificate',
+      )
+    )
+      status = await this.#collect(PATIENT_TIMEOUT_MS);
     const membership = status.configuration ?? (await cluster.storedMembership());
     const pids = [...new Set([...membership.members, ...cluster.pids])];
     const nodes = await Promise.all(
@@ -54,16 +57,32 @@ export class MemberWatch {
     return { status, membership, nodes, hasLeader: status.leader !== undefined };
   }
 
+  /** Only the first request waits for the dead hosts, so the second one returns current times. */
+  async #collect(timeoutMs: number): Promise<ClusterStatus> {
+    const contact = new NodeContact(this.#cluster);
+    try {
+      await contact.ask(timeoutMs);
+      return await describeAnswers(this.#cluster, await contact.ask(timeoutMs));
+    } finally {
+      contact.close();
+    }
+  }
+
   /** Undefined for a node that no survivor hears. */
   async #factsOf(pid: number, view: NodeView | undefined): Promise<NodeFacts | undefined> {
-    const isHere = this.#cluster.pids.includes(pid);
+    const { pids, layout, fileSystem } = this.#cluster;
+    const isHere = pids.includes(pid);
     if (view?.status !== undefined)
       return { pid, isHere, state: 'running', log: logPositionOf(view.status) };
     if (view === undefined || view.state === 'unreachable') return undefined;
     if (view.state !== 'down') return { pid, isHere, state: 'busy' };
+    const path = layout.nodeDataDirectory(pid);
     try {
+      // Beside other nodes, a deleted directory is the loss itself, and has nothing that could be read.
+      if (pids.length > 1 && listIfThere(fileSystem, path).length === 0)
+        return { pid, isHere, state: 'unreadable' };
       if (view.failure?.code !== 'OMNIKV_CORRUPT_DATA') {
-        const { state } = await readNode(this.#cluster.layout.nodeDataDirectory(pid));
+        const { state } = await readNode(path);
         return { pid, isHere, state: 'stopped', log: state };
       }
       this.damage.set(pid, view.failure.message);
@@ -74,21 +93,22 @@ export class MemberWatch {
     return { pid, isHere, state: 'unreadable' };
   }
 
-  #silenceOf(pid: number, { nodes }: ClusterStatus, isPresented: boolean): NodeFacts {
+  #silenceOf(pid: number, { nodes }: ClusterStatus, probe: ProbeResult): NodeFacts {
     const links = nodes.flatMap(({ status }) => status?.links[pid] ?? []);
-    if (isPresented || links.some(({ dial }) => dial?.isAnswered === true))
+    if (probe === 'certificate' || links.some(({ dial }) => dial?.isAnswered === true))
       return { pid, isHere: false, state: 'answering' };
     // The survivors have watched for longer than this command, and more closely.
     const absences = links.flatMap(({ absentForMs }) => absentForMs ?? []);
     const sinceMs =
       absences.length > 0 ? nowMs() - Math.min(...absences) : this.#silentSinceMs.get(pid);
     this.#silentSinceMs.set(pid, sinceMs ?? nowMs());
-    return { pid, isHere: false, state: 'silent', silentMs: nowMs() - (sinceMs ?? nowMs()) };
+    const silentMs = nowMs() - (sinceMs ?? nowMs());
+    return { pid, isHere: false, state: 'silent', silentMs, isRefused: probe === 'refused' };
   }
 
-  async #probe(pid: number): Promise<boolean> {
+  async #probe(pid: number): Promise<ProbeResult> {
     const address = this.#cluster.network.addressOf(pid);
-    if (address === undefined) return false;
-    return await presentsCertificate(parseTcpEndpoint(address), realScheduler, PROBE_TIMEOUT_MS);
+    if (address === undefined) return 'nothing';
+    return await probeAddress(parseTcpEndpoint(address), realScheduler, PROBE_TIMEOUT_MS);
   }
 }

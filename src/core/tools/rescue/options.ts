@@ -4,11 +4,11 @@ import type { Authority } from '../../io/certificates/index.js';
 import type { NetworkConfig } from '../../io/config/network-config.js';
 import type { Abandonment, MemberReport } from '../../management/admin/index.js';
 import type { SourceEnd } from '../archive/newest-source.js';
+import type { RestoreReport } from '../backup/restore-cluster.js';
 import type { EncryptionKey } from '../object-store/index.js';
 import type { UnreadableSource } from './archive-watch.js';
-import type { Restart } from './local-node.js';
 import type { Loss } from './plan.js';
-import type { Replaced } from './replace-node.js';
+import type { RescueRecord } from './record.js';
 
 export interface Operator {
   /**
@@ -24,7 +24,7 @@ export interface Operator {
 export interface RescueOptions {
   /** An archive or a copy of one. Without a node's data, it may also be a backup file. */
   readonly archive: string | undefined;
-  /** Copies of the data of other nodes. */
+  /** Copies of the data of other nodes, or of archives. */
   readonly from: readonly string[];
   readonly key: EncryptionKey | undefined;
   /** Default: the authority of the node's directory. */
@@ -48,24 +48,34 @@ export interface Sources {
   readonly path: string;
   /** Whether an archive was compared. */
   readonly hasArchive: boolean;
-  /** The archive of which the named one is taken to be a copy. */
-  readonly copied: string | undefined;
+  /** The archives for which a named one stands in. */
+  readonly copied: readonly string[];
   readonly skipped: readonly UnreadableSource[];
 }
 
 export type Proposal =
   | { readonly kind: 'abandon'; readonly abandonment: Abandonment }
   /** `loss` is undefined if the directory has no node. */
-  | { readonly kind: 'restore'; readonly loss: Loss | undefined; readonly sources: Sources };
+  | {
+      readonly kind: 'restore';
+      readonly loss: Loss | undefined;
+      readonly sources: Sources;
+      readonly nodeCount: number;
+    };
+
+/**
+ * How a node comes to run when the rescue has ended. This command starts a node that has no
+ * supervisor. A node under `omnikv run` starts again in its process or through systemd, or else its
+ * container ends, and this command with it.
+ */
+export type Restart = 'byCommand' | 'byItself' | 'withContainer' | 'byOperator';
 
 export interface Restored {
   readonly kind: 'restored';
-  readonly report: Replaced;
-  readonly sources: Sources;
-  readonly warnings: readonly string[];
+  readonly record: RescueRecord;
+  /** Undefined if an earlier command has done the rescue, and was killed before it could report. */
+  readonly report: RestoreReport | undefined;
   readonly restart: Restart;
-  /** The addresses of the old cluster's other members. */
-  readonly others: readonly string[];
 }
 
 export type RescueOutcome =
@@ -75,6 +85,6 @@ export type RescueOutcome =
   | {
       readonly kind: 'abandoned';
       readonly report: MemberReport;
-      readonly others: readonly string[];
+      readonly others: RescueRecord['others'];
     }
   | Restored;

@@ -16,9 +16,10 @@ export type NodeFacts = { readonly pid: number; readonly isHere: boolean } & (
   | { readonly state: 'busy' }
   /** An omnikv certificate was presented at the node's address, but not by a running member. */
   | { readonly state: 'answering' }
-  | { readonly state: 'silent'; readonly silentMs: number }
+  | { readonly state: 'silent'; readonly silentMs: number; readonly isRefused?: boolean }
 );
 
+/** What an archive itself shows, or what its archiver reports. */
 export interface ArchiveFacts {
   readonly location: string;
   /** Whether its log has become longer, or its leader has confirmed a later time, since the command first looked. */
@@ -52,7 +53,7 @@ export type RescuePlan =
   /** With these nodes running, no write needs to be lost. */
   | { readonly kind: 'start'; readonly pids: readonly number[] }
   | { readonly kind: 'busy'; readonly pid: number }
-  | { readonly kind: 'wait'; readonly waitMs: number }
+  | { readonly kind: 'wait'; readonly waitMs: number; readonly hasEveryWrite: boolean }
   /** The rescue belongs on the host of another survivor. */
   | { readonly kind: 'elsewhere'; readonly pid: number; readonly isAgreed: boolean }
   | { readonly kind: 'lacksSource' }
@@ -63,7 +64,14 @@ export interface Loss {
   readonly survivors: readonly number[];
   /** The shortest silence of a lost node on another host. Undefined if there is no such node. */
   readonly silentMs: number | undefined;
+  /** The lost nodes whose addresses refuse connections, so that their hosts may be up. */
+  readonly refusing: readonly number[];
+  /** Only a running survivor gets the archivers' reports. */
+  readonly isAnyRunning: boolean;
 }
+
+/** An archive that was current this long after the members fell silent has not ended with them. */
+const OUTLIVED_MS = 10_000;
 
 /** `silenceMs` is how long the lost members and the archives must have given no sign of life. */
 export function planRescue(survey: Survey, silenceMs: number): RescuePlan {
@@ -83,18 +91,33 @@ export function planRescue(survey: Survey, silenceMs: number): RescuePlan {
   if (hasEveryWrite && stopped.length > 0) return { kind: 'start', pids: stopped };
   if (hasEveryWrite && isQuorum) return { kind: 'quorum' };
 
+  const silences = nodes.flatMap((node) => (node.state === 'silent' ? node.silentMs : []));
+  const quietMs = Math.min(...archives.map((archive) => archive.quietMs));
+  const waitMs = silenceMs - Math.min(...silences, quietMs);
+  // In a partition, a missing source is not the problem, and each new copy of an archive is stale again.
+  const mayBeCutOff =
+    quietMs < silenceMs && silences.length > 0 && quietMs + OUTLIVED_MS < Math.min(...silences);
   if (!hasEveryWrite) {
     if (agreedTo !== undefined) return { kind: 'elsewhere', pid: agreedTo, isAgreed: true };
     const newest = withData.length === 0 ? undefined : newestSurvivor(withData);
     if (newest?.isHere === false) return { kind: 'elsewhere', pid: newest.pid, isAgreed: false };
-    if (survey.lacksSource) return { kind: 'lacksSource' };
+    if (survey.lacksSource && !mayBeCutOff) return { kind: 'lacksSource' };
   }
-  const silences = nodes.flatMap((node) => (node.state === 'silent' ? node.silentMs : []));
-  const waitMs = silenceMs - Math.min(...silences, ...archives.map(({ quietMs }) => quietMs));
-  if (waitMs > 0) return { kind: 'wait', waitMs };
+  if (waitMs > 0) return { kind: 'wait', waitMs, hasEveryWrite };
   const lost = membership.members.filter((pid) => !survivors.includes(pid));
   const silentMs = silences.length === 0 ? undefined : Math.min(...silences);
-  return { kind: hasEveryWrite ? 'abandon' : 'restore', lost, survivors, silentMs };
+  const refusing = nodes.flatMap((node) =>
+    node.state === 'silent' && node.isRefused ? node.pid : [],
+  );
+  const isAnyRunning = nodes.some(({ state }) => state === 'running');
+  return {
+    kind: hasEveryWrite ? 'abandon' : 'restore',
+    lost,
+    survivors,
+    silentMs,
+    refusing,
+    isAnyRunning,
+  };
 }
 
 function signOfLife({ nodes, archives }: Survey): RescuePlan | undefined {

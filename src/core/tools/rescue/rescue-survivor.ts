@@ -1,49 +1,58 @@
 /**
- * `omnikv rescue` in the directory of a node. It keeps these invariants:
+ * `omnikv rescue` in the directory of one or more nodes. It keeps these invariants:
  *
  * - One durable marker is the point of no return, and the old files are never deleted (M28).
  * - Each other survivor agrees to one rescue only, so the survivors found one cluster (M29).
  * - A source that may be newer than the one that is used is never left out silently (M30).
  * - A quorum or a sign of life ends the command, up to the moment before the marker (M31).
  *
- * The command keeps no state but the marker, so it can be repeated after any failure.
+ * The command depends on no state but the marker, so it can be repeated after any failure.
  */
 
-import { advice, omnikv } from '../../base/advice/index.js';
-import { readAuthority } from '../../io/certificates/index.js';
+import { advice, again } from '../../base/advice/index.js';
+import type { OmnikvError } from '../../base/errors.js';
+import { MAX_INIT_NODES } from '../../base/limits.js';
+import { authorityFiles, readAuthority } from '../../io/certificates/index.js';
+import { readBackupsFile } from '../../io/config/backups-file.js';
+import { withPortOffset } from '../../io/config/network-config.js';
 import { loadNodeConfig } from '../../io/config/node-config.js';
 import { readSuccessorsFile } from '../../io/config/successors-file.js';
-import { nowMs, sleep } from '../../io/platform/node/real-time.js';
-import { abandonMembers, checkAbandonment, hostsOf } from '../../management/admin/index.js';
+import { epochMs, nowMs, sleep } from '../../io/platform/node/real-time.js';
+import {
+  abandonMembers,
+  checkAbandonment,
+  hostsOf,
+  nodesWithHosts,
+} from '../../management/admin/index.js';
 import {
   localProvisioner,
   requireSwappable,
   RescueHold,
   stopGateway,
-  supervisedAudienceOf,
   type LocalCluster,
 } from '../../management/cluster/index.js';
 import { stopIfAborted } from '../backup/ended.js';
-import { readNode, readNodes, type StoppedNode } from '../backup/node-source.js';
-import { isArchiveLocation, isBucketUrl } from '../object-store/index.js';
 import { agreedRescuer, collectAgreements } from './agreements.js';
-import {
-  ArchiveWatch,
-  isReachable,
-  knownArchives,
-  UNLOCATED,
-  type UnreadableSource,
-} from './archive-watch.js';
-import { awaitStop, restartOf, startHere, type Restart } from './local-node.js';
+import { UNLOCATED, type UnreadableSource } from './archive-watch.js';
+import { ArchiverReports } from './archiver-reports.js';
+import { awaitStop, isSupervised, restartOf, startHere } from './local-node.js';
 import { MemberWatch, type MembersSeen } from './member-watch.js';
-import { chooseSource, loadState, type Choice } from './newest-state.js';
-import type { RescueOptions, RescueOutcome, Restored, Sources } from './options.js';
-import { planRescue, type Loss, type RescuePlan } from './plan.js';
-import { lacksSources, notRescued, refusalOf } from './refusals.js';
-import { replaceNode, type Replacement } from './replace-node.js';
-import { hasBucketVariables } from './secrets.js';
+import type { RescueOptions, RescueOutcome, Restored } from './options.js';
+import {
+  planRescue,
+  type ArchiveFacts,
+  type Loss,
+  type NodeFacts,
+  type RescuePlan,
+} from './plan.js';
+import { readRecord, type RescueRecord } from './record.js';
+import { nothingReadable, notRescued, refusalOf } from './refusals.js';
+import { replaceNodes, type Replacement } from './replace-nodes.js';
+import { RescueSources, type Choice } from './sources.js';
 
 const POLL_MS = 1_000;
+/** The last poll aims this far beyond the end of the silence, so that it needs no repetition. */
+const MARGIN_MS = 100;
 /** How long a start or an election may take. */
 const SETTLE_MS = 30_000;
 
@@ -51,8 +60,11 @@ export class SurvivorRescue {
   readonly #cluster: LocalCluster;
   readonly #options: RescueOptions;
   readonly #members: MemberWatch;
-  #archives: ArchiveWatch | undefined;
+  readonly #reports = new ArchiverReports(nowMs);
+  #sources: RescueSources | undefined;
   #seen!: MembersSeen;
+  #reported: readonly ArchiveFacts[] = [];
+  #lastPoll = { endedAtMs: -Infinity, durationMs: 0 };
 
   constructor(cluster: LocalCluster, options: RescueOptions) {
     this.#cluster = cluster;
@@ -61,21 +73,32 @@ export class SurvivorRescue {
   }
 
   async run(): Promise<RescueOutcome> {
-    const cluster = this.#cluster;
+    const { layout, clusterId } = this.#cluster;
     const ignored = this.#ignoredSuccessors();
-    let plan = await this.#settle();
-    const isStarted = plan.kind === 'start' && supervisedAudienceOf(cluster) === undefined;
-    if (isStarted) {
-      await startHere(cluster.layout.directory, this.#options.timeoutMs);
-      plan = await this.#settle();
+    let plan = await this.#settle(await this.#poll());
+    const record = readRecord(layout);
+    const isWhole = this.#seen.nodes.every(({ isHere, state }) => isHere && state !== 'unreadable');
+    if (record !== undefined && isWhole) return await this.#repeat(record);
+    const stopped = plan.kind === 'start' && !isSupervised(this.#cluster) ? plan.pids : [];
+    if (stopped.length > 0) {
+      await startHere(layout.directory, this.#options.timeoutMs, { pids: stopped });
+      plan = await this.#settle(await this.#poll());
     }
-    if (plan.kind === 'healthy') return { kind: isStarted ? 'started' : 'unneeded' };
-    if (!['abandon', 'restore', 'lacksSource'].includes(plan.kind)) throw this.#refusal(plan);
-    await this.#openArchives(plan.kind !== 'abandon', ignored);
-    const settled = await this.#settle();
-    if (settled.kind === 'abandon') return await this.#abandon(settled);
-    if (settled.kind === 'restore' && plan.kind !== 'abandon') return await this.#restore(settled);
-    throw this.#refusal(settled);
+    if (plan.kind === 'healthy') return { kind: stopped.length > 0 ? 'started' : 'unneeded' };
+    if (!['abandon', 'restore', 'lacksSource', 'wait'].includes(plan.kind))
+      throw this.#refusal(plan);
+
+    // The sources are checked during the silence, so the operator learns at once what is missing.
+    const areNeeded = plan.kind === 'wait' ? !plan.hasEveryWrite : plan.kind !== 'abandon';
+    const selection = { clusterId, ignored, areNeeded, reports: this.#reports };
+    this.#sources = await RescueSources.open({ ...this.#options, ...selection });
+    plan = await this.#plan();
+    if (areNeeded && plan.kind === 'wait' && !this.#lacksSource) await this.#choose();
+    plan = await this.#settle(plan, { awaitsSilence: true });
+    if (plan.kind === 'healthy') return { kind: stopped.length > 0 ? 'started' : 'unneeded' };
+    if (plan.kind === 'abandon') return await this.#abandon(plan);
+    if (plan.kind === 'restore' && areNeeded) return await this.#restore(plan);
+    throw this.#refusal(plan);
   }
 
   /** Throws if the node has retired, because a rescue would then create a third cluster. */
@@ -86,35 +109,65 @@ export class SurvivorRescue {
       if (retiredFor === undefined || ignored.includes(retiredFor.clusterId)) return ignored;
       throw notRescued(
         `this node has retired, because the cluster ${retiredFor.clusterId} at ${retiredFor.address} has replaced its own`,
-        advice`To use this host in that cluster, ${{ kind: 'rejoin' }}.`,
+        advice`To use this host in that cluster, ${{ kind: 'rejoin' }}`,
       );
     });
   }
 
-  async #plan(): Promise<RescuePlan> {
-    const { silenceMs, skipsUnreadable, takesOver, signal } = this.#options;
+  /** Takes up a command that was killed after its point of no return. */
+  async #repeat(record: RescueRecord): Promise<Restored> {
+    const isRunning = this.#here('running', 'busy').length > 0;
+    if (!isRunning) await stopGateway(this.#cluster);
+    const isOwn = record.isStartedByCommand && !isSupervised(this.#cluster);
+    const restart = isOwn ? 'byCommand' : isRunning ? 'byItself' : 'byOperator';
+    return { kind: 'restored', record, report: undefined, restart };
+  }
+
+  /** Asks the members again, which takes seconds if a host is dead. */
+  async #poll(): Promise<RescuePlan> {
+    const { fileSystem, layout, pids } = this.#cluster;
+    const startedMs = nowMs();
     this.#seen = await this.#members.poll();
-    const archives = (await this.#archives?.poll()) ?? [];
+    this.#lastPoll = { endedAtMs: nowMs(), durationMs: nowMs() - startedMs };
+    for (const pid of pids) {
+      const { archives } = readBackupsFile(fileSystem, layout.backupTimesFile(pid));
+      this.#reports.noteFile(archives, epochMs());
+    }
+    for (const { status } of this.#seen.status.nodes)
+      if (status?.archive) this.#reports.noteStatus(status.archive);
+    // These facts must not age, or a long pause would pass for the archivers' silence.
+    this.#reported = this.#reports.facts;
+    return await this.#plan();
+  }
+
+  /** Decides by the last poll of the members, and by the archives as they are now. */
+  async #plan(): Promise<RescuePlan> {
+    const { silenceMs, takesOver, signal } = this.#options;
+    const archives = [...((await this.#sources?.poll()) ?? []), ...this.#reported];
     stopIfAborted(signal, 'rescue');
-    const agreedTo = takesOver
-      ? undefined
-      : agreedRescuer(this.#cluster, this.#seen.membership.members);
-    const lacksSource = !skipsUnreadable && this.#unreadable.length > 0;
+    const { members } = this.#seen.membership;
+    const agreedTo = takesOver ? undefined : agreedRescuer(this.#cluster, members);
+    const lacksSource = this.#lacksSource;
     return planRescue({ ...this.#seen, archives, agreedTo, lacksSource }, silenceMs);
   }
 
-  /** Waits out a short silence, a start or an election. A member that keeps returning ends the wait. */
-  async #settle(): Promise<RescuePlan> {
+  /** Waits out a start or an election, and the silence if asked. A member that keeps returning ends the wait. */
+  async #settle(first: RescuePlan, { awaitsSilence = false } = {}): Promise<RescuePlan> {
     const { silenceMs, operator } = this.#options;
     const startedMs = nowMs();
-    for (;;) {
-      const plan = await this.#plan();
+    for (let plan = first; ; plan = await this.#poll()) {
       const limitMs = SETTLE_MS + (plan.kind === 'wait' ? 2 * silenceMs : 0);
-      const isPassing = plan.kind === 'wait' || plan.kind === 'busy' || plan.kind === 'quorum';
-      if (!isPassing || nowMs() - startedMs > limitMs) return plan;
-      if (plan.kind === 'wait')
+      if (nowMs() - startedMs > limitMs) return plan;
+      if (plan.kind === 'busy' || plan.kind === 'quorum') await sleep(POLL_MS);
+      else if (plan.kind !== 'wait' || !awaitsSilence) return plan;
+      else {
         operator.onStep(`watching for a sign of life for ${Math.ceil(plan.waitMs / 1_000)} s more`);
-      await sleep(plan.kind === 'wait' ? Math.min(plan.waitMs, POLL_MS) : POLL_MS);
+        const { endedAtMs, durationMs } = this.#lastPoll;
+        const untilLastMs = endedAtMs + plan.waitMs + MARGIN_MS - durationMs - nowMs();
+        await sleep(
+          untilLastMs > POLL_MS + durationMs ? POLL_MS : Math.max(MARGIN_MS, untilLastMs),
+        );
+      }
     }
   }
 
@@ -122,40 +175,22 @@ export class SurvivorRescue {
     const damaged = [...this.#members.damage].map(([pid, problem]) => {
       return { name: `the data of node ${pid}`, problem, advice: [] };
     });
-    return [...damaged, ...(this.#archives?.unreadable ?? [])];
+    return [...damaged, ...(this.#sources?.unreadable ?? [])];
   }
 
-  #refusal(plan: RescuePlan) {
-    if (plan.kind !== 'lacksSource') return refusalOf(plan, hostsOf(this.#cluster));
-    return lacksSources(this.#unreadable, this.#cluster.layout.directory);
+  get #lacksSource(): boolean {
+    return !this.#options.skipsUnreadable && this.#unreadable.length > 0;
   }
 
-  /** Survivors with every write need no archive, so they only watch those that are at hand. */
-  async #openArchives(areNeeded: boolean, ignored: readonly string[]): Promise<void> {
-    const { archive: named, operator } = this.#options;
-    let { key } = this.#options;
-    const known = knownArchives(this.#cluster, this.#seen.status);
-    const isLocked = (path: string, isEncrypted: boolean): boolean =>
-      (isEncrypted && key === undefined) || (isBucketUrl(path) && !hasBucketVariables());
-    const locked = known.locations
-      .filter((each) => isReachable(each) || named !== undefined)
-      .filter(({ path, isEncrypted }) => isLocked(path, isEncrypted));
-    const lockedPaths = [
-      ...new Set(locked.map((each) => (isReachable(each) ? each.path : named!))),
-    ];
-    if (named !== undefined && locked.length === 0 && isLocked(named, false))
-      lockedPaths.push(named);
-    if (areNeeded && lockedPaths.length > 0)
-      key = (await operator.askForAccess(lockedPaths)) ?? key;
-    if (named !== undefined && !(await isArchiveLocation(named))) {
-      throw notRescued(
-        `${named} is not an archive, and only an archive can be compared with a node`,
-        advice`To use a backup file instead of this node, run ${omnikv`rescue FILE --advertise HOST`} in an empty directory.`,
-      );
-    }
-    const locations = known.locations.filter((each) => areNeeded || !locked.includes(each));
-    this.#archives = new ArchiveWatch({ key, clusterId: this.#cluster.clusterId, ignored });
-    await this.#archives.open({ ...known, locations }, named);
+  #refusal(plan: RescuePlan): OmnikvError {
+    const { layout } = this.#cluster;
+    return refusalOf(plan, {
+      options: this.#options,
+      layout,
+      hosts: hostsOf(this.#cluster),
+      unreadable: this.#unreadable,
+      ownNetwork: () => this.#newNodes()[0]!.network,
+    });
   }
 
   async #abandon({ lost }: Loss): Promise<RescueOutcome> {
@@ -163,10 +198,10 @@ export class SurvivorRescue {
     const { operator, timeoutMs, signal } = this.#options;
     const onStep = (step: string): void => operator.onStep(step);
     const request = { named: lost, timeoutMs, onStep, signal };
-    const others = this.#addressesOf(lost);
+    const others = this.#hostsOf(lost);
     const abandonment = await checkAbandonment(cluster, request);
     if (abandonment !== undefined) await operator.confirm({ kind: 'abandon', abandonment });
-    const plan = await this.#plan();
+    const plan = await this.#poll();
     if (plan.kind === 'growing' || plan.kind === 'replaced') throw this.#refusal(plan);
     const report = await abandonMembers(cluster, localProvisioner(cluster, onStep), request);
     return { kind: 'abandoned', report, others };
@@ -174,108 +209,108 @@ export class SurvivorRescue {
 
   async #restore(loss: Loss): Promise<Restored> {
     const cluster = this.#cluster;
-    const { layout, fileSystem } = cluster;
-    const { operator, timeoutMs } = this.#options;
-    const [pid = 0, ...further] = cluster.pids;
-    const like = loadNodeConfig({ fileSystem, layout, pid });
-    const network = this.#options.network ?? like.network;
-    if (further.length > 0 || network === undefined) {
-      throw notRescued(
-        'a rescue replaces a node that has a port, and a directory to itself',
-        advice`Stop the nodes, and run ${omnikv`restore --from ${layout.dataDirectory} --dir rescued`}`,
-      );
-    }
-    const authority = this.#options.authority ?? readAuthority(layout);
+    const { layout, clusterId: oldClusterId } = cluster;
+    const { operator, timeoutMs, signal } = this.#options;
+    const nodes = this.#newNodes();
+    const hasAuthority =
+      nodes.some(({ like }) => like?.network) || authorityFiles(layout).length > 0;
+    const authority = this.#options.authority ?? (hasAuthority ? readAuthority(layout) : undefined);
     requireSwappable(layout.directory);
-    const restart = await restartOf(cluster, pid);
-    const wasRunning = this.#seen.nodes.some(({ isHere, state }) => isHere && state === 'running');
-    await this.#askFellows(loss, pid, true);
-    const proposed = await this.#choose(await this.#readNodes(pid));
-    await operator.confirm({ kind: 'restore', loss, sources: this.#sourcesOf(proposed) });
-    await this.#require(loss);
+    const restart = await restartOf(cluster);
+    const running = this.#here('running');
+    const others = this.#hostsOf(this.#seen.membership.members);
+    await this.#askFellows(loss, true);
+    const sources = this.#sources!.describe(await this.#choose(), this.#unreadable);
+    await operator.confirm({ kind: 'restore', loss, sources, nodeCount: nodes.length });
+    const check = (): Promise<void> => this.#require(loss, sources.skipped);
+    if (nowMs() - this.#lastPoll.endedAtMs > POLL_MS) await check();
 
     const hold = await RescueHold.take(layout.directory);
-    const base = { layout, like, network, authority, oldClusterId: cluster.clusterId };
-    const restored = await this.#replace(hold, { pid, loss, restart, ...base }).catch(
-      async (error: unknown) => {
-        await hold.release();
-        if (wasRunning && restart === 'byCommand' && !hold.isCommitted)
-          await startHere(layout.directory, timeoutMs).catch(() => undefined);
-        throw error;
-      },
-    );
+    const target = { layout, oldClusterId, nodes, authority, others, restart, signal, check };
+    const restored = await this.#replace(hold, loss, target).catch(async (error: unknown) => {
+      await hold.release();
+      if (running.length > 0 && restart === 'byCommand' && !hold.isCommitted)
+        await startHere(layout.directory, timeoutMs, { pids: running }).catch(() => undefined);
+      throw error;
+    });
     // A gateway that has outlived its node still belongs to the old cluster.
     await stopGateway(cluster).finally(() => hold.release());
     return restored;
   }
 
-  async #replace(hold: RescueHold, { pid, loss, restart, ...base }: Target): Promise<Restored> {
-    const { operator, signal, skipsUnreadable } = this.#options;
-    const check = (): Promise<void> => this.#require(loss);
-    operator.onStep(`stopping node ${pid}`);
-    await awaitStop(this.#cluster, pid, check);
-    await this.#askFellows(loss, pid, false);
-    const nodes = await this.#readNodes(pid);
-    const choice = await this.#choose(nodes);
+  async #replace(hold: RescueHold, loss: Loss, target: Replacement): Promise<Restored> {
+    const { operator } = this.#options;
+    const { pids } = this.#cluster;
+    operator.onStep(`stopping ${nodesWithHosts(pids, new Map())}`);
+    for (const pid of pids) await awaitStop(this.#cluster, pid, target.check);
+    await this.#askFellows(loss, false);
+    // The log of a running node could still grow, so the sources are compared again.
+    const choice = await this.#choose();
     operator.onStep(`reading ${choice.path}`);
-    const { source, warnings, isArchived } = await loadState(choice, nodes);
-    const sources = this.#sourcesOf(choice);
-    // A stopped node may know of its archive only through its state.
-    if (isArchived && !sources.hasArchive && !skipsUnreadable)
-      throw lacksSources([UNLOCATED], base.layout.directory);
-    const others = this.#addressesOf(this.#seen.membership.members.filter((each) => each !== pid));
-    operator.onStep('writing the new cluster');
-    const report = await replaceNode(hold, source, { ...base, signal, check });
-    return { kind: 'restored', report, sources, warnings, restart, others };
+    const { source, warnings } = await choice.load();
+    try {
+      if (this.#lacksSource) throw this.#refusal({ kind: 'lacksSource' });
+      operator.onStep('writing the new cluster');
+      const sources = this.#sources!.describe(choice, this.#unreadable);
+      return await replaceNodes(hold, { source, sources, warnings }, target);
+    } finally {
+      source.close();
+    }
   }
 
-  async #askFellows({ survivors }: Loss, by: number, isCheck: boolean): Promise<void> {
+  /** The directory gets a new node for each member that it had, whether or not its data is left. */
+  #newNodes(): Replacement['nodes'] {
+    const { fileSystem, layout, pids } = this.#cluster;
+    const { network } = this.#options;
+    const members = pids.filter((pid) => this.#seen.membership.members.includes(pid));
+    return (members.length > 0 ? members : pids).slice(0, MAX_INIT_NODES).map((pid, at) => {
+      const like = loadNodeConfig({ fileSystem, layout, pid });
+      return { like, network: network ? withPortOffset(network, at) : like.network };
+    });
+  }
+
+  async #askFellows({ survivors }: Loss, isCheck: boolean): Promise<void> {
+    const { pids } = this.#cluster;
     const { takesOver } = this.#options;
-    const fellows = survivors.filter((pid) => pid !== by);
+    const by = survivors.find((pid) => pids.includes(pid)) ?? pids[0]!;
+    const fellows = survivors.filter((pid) => !pids.includes(pid));
     await collectAgreements(this.#cluster, fellows, { by, takesOver, isCheck });
   }
 
   /** Throws unless the plan is still the one that the operator has confirmed. */
-  async #require({ survivors }: Loss): Promise<void> {
-    let plan = await this.#plan();
-    if (plan.kind === 'busy') plan = await this.#settle();
+  async #require({ survivors }: Loss, waived: readonly UnreadableSource[]): Promise<void> {
+    let plan = await this.#poll();
+    if (plan.kind === 'busy') plan = await this.#settle(plan);
     if (plan.kind !== 'restore' || plan.survivors.join() !== survivors.join())
       throw this.#refusal(plan);
+    // Only the loaded state can tell of an archive without a location, so no question can name it.
+    const isWaived = ({ name, isPartial }: UnreadableSource): boolean =>
+      [...waived, UNLOCATED].some(
+        (each) => each.name === name && (isPartial === true || each.isPartial !== true),
+      );
+    const lost = this.#unreadable.find((source) => !isWaived(source));
+    if (lost !== undefined)
+      throw notRescued(`${lost.name} can no longer be read: ${lost.problem}`, again());
   }
 
-  /** The log of a running node may still grow, so the sources are compared again once it has stopped. */
-  async #readNodes(pid: number): Promise<readonly StoppedNode[]> {
-    const { layout, clusterId } = this.#cluster;
-    const own = this.#members.damage.has(pid)
-      ? []
-      : [await readNode(layout.nodeDataDirectory(pid))];
-    const copies = await readNodes(this.#options.from);
-    const foreign = copies.find((node) => node.clusterId !== clusterId);
-    if (foreign !== undefined) throw notRescued(`${foreign.path} belongs to another cluster`);
-    return [...own, ...copies];
+  async #choose(): Promise<Choice> {
+    const { layout } = this.#cluster;
+    const own = this.#here('running', 'stopped').map((pid) => layout.nodeDataDirectory(pid));
+    const choice = await this.#sources!.choose(own);
+    if (this.#lacksSource) throw this.#refusal({ kind: 'lacksSource' });
+    if (choice === undefined) throw nothingReadable();
+    return choice;
   }
 
-  async #choose(nodes: readonly StoppedNode[]): Promise<Choice> {
-    const archive = this.#archives?.newest;
-    if (nodes.length > 0 || archive !== undefined) return await chooseSource(nodes, archive);
-    throw notRescued(
-      'neither a node nor an archive can be read',
-      advice`To use a backup file, run ${omnikv`rescue FILE --advertise HOST`} in an empty directory.`,
+  #here(...states: readonly NodeFacts['state'][]): readonly number[] {
+    const nodes = this.#seen.nodes.filter(({ isHere, state }) => isHere && states.includes(state));
+    return nodes.map(({ pid }) => pid);
+  }
+
+  /** The addresses and zones of those of the nodes that are on other hosts. */
+  #hostsOf(pids: readonly number[]): RescueRecord['others'] {
+    return this.#seen.status.nodes.flatMap(({ pid, address, zone, isRemote }) =>
+      pids.includes(pid) && isRemote === true && address !== undefined ? { address, zone } : [],
     );
   }
-
-  #sourcesOf({ ends, path }: Choice): Sources {
-    const { newest, copied } = this.#archives ?? {};
-    return { ends, path, hasArchive: newest !== undefined, copied, skipped: this.#unreadable };
-  }
-
-  #addressesOf(pids: readonly number[]): readonly string[] {
-    return pids.flatMap((pid) => this.#cluster.network.addressOf(pid) ?? []);
-  }
-}
-
-interface Target extends Omit<Replacement, 'signal' | 'check'> {
-  readonly pid: number;
-  readonly loss: Loss;
-  readonly restart: Restart;
 }

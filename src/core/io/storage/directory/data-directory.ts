@@ -61,6 +61,7 @@ const KNOWN_NAMES: ReadonlySet<string> = new Set([
   'backups.latest',
   'zones.json',
   'damaged.json',
+  'rescued.json',
   MEMBERSHIP_FILE,
   LOG_DIRECTORY,
   SNAPSHOT_DIRECTORY,

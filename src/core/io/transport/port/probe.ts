@@ -6,36 +6,40 @@ import { authenticate } from '../tls/tls-context.js';
 /** The kernel accepts a connection at once, but an overloaded node may need long for its handshake. */
 const HANDSHAKE_MS = 20_000;
 
+/** `refused` means that a host or a firewall has rejected the connection. */
+export type ProbeResult = 'certificate' | 'refused' | 'nothing';
+
 /**
- * Whether the other end presents an omnikv certificate, of any cluster and any authority. That
- * proves nothing about its holder, so the answer may only be a reason to do nothing (M21).
+ * Finds out whether the other end presents an omnikv certificate, of any cluster and any
+ * authority. That proves nothing about its holder, so the answer may only be a reason to do nothing (M21).
  */
-export function presentsCertificate(
+export function probeAddress(
   endpoint: TcpEndpoint,
   scheduler: Scheduler,
   connectTimeoutMs: number,
-): Promise<boolean> {
+): Promise<ProbeResult> {
   return new Promise((resolve) => {
-    const finish = (isPresented: boolean): void => {
-      resolve(isPresented);
+    const finish = (result: ProbeResult): void => {
+      resolve(result);
       timer.cancel();
       abort();
     };
     const onAddress = (_: string, isConnected: boolean): void => {
       if (!isConnected) return;
       timer.cancel();
-      timer = scheduler.after(HANDSHAKE_MS, () => finish(false));
+      timer = scheduler.after(HANDSHAKE_MS, () => finish('nothing'));
     };
-    let timer = scheduler.after(connectTimeoutMs, () => finish(false));
+    let timer = scheduler.after(connectTimeoutMs, () => finish('nothing'));
     const abort = connectTls(
       { endpoint, scheduler, onAddress },
       {},
       {
-        onFailed: () => finish(false),
+        onFailed: ({ code }) => finish(code === 'ECONNREFUSED' ? 'refused' : 'nothing'),
         onSecure: (socket) => {
           const found = authenticate(socket, '');
           socket.destroy();
-          finish(!('problem' in found) || !['missing', 'unnamed'].includes(found.problem));
+          const isForeign = 'problem' in found && ['missing', 'unnamed'].includes(found.problem);
+          finish(isForeign ? 'nothing' : 'certificate');
         },
       },
     );

@@ -75,11 +75,13 @@ export async function keepCredential<Moved>(
   let lostAtMs: number | undefined;
   let renewed = { phaseIdx: 0, atMs: -Infinity };
   let paused: { step: Step; version: string; untilMs: number } | undefined;
+  let polledAtMs = nowMs();
   for (;;) {
-    await ports.sleep(RENEWAL_POLL_MS);
+    await ports.sleep(Math.max(0, polledAtMs + RENEWAL_POLL_MS - nowMs()));
+    polledAtMs = nowMs();
     const contact = await ports.poll();
     if (ports.hasEnded()) return undefined;
-    lostAtMs = contact.kind === 'quorum' ? undefined : (lostAtMs ?? nowMs());
+    lostAtMs = contact.kind === 'quorum' ? undefined : (lostAtMs ?? polledAtMs);
     const step = nextStep({
       contact,
       withoutQuorumForMs: nowMs() - (lostAtMs ?? nowMs()),

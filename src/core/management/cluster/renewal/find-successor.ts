@@ -9,13 +9,16 @@ import { RENEWAL_CALL_TIMEOUT_MS } from '../../../base/limits.js';
 import { parseCredentials, readCredentials, renewedFile } from '../../../io/certificates/index.js';
 import { renderGuestFile } from '../../../io/config/templates.js';
 import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
-import { realScheduler } from '../../../io/platform/node/real-time.js';
+import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
 import { PORT_SERVICES } from '../../../io/port-services/index.js';
 import { callNode, type NodeAnswer } from '../../../io/transport/port/node-service.js';
 import { knownAddresses } from '../directory/cluster-addresses.js';
 import { reading } from '../directory/cluster-files.js';
 import type { RemoteCluster } from '../directory/find-cluster.js';
+import { isTransient } from './error-kinds.js';
 import { replaceClientFile } from './renew-credentials.js';
+
+const RETRY_MS = 500;
 
 export interface Successor {
   readonly clusterId: string;
@@ -30,27 +33,45 @@ export interface Successor {
 /**
  * Asks at the addresses of the client's cluster, and changes nothing on this host. Resolves to
  * undefined if no other cluster answers there, and rejects with the reason of one that declines.
+ *
+ * A lost host costs the whole timeout. With `watching`, the other addresses are asked again during
+ * that time, unless it aborts, so a successor is found as soon as it has started.
  */
-export async function findSuccessor(cluster: RemoteCluster): Promise<Successor | undefined> {
+export async function findSuccessor(
+  cluster: RemoteCluster,
+  watching?: AbortSignal,
+): Promise<Successor | undefined> {
   const credentials = readCredentials(cluster.credentialsPath);
   const service = PORT_SERVICES.successorRenewal;
   const request = service.request.encode({ clusterId: cluster.clusterId });
   const addresses = new Set([...cluster.seeds.map(formatEndpoint), ...knownAddresses(cluster)]);
   const rejections: OmnikvError[] = [];
+  const ask = (address: string, timeoutMs: number) =>
+    callNode({
+      endpoint: parseTcpEndpoint(address),
+      credentials,
+      protocol: service.name,
+      requestFor: ({ clusterId }) => (clusterId === cluster.clusterId ? undefined : request),
+      onRejected: (error) => rejections.push(error),
+      scheduler: realScheduler,
+      timeoutMs,
+    });
+  const deadlineMs = nowMs() + RENEWAL_CALL_TIMEOUT_MS;
+  let isFound = false;
+  const mayRetry = (): boolean =>
+    watching?.aborted === false &&
+    !isFound &&
+    rejections.every(({ code }) => isTransient(code)) &&
+    nowMs() < deadlineMs;
   const found = await new Promise<(NodeAnswer & { address: string }) | undefined>(
     (resolve, reject) => {
       const calls = [...addresses].map(async (address) => {
-        const answer = await callNode({
-          endpoint: parseTcpEndpoint(address),
-          credentials,
-          protocol: service.name,
-          requestFor: ({ clusterId }) => (clusterId === cluster.clusterId ? undefined : request),
-          onRejected: (error) => rejections.push(error),
-          scheduler: realScheduler,
-          timeoutMs: RENEWAL_CALL_TIMEOUT_MS,
-        });
-        // The lost hosts may stay silent until the timeout.
-        if (answer !== undefined) resolve({ ...answer, address });
+        do {
+          const answer = await ask(address, deadlineMs - nowMs());
+          isFound ||= answer !== undefined;
+          if (answer !== undefined) resolve({ ...answer, address });
+          if (mayRetry()) await sleep(RETRY_MS);
+        } while (mayRetry());
       });
       Promise.all(calls).then(() => resolve(undefined), reject);
     },

@@ -235,6 +235,8 @@ export class BackupWatch {
       error: each.error ?? null,
       isArchiverOlder: (each.protocol ?? 0) < versionOfLevel(HIGHEST_LEVEL),
       location: each.location,
+      keepFromIdx: each.keepFromIdx,
+      histories: each.histories,
       outdatedPlaces: this.#outdatedPlaces.get(each.id),
     }));
   }

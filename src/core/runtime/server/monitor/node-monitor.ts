@@ -140,7 +140,7 @@ export class NodeMonitor implements HealthSource {
     );
     out.gauge(
       'omnikv_rival_running',
-      'A cluster that runs although this one has replaced it, or a half that has abandoned this one.',
+      'A cluster that runs although this one has replaced it, a second successor of the same cluster, or a half that has abandoned this one.',
       idsOf(false).map((rival) => [{ cluster, rival }, 1]),
     );
   }

@@ -4,13 +4,18 @@ import type { Identity } from '../../../base/identity.js';
 import { REPEATED_DAMAGE_MS } from '../../../io/founding/index.js';
 import type { KvStateMachine } from '../../../logic/kv/index.js';
 import { predecessorsOf } from '../../../logic/kv/predecessors.js';
-import type { Lockout, NodeCondition, Rival } from '../../../logic/wire/node-conditions.js';
+import type {
+  Lockout,
+  NodeCondition,
+  Rival,
+  Sibling,
+} from '../../../logic/wire/node-conditions.js';
 
 export function conditionsOf(known: {
   readonly clusterId: string;
   readonly whyNotListening: string | undefined;
   readonly whyNotInstalled: string | undefined;
-  readonly rivals: readonly Rival[];
+  readonly rivals: readonly (Rival | Sibling)[];
   /** When this node replaced a damaged one in its directory. */
   readonly replacedAtMs: number | undefined;
   readonly damagedPeers: readonly number[];
@@ -23,7 +28,10 @@ export function conditionsOf(known: {
   if (reason !== undefined) conditions.push({ kind: 'notListening', reason });
   if (known.whyNotInstalled !== undefined)
     conditions.push({ kind: 'installationGone', reason: known.whyNotInstalled });
-  for (const rival of known.rivals) conditions.push({ kind: 'rival', ownId, ...rival });
+  for (const rival of known.rivals) {
+    if (rival.relation === 'sibling') conditions.push({ kind: 'sibling', ownId, ...rival });
+    else conditions.push({ kind: 'rival', ownId, ...rival });
+  }
   if (ageMs < REPEATED_DAMAGE_MS) conditions.push({ kind: 'replacedItself', ageMs });
   for (const pid of known.damagedPeers) conditions.push({ kind: 'damagedPeer', pid });
   for (const lockout of known.lockouts) conditions.push({ kind: 'lockedOut', ...lockout });

@@ -1,4 +1,4 @@
-/** Connects the search for successors, predecessors and abandoned halves to a node's port and files. */
+/** Connects the search for successors, predecessors, siblings and abandoned halves to a node's port and files. */
 
 import { OmnikvError } from '../../../base/errors.js';
 import type { Credentials } from '../../../base/identity.js';
@@ -12,7 +12,7 @@ import { offerByCertificate, PORT_SERVICES } from '../../../io/port-services/ind
 import type { CallService, NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
 import type { KvStateMachine } from '../../../logic/kv/index.js';
 import { predecessorsOf, type Predecessor } from '../../../logic/kv/predecessors.js';
-import type { Rival } from '../../../logic/wire/node-conditions.js';
+import type { Rival, Sibling } from '../../../logic/wire/node-conditions.js';
 import { AbandonedHalves, type AbandonedHalvesOptions } from './abandoned-halves.js';
 import {
   FormerCertificates,
@@ -21,6 +21,7 @@ import {
   type NamedCredentials,
 } from './former-certificates.js';
 import type { Retirement } from './retirement.js';
+import { Siblings, type SiblingsOptions } from './siblings.js';
 import { Succession, type SuccessionOptions } from './succession.js';
 
 /** What this file needs of the node's port. */
@@ -36,9 +37,10 @@ interface Port {
 export interface OtherClustersOptions
   extends
     Omit<SuccessionOptions, 'predecessors' | 'ignored' | 'call' | 'clock' | 'wallMs' | 'scheduler'>,
-    Pick<AbandonedHalvesOptions, 'pid' | 'configuration'> {
+    Pick<AbandonedHalvesOptions, 'pid' | 'configuration'>,
+    Pick<SiblingsOptions, 'gatewayCount'> {
   readonly layout: ClusterLayout;
-  readonly stateMachine: Pick<KvStateMachine, 'access' | 'store' | 'isLoading'>;
+  readonly stateMachine: Pick<KvStateMachine, 'access' | 'store' | 'isLoading' | 'appliedIdx'>;
   readonly retirement: Retirement;
   readonly network: () => Port;
   readonly audit: AuditLog;
@@ -50,14 +52,17 @@ export class OtherClusters {
   readonly #former: FormerCertificates;
   readonly #succession: Succession;
   readonly #halves: AbandonedHalves;
+  readonly #siblings: Siblings;
 
   constructor(options: OtherClustersOptions) {
-    const { layout, pid, retirement, network, members, audit, logger } = options;
+    const { layout, pid, retirement, stateMachine, members, audit, logger } = options;
     const ports = {
       ...options,
       clock: nodeClock,
       wallMs: () => Date.now(),
       scheduler: nodeScheduler,
+      predecessors: () => this.#predecessors(),
+      memberAddresses: () => members().map(({ address }) => address),
     };
     this.#options = options;
     this.#former = new FormerCertificates(
@@ -67,31 +72,25 @@ export class OtherClusters {
     );
     this.#succession = new Succession({
       ...ports,
-      predecessors: () => this.#predecessors(),
       ignored: retirement.ignored,
-      call: (address, requestFor) => {
-        const { name: protocol } = PORT_SERVICES.succession;
-        return network().call(address, {
-          protocol,
-          requestFor,
-          hints: this.#own.hints,
-          asksUntrusted: true,
-        });
-      },
+      call: (address, requestFor) => this.#call('succession', address, requestFor),
     });
     this.#halves = new AbandonedHalves({
       ...ports,
-      memberAddresses: () => members().map(({ address }) => address),
       abandoned: () => retirement.abandoned,
       call: ({ address, issuer }, requestFor) => {
-        const { credentials, hints } =
-          this.#former.entries.find((each) => each.issuer === issuer) ?? this.#own;
-        const { name: protocol } = PORT_SERVICES.abandonment;
-        return network().call(
-          address,
-          { protocol, requestFor, hints, asksUntrusted: true },
-          credentials,
-        );
+        const former = this.#former.entries.find((each) => each.issuer === issuer);
+        return this.#call('abandonment', address, requestFor, former);
+      },
+    });
+    this.#siblings = new Siblings({
+      ...ports,
+      appliedIdx: () => stateMachine.appliedIdx,
+      call: async (address, { contact }, requestFor) => {
+        const names = contact?.authorities.map((each) => describeAuthority(each).name);
+        const held = [this.#own, ...this.#former.entries];
+        const known = held.find(({ issuer }) => names?.includes(issuer));
+        return known && (await this.#call('siblings', address, requestFor, known));
       },
     });
     const forOldHosts = {
@@ -101,23 +100,26 @@ export class OtherClusters {
     this.services = [
       offerByCertificate(PORT_SERVICES.succession, this.#succession, audit),
       offerByCertificate(PORT_SERVICES.abandonment, this.#halves, audit),
+      offerByCertificate(PORT_SERVICES.siblings, this.#siblings, audit),
     ].map((service) => ({ ...service, ...forOldHosts }));
   }
 
   /** Resolves to whether the node may go on to serve (N36). */
   async start(): Promise<boolean> {
-    const mayServe = await this.#succession.start();
-    if (mayServe) this.#halves.start();
-    return mayServe;
+    if (!(await this.#succession.start())) return false;
+    this.#halves.start();
+    this.#siblings.start();
+    return true;
   }
 
   stop(): void {
     this.#succession.stop();
     this.#halves.stop();
+    this.#siblings.stop();
   }
 
-  get rivals(): readonly Rival[] {
-    return [...this.#succession.rivals, ...this.#halves.rivals];
+  get rivals(): readonly (Rival | Sibling)[] {
+    return [...this.#succession.rivals, ...this.#halves.rivals, ...this.#siblings.rivals];
   }
 
   /** The ids of the predecessors whose nodes dial this node's address, and believe a certificate of it. */
@@ -167,6 +169,16 @@ export class OtherClusters {
     const isInherited = inheritedId !== undefined && signer?.id === inheritedId;
     if (isInherited || watched.some((member) => member.issuer === issuer))
       this.#former.keep(credentials);
+  }
+
+  #call(
+    service: keyof typeof PORT_SERVICES,
+    address: string,
+    requestFor: NodeCall['requestFor'],
+    { credentials, hints } = this.#own,
+  ): Promise<NodeAnswer | undefined> {
+    const call = { protocol: PORT_SERVICES[service].name, requestFor, hints, asksUntrusted: true };
+    return this.#options.network().call(address, call, credentials);
   }
 
   get #own(): NamedCredentials {

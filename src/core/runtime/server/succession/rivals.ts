@@ -1,11 +1,11 @@
 /** The clusters that can accept writes beside this one, for as long as a node keeps meeting them (N64). */
 
 import type { Clock, Logger } from '../../../io/platform/ports/index.js';
-import type { Rival } from '../../../logic/wire/node-conditions.js';
+import type { Rival, Sibling } from '../../../logic/wire/node-conditions.js';
 
-export class Rivals {
+export class Rivals<Met extends Rival | Sibling = Rival> {
   readonly #options: { readonly keptMs: number; readonly clock: Clock; readonly logger: Logger };
-  readonly #byClusterId = new Map<string, { readonly rival: Rival; readonly metAtMs: number }>();
+  readonly #byClusterId = new Map<string, { readonly rival: Met; readonly metAtMs: number }>();
 
   /** A rival that has not been met for `keptMs` counts as stopped. */
   constructor(
@@ -15,14 +15,14 @@ export class Rivals {
     this.#options = { keptMs, clock, logger };
   }
 
-  list(): readonly Rival[] {
+  list(): readonly Met[] {
     const { keptMs, clock } = this.#options;
     for (const [clusterId, { metAtMs }] of this.#byClusterId)
       if (clock.nowMs() - metAtMs >= keptMs) this.#byClusterId.delete(clusterId);
     return Array.from(this.#byClusterId.values(), ({ rival }) => rival);
   }
 
-  meet(rival: Rival): void {
+  meet(rival: Met): void {
     const { clock, logger } = this.#options;
     const { relation, clusterId, address } = rival;
     if (!this.list().some((each) => each.clusterId === clusterId))

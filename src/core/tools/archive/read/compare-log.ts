@@ -7,9 +7,16 @@ import type { Task } from '../model/ports.js';
 import type { Catalog } from './catalog.js';
 import { readEntries } from './read-entries.js';
 
-/** Reads only the entries that the node has too. Throws unless the latest state can be restored. */
-export function* compareLog(catalog: Catalog, log: SurvivorLog): Task<Comparison> {
-  const { history, idx: archivedIdx } = latestPlace(catalog.contents);
+/**
+ * Reads only the entries that the node has too. Without `end`, which must be that of the last range,
+ * it throws unless the latest state can be restored.
+ */
+export function* compareLog(
+  catalog: Catalog,
+  log: SurvivorLog,
+  end = latestPlace(catalog.contents),
+): Task<Comparison> {
+  const { history, idx: archivedIdx } = end;
   const fromIdx = Math.max(catalog.contents.ranges.at(-1)!.fromIdx, log.fromIdx);
   const toIdx = Math.min(archivedIdx, log.fromIdx + log.checksums.length);
   const checksums: number[] = [];

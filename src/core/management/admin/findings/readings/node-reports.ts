@@ -9,17 +9,22 @@ import {
 import { nodeList } from '../../diagnosis/describe-diagnosis.js';
 import { together, withVerb, type Facts, type Reading } from './reading.js';
 
-function reportsOf<Kind extends NodeCondition['kind']>({ status }: Facts, kind: Kind) {
+function reportsOf<Kind extends NodeCondition['kind']>(
+  { status }: Facts,
+  kind: Kind | readonly Kind[],
+) {
   return status.nodes.flatMap(({ pid, status: node }) =>
     (node?.conditions ?? [])
-      .filter((condition): condition is ConditionOf<Kind> => condition.kind === kind)
+      .filter((condition): condition is ConditionOf<Kind> =>
+        [kind].flat().some((each) => each === condition.kind),
+      )
       .map((condition) => ({ pid, condition, ...describeCondition(condition) })),
   );
 }
 
 /** All reports of one kind form one finding, whose details have a line for each different one. */
 function reported<Kind extends NodeCondition['kind']>(
-  kind: Kind,
+  kind: Kind | readonly Kind[],
   summarize: (pids: readonly number[], conditions: readonly ConditionOf<Kind>[]) => string,
 ): Reading {
   return (facts) => {
@@ -36,7 +41,7 @@ function reported<Kind extends NodeCondition['kind']>(
   };
 }
 
-export const twoClusters = reported('rival', () => 'two clusters can accept writes');
+export const twoClusters = reported(['rival', 'sibling'], () => 'two clusters can accept writes');
 export const notListening = reported('notListening', (pids) => {
   return `${withVerb(pids)} not listening on the network`;
 });

@@ -1,0 +1,25 @@
+/** The message with which a restored cluster introduces itself to a possible sibling (N66). */
+
+import { list, optional, record, text, uint } from '../../base/codec/fields.js';
+import { MAX_PREDECESSORS } from '../../base/limits.js';
+import { addressField } from '../../logic/kv/model/access.js';
+import type { Branch } from '../../logic/wire/node-conditions.js';
+
+export interface Introduction {
+  /** The address that the sender advertises. */
+  readonly address: string;
+  readonly predecessorIds: readonly string[];
+  readonly branch: Branch;
+}
+
+export const introductionField = record<Introduction>({
+  address: addressField,
+  predecessorIds: list(text(32, 'cluster id'), MAX_PREDECESSORS),
+  branch: record<Branch>({
+    restoredAtMs: uint,
+    sourceIdx: optional(uint),
+    entryCount: optional(uint),
+    nodeCount: uint,
+    gatewayCount: uint,
+  }),
+});

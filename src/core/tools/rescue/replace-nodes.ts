@@ -1,0 +1,94 @@
+/** Creates the rescued cluster beside the directory's old files, and swaps the two. */
+
+import { existsSync } from 'node:fs';
+
+import { omnikv } from '../../base/advice/index.js';
+import type { Authority } from '../../io/certificates/index.js';
+import { readClusterConfig } from '../../io/config/cluster-config.js';
+import type { ClusterLayout } from '../../io/config/cluster-layout.js';
+import type { NetworkConfig } from '../../io/config/network-config.js';
+import type { NodeConfig } from '../../io/config/node-config.js';
+import { placementOf } from '../../io/config/placement.js';
+import { renderNodeFile } from '../../io/config/templates.js';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import { epochMs } from '../../io/platform/node/real-time.js';
+import { writeFileAtomically } from '../../management/cluster/directory/cluster-files.js';
+import type { RescueHold } from '../../management/cluster/index.js';
+import { restoreCluster } from '../backup/restore-cluster.js';
+import { grantsOf, usersOf, type StateSource } from '../backup/state-source.js';
+import type { Restart, Restored, Sources } from './options.js';
+import { writeRecord, type RescueRecord } from './record.js';
+import { notRescued } from './refusals.js';
+
+export interface Replacement {
+  readonly layout: ClusterLayout;
+  /** The cluster that the directory held when the rescue began, if any. */
+  readonly oldClusterId: string | undefined;
+  /** The new nodes, which get the ids from 1 on. Each keeps the settings of an old node, if there was one. */
+  readonly nodes: readonly {
+    readonly like?: NodeConfig;
+    readonly network: NetworkConfig | undefined;
+  }[];
+  /** Undefined for a cluster that has never had a port. */
+  readonly authority: Authority | undefined;
+  readonly others: RescueRecord['others'];
+  readonly restart: Restart;
+  readonly signal: AbortSignal | undefined;
+  /** The last check before the point of no return. It throws to change nothing. */
+  readonly check: () => Promise<void>;
+}
+
+interface Loaded {
+  readonly source: StateSource;
+  readonly sources: Sources;
+  readonly warnings: readonly string[];
+}
+
+export async function replaceNodes(
+  hold: RescueHold,
+  { source, sources, warnings }: Loaded,
+  { layout, oldClusterId, nodes, authority, others, restart, signal, check }: Replacement,
+): Promise<Restored> {
+  const report = await restoreCluster({
+    users: usersOf(source),
+    grants: grantsOf(source),
+    source,
+    directory: hold.staged.directory,
+    nodeCount: nodes.length,
+    mode: 'new',
+    network: nodes[0]!.network,
+    authority,
+    replacesSource: true,
+    signal,
+  });
+  const { clusterId, pids, predecessors } = report;
+  for (const [at, { like, network }] of nodes.entries()) {
+    if (like === undefined) continue;
+    const node = { pid: pids[at]!, pids, network, like, http: like.http };
+    const text = renderNodeFile({ fileSystem, ...node, placement: placementOf(like) });
+    writeFileAtomically(fileSystem, hold.staged.nodeConfigFile(node.pid), Buffer.from(text));
+  }
+  const record = {
+    clusterId,
+    atMs: epochMs(),
+    nodeCount: nodes.length,
+    predecessors: predecessors.map((each) => each.clusterId),
+    source: sources.path,
+    ends: sources.ends,
+    skipped: sources.skipped.map(({ name }) => name),
+    warnings,
+    others,
+    isStartedByCommand: restart === 'byCommand',
+  };
+  await check();
+  const movedTo = await hold.swap((aside) => {
+    if (clusterIdIn(layout) !== oldClusterId)
+      throw notRescued(`another process has put a node into ${layout.directory}`, omnikv`status`);
+    writeRecord(hold.staged, { ...record, movedTo: oldClusterId && aside });
+  });
+  return { kind: 'restored', record: { ...record, movedTo }, report, restart };
+}
+
+function clusterIdIn({ clusterFile: path }: ClusterLayout): string | undefined {
+  return existsSync(path) ? readClusterConfig({ fileSystem, path }).clusterId : undefined;
+}

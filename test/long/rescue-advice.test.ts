@@ -1,0 +1,162 @@
+/**
+ * An operator pastes the command of each refusal of `rescue` on several hosts, and no write is lost.
+ * The tests build on each other. `e2e/rescue-one-machine.test.ts` has the refusals about sources, and
+ * `lost-site-drill.test.ts` those about an archive on another host.
+ */
+
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+
+import { ArchiverProcess } from '../support/archiver-process.js';
+import { RUN_JS } from '../support/cli.js';
+import {
+  advised,
+  clusterIdOf,
+  paste,
+  rescueQuickly,
+  startHosts,
+  Watched,
+} from '../support/rescue-hosts.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { pace, until } from '../support/until.js';
+
+const [db1, db2, db3] = [new TempCluster(), new TempCluster(), new TempCluster()];
+const [safe, local] = [new TempCluster(), new TempCluster()];
+const archive = safe.path('archive');
+let addresses: string[];
+let archiver: ArchiverProcess | undefined;
+
+// A test starts many processes, and a rescue waits for 30 s of silence.
+vi.setConfig({ testTimeout: 900_000 });
+
+afterAll(async () => {
+  await archiver?.stop();
+  await Promise.all([db1, db2, db3, safe, local].map((host) => host.dispose()));
+});
+
+/** Archives a write, and stops the archiver. */
+async function putArchived(host: TempCluster, key: string, location = archive): Promise<void> {
+  await host.ok('put', key, '1');
+  archiver = new ArchiverProcess(location, ['--dir', host.directory]);
+  await archiver.upToDate();
+  await archiver.stop();
+}
+
+async function startAlone(host: TempCluster, pid: number): Promise<void> {
+  await host.ok('start', '--no-wait');
+  await until(async () => {
+    await pace();
+    return (await host.run(['metrics', String(pid), '--timeout', '3s'])).status === 0;
+  }, `node ${pid}`);
+}
+
+const exported = (host: TempCluster, data: string) => host.ok('export', '--from', data);
+
+it('keeps a saved disk on the way to the survivor, past an agreement and an older node', async () => {
+  addresses = await startHosts([db1, db2, db3], '127.0.0.93');
+  await putArchived(db1, 'early');
+  await db1.ok('stop');
+  await db2.ok('put', 'late', '1');
+  for (const host of [db2, db3]) await host.ok('crash', 'all');
+  for (const name of ['data', 'tls'])
+    await paste(db2, `cp -a ${name} ${safe.path(`saved-${name}`)}`);
+  await startAlone(db1, 1);
+  // These files make node 1 look like one of 0.6.0 that has agreed to a rescue on db3.
+  writeFileSync(db1.path('data', 'node1', 'rescuer'), '3\n');
+  const runFile = db1.path('run', 'node1.json');
+  writeFileSync(runFile, readFileSync(runFile, 'utf8').replace('stopsForRescue', 'unknown'));
+
+  const incomplete = await paste(safe, 'omnikv rescue --from saved-data --yes', 64);
+  const line = advised(incomplete, 'rescue')
+    .replace('HOST', addresses[1]!)
+    .replace(/DIR$/, 'saved-tls');
+  const misplaced = await paste(safe, line, 69);
+  // A host whose own data is unreadable advises the same command.
+  renameSync(db3.path('data', 'node3', 'log'), db3.path('log'));
+  const damaged = await paste(db3, `omnikv rescue --from ${safe.path('saved-data')}`, 69);
+  renameSync(db3.path('log'), db3.path('data', 'node3', 'log'));
+  expect(damaged.stderr).toContain('has survived too');
+  expect(advised(damaged, 'rescue')).toBe(advised(misplaced, 'rescue'));
+  const agreed = await paste(db1, `${advised(misplaced, 'rescue')} --yes`, 69);
+  const older = await paste(db1, advised(agreed, '--take-over'), 69);
+  await paste(db1, advised(older, 'stop'));
+  const { stdout } = await paste(db1, advised(older, 'rescue'));
+  expect(stdout).toMatch(/are refused, which may mean a stopped node or a firewall/);
+  expect(await db1.ok('get', 'late')).toBe('1');
+  await paste(db1, advised(await paste(db2, 'omnikv rescue --yes', 69), 'status'));
+});
+
+it('restores both named sources if tls/ was not saved', async () => {
+  mkdirSync(safe.path('new'));
+  const line = `omnikv rescue ${archive} --from saved-data --advertise ${addresses[1]} --dir new`;
+  await paste(safe, advised(await paste(safe, line, 64), 'restore'));
+  expect(await exported(safe, 'new/data')).toContain('"late"');
+});
+
+it('lets two clusters that were rescued from the same one name each other, and save their keys', async () => {
+  await db1.ok('stop');
+  await paste(db2, 'omnikv rescue --yes');
+  await db2.ok('put', 'forked', '1');
+  await db1.ok('start');
+  const findingOn = (host: TempCluster) =>
+    until(async () => {
+      await pace();
+      const { stdout, stderr } = await host.run(['why']);
+      return /each was restored to replace/.test(stdout) && stdout + stderr;
+    }, 'the finding');
+  expect(await findingOn(db2)).toContain(`${clusterIdOf(db1)} at ${addresses[0]}, began at`);
+  await paste(db2, advised({ stderr: await findingOn(db1) }, 'export'));
+  expect(readFileSync(db2.path('other.jsonl'), 'utf8')).toContain('"forked"');
+  await db2.ok('stop');
+});
+
+it('brings back the writes of a lost successor, on an old host and in an empty directory', async () => {
+  await putArchived(db1, 'latest');
+  await db1.ok('stop');
+  const replaced = await paste(db3, 'omnikv rescue --yes', 69);
+  await paste(db3, advised(replaced, 'stop'));
+  await paste(db3, advised(replaced, '--cluster'));
+  expect(await exported(db3, 'rescued/data')).toContain('"latest"');
+
+  const flags = `--advertise ${addresses[1]} --keep-authority saved-tls --yes`;
+  await paste(
+    safe,
+    advised(await paste(safe, `omnikv rescue --from saved-data ${flags}`, 69), '--cluster'),
+  );
+  expect(await exported(safe, 'data')).toContain('"latest"');
+});
+
+it('lets a retired node join the new cluster', async () => {
+  await db1.ok('start');
+  expect((await db3.json('start')).error?.code).toBe('OMNIKV_CLUSTER_REPLACED');
+  const { stderr } = await paste(db3, 'omnikv rescue', 69);
+  const { stdout } = await paste(db1, /omnikv invite node/.exec(stderr)![0]);
+  await paste(db3, `${/^omnikv join \S+/.exec(stdout)![0]} --force --listen ${addresses[2]}`);
+  await db3.ok('start');
+  expect(await db3.ok('get', 'latest')).toBe('1');
+});
+
+it('leaves the start of a node to its supervisor, and then changes nothing', async () => {
+  await db3.ok('stop');
+  let node = new Watched(db3, [RUN_JS, 'run']);
+  onTestFinished(() => node.kill());
+  await db1.ok('put', 'supervised', '1');
+  await node.kill();
+  const refusal = await paste(db3, 'omnikv rescue --yes', 69);
+  expect(refusal.stderr).toContain('no write is lost if');
+  node = new Watched(db3, [RUN_JS, 'run']);
+  expect(await db1.ok('get', 'supervised')).toBe('1');
+  expect((await paste(db3, advised(refusal, 'rescue'))).stdout).toContain('nothing was changed');
+});
+
+it('restores the successor of a cluster without a port, if an old copy is rescued', async () => {
+  await local.ok('start');
+  await putArchived(local, 'first', local.path('archive'));
+  await local.ok('stop');
+  await paste(local, 'rm -r data/node2 data/node3 && mkdir old && cp -a config data old');
+  expect(await rescueQuickly(local)).toMatch(/^restored/);
+  await local.ok('start');
+  await putArchived(local, 'second', local.path('archive'));
+  await paste(local, advised(await paste(local, 'omnikv rescue --dir old --yes', 69), 'restore'));
+  expect(await exported(local, 'old/rescued/data')).toContain('"second"');
+});
