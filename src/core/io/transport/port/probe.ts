@@ -24,12 +24,19 @@ export function probeAddress(
       timer.cancel();
       abort();
     };
+    let hasConnected = false;
     const onAddress = (_: string, isConnected: boolean): void => {
       if (!isConnected) return;
+      hasConnected = true;
       timer.cancel();
       timer = scheduler.after(HANDSHAKE_MS, () => finish('nothing'));
     };
-    let timer = scheduler.after(connectTimeoutMs, () => finish('nothing'));
+    let timer = scheduler.after(connectTimeoutMs, () => {
+      // A busy process runs its timers before it sees that the socket has connected.
+      scheduler.defer(() => {
+        if (!hasConnected) finish('nothing');
+      });
+    });
     const abort = connectTls(
       { endpoint, scheduler, onAddress },
       {},
