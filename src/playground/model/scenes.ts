@@ -70,7 +70,7 @@ const ELECTION: Scene = {
     },
     {
       title: 'The others promise',
-      text: 'A Promise does two jobs. Its sender will reject every lower ballot, which shuts out older leaders. It also reports the sender’s log, so that the new leader misses nothing. It leaves only once it is on disk.',
+      text: 'A Promise does two jobs. Its sender will reject every lower ballot, which shuts out older leaders. It also reports the sender’s log, so that the new leader misses no safe entry. It leaves only once it is on disk.',
       until: becomes(1, 'leader'),
     },
     {
@@ -86,7 +86,7 @@ const ELECTION: Scene = {
     },
     {
       title: 'A majority makes it safe',
-      text: 'The entry is safe as soon as it is on a second disk, because a majority has then accepted it from this leader. The leader learns that from Accepted, decides the entry, and tells the others. Only decided entries reach a store.',
+      text: 'The entry is safe as soon as it is on a second disk, because a majority has then accepted it in the same ballot. The leader learns that from Accepted, decides the entry, and tells the others. Only decided entries reach a store.',
       until: isCalm,
     },
   ],
@@ -151,7 +151,7 @@ const OVERWRITE: Scene = {
     },
     {
       title: 'Another entry takes its place',
-      text: 'The new leader puts key=new at the same position of the log. This entry reaches two disks of three, so it is decided.',
+      text: 'The new leader puts key=new at the same position of the log. Once this entry is on two disks of three, it is safe, and the leader will decide it.',
       actions: [put(3, 'key', 'new')],
       until: isCalm,
     },

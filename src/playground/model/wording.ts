@@ -51,13 +51,15 @@ export function meaningText({ body }: Packet): string {
     case 'prepare':
       return `Will you follow my ballot ${ballotText(body.ballot)}? What is in your log?`;
     case 'promise': {
-      const news = entriesText(body.suffix.entries) || 'nothing new';
-      return `I will reject every ballot below ${ballotText(body.ballot)}. My log has ${news} for you.`;
+      const news = entriesText(body.suffix.entries);
+      const log =
+        news === '' ? 'Your log is at least as recent as mine' : `My log has ${news} for you`;
+      return `I will reject every ballot below ${ballotText(body.ballot)}. ${log}.`;
     }
     case 'prepareRequest':
       return 'If you lead, send me a Prepare.';
     case 'acceptSync':
-      return `Start from my log: cut yours to ${countText(body.firstIdx)}, and add ${entriesText(body.entries) || 'nothing'}.`;
+      return `Start from my log: cut yours to ${countText(body.firstIdx)}, and add ${entriesText(body.entries) || 'what I send next'}.`;
     case 'acceptDecide':
       return `Add ${entriesText(body.entries) || 'nothing'} to your log.`;
     case 'accepted':
