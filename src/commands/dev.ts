@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, integer, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
+import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { clusterModeFlag } from '../cli/base/gateway-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
@@ -163,6 +164,7 @@ export default class Dev extends BaseCommand {
     { isServer, isTemporary }: Record<'isServer' | 'isTemporary', boolean>,
   ): void {
     const { directory } = cluster.layout;
+    if (!isTemporary) warnIfDockerWouldCopy(this.#notes, directory);
     const nodeCount = cluster.pids.length;
     const ready = `omnikv is ready at ${url} (${counted(nodeCount, 'node')}, no password)`;
     const data = isTemporary
