@@ -15,7 +15,7 @@ const BALLOT = 'omnipaxos/model/ballot';
 const LINK_FAULT = 'wire/link-fault';
 const DISK_FAULT = 'wire/disk-fault';
 const REAL_TIME = 'platform/node/real-time';
-const OWN_PROGRAMS = 'platform/node/own-programs';
+const OWN_PROGRAMS = 'platform/programs/own-programs';
 const WITHOUT_EXECA = 'platform/node/without-execa';
 
 /** The folders of src/core/. A layer imports only those before it. */

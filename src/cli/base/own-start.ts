@@ -13,8 +13,9 @@ import {
   MALLOC_ENVIRONMENT,
   type Program,
 } from '../../core/io/platform/memory/start-flags.js';
+import { otherRuntime } from '../../core/io/platform/node/other-runtime.js';
 import { workingDirectory } from '../../core/io/platform/surroundings.js';
-import { otherRuntime, systemKind } from '../../core/io/platform/system.js';
+import { systemKind } from '../../core/io/platform/system.js';
 
 /** Node.js has `process.execve` since version 22.15. */
 type Execve = (file: string, words: readonly string[], environment: NodeJS.ProcessEnv) => never;

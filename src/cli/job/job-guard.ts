@@ -10,7 +10,7 @@
 import { once } from 'node:events';
 
 import { spawn } from '../../core/io/platform/node/without-execa.js';
-import { deferredProgram, EXEC_PROGRAM } from '../../core/io/platform/node/own-programs.js';
+import { deferredProgram, EXEC_PROGRAM } from '../../core/io/platform/programs/own-programs.js';
 import type { Job } from './job-processes.js';
 
 /** The paths are variables, so that `pkill -f omnikv` does not match the shell. */

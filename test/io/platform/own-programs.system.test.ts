@@ -14,9 +14,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { packagePath } from '../../../src/core/base/package-path.js';
 import { systemError } from '../../../src/core/base/system-error.js';
-import { firstNodeOf, OLDEST_NODE } from '../../../src/core/io/platform/node/find-node.js';
-import { EXEC_PROGRAM } from '../../../src/core/io/platform/node/own-programs.js';
-import { findPackageLink } from '../../../src/core/io/platform/node/package-link.js';
+import { firstNodeOf, OLDEST_NODE } from '../../../src/core/io/platform/programs/find-node.js';
+import { EXEC_PROGRAM } from '../../../src/core/io/platform/programs/own-programs.js';
+import { findPackageLink } from '../../../src/core/io/platform/programs/package-link.js';
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'omnikv-programs-')));
 const at = (path: string) => join(directory, path);

@@ -11,7 +11,7 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 
 import { spawn } from '../../io/platform/node/without-execa.js';
-import { deferredProgram, EXEC_PROGRAM } from '../../io/platform/node/own-programs.js';
+import { deferredProgram, EXEC_PROGRAM } from '../../io/platform/programs/own-programs.js';
 import { systemError } from '../../base/system-error.js';
 
 const INHERITED = /^(?:PATH|LD_LIBRARY_PATH|OMNIKV_.*)$/;

@@ -16,7 +16,7 @@ import {
   parseIdentityUri,
   type Identity,
 } from '../../base/identity.js';
-import { findProgram, type OwnProgram } from '../platform/node/own-programs.js';
+import { findProgram, type OwnProgram } from '../platform/programs/own-programs.js';
 import { systemError } from '../../base/system-error.js';
 import { formatSerialNumber } from './certificate-fields.js';
 import type { CertificateOrder, SigningOrder } from './signing-order.js';

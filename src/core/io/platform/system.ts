@@ -31,12 +31,6 @@ export function requireSystem(platform?: string): void {
   });
 }
 
-/** The name of the runtime that imitates Node.js for this process, if one does. */
-export function otherRuntime(): string | undefined {
-  if (process.versions.bun !== undefined) return 'Bun';
-  return process.versions.deno === undefined ? undefined : 'Deno';
-}
-
 export function unsupportedSystem(): OmnikvError {
   const message = 'clusters and PersistentStorage do not run on Windows';
   return new OmnikvError('OMNIKV_UNSUPPORTED_PLATFORM', message, {

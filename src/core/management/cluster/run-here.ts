@@ -13,7 +13,7 @@ import type { PlacementFlags } from '../../io/config/placement.js';
 import type { RedisConfig } from '../../io/config/redis-config.js';
 import { formatEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
-import { packageVariables } from '../../io/platform/node/own-programs.js';
+import { packageVariables } from '../../io/platform/programs/own-programs.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 import type { Logger } from '../../io/platform/ports/index.js';
 import type { GatewayCompanion, Restart } from '../../base/gateway-companion.js';

@@ -13,7 +13,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 
 import { openHandle, type Client } from '../../runtime/client/index.js';
-import { packageVariables } from '../../io/platform/node/own-programs.js';
+import { packageVariables } from '../../io/platform/programs/own-programs.js';
 import { hasCode } from '../../management/cluster/directory/cluster-files.js';
 import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
 import { isRemote, type ReachedCluster } from '../../management/cluster/index.js';

@@ -9,7 +9,7 @@
 import { execa } from 'execa';
 
 import { reasonOf } from '../../base/errors.js';
-import { findProgram } from '../../io/platform/node/own-programs.js';
+import { findProgram } from '../../io/platform/programs/own-programs.js';
 import { isRemote, type ClusterLocation } from '../../management/cluster/index.js';
 import type { CommandResult } from './actions.js';
 

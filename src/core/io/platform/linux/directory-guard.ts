@@ -16,7 +16,7 @@ import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import { systemError } from '../../../base/system-error.js';
 import { NamedDirectoryGuard } from '../portable/directory-guard.js';
 import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
-import { otherRuntime } from '../system.js';
+import { otherRuntime } from '../node/other-runtime.js';
 import { countAbstractGuards, GUARD_NAME } from './guard-holders.js';
 
 export const namedGuard = new NamedDirectoryGuard();

@@ -16,7 +16,7 @@ import {
   findProgram,
   packageVariables,
   type OwnProgram,
-} from '../../../io/platform/node/own-programs.js';
+} from '../../../io/platform/programs/own-programs.js';
 import { machine } from '../../../io/platform/machine.js';
 import { flagsFor, MALLOC_ENVIRONMENT } from '../../../io/platform/memory/start-flags.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';

@@ -12,7 +12,7 @@ import type { RedisConfig } from '../../../io/config/redis-config.js';
 import type { FailureFile } from '../../../io/config/run-file.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { DEFAULT_START_TIMEOUT_MS, SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
-import { findProgram, type OwnProgram } from '../../../io/platform/node/own-programs.js';
+import { findProgram, type OwnProgram } from '../../../io/platform/programs/own-programs.js';
 import { requireOwner } from '../../../io/platform/node/ownership.js';
 import { realClock, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
 import { ensureDirectory, writing } from '../directory/cluster-files.js';

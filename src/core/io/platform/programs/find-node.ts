@@ -6,8 +6,8 @@
 import { stat } from 'node:fs/promises';
 import { delimiter, isAbsolute, join } from 'node:path';
 
-import { otherRuntime } from '../system.js';
-import { execFile } from './without-execa.js';
+import { otherRuntime } from '../node/other-runtime.js';
+import { execFile } from '../node/without-execa.js';
 
 /** As in `engines` of package.json. */
 export const OLDEST_NODE = '20.19';

@@ -10,7 +10,7 @@ import { advice, UPGRADE_NODES } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { packagePath } from '../../../base/package-path.js';
 import { workingDirectory } from '../surroundings.js';
-import { otherRuntime } from '../system.js';
+import { otherRuntime } from '../node/other-runtime.js';
 import { findNode, OLDEST_NODE, type FoundNode } from './find-node.js';
 import { findPackageLink } from './package-link.js';
 
