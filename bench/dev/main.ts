@@ -1,9 +1,10 @@
 /**
  * What a server for development costs: `omnikv dev`, beside `omnikv run --init` and `redis-server`.
  *
- * npm run bench -- dev --repetitions 3 --idle 15
+ * npm run bench -- dev --repetitions 3 --idle 60
  *
- * The servers take turns, each in a new directory. The figures are medians, and cover all processes.
+ * The servers start in turn, each in a new directory, and a start's figures are medians. They then idle
+ * side by side, because the machine's speed drifts. Every figure covers all processes of a server.
  */
 
 import { once } from 'node:events';
@@ -23,7 +24,7 @@ import { freePorts, residentMb, startProcess, stopProcess, untilReady } from '..
 /** A start is short and varies widely, so each repetition times several. */
 const STARTS_PER_REPETITION = 3;
 /** V8 compiles and collects garbage for a while after a start. */
-const SETTLE_MS = 10_000;
+const SETTLE_MS = 20_000;
 const POLL_MS = 2;
 const START_TIMEOUT_MS = 60_000;
 
@@ -65,7 +66,10 @@ async function acceptsSet(port: number): Promise<boolean> {
   }
 }
 
-async function measure(server: Server, idleSeconds: number): Promise<Sample> {
+async function withServer<Result>(
+  server: Server,
+  use: (osPids: readonly number[], startMs: number) => Result | Promise<Result>,
+): Promise<Result> {
   const port = (await freePorts(1))[0]!;
   const [program, ...args] = server(String(port));
   const start = (cwd: string) => {
@@ -76,18 +80,25 @@ async function measure(server: Server, idleSeconds: number): Promise<Sample> {
   return await withStarted(start, async ({ child, startedMs }) => {
     await untilReady(program, () => acceptsSet(port), START_TIMEOUT_MS, POLL_MS);
     const startMs = performance.now() - startedMs;
-    const osPids = treeOf(child.pid!);
-    const started = { startMs, startCpuMs: scheduledMs(osPids) };
-    if (idleSeconds === 0) return started;
-    await sleep(SETTLE_MS);
-    const beforeMs = scheduledMs(osPids);
-    await sleep(1_000 * idleSeconds);
-    return {
-      ...started,
-      idleCpuMs: (scheduledMs(osPids) - beforeMs) / idleSeconds,
-      memoryMb: osPids.reduce((sum, osPid) => sum + residentMb(osPid), 0),
-    };
+    return await use(treeOf(child.pid!), startMs);
   });
+}
+
+/** Starts the servers one by one, and measures them all over the same time. */
+async function measureIdle(
+  [next, ...rest]: readonly Server[],
+  seconds: number,
+  running: readonly (readonly number[])[] = [],
+): Promise<Sample[]> {
+  if (next !== undefined)
+    return await withServer(next, (osPids) => measureIdle(rest, seconds, [...running, osPids]));
+  await sleep(SETTLE_MS);
+  const beforeMs = running.map(scheduledMs);
+  await sleep(1_000 * seconds);
+  return running.map((osPids, at) => ({
+    idleCpuMs: (scheduledMs(osPids) - beforeMs[at]!) / seconds,
+    memoryMb: osPids.reduce((sum, osPid) => sum + residentMb(osPid), 0),
+  }));
 }
 
 function rowOf(figure: Figure, servers: readonly (readonly Sample[])[]): Row {
@@ -108,7 +119,7 @@ function rowOf(figure: Figure, servers: readonly (readonly Sample[])[]): Row {
 }
 
 await runScript('dev', async () => {
-  const given = readArguments({ repetitions: '3', idle: '15', baseline: BIN });
+  const given = readArguments({ repetitions: '3', idle: '60', baseline: BIN });
   const baseline = resolve(given.list('baseline').join());
   const servers: readonly Server[] = [
     (port) => [process.execPath, BIN, 'dev', '--port', port],
@@ -125,11 +136,13 @@ await runScript('dev', async () => {
     ],
     (port) => ['redis-server', '--bind', '127.0.0.1', '--port', port, '--save', ''],
   ];
-  const samples = servers.map((): Sample[] => []);
+  const samples = (await measureIdle(servers, given.count('idle'))).map((idle) => [idle]);
   for (let start = 0; start < STARTS_PER_REPETITION * given.count('repetitions'); start++) {
-    const idleSeconds = start % STARTS_PER_REPETITION === 0 ? given.count('idle') : 0;
-    for (const [at, server] of servers.entries())
-      samples[at]!.push(await measure(server, idleSeconds));
+    for (const [at, server] of servers.entries()) {
+      await withServer(server, (osPids, startMs) =>
+        samples[at]!.push({ startMs, startCpuMs: scheduledMs(osPids) }),
+      );
+    }
   }
   reportRows(
     (Object.keys(FIGURES) as Figure[]).map((figure) => rowOf(figure, samples)),
