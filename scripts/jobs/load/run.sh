@@ -26,10 +26,15 @@ keep() {
   done &
 }
 
+# Node.js makes its output non-blocking. Python would lose lines in a pipe that it shared with Node.js.
+relay() {
+  while IFS= read -r line; do printf '%s\n' "$line" || exit; done
+}
+
 for LOAD; do
   export LOAD WAY="${LOAD#*:}" QUEUE="${LOAD%:*}-${LOAD#*:}"
   case $LOAD in
-    bullmq:*) keep node "$here/bullmq.js" ;;
+    bullmq:*) keep node "$here/bullmq.js" 2>&1 | relay & ;;
     celery:*) keep python3 "$here/celery_load.py" && keep python3 "$here/celery_load.py" worker ;;
     rq:*) keep python3 "$here/rq_load.py" && keep python3 "$here/rq_load.py" worker ;;
     sidekiq:*) keep ruby "$here/sidekiq_load.rb" && keep sidekiq --require "$here/sidekiq_load.rb" --queue "$QUEUE" --concurrency 2 ;;
