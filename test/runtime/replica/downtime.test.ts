@@ -395,9 +395,8 @@ describe("a follower whose leader's notices seem late (V17)", () => {
     world.settle();
     const resume = cluster.freeze(1);
     // A notice that has waited causes a new query, and the second report arrives just after that.
-    const { replica } = world.node(1);
     const { message } = world.relayed.findLast((sent) => sent.message.kind === 'clockNotice')!;
-    replica.handleSideMessage(2, message);
+    world.postRelay(2, 1, message);
     reports[1]!();
     world.settle();
     cluster.outageAround(1, HOUR_MS);
