@@ -2,10 +2,12 @@
  * Tries every order of events in small clusters of the real protocol (test/explore/).
  *
  * It exits with 0 only if each scenario was searched to its end without a finding, and each of its
- * mutants was found. --only prints the transcript of a mutant too.
+ * mutants was found. --only prints the transcript of a mutant too. --mutant tries one generated
+ * mutant in the selected scenarios, and exits with 0 if any of them finds it.
  *
  * npm run explore -- --tier wide --workers 2 --max-states 5000000
  * npm run explore -- --only two-leaders,stale-stop-sign:72
+ * npm run explore -- --tier quick --mutant 'reads.isConfirmed: confirmed >= round -> true'
  */
 
 import { fork } from 'node:child_process';
@@ -31,11 +33,14 @@ try {
   options = readOptions({
     tier: 'standard',
     only: '',
+    mutant: '',
     'max-states': 5_000_000,
     workers: Math.min(4, availableParallelism()),
   });
 } catch (error) {
-  exitWithUsage(`${error.message}. The flags are --tier, --only, --max-states and --workers.`);
+  exitWithUsage(
+    `${error.message}. The flags are --tier, --only, --mutant, --max-states and --workers.`,
+  );
 }
 if (options.workers === 0) exitWithUsage('--workers must be at least 1');
 
@@ -51,9 +56,10 @@ const [{ hasPassed }, { planJobs, UsageError }, { describeOutcome, formatCount, 
   await Promise.all(urls.map((url) => import(url)));
 
 const only = options.only === '' ? [] : options.only.split(',');
+const mutant = options.mutant || undefined;
 let jobs;
 try {
-  jobs = planJobs({ tier: options.tier, only, maxStates: options['max-states'] });
+  jobs = planJobs({ tier: options.tier, only, mutant, maxStates: options['max-states'] });
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
   exitWithUsage(error.message);
@@ -62,7 +68,7 @@ try {
 const waiting = [...jobs];
 /** The progress of each running search, as text. */
 const running = new Map();
-const totals = { ended: 0, passed: 0, states: 0, cpuSeconds: 0 };
+const totals = { ended: 0, passed: 0, generated: 0, states: 0, cpuSeconds: 0 };
 
 function print(text) {
   if (process.stderr.isTTY) process.stderr.write('\r\x1b[K');
@@ -106,7 +112,9 @@ async function work() {
       print(`FAIL ${labelOf(job)} is UNFINISHED: ${reason}`);
       continue;
     }
-    print(describeOutcome(job, outcome, { cpuSeconds, isVerbose: only.length > 0 }));
+    const isGenerated = typeof job.mutant === 'string' && mutant === undefined;
+    if (isGenerated && hasPassed(job, outcome)) totals.generated += 1;
+    else print(describeOutcome(job, outcome, { cpuSeconds, isVerbose: only.length > 0 }));
     if (hasPassed(job, outcome)) totals.passed += 1;
     if (job.mutant === undefined) totals.states += outcome.counts.states;
     totals.cpuSeconds += cpuSeconds;
@@ -117,6 +125,7 @@ async function work() {
 const timer = setInterval(showProgress, PROGRESS_INTERVAL_MS);
 await Promise.all(Array.from({ length: Math.min(options.workers, jobs.length) }, work));
 clearInterval(timer);
+if (totals.generated > 0) print(`ok   ${totals.generated} generated mutants are found`);
 const effort = `${formatCount(totals.states)} states of the source, ${totals.cpuSeconds.toFixed(0)} s of CPU`;
 print(`\n${totals.passed} of ${jobs.length} searches passed (${effort})`);
-process.exitCode = totals.passed === jobs.length ? 0 : 1;
+process.exitCode = totals.passed >= (mutant === undefined ? jobs.length : 1) ? 0 : 1;

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { Edit } from '../bugbank/mutant.js';
 import { MUTANTS } from '../bugbank/mutants.js';
 import { SEEDS } from '../bugbank/seeds.js';
+import { FOUND } from './generated/found.js';
 import { hasPassed, runJob, type Job } from './job.js';
 import { loadProtocol, PROTOCOL_FOLDER } from './model/load-protocol.js';
 import type { Scenario } from './model/scenario.js';
@@ -47,7 +48,10 @@ describe('the mutants of the protocol', () => {
   });
 
   it('include one for each scenario, because a scenario that exposes none shows little', () => {
-    const exposing = new Set(mutants.flatMap(({ scenarios = [] }) => scenarios));
+    const exposing = new Set([
+      ...mutants.flatMap(({ scenarios = [] }) => scenarios),
+      ...Object.values(FOUND).flatMap((byChange) => Object.values(byChange)),
+    ]);
     expect([...exposing].sort()).toEqual(Object.keys(SCENARIOS).sort());
   });
 });
@@ -99,6 +103,11 @@ describe('the search', () => {
     expect(await runJob(job)).toMatchObject({ kind: 'found', message: 'n2 stops: broken' });
   });
 
+  it('fails if a scenario cannot be prepared', async () => {
+    const scenario: Scenario = { ...PAIR, prepared: [{ pid: 2, action: 'append', reaches: [1] }] };
+    await expect(runJob({ name: 'pair', scenario, maxStates })).rejects.toThrow('2 cannot append');
+  });
+
   it('passes only if it has visited the last state', async () => {
     const job = { name: 'pair', scenario: PAIR, maxStates };
     const { states } = (await runJob(job)).counts;
@@ -129,7 +138,8 @@ describe('the search', () => {
 
 describe('the replay', () => {
   it('confirms a finding only with the same code, and only if every message was sent', async () => {
-    const { scenario, mutant } = planned('rival-changes:65');
+    const scenario = SCENARIOS['rival-changes'];
+    const mutant = MUTANTS.find(({ id }) => id === 65);
     const setup = { scenario, protocol: await loadProtocol(mutant?.edits) };
     const result = new Search(setup, { maxStates }).run();
     if (result.kind !== 'found') expect.unreachable();

@@ -1,6 +1,7 @@
 /** One search of one scenario, on the source or on a mutant, with the replay of what it finds. */
 
 import type { Mutant } from '../bugbank/mutant.js';
+import { withGenerated } from './generated/mutants.js';
 import { loadProtocol, type Protocol } from './model/load-protocol.js';
 import type { Scenario } from './model/scenario.js';
 import { replay } from './replay.js';
@@ -9,7 +10,8 @@ import { Search, type Counts, type SearchOptions } from './search/search.js';
 export interface Job {
   readonly name: string;
   readonly scenario: Scenario;
-  readonly mutant?: Pick<Mutant, 'id' | 'title' | 'edits'> | undefined;
+  /** A mutant of the bug bank, or the name of a generated one. */
+  readonly mutant?: Pick<Mutant, 'id' | 'title' | 'edits'> | string | undefined;
   readonly maxStates: number;
 }
 
@@ -23,14 +25,22 @@ let source: Promise<Protocol> | undefined;
 
 /** Rejects if the search itself fails, which includes a finding that the replay does not confirm. */
 export async function runJob(job: Job, onProgress?: SearchOptions['onProgress']): Promise<Outcome> {
-  const { name, scenario, mutant, maxStates } = job;
+  const { mutant } = job;
+  const run = (protocol: Protocol): Outcome => runOn(protocol, job, onProgress);
+  if (typeof mutant === 'string') return withGenerated(mutant, run);
   const loading = mutant === undefined ? (source ??= loadProtocol()) : loadProtocol(mutant.edits);
-  const setup = { protocol: await loading, scenario };
+  return run(await loading);
+}
+
+function runOn(protocol: Protocol, job: Job, onProgress: SearchOptions['onProgress']): Outcome {
+  const { name, scenario, mutant, maxStates } = job;
+  const setup = { protocol, scenario };
   const search = new Search(setup, { maxStates, onProgress });
   const result = search.run();
   const { counts } = search;
   if (result.kind !== 'found') return { kind: result.kind, counts };
-  const subject = mutant === undefined ? 'The source' : `Mutant ${mutant.id} (${mutant.title})`;
+  const subject =
+    typeof mutant === 'object' ? `Mutant ${mutant.id} (${mutant.title})` : (mutant ?? 'The source');
   const transcript = `# ${subject}, in the scenario ${name}.\n#\n${replay(setup, result.finding)}`;
   return { kind: 'found', counts, message: result.finding.message, transcript };
 }

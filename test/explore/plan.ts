@@ -1,6 +1,8 @@
 /** Chooses the searches of `npm run explore`. */
 
 import { MUTANTS } from '../bugbank/mutants.js';
+import { FOUND } from './generated/found.js';
+import { GENERATED, mutantName } from './generated/mutants.js';
 import type { Job } from './job.js';
 import { TIERS } from './model/scenario.js';
 import { SCENARIOS, type ScenarioName } from './scenarios.js';
@@ -10,6 +12,8 @@ export interface Choice {
   readonly tier: string;
   /** Unless this is empty, it selects the searches instead: `SCENARIO` or `SCENARIO:MUTANT`. */
   readonly only: readonly string[];
+  /** The name of a generated mutant, which is then tried in each selected scenario. */
+  readonly mutant?: string | undefined;
   readonly maxStates: number;
 }
 
@@ -17,12 +21,29 @@ export class UsageError extends Error {}
 
 const NAMES = Object.keys(SCENARIOS) as ScenarioName[];
 
-export function planJobs({ tier, only, maxStates }: Choice): Job[] {
+export function planJobs({ tier, only, mutant, maxStates }: Choice): Job[] {
   const tiers = TIERS.slice(0, TIERS.findIndex((known) => known === tier) + 1);
   if (tiers.length === 0) throw new UsageError(`no tier ${tier}: use ${TIERS.join(', ')}`);
   const inTiers = NAMES.filter((name) => tiers.includes(SCENARIOS[name].tier));
-  const words = only.length > 0 ? only : inTiers.flatMap(withMutants);
-  return words.map((word) => jobOf(word, maxStates));
+  const jobsOf = (words: readonly string[]): Job[] => words.map((word) => jobOf(word, maxStates));
+  if (mutant !== undefined) {
+    if (!GENERATED.includes(mutant)) {
+      throw new UsageError(`no generated mutant ${mutant}: a name looks like '${GENERATED[0]}'`);
+    }
+    return jobsOf(only.length > 0 ? only : inTiers).map((job) => ({ ...job, mutant }));
+  }
+  if (only.length > 0) return jobsOf(only);
+  return [...jobsOf(inTiers.flatMap(withMutants)), ...generatedJobs(maxStates)];
+}
+
+/** Every tier has these jobs, because only quick scenarios are recorded for generated mutants. */
+function generatedJobs(maxStates: number): Job[] {
+  return Object.entries(FOUND).flatMap(([comparison, scenarios]) =>
+    Object.entries(scenarios).map(([change, name]) => ({
+      ...jobOf(name, maxStates),
+      mutant: mutantName(comparison, change),
+    })),
+  );
 }
 
 function withMutants(name: ScenarioName): string[] {

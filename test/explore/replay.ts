@@ -73,6 +73,10 @@ function describeInput(input: Input): string {
       return `← n${input.message.from}  ${describeMessage(input.message)}`;
     case 'lead':
       return 'takes over';
+    case 'campaign':
+      return 'is asked to become the leader';
+    case 'prioritize':
+      return 'changes its priority';
     case 'append':
       return 'appends an entry';
     case 'read':
@@ -111,7 +115,7 @@ function describeLog({ node, disk }: Server): string {
   return parts.join(', ');
 }
 
-/** All ballots have priority 0, and most have configuration 1. */
+/** Most ballots have priority 0 and configuration 1. */
 function shortened(text: string): string {
   return text
     .replaceAll('c0.n0.p0@0', 'none')

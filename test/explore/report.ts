@@ -2,10 +2,12 @@
 
 import { hasPassed, type Job, type Outcome } from './job.js';
 import { ACTIONS, type Action } from './model/inputs.js';
-import type { Scenario } from './model/scenario.js';
+import type { Move, Scenario } from './model/scenario.js';
 
 const NOUNS: Readonly<Record<Action, string>> = {
   lead: 'takeovers',
+  campaign: 'requested elections',
+  prioritize: 'changes of priority',
   append: 'writes',
   read: 'reads',
   change: 'changes',
@@ -15,6 +17,7 @@ const NOUNS: Readonly<Record<Action, string>> = {
 };
 
 export function labelOf({ name, mutant }: Job): string {
+  if (typeof mutant === 'string') return `${name} with '${mutant}'`;
   return mutant === undefined ? name : `${name}:${mutant.id}`;
 }
 
@@ -51,7 +54,7 @@ function verdictOf({ mutant }: Job, { kind }: Outcome): string {
 }
 
 function describeBounds(scenario: Scenario): string[] {
-  const { summary, may, total, changes, survivors, fetches = {}, lost } = scenario;
+  const { summary, may, total, changes, survivors, fetches = {}, lost, prepared, fixed } = scenario;
   const bounds = ACTIONS.flatMap((action) => {
     const counts = Object.entries(may[action] ?? {}).map(([pid, count]) => `${count} at n${pid}`);
     if (total?.[action] !== undefined) counts.push(`${total[action]} in all`);
@@ -62,11 +65,13 @@ function describeBounds(scenario: Scenario): string[] {
   for (const [pid, peers = []] of Object.entries(fetches)) {
     bounds.push(`n${pid} polls ${describeSets([peers])}`);
   }
+  if (fixed) bounds.push(`no change at ${describeSets([fixed])}`);
   if (scenario.hasReconnections === true) bounds.push('any reconnections');
   if (scenario.hasLargeEntries === true) bounds.push('one entry fills a message');
   return [
     `${summary}. ${describeStart(scenario)}`,
-    `Then at most: ${bounds.join('; ')}.`,
+    ...(prepared ? [`Prepared: ${prepared.map(describeMove).join('; ')}.`] : []),
+    `Then at most: ${bounds.join('; ') || 'the delayed messages'}.`,
     ...(lost.length > 0 ? [`Always lost: ${lost.join(', ')}.`] : []),
   ];
 }
@@ -81,6 +86,11 @@ function describeStart(scenario: Scenario): string {
   if (joining !== undefined) parts.push(`n${Object.keys(joining).join()} is a learner`);
   if (lagging !== undefined) parts.push(`n${lagging} has received nothing`);
   return `${parts.join(', ')}, and the log has length ${firstEntries}.`;
+}
+
+function describeMove({ pid, action, reaches, delays }: Move): string {
+  const others = reaches.length > 0 ? `with ${describeSets([reaches])}` : 'alone';
+  return `${action} at n${pid} ${others}${delays === undefined ? '' : `, up to ${delays}`}`;
 }
 
 function describeSets(sets: readonly (readonly number[])[]): string {

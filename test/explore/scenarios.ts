@@ -1,27 +1,33 @@
 /**
- * The scenarios of the search. Each must expose a mutant, whose `scenarios` field names it.
+ * The scenarios of the search. Each must expose a mutant of the bug bank or a generated one.
  *
  * One more action multiplies the states by about five, and one more server by about thirty. Add a
  * small scenario rather than widening one that exists.
  */
 
-import type { NextMembers } from '../../src/core/logic/omnipaxos/reconfiguration.js';
-import type { MessageKind, Scenario } from './model/scenario.js';
-
-const HEARTBEATS: readonly MessageKind[] = ['heartbeatRequest', 'heartbeatReply'];
-const REJECTIONS: readonly MessageKind[] = ['notAccepted', 'prepareRequest'];
-/** These only speed up or repeat what other messages do, so most scenarios lose them. */
-const HINTS = [...HEARTBEATS, ...REJECTIONS];
-const TRANSFERS: readonly MessageKind[] = ['decidedRequest', 'decidedEntries'];
-
-/** What a scenario has unless it says otherwise. */
-const USUAL = { memberCount: 3, firstEntries: 0, lost: HINTS };
-
-function to(...members: number[]): NextMembers {
-  return { members };
-}
+import type { Scenario } from './model/scenario.js';
+import { HEARTBEATS, HINTS, REJECTIONS, to, TRANSFERS, USUAL } from './scenario-parts.js';
+import { SMALL_SCENARIOS } from './small-scenarios.js';
 
 export const SCENARIOS = {
+  ...SMALL_SCENARIOS,
+  'requested-elections': {
+    ...USUAL,
+    tier: 'quick',
+    summary: 'Two members change their priorities and ask to lead, during a write',
+    memberCount: 2,
+    may: { campaign: { 1: 1, 2: 1 }, prioritize: { 1: 1, 2: 1 }, append: { 1: 1 } },
+    lost: HEARTBEATS,
+  },
+  'requested-rivals': {
+    ...USUAL,
+    tier: 'quick',
+    summary: 'Two members ask to lead, and the one that lacks an entry may win by its priority',
+    prepared: [{ pid: 1, action: 'append', reaches: [3] }],
+    may: { campaign: { 2: 1, 3: 1 }, prioritize: { 2: 1 } },
+    fixed: [1],
+    lost: [...HINTS, ...TRANSFERS],
+  },
   'two-leaders': {
     ...USUAL,
     tier: 'quick',

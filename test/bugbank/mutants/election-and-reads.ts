@@ -180,4 +180,48 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
       assert.equal(node.tick(1).sentOf('readRequest', 1).at(-1)?.readRound, 2);
     },
   },
+  {
+    id: 398,
+    title: 'a requested election skips the Prepare phase',
+    takenFrom: 'rule E20',
+    unseenBySimulator: 'only users of the library request an election',
+    edits: [
+      {
+        file: PARTICIPANT,
+        find: 'election.isSuperseded) this.lead({ isFirst: false });',
+        replace:
+          'election.isSuperseded) { this.lead({ isFirst: false }); this.#leadership.adoptOwnLog(); }',
+      },
+    ],
+    scenarios: ['requested-rivals'],
+    async kill(load) {
+      const { StepNode } = await loadSteps(load);
+      const node = new StepNode();
+      node.input(() => node.omniPaxos.tryBecomeLeader());
+      assert.equal(node.omniPaxos.status().phase, 'prepare');
+    },
+  },
+  {
+    id: 399,
+    title: 'a server with a priority reuses the ballot number of its leader',
+    takenFrom: 'rule E20',
+    unseenBySimulator: 'only users of the library change a priority',
+    edits: [
+      {
+        file: 'src/core/logic/omnipaxos/roles/leader-election.ts',
+        find: 'this.#largestSeenN) + 1);',
+        replace: 'this.#largestSeenN) + (this.priority > this.#ballot.priority ? 0 : 1));',
+      },
+    ],
+    scenarios: ['requested-elections'],
+    async kill(load) {
+      const { StepNode } = await loadSteps(load);
+      const node = new StepNode();
+      const { n } = node.leadAndBeReady();
+      node.omniPaxos.resign();
+      node.omniPaxos.setPriority(1);
+      node.input(() => node.omniPaxos.tryBecomeLeader());
+      assert.equal(node.omniPaxos.getPromise().n, n + 1);
+    },
+  },
 ];

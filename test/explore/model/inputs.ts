@@ -11,6 +11,8 @@ export type Entry = string | { readonly stopSign: StopSign };
 export type Input =
   | { readonly kind: 'receive'; readonly message: Message<Entry> }
   | { readonly kind: 'lead' | 'append' | 'compact' | 'crash' }
+  /** `campaign` calls `tryBecomeLeader`, and `prioritize` switches the priority between 0 and 1. */
+  | { readonly kind: 'campaign' | 'prioritize' }
   | { readonly kind: 'change'; readonly next: NextMembers }
   | { readonly kind: 'narrow'; readonly survivors: readonly Pid[] }
   /** `decidedIdx` is the longest decided log of any server when the read arrives. */
@@ -25,7 +27,17 @@ export interface Step {
 }
 
 /** A scenario limits how often these inputs occur. All others may occur any number of times. */
-export const ACTIONS = ['lead', 'append', 'read', 'change', 'compact', 'narrow', 'crash'] as const;
+export const ACTIONS = [
+  'lead',
+  'campaign',
+  'prioritize',
+  'append',
+  'read',
+  'change',
+  'compact',
+  'narrow',
+  'crash',
+] as const;
 export type Action = (typeof ACTIONS)[number];
 
 export function isAction(kind: Input['kind']): kind is Action {

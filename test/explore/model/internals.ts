@@ -33,7 +33,6 @@ interface OpenConfigurations extends Configurations<Entry> {
 
 interface OpenElection {
   _followed: Ballot;
-  _isOutdated(view: { readonly promise: Ballot }): boolean;
 }
 
 export interface OpenParticipant extends Participant<Entry> {

@@ -35,8 +35,8 @@ export function mostDecided<Server extends Observed>(servers: readonly Server[])
 }
 
 /**
- * Throws unless all servers agree, and every prepare quorum would find every decided entry after a
- * power cut of all servers. `servers` are in the order of their ids.
+ * Throws unless all servers agree, no entry is decided twice, and every prepare quorum would find
+ * every decided entry after a power cut of all servers. `servers` are in the order of their ids.
  */
 export function checkCluster(servers: readonly Observed[], first: Membership): void {
   const longest = mostDecided(servers);
@@ -49,6 +49,9 @@ export function checkCluster(servers: readonly Observed[], first: Membership): v
   }
   let membership = first;
   longest.decided.forEach((entry, idx) => {
+    if (typeof entry === 'string' && longest.decided.indexOf(entry) < idx) {
+      throw new Violation(`${entry} was proposed once, but is decided twice`);
+    }
     const { members, readQuorumSize } = membership;
     const lacking = members.filter((pid) => !isSameEntry(entry, servers[pid - 1]!.durable[idx]));
     if (lacking.length >= readQuorumSize) {

@@ -14,7 +14,7 @@ import type { requestDecided } from '../../../src/core/logic/omnipaxos/roles/dec
 import { applyEdits } from '../../bugbank/mutant-plugin.js';
 import type { Edit } from '../../bugbank/mutant.js';
 
-const ROOT = resolve(import.meta.dirname, '../../..');
+export const ROOT = resolve(import.meta.dirname, '../../..');
 export const PROTOCOL_FOLDER = 'src/core/logic/omnipaxos';
 
 export interface Protocol {
@@ -44,8 +44,11 @@ const ENTRY = `
   export { OmniPaxos } from ${JSON.stringify(join(ROOT, PROTOCOL_FOLDER, 'omnipaxos.ts'))};
   export { requestDecided } from ${JSON.stringify(join(ROOT, PROTOCOL_FOLDER, 'roles/decided-transfer.ts'))};`;
 
-/** Throws if an edit does not match exactly one place of the protocol. */
-export async function loadProtocol(mutation: readonly Edit[] = []): Promise<Protocol> {
+/** Throws if an edit does not match exactly one place of the protocol. The edits may use `globals`. */
+export async function loadProtocol(
+  mutation: readonly Edit[] = [],
+  globals: Readonly<Record<string, unknown>> = {},
+): Promise<Protocol> {
   const edits = [...mutation, ...FREE_ELECTION];
   const loaded = new Set<string>();
   const plugin: Plugin = {
@@ -66,6 +69,7 @@ export async function loadProtocol(mutation: readonly Edit[] = []): Promise<Prot
   if (stray !== undefined) throw new Error(`${stray.file} is not part of the protocol`);
 
   const protocol = { electionMode: { isFree: true } };
-  new Function('exports', 'electionMode', output[0].code)(protocol, protocol.electionMode);
+  const scope = { ...globals, exports: protocol, electionMode: protocol.electionMode };
+  new Function(...Object.keys(scope), output[0].code)(...Object.values(scope));
   return protocol as Protocol;
 }

@@ -28,7 +28,8 @@ export class Stall extends Violation {
 
 /**
  * Throws a `Stall` unless the running members first catch up with a leader without any write, and
- * then all decide a new entry. If they are a scenario's survivors, `member abandon` runs too.
+ * then all decide a new entry, which a read must see. If they are a scenario's survivors,
+ * `member abandon` runs too.
  */
 export function recover({ protocol, scenario }: Setup, servers: readonly Server[]): void {
   const running = servers.map(({ pid }) => pid);
@@ -66,7 +67,9 @@ class Recovery {
       if (leader === undefined) continue;
       this.#use(leader, ({ node }) => node.appendNow([NEW_ENTRY]));
       this.#deliver();
-      if (this.#isFollowed(leader) && leader.decided.includes(NEW_ENTRY)) return this.#checkLogs();
+      if (!this.#isFollowed(leader) || !leader.decided.includes(NEW_ENTRY)) continue;
+      this.#checkLogs();
+      return this.#checkRead(leader);
     }
     const timeouts = `${MAX_ELECTION_TIMEOUTS} election timeouts`;
     throw new Violation(`they do not catch up and decide a new entry within ${timeouts}`);
@@ -93,6 +96,14 @@ class Recovery {
     const longest = mostDecided(this.#servers).decided;
     if (this.#servers.every(({ decided }) => areCompatible(decided, longest))) return;
     throw new Violation('they decide different entries');
+  }
+
+  #checkRead(leader: Server): void {
+    const { servedReadCount, decided } = leader;
+    this.#use(leader, ({ node }) => node.requestRead(decided.length));
+    this.#deliver();
+    if (leader.servedReadCount === servedReadCount)
+      throw new Violation('their leader serves no read');
   }
 
   #onEach(use: (server: Server) => unknown): void {

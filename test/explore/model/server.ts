@@ -15,6 +15,9 @@ import { firstMembership, limitOf, type Scenario } from './scenario.js';
 /** Time passes only in the progress check, where messages arrive within the tick that sends them. */
 export const ELECTION_TICKS = 2;
 
+/** No input of these small scenarios justifies this many messages. */
+const MAX_MESSAGES = 1_000;
+
 export interface Setup {
   readonly protocol: Protocol;
   readonly scenario: Scenario;
@@ -24,6 +27,8 @@ export class Server implements Observed {
   readonly pid: Pid;
   readonly used: Record<Action, number> = {
     lead: 0,
+    campaign: 0,
+    prioritize: 0,
     append: 0,
     read: 0,
     change: 0,
@@ -32,10 +37,13 @@ export class Server implements Observed {
     crash: 0,
   };
   decided: readonly Entry[] = [];
+  servedReadCount = 0;
   disk!: Disk;
   node!: OpenNode;
   readonly #setup: Setup;
   readonly #first: Membership;
+  /** The decided index after the last input. Only a crash may lower it. */
+  #decidedIdx = 0;
 
   constructor(setup: Setup, pid: Pid) {
     this.pid = pid;
@@ -76,6 +84,7 @@ export class Server implements Observed {
     try {
       if (use() === false) return undefined;
       const sent = this.node.takeOutgoingMessages();
+      if (sent.length > MAX_MESSAGES) throw new Violation(`n${this.pid} floods the network`);
       this.#check();
       return sent;
     } catch (error) {
@@ -123,6 +132,7 @@ export class Server implements Observed {
   #start(contents: Contents, crashCount = 0): void {
     const { protocol, scenario } = this.#setup;
     const { pid } = this;
+    this.#decidedIdx = 0;
     this.disk = new Disk(contents, {
       isSlow: crashCount < limitOf(scenario, pid, 'crash'),
       hasLargeEntries: scenario.hasLargeEntries === true,
@@ -152,6 +162,11 @@ export class Server implements Observed {
         return this.receive(input.message);
       case 'lead':
         return this.#lead();
+      case 'campaign':
+        return node.tryBecomeLeader();
+      case 'prioritize':
+        node.setPriority(1 - configurations._context.election.priority);
+        return true;
       case 'append':
         return node.appendNow([`${this.pid}${String.fromCodePoint(97 + this.used.append)}`]);
       case 'read':
@@ -191,7 +206,7 @@ export class Server implements Observed {
   #lead(): boolean {
     const { node, participant } = this;
     const { election } = node._configurations._context;
-    if (participant === undefined || election._isOutdated(node._log)) return false;
+    if (participant === undefined || !election.canTakeOver(node.getPromise())) return false;
     node._input(() => participant.lead({ isFirst: false }));
     return true;
   }
@@ -215,11 +230,16 @@ export class Server implements Observed {
 
   #check(): void {
     const { node, pid } = this;
+    if (node.getAcceptedIdx() !== this.disk.latest.state.acceptedIdx) {
+      throw new Violation(`n${pid} reports another log than it has stored`);
+    }
     const decided = this.disk.latest.entries.slice(0, node.getDecidedIdx());
     if (!areCompatible(decided, this.decided)) {
       const logs = `${formatLog(this.decided)} and then ${formatLog(decided)}`;
       throw new Violation(`n${pid} decided ${logs}`);
     }
+    if (decided.length < this.#decidedIdx) throw new Violation(`n${pid} takes a decision back`);
+    this.#decidedIdx = decided.length;
     if (decided.length > this.decided.length) this.decided = decided;
 
     const entered = node.getConfiguration() ?? this.#first;
@@ -234,7 +254,9 @@ export class Server implements Observed {
     }
 
     for (const read of node.takeReadyReads()) {
-      if (read.kind !== 'ready' || read.readIdx >= read.id) continue;
+      if (read.kind !== 'ready') continue;
+      this.servedReadCount += 1;
+      if (read.readIdx >= read.id) continue;
       const earlier = `${read.id} were decided before it arrived`;
       throw new Violation(`a read at n${pid} saw ${read.readIdx} entries, but ${earlier}`);
     }

@@ -21,6 +21,8 @@ export class Cluster {
   readonly servers: ServerState[];
   readonly messages = new Uint16Array(MAX_STEPS);
   messageCount = 0;
+  /** Set before the search begins, so that a prepared state has every message of its past. */
+  keepsStale = true;
   readonly #states: ServerStates;
   readonly #onSilentStep: SilentStepListener | undefined;
   /** The messages whose receivers have yet to be tried. */
@@ -75,7 +77,7 @@ export class Cluster {
     for (let at = 0; at < this.#arrivingCount; at++) {
       const message = this.#arriving[at]!;
       const isStale = this.#tryStep(servers[states.steps[message]!.pid - 1]!, message);
-      if (!isStale) this.#keep(message);
+      if (!isStale || this.keepsStale) this.#keep(message);
     }
     if (states.steps.length > MAX_STEPS) throw new Error('the scenario has too many messages');
   }

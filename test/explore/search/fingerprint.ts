@@ -13,6 +13,8 @@ const NOT_STATE = new Set(
   [
     // Constants, and what is derived from other fields.
     '_storage _options _stopSigns _events _undecided _incoming _lastChunk',
+    // What only `isSynchronised` reads.
+    '_reportedIdx',
     // Timers, and what decides only when a request is repeated.
     'asked _ticks _tick _resendTicks _askedAtTick _askedAtIdx _answeredAtTick _behindSince _hasGap',
     '_reportedIdx _lost _knownLeader _sources _silent _waitsSinceTick _unansweredCount',
@@ -102,9 +104,9 @@ class Writer {
     else for (const key in value) this.#addField(roleOf(key, value[key]), value[key]);
   }
 
-  /** Ballots are the most frequent objects, and all have the same priority. */
-  #addBallot({ configurationId, n, pid }: Record<string, unknown>): void {
-    this.codes.push(codeOf(configurationId), codeOf(n), codeOf(pid));
+  /** Ballots are the most frequent objects. */
+  #addBallot({ configurationId, n, priority, pid }: Record<string, unknown>): void {
+    this.codes.push(codeOf(configurationId), codeOf(n), codeOf(priority), codeOf(pid));
   }
 
   #addByPid(collection: Map<number, unknown>): void {

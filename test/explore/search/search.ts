@@ -1,11 +1,19 @@
 /** Visits every state of a scenario, breadth first, so that a finding has a short path. */
 
 import type { Membership } from '../../../src/core/base/membership.js';
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import { isAction, type Step } from '../model/inputs.js';
+import { ballotsEqual, type Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
+import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
+import { isAction, type Entry, type Step } from '../model/inputs.js';
 import { checkCluster, mostDecided, Violation } from '../model/invariants.js';
 import { Stall } from '../model/recovery.js';
-import { countAtStart, firstMembership, pidsOf, type MessageKind } from '../model/scenario.js';
+import {
+  countAtStart,
+  firstMembership,
+  openingOf,
+  pidsOf,
+  type MessageKind,
+  type Move,
+} from '../model/scenario.js';
 import type { Setup } from '../model/server.js';
 import { ClusterStates, NONE } from './cluster-states.js';
 import { Cluster } from './cluster.js';
@@ -45,8 +53,12 @@ const SETTLING: readonly MessageKind[] = [
   'acceptDecide',
   'accepted',
   'decide',
+  'readRequest',
+  'readConfirmation',
 ];
 
+/** A faulty protocol may reach a new state with every copy of a message. */
+const MAX_OPENING_STEPS = 300;
 const REPORT_INTERVAL = 1_000;
 
 export class Search {
@@ -127,35 +139,55 @@ export class Search {
     }
   }
 
-  /** Elects server 1 and lets it decide the first entries. The result is the first state. */
+  /** Plays the scenario's opening. The result is the first state. */
   #open(): void {
-    const appends = Array<'append'>(this.#setup.scenario.firstEntries).fill('append');
-    const visited = new Set(this.#current.servers);
-    for (const kind of ['lead' as const, ...appends]) {
-      let step: StepId | undefined = this.#servers.idOf({ pid: 1, input: { kind } });
-      for (; step !== undefined; step = this.#settlingStep(visited)) {
-        if (!this.#take(step)) throw new Error(`server 1 cannot ${kind} before the search`);
-        checkCluster(this.#next.servers, this.#membership);
-        this.#opening.push(step);
-        for (const server of this.#next.servers) visited.add(server);
-        [this.#current, this.#next] = [this.#next, this.#current];
-      }
-    }
+    for (const move of openingOf(this.#setup.scenario)) this.#play(move);
+    this.#current.keepsStale = this.#next.keepsStale = this.#setup.scenario.keepsStale === true;
     this.#step = NONE;
     this.#add(this.#current);
   }
 
+  #play(move: Move): void {
+    const { servers, messages, messageCount } = this.#current;
+    const visited = new Set(servers);
+    const earlier = new Set(move.catchesUp === true ? [] : messages.subarray(0, messageCount));
+    let step = servers[move.pid - 1]!.ownSteps.find(
+      (own) => this.#servers.steps[own]!.input.kind === move.action,
+    );
+    do {
+      if (step === undefined || !this.#take(this.#completed(step))) {
+        // The scenario is at fault, unless the protocol is stuck.
+        this.#step = NONE;
+        this.#progress.check(this.#current.servers);
+        throw new Error(`server ${move.pid} cannot ${move.action} before the search`);
+      }
+      checkCluster(this.#next.servers, this.#membership);
+      if (this.#opening.push(this.#step) > MAX_OPENING_STEPS) {
+        throw new Error('the servers do not settle before the search');
+      }
+      for (const server of this.#next.servers) visited.add(server);
+      [this.#current, this.#next] = [this.#next, this.#current];
+      step = this.#settlingStep(move, earlier, visited);
+    } while (step !== undefined);
+  }
+
   /** Two versions of a message can move a server back and forth, so it must reach a new state. */
-  #settlingStep(visited: ReadonlySet<ServerState>): StepId | undefined {
+  #settlingStep(
+    move: Move,
+    earlier: ReadonlySet<StepId>,
+    visited: ReadonlySet<ServerState>,
+  ): StepId | undefined {
     const { servers, messages, messageCount } = this.#current;
     const ownSteps = servers.flatMap((server) => server.ownSteps);
     return [...ownSteps, ...messages.subarray(0, messageCount)].find((step) => {
       const { pid, input } = this.#servers.steps[step]!;
       const isSettling =
         input.kind === 'receive'
-          ? SETTLING.includes(input.message.body.kind)
+          ? SETTLING.includes(input.message.body.kind) &&
+            !isDelayed(input.message.body, move, servers[pid - 1]!)
           : input.kind === 'flush';
-      if (!isSettling || pid === this.#setup.scenario.lagging) return false;
+      const isReached = pid === move.pid || move.reaches.includes(pid);
+      if (!isSettling || !isReached || earlier.has(step)) return false;
       const { next, violation } = this.#servers.transition(servers[pid - 1]!, step);
       return !visited.has(next) || violation !== undefined;
     });
@@ -163,7 +195,12 @@ export class Search {
 
   #expand(): void {
     const { servers, messages, messageCount } = this.#current;
-    for (let at = 0; at < messageCount; at++) if (this.#take(messages[at]!)) this.#add(this.#next);
+    const { fixed } = this.#setup.scenario;
+    for (let at = 0; at < messageCount; at++) {
+      const message = messages[at]!;
+      if (fixed?.includes(this.#servers.steps[message]!.pid) === true) continue;
+      if (this.#take(message)) this.#add(this.#next);
+    }
     for (const { ownSteps } of servers) {
       for (const step of ownSteps) {
         if (this.#isAllowed(step) && this.#take(this.#completed(step))) this.#add(this.#next);
@@ -215,4 +252,16 @@ export class Search {
       running: violation instanceof Stall ? violation.running : undefined,
     };
   }
+}
+
+/** Whether the message is of the delayed kind, or would have the same effect. */
+function isDelayed(body: MessageBody<Entry>, { delays }: Move, receiver: ServerState): boolean {
+  if (body.kind === delays) return true;
+  if (delays === 'decide')
+    return 'firstIdx' in body && body.firstIdx + body.entries.length <= receiver.log.length;
+  return (
+    delays === 'accepted' &&
+    body.kind === 'promise' &&
+    ballotsEqual(body.acceptedRound, body.ballot)
+  );
 }

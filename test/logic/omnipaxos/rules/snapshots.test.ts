@@ -112,6 +112,11 @@ describe('P9: entries are trimmed only if a snapshot covers them', () => {
     expect(compact(node, 8, 1).omniPaxos.getCompactedIdx()).toBe(6);
   });
 
+  test('a newer snapshot is recorded even if it trims no further entry', () => {
+    const node = compact(new StepNode().follow(n1, log, 8), 7, 2);
+    expect(compact(node, 8, 2).storage.state().snapshotIdx).toBe(8);
+  });
+
   test('a request for a trimmed entry gets a snapshot offer, and one for the next entry gets that entry', () => {
     const node = compact(new StepNode().follow(n1, log, 8), 7, 4);
     node.sent();

@@ -1,0 +1,17 @@
+/** What the scenarios are written with. */
+
+import type { NextMembers } from '../../src/core/logic/omnipaxos/reconfiguration.js';
+import type { MessageKind } from './model/scenario.js';
+
+export const HEARTBEATS: readonly MessageKind[] = ['heartbeatRequest', 'heartbeatReply'];
+export const REJECTIONS: readonly MessageKind[] = ['notAccepted', 'prepareRequest'];
+/** These only speed up or repeat what other messages do, so most scenarios lose them. */
+export const HINTS = [...HEARTBEATS, ...REJECTIONS];
+export const TRANSFERS: readonly MessageKind[] = ['decidedRequest', 'decidedEntries'];
+
+/** What a scenario has unless it says otherwise. */
+export const USUAL = { memberCount: 3, firstEntries: 0, lost: HINTS };
+
+export function to(...members: number[]): NextMembers {
+  return { members };
+}
