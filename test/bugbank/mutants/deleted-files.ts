@@ -4,7 +4,7 @@ import type * as Files from '../../io/storage/deleted-files.js';
 import type * as Simulated from '../../tools/simulator/deleted-files.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const REPAIR = 'src/core/io/storage/directory/file-repair.ts';
+const REPAIR = 'src/core/io/storage/repair/file-repair.ts';
 const SHARED = {
   takenFrom: 'D50',
   unseenBySimulator: 'no seed deletes files; test/tools/simulator/deleted-files.ts scripts that',

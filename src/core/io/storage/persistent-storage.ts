@@ -10,7 +10,7 @@
 import { assert } from '../../base/assert.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
-import type { DiskCall } from './snapshot/background-calls.js';
+import type { DiskCall } from './directory/background-calls.js';
 import {
   DEFAULT_KEPT_LOG_BYTES,
   LOG_TAIL_CACHE_BYTES,
@@ -34,7 +34,7 @@ import {
 } from './format/batch-codec.js';
 import { isDataAbsent, logPathOf, withoutTrailingSlash } from './directory/data-directory.js';
 import { DiskReserve, type DiskRoom } from './directory/disk-reserve.js';
-import { FileRepair } from './directory/file-repair.js';
+import { FileRepair } from './repair/file-repair.js';
 import { copyBytes, copyValue } from './format/copy-value.js';
 import { copyingCodec, jsonCodec, type EntryCodec } from './format/entry-codec.js';
 import { openKeptLog, type KeptLog } from './kept/kept-log.js';

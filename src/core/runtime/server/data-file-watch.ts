@@ -3,7 +3,7 @@
 import { readdir } from 'node:fs/promises';
 
 import { nodeClock } from '../../io/platform/node/node-clock.js';
-import type { FileRepair } from '../../io/storage/directory/file-repair.js';
+import type { FileRepair } from '../../io/storage/repair/file-repair.js';
 import type { NodeCondition } from '../../logic/wire/node-conditions.js';
 
 const CHECK_MS = 1_000;

@@ -1,7 +1,7 @@
 /** The part of the log that a node has compacted, but keeps on its disk for an archive (Y2). */
 
 import type { Scheduler } from '../../platform/ports/index.js';
-import { BackgroundCalls } from '../snapshot/background-calls.js';
+import { BackgroundCalls } from '../directory/background-calls.js';
 import { KeptReader, type KeptReaderOptions } from './kept-reader.js';
 import { KeptSegments, type KeptSegmentsOptions } from './kept-segments.js';
 

@@ -18,7 +18,7 @@ import {
 } from '../format/record.js';
 import { SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
 import { corruptData } from '../format/storage-errors.js';
-import type { BackgroundCalls, DiskCall } from '../snapshot/background-calls.js';
+import type { BackgroundCalls, DiskCall } from '../directory/background-calls.js';
 import { DecidedPage, type PageRange } from './decided-page.js';
 import type { SegmentFile } from './kept-segments.js';
 

@@ -10,7 +10,7 @@ import { KEPT_LOG_SHARE } from '../../../base/limits.js';
 import { isOutOfSpace } from '../../../base/system-error.js';
 import type { FileSystem, Logger } from '../../platform/ports/index.js';
 import { parseSegmentFileName } from '../format/segment-header.js';
-import { removing, type BackgroundCalls, type DiskCall } from '../snapshot/background-calls.js';
+import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
 
 export interface SegmentFile {
   readonly seq: number;

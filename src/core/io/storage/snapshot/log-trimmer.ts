@@ -9,12 +9,12 @@
  */
 
 import type { FileSystem } from '../../platform/ports/index.js';
-import type { FileRepair } from '../directory/file-repair.js';
+import type { FileRepair } from '../repair/file-repair.js';
 import {
   removing as removingFile,
   type BackgroundCalls,
   type DiskCall,
-} from './background-calls.js';
+} from '../directory/background-calls.js';
 
 export interface Trim {
   /**

@@ -11,7 +11,7 @@ import { SNAPSHOT_RUN_BYTES } from '../../../base/limits.js';
 import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
 import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type { FileSystem, LargeFile, LargeFiles, Logger } from '../../platform/ports/index.js';
-import { removing, type BackgroundCalls, type DiskCall } from './background-calls.js';
+import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
 import { BufferedLargeFile } from './buffered-large-file.js';
 import {
   snapshotFile,
@@ -19,7 +19,7 @@ import {
   snapshotIdxOf,
   snapshotPathOf,
 } from '../directory/data-directory.js';
-import type { FileRepair } from '../directory/file-repair.js';
+import type { FileRepair } from '../repair/file-repair.js';
 import type { SnapshotReader, SnapshotWriter } from './snapshot-store.js';
 import { FileSnapshotWriter } from './snapshot-writer.js';
 import { ioError, missingSnapshot, withIo } from '../format/storage-errors.js';

@@ -7,7 +7,7 @@
 
 import { assert } from '../../../base/assert.js';
 import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
-import { BackgroundCalls } from './background-calls.js';
+import { BackgroundCalls } from '../directory/background-calls.js';
 import { logPathOf, requireSnapshots } from '../directory/data-directory.js';
 import type { DiskReserve } from '../directory/disk-reserve.js';
 import type { DirectoryIdentity } from '../format/identity.js';

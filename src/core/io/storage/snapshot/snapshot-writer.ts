@@ -11,9 +11,9 @@ import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type { FileSystem, LargeFile, Logger } from '../../platform/ports/index.js';
 import { isMissingFile, isOutOfSpace } from '../../../base/system-error.js';
 import { crc32 } from '../../../base/codec/checksum.js';
-import { removing, type BackgroundCalls, type DiskCall } from './background-calls.js';
+import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
 import { parentOf } from '../directory/data-directory.js';
-import type { FileRepair } from '../directory/file-repair.js';
+import type { FileRepair } from '../repair/file-repair.js';
 import type { SnapshotDone, SnapshotWriter } from './snapshot-store.js';
 import { corruptData, dataMissing, ioError } from '../format/storage-errors.js';
 

@@ -23,7 +23,7 @@ import {
   createJoiningDirectory,
   PersistentStorage,
 } from '../../../io/storage/index.js';
-import type { FileRepair } from '../../../io/storage/directory/file-repair.js';
+import type { FileRepair } from '../../../io/storage/repair/file-repair.js';
 import { ClockFile } from '../../../io/storage/directory/clock-file.js';
 import { commandStopSigns, type SideMessage } from '../../../logic/wire/index.js';
 import { RECOVERY_VERSION } from '../../../logic/wire/handshake-codec.js';

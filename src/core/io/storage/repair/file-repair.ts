@@ -10,8 +10,8 @@ import { FILL_BYTES } from '../../../base/limits.js';
 import { isMissingFile, isOutOfSpace } from '../../../base/system-error.js';
 import type { FileHandle, FileSystem, Logger, Scheduler } from '../../platform/ports/index.js';
 import { dataMissing } from '../format/storage-errors.js';
-import { BackgroundCalls, removing, type DiskCall } from '../snapshot/background-calls.js';
-import { logPathOf, parentOf, snapshotPathOf } from './data-directory.js';
+import { BackgroundCalls, removing, type DiskCall } from '../directory/background-calls.js';
+import { logPathOf, parentOf, snapshotPathOf } from '../directory/data-directory.js';
 import { watchOwnership, type Ownership } from './ownership.js';
 
 export interface FileRepairOptions {

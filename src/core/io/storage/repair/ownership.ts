@@ -1,7 +1,7 @@
 /** Tells whether a data directory still belongs to the process that has opened it. */
 
 import { GUARD_FILE, type FileSystem } from '../../platform/ports/index.js';
-import { IDENTITY_FILE, readIdentity } from './data-directory.js';
+import { IDENTITY_FILE, readIdentity } from '../directory/data-directory.js';
 
 /** `gone` means removed, exchanged or emptied. `taken` means another IDENTITY or another lock. */
 export type Ownership = 'own' | 'gone' | 'taken';
