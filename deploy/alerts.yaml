@@ -302,7 +302,7 @@ groups:
           summary: The Redis gateway of {{ or $labels.gateway $labels.instance }} uses {{ $value | humanizePercentage }} of its connections.
 
       - alert: OmnikvRedisRejectsClients
-        expr: omnikv_redis_clients >= omnikv_redis_max_clients and omnikv_redis_connections_rejected_total > 0
+        expr: omnikv_redis_clients >= omnikv_redis_max_clients and ignoring (reason) omnikv_redis_connections_rejected_total{reason="limit"} > 0
         for: 1m
         labels:
           severity: critical
