@@ -36,15 +36,7 @@ async function startDirectoryArchive(drill: SiteDrill): Promise<Host> {
   const host = await drill.hosts.add('backup');
   const { invitation } = await drill.db(1).json('invite', 'admin', 'archive');
   await host.ok('join', String(invitation));
-  const named = ['unshare', '--uts', 'sh', '-c', 'hostname backup && exec "$@"', 'sh'];
-  const archiver = host.spawn([
-    ...named,
-    process.execPath,
-    RUN_JS,
-    'backup',
-    'archive',
-    '--follow',
-  ]);
+  const archiver = host.spawn([process.execPath, RUN_JS, 'backup', 'archive', '--follow']);
   for (const stream of [archiver.child.stdout, archiver.child.stderr]) stream?.resume();
   return host;
 }
