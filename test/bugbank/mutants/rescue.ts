@@ -30,6 +30,7 @@ const evidence = (load: Load) => load<typeof Evidence>('test/tools/rescue/eviden
 async function checkDamage(load: Load): Promise<void> {
   const { chooseAfter } = await load<typeof Damage>('test/tools/rescue/damaged-archive.ts');
   assert.deepEqual(await chooseAfter('lastLog'), { isReported: true, writeCount: 1 });
+  assert.deepEqual(await chooseAfter('snapshot'), { isReported: true, writeCount: undefined });
 }
 
 export const RESCUE_MUTANTS: readonly Mutant[] = [
