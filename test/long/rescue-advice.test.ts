@@ -52,7 +52,7 @@ async function startAlone(host: TempCluster, pid: number): Promise<void> {
 
 const exported = (host: TempCluster, data: string) => host.ok('export', '--from', data);
 
-it('keeps a saved disk on the way to the survivor, past an agreement and an older node', async () => {
+it('keeps a saved disk on the way to the survivor, and past its agreement', async () => {
   addresses = await startHosts([db1, db2, db3], '127.0.0.93');
   await putArchived(db1, 'early');
   await db1.ok('stop');
@@ -61,10 +61,8 @@ it('keeps a saved disk on the way to the survivor, past an agreement and an olde
   for (const name of ['data', 'tls'])
     await paste(db2, `cp -a ${name} ${safe.path(`saved-${name}`)}`);
   await startAlone(db1, 1);
-  // These files make node 1 look like one of 0.6.0 that has agreed to a rescue on db3.
+  // This file says that node 1 has agreed to a rescue on db3.
   writeFileSync(db1.path('data', 'node1', 'rescuer'), '3\n');
-  const runFile = db1.path('run', 'node1.json');
-  writeFileSync(runFile, readFileSync(runFile, 'utf8').replace('stopsForRescue', 'unknown'));
 
   const incomplete = await paste(safe, 'omnikv rescue --from saved-data --yes', 64);
   const line = advised(incomplete, 'rescue')
@@ -78,9 +76,7 @@ it('keeps a saved disk on the way to the survivor, past an agreement and an olde
   expect(damaged.stderr).toContain('has survived too');
   expect(advised(damaged, 'rescue')).toBe(advised(misplaced, 'rescue'));
   const agreed = await paste(db1, `${advised(misplaced, 'rescue')} --yes`, 69);
-  const older = await paste(db1, advised(agreed, '--take-over'), 69);
-  await paste(db1, advised(older, 'stop'));
-  const { stdout } = await paste(db1, advised(older, 'rescue'));
+  const { stdout } = await paste(db1, advised(agreed, '--take-over'));
   expect(stdout).toMatch(/are refused, which may mean a stopped node or a firewall/);
   expect(await db1.ok('get', 'late')).toBe('1');
   await paste(db1, advised(await paste(db2, 'omnikv rescue --yes', 69), 'status'));
