@@ -14,12 +14,13 @@ import {
   startNodes,
 } from '../../core/base/advice/index.js';
 import { formatEndpoint } from '../../core/base/endpoint.js';
-import { readCredentials } from '../../core/io/certificates/credentials.js';
 import {
+  identityOf,
   isRemote,
   manage,
   type Cluster,
   type ClusterLocation,
+  type RemoteCluster,
 } from '../../core/management/cluster/index.js';
 import {
   describeFailures,
@@ -45,7 +46,7 @@ const UNAVAILABLE: readonly ErrorId[] = [
  */
 export async function withNextStep(cluster: ClusterLocation, thrown: Error): Promise<Error> {
   if (!(thrown instanceof OmnikvError) || !UNAVAILABLE.includes(thrown.code)) return thrown;
-  if (isRemote(cluster)) return withOwnName(cluster.credentialsPath, withoutLocalAdvice(thrown));
+  if (isRemote(cluster)) return withOwnName(cluster, withoutLocalAdvice(thrown));
   const managed = manage(cluster);
   const nodes = await whoRuns(managed);
   const { down, paused } = nodes;
@@ -107,9 +108,9 @@ async function joinFlagsOf({ fileSystem, layout, pids }: Cluster): Promise<reado
 }
 
 /** A rejected certificate still says which invitation would replace it. */
-function withOwnName(credentialsPath: string, error: Error): Error {
+function withOwnName(cluster: RemoteCluster, error: Error): Error {
   if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_CERTIFICATE') return error;
-  const identity = ifReadable(() => readCredentials(credentialsPath).identity);
+  const identity = ifReadable(() => identityOf(cluster));
   if (identity === undefined || identity.role === 'node') return error;
   const invite = elsewhere(omnikv`invite ${identity.role} ${identity.name}`);
   const suggestions = adviceOf(error).map((item) =>

@@ -12,6 +12,7 @@ export { connectToCluster } from './directory/connect-to-cluster.js';
 export {
   chooseCluster,
   findCluster,
+  identityOf,
   isRemote,
   locateCluster,
   type Cluster,

@@ -9,6 +9,7 @@ import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 
 import { advice, omnikv } from '../../../base/advice/index.js';
+import type { Identity } from '../../../base/identity.js';
 import { readCredentials } from '../../../io/certificates/credentials.js';
 import { parseClusterUrl } from '../../../base/cluster-url.js';
 import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.js';
@@ -65,6 +66,11 @@ export type ClusterLocation = Cluster | RemoteCluster;
 
 export function isRemote(location: ClusterLocation): location is RemoteCluster {
   return 'isRemote' in location;
+}
+
+/** Reads what the credential of a guest directory or a URL says about its holder. */
+export function identityOf({ credentialsPath }: RemoteCluster): Identity {
+  return readCredentials(credentialsPath).identity;
 }
 
 export interface FindClusterOptions {
