@@ -136,11 +136,13 @@ it('leaves the start of a node to its supervisor, and then changes nothing', asy
   await db3.ok('stop');
   let node = new Watched(db3, [RUN_JS, 'run']);
   onTestFinished(() => node.kill());
+  await db1.ok('wait', '--for', 'leader');
   await db1.ok('put', 'supervised', '1');
   await node.kill();
   const refusal = await paste(db3, 'omnikv rescue --yes', 69);
   expect(refusal.stderr).toContain('no write is lost if');
   node = new Watched(db3, [RUN_JS, 'run']);
+  await db1.ok('wait', '--for', 'leader');
   expect(await db1.ok('get', 'supervised')).toBe('1');
   expect((await paste(db3, advised(refusal, 'rescue'))).stdout).toContain('nothing was changed');
 });
