@@ -49,7 +49,13 @@ it('the rules define every number that they or the code cite', () => {
   expect(undefinedRules.filter((found) => !found.startsWith(BITFIELD_TYPES))).toEqual([]);
 });
 
-it.each(['ARCHITECTURE.md', 'CONTRIBUTING.md'])('%s names only files that exist', (document) => {
+it.each([
+  'ARCHITECTURE.md',
+  'CONTRIBUTING.md',
+  'docs/internals/extending.md',
+  'docs/internals/releasing.md',
+  'docs/internals/testing.md',
+])('%s names only files that exist', (document) => {
   const paths = sourceFiles(['src', 'test', 'bin', 'scripts', 'bench']).map(
     ({ path }) => `/${path}`,
   );
