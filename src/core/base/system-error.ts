@@ -64,3 +64,10 @@ export function systemError(cause: unknown, what?: string): OmnikvError {
 export function isMissingFile(error: unknown): boolean {
   return (error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
 }
+
+/** Whether a call has failed for lack of descriptors or memory, which says nothing about the disk. */
+export function isShortage(error: unknown): boolean {
+  const { code, cause } = (error ?? {}) as NodeJS.ErrnoException;
+  if (code === 'EMFILE' || code === 'ENFILE' || code === 'ENOMEM') return true;
+  return cause !== undefined && isShortage(cause);
+}

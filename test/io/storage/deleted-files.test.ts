@@ -16,11 +16,35 @@ describe.each(Object.entries(CHOICES))('after a deletion of %s', (_, choose) => 
   it.each([0, 10])('%i writes and a shutdown before the next check lose nothing', async (count) => {
     const { bench, log, append, remove } = await watchedLog();
     remove(choose);
-    expect(log.entries(1, 10)).toHaveLength(9);
+    await assertWhole(log, 10);
     await append(count);
     await log.close();
     await assertWhole(await bench.open(), 10 + count);
   });
+});
+
+it.each(['list', 'readFile'])(
+  'a %s without a free descriptor does not stop the log',
+  async (call) => {
+    const { disk, log } = await watchedLog();
+    disk.fault = ({ kind }) => (kind === call ? 'EMFILE' : undefined);
+    log.repair.check();
+    expect([log.failure, log.repair.isRepairing]).toEqual([undefined, false]);
+  },
+);
+
+it('a directory that vanishes during the check is repaired too', async () => {
+  const { bench, disk, log, remove } = await watchedLog();
+  remove((paths) => paths);
+  disk.fault = ({ kind }) => {
+    if (kind !== 'create') return undefined;
+    disk.fault = () => undefined;
+    disk.remove('/data/log');
+    return 'ENOENT';
+  };
+  log.repair.check();
+  await log.close();
+  await assertWhole(await bench.open(), 10);
 });
 
 it('a full disk holds the writes, and the repair goes on when there is space', async () => {

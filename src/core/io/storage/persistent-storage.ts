@@ -139,15 +139,14 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#isCopying = options.isCopying ?? false;
     this.#codec = codecOf(options);
     this.repair = this.#openRepair(options);
-    this.#preparer = new SegmentPreparer({ fileSystem, logFiles, logPath, segmentBytes, failed });
+    const files = { fileSystem, logPath, onDeleted: () => this.repair.check() };
+    this.#preparer = new SegmentPreparer({ ...files, logFiles, segmentBytes, failed });
     this.#writer = new SegmentWriter({
-      fileSystem,
-      logPath,
+      ...files,
       identity,
       syncPace,
       mayBlock: sync === 'always',
       preparer: this.#preparer,
-      onSpareDeleted: () => this.repair.check(),
       onNamed: (segment) => this.repair.add(segment),
       segment: log.segment,
       offset: log.offset,

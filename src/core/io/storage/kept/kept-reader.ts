@@ -7,6 +7,7 @@
 
 import { reasonOf } from '../../../base/errors.js';
 import { LOG_PAGES_IN_FLIGHT } from '../../../base/limits.js';
+import { isShortage } from '../../../base/system-error.js';
 import type { FileSystem, FileSystemError, Logger } from '../../platform/ports/index.js';
 import { readBatchBody } from '../format/batch-codec.js';
 import { align8 } from '../format/little-endian.js';
@@ -59,7 +60,6 @@ interface Read {
 const WINDOW_BYTES = 256 * 1_024;
 const MAX_BOOKMARKS = 256;
 const MAX_WAITING_READS = 4 * LOG_PAGES_IN_FLIGHT;
-const TRANSIENT_CODES: ReadonlySet<string | undefined> = new Set(['EMFILE', 'ENFILE', 'ENOMEM']);
 
 export class KeptReader {
   readonly #options: KeptReaderOptions;
@@ -91,7 +91,7 @@ export class KeptReader {
     const { calls, logger, segments } = this.#options;
     const entries = page.decided;
     if (entries.length > 0) return { kind: 'entries', entries };
-    if (isEarly || calls.hasEnded || TRANSIENT_CODES.has(error?.code)) return { kind: 'askLater' };
+    if (isEarly || calls.hasEnded || isShortage(error)) return { kind: 'askLater' };
     if (error !== undefined) logger?.warn('storage.keptLogDamaged', { reason: reasonOf(error) });
     const next = segments().find(({ firstIdx }) => firstIdx > range.fromIdx);
     return { kind: 'gone', nextIdx: page.resumesAtIdx ?? next?.firstIdx ?? Infinity };

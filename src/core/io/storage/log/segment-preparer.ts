@@ -27,6 +27,8 @@ export interface SegmentPreparerOptions {
   readonly logFiles: LogFiles;
   readonly logPath: string;
   readonly segmentBytes: number;
+  /** Called if the directory is missing. Returns true if a repair has created it again (D50). */
+  readonly onDeleted?: () => boolean;
   /** Called with a disk error, which must stop the storage (D17). */
   readonly failed: (error: Error) => void;
 }
@@ -64,7 +66,7 @@ export class SegmentPreparer {
     if (this.#spare !== undefined || this.#stopped !== undefined || this.#isHalted) return;
     this.#targetBytes = Math.max(this.#options.segmentBytes, this.#waiting?.requiredBytes ?? 0);
     try {
-      const file = this.#options.logFiles.create(this.#path);
+      const file = this.#create();
       this.#spare = { file, filledBytes: 0, isBusy: false };
       this.#isStarved = false;
       this.#fill(this.#spare);
@@ -97,6 +99,16 @@ export class SegmentPreparer {
   stop(done: () => void): void {
     this.#stopped = done;
     if (this.#spare?.isBusy !== true) this.#finishStop();
+  }
+
+  #create(): LogFile {
+    const { logFiles, onDeleted } = this.#options;
+    try {
+      return logFiles.create(this.#path);
+    } catch (error) {
+      if (!isMissingFile(error) || onDeleted?.() !== true) throw error;
+      return logFiles.create(this.#path);
+    }
   }
 
   /** Fills and syncs one piece at a time, so that a log flush never waits for a whole segment. */

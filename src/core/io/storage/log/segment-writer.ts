@@ -51,8 +51,8 @@ export interface SegmentWriterOptions {
   /** False if writes are only timed, and never complete before `append` returns. */
   readonly mayBlock: boolean;
   readonly preparer: SegmentPreparer;
-  /** Called if the prepared file was deleted. Returns true if the log may try another (D50). */
-  readonly onSpareDeleted?: () => boolean;
+  /** Called if a switch misses a file. Returns true if a repair lets the log go on (D50). */
+  readonly onDeleted?: () => boolean;
   /** Called as soon as a new segment has its name. */
   readonly onNamed?: (path: string) => void;
   readonly segment: OpenSegment;
@@ -209,6 +209,10 @@ export class SegmentWriter {
     }
   }
 
+  #isRepaired(error: unknown): boolean {
+    return isMissingFile(error) && this.#options.onDeleted?.() === true;
+  }
+
   #write(bytes: Uint8Array, position: number, done: Done): void {
     const { syncPace, mayBlock } = this.#options;
     const { file } = this.#segment;
@@ -248,7 +252,7 @@ export class SegmentWriter {
     const { fileSystem, logPath } = this.#options;
     const { file, sizeBytes } = prepared;
     const opened: Done = (error) => {
-      if (error) {
+      if (error && !this.#isRepaired(error)) {
         done(error);
         return;
       }
@@ -277,8 +281,7 @@ export class SegmentWriter {
         try {
           fileSystem.rename(prepared.path, path);
         } catch (renameError) {
-          const mayRetry = isMissingFile(renameError) && this.#options.onSpareDeleted?.() === true;
-          done(mayRetry ? this.#closeFile(file) : (renameError as Error));
+          done(this.#isRepaired(renameError) ? this.#closeFile(file) : (renameError as Error));
           return;
         }
         this.#options.onNamed?.(path);

@@ -7,7 +7,7 @@
  */
 
 import { FILL_BYTES } from '../../../base/limits.js';
-import { isMissingFile, isOutOfSpace } from '../../../base/system-error.js';
+import { isMissingFile, isOutOfSpace, isShortage } from '../../../base/system-error.js';
 import type { FileHandle, FileSystem, Logger, Scheduler } from '../../platform/ports/index.js';
 import { dataMissing } from '../format/storage-errors.js';
 import { BackgroundCalls, removing, type DiskCall } from '../directory/background-calls.js';
@@ -111,7 +111,7 @@ export class FileRepair {
       if (!this.isRepairing && this.#ownership() === 'gone') return false;
       this.#findDeleted();
     } catch (error) {
-      if (!isOutOfSpace(error)) this.#options.failed(error as Error);
+      if (!isTemporary(error)) this.#options.failed(error as Error);
     }
     if (this.#awaitsRetry) this.#attempt();
     return true;
@@ -128,6 +128,7 @@ export class FileRepair {
     this.#isClosing = true;
     this.check();
     await lastFlush;
+    this.check();
     while (this.isRepairing) await new Promise<void>((resolve) => this.#waiters!.push(resolve));
     this.halt(reason);
   }
@@ -153,7 +154,7 @@ export class FileRepair {
       file.handle = this.#options.fileSystem.open(file.path, 'read');
       this.#freeHandles -= 1;
     } catch (error) {
-      if (!isMissingFile(error)) this.#options.failed(error as Error);
+      if (!isTemporary(error)) this.#options.failed(error as Error);
     }
   }
 
@@ -213,8 +214,7 @@ export class FileRepair {
     this.#awaitsRetry = false;
     this.#calls.run(this.#repairing(), (error) => {
       const { path, failed, logger } = this.#options;
-      const isTemporary = error !== undefined && (isOutOfSpace(error) || isMissingFile(error));
-      if (isTemporary && !this.#isClosing && !this.#calls.hasEnded) {
+      if (error !== undefined && isTemporary(error) && !this.#isClosing && !this.#calls.hasEnded) {
         this.obstacle = isOutOfSpace(error) ? 'the disk is full' : error.message;
         this.#awaitsRetry = true;
         return;
@@ -252,9 +252,9 @@ export class FileRepair {
     this.#requireOwnership();
     fileSystem.rename(temporary, file.path);
     fileSystem.syncDirectory(parentOf(file.path));
+    replaced(file.path);
     // If the copy has been deleted too, this throws while the old handle is still open.
     const handle = fileSystem.open(file.path, 'read');
-    replaced(file.path);
     file.handle!.close();
     file.handle = handle;
     file.isDeleted = false;
@@ -280,6 +280,11 @@ export class FileRepair {
       done(failure);
     });
   }
+}
+
+/** A file or a directory can vanish at any step, while the deletion is still going on. */
+function isTemporary(error: unknown): boolean {
+  return isOutOfSpace(error) || isMissingFile(error) || isShortage(error);
 }
 
 function* copying(source: FileHandle, target: FileHandle): Generator<DiskCall, void> {

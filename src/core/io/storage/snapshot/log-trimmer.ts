@@ -8,6 +8,7 @@
  * remaining log would need files that are gone.
  */
 
+import { isMissingFile } from '../../../base/system-error.js';
 import type { FileSystem } from '../../platform/ports/index.js';
 import type { FileRepair } from '../repair/file-repair.js';
 import {
@@ -74,7 +75,9 @@ export class LogTrimmer {
     const { calls, failed } = this.#options;
     calls.run(this.#removing(trim), (error) => {
       this.#isBusy = false;
-      if (error === undefined) this.#proceed();
+      // If log/ was deleted meanwhile, the next trim removes what this one has left (D50).
+      const isRepaired = isMissingFile(error) && this.#options.repair.check();
+      if (error === undefined || isRepaired) this.#proceed();
       else if (!calls.hasEnded) failed(error);
     });
   }

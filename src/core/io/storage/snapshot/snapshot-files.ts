@@ -82,11 +82,15 @@ export class SnapshotFiles {
 
   open(snapshotIdx: LogIndex): SnapshotReader {
     const path = `${this.#directory}/${snapshotFileName(snapshotIdx)}`;
-    const { calls, failed, fileSystem } = this.#options;
+    const { calls, failed, fileSystem, repair } = this.#options;
     const status = withIo(path, 'looking at', () => fileSystem.status(path));
-    if (status === undefined) throw missingSnapshot(path);
-    const file = withIo(path, 'opening', () => this.#open(path));
-    const ahead = new ReadAhead(file, status.sizeBytes);
+    const sizeBytes = status?.sizeBytes ?? repair.handleOf(path)?.size();
+    if (sizeBytes === undefined) throw missingSnapshot(path);
+    const file =
+      status === undefined
+        ? deletedFile(repair, path)
+        : withIo(path, 'opening', () => this.#open(path));
+    const ahead = new ReadAhead(file, sizeBytes);
     let readCount = 0;
     let isClosed = false;
     // Never close during a read, because the descriptor could be reused for another file.
@@ -99,7 +103,7 @@ export class SnapshotFiles {
       }
     };
     return {
-      sizeBytes: status.sizeBytes,
+      sizeBytes,
       read: (position, length, done) => {
         readCount += 1;
         calls.run(ahead.covering(position, length), (error) => {
@@ -149,16 +153,27 @@ export class SnapshotFiles {
   }
 }
 
+type ReadableFile = Pick<LargeFile, 'read' | 'close'>;
+
+/** Reads through the repair's handle. The reads block, because the repair may close it at any time. */
+function deletedFile(repair: FileRepair, path: string): ReadableFile {
+  return {
+    read: (position, { length }, done) =>
+      done(undefined, repair.handleOf(path)?.read(position, length) ?? new Uint8Array(0)),
+    close: () => undefined,
+  };
+}
+
 /** Reads ahead, because chunks are usually requested in order and direct I/O has no page cache. */
 class ReadAhead {
-  readonly #file: LargeFile;
+  readonly #file: ReadableFile;
   readonly #sizeBytes: number;
   #position = 0;
   #lastAsked = 0;
   /** The last bytes read. The buffer is never reused, because callers hold views of it. */
   #bytes: Uint8Array = new Uint8Array(0);
 
-  constructor(file: LargeFile, sizeBytes: number) {
+  constructor(file: ReadableFile, sizeBytes: number) {
     this.#file = file;
     this.#sizeBytes = sizeBytes;
   }
