@@ -23,7 +23,7 @@ it('start in an empty directory creates a cluster of three, says so, and suggest
   expect(stdout).toMatch(/3 of 3 nodes running\n$/);
   expect(stderr).toContain('next: omnikv put name alice\n');
   expect(stderr).toContain(
-    'the nodes keep running when this terminal closes; omnikv stop stops them\n',
+    'the nodes keep running when this terminal closes; to stop them: omnikv stop\n',
   );
   await cluster.ok('put', 'name', 'alice');
   await cluster.ok('stop');

@@ -11,7 +11,7 @@ beforeAll(async () => {
 afterAll(async () => await cluster.dispose());
 
 it.each([
-  [['start', '--nodes', '5'], 'omnikv init --nodes 5, then omnikv start'],
+  [['start', '--nodes', '5'], 'omnikv init --nodes 5\n       then omnikv start'],
   [['get', '--prefix', 'n'], 'omnikv scan PREFIX'],
   [['crash'], 'omnikv crash 2'],
   [['cut'], 'omnikv cut 1-3'],
