@@ -158,3 +158,23 @@ it('restores the successor of a cluster without a port, if an old copy is rescue
   await paste(local, advised(await paste(local, 'omnikv rescue --dir old --yes', 69), 'restore'));
   expect(await exported(local, 'old/rescued/data')).toContain('"second"');
 });
+
+it('sends the operator to an intact survivor if the snapshot of this one is damaged', async () => {
+  const hosts = Array.from({ length: 5 }, () => new TempCluster());
+  onTestFinished(async () => void (await Promise.all(hosts.map((host) => host.dispose()))));
+  const [damaged, intact] = hosts as [TempCluster, TempCluster];
+  await startHosts(hosts, '127.0.0.94');
+  await damaged.ok('leader', 'move', '1');
+  await damaged.ok('put', 'kept', '1');
+  await damaged.ok('backup', 'only-for-a-snapshot');
+  await damaged.ok('verify');
+  for (const host of hosts.slice(2)) await host.ok('crash', 'all');
+  // A running node would rewrite its snapshot.
+  await damaged.ok('stop');
+  await paste(damaged, 'truncate -s 100 data/node1/snap/*.snap');
+  const refusal = await paste(damaged, 'omnikv rescue --skip-unreadable --yes', 69);
+  expect(refusal.stderr).toContain('another node has survived');
+  await paste(damaged, advised(refusal, 'stop'));
+  await paste(intact, `${advised(refusal, 'rescue')} --yes`);
+  expect(await intact.ok('get', 'kept')).toBe('1');
+});

@@ -15,6 +15,8 @@ import type { NodeFacts, Survey } from './plan.js';
 /** A dead host costs this much in each poll. A slower node that another one hears counts as busy. */
 export const PROBE_TIMEOUT_MS = 2_000;
 const PATIENT_TIMEOUT_MS = 10_000;
+/** At most this much of the time between two polls counts as silence. */
+const MAX_GAP_MS = 4_000;
 
 export interface MembersSeen extends Pick<Survey, 'membership' | 'hasLeader' | 'nodes'> {
   readonly status: ClusterStatus;
@@ -26,6 +28,7 @@ export class MemberWatch {
   readonly #cluster: LocalCluster;
   /** Since when each member has been silent, as far as this command or a survivor has seen. */
   readonly #silentSinceMs = new Map<number, number>();
+  #polledAtMs = Infinity;
 
   constructor(cluster: LocalCluster) {
     this.#cluster = cluster;
@@ -34,6 +37,10 @@ export class MemberWatch {
   async poll(): Promise<MembersSeen> {
     const cluster = this.#cluster;
     this.damage.clear();
+    // A member may have answered while this command asked a question or read its sources.
+    const unwatchedMs = Math.max(0, nowMs() - this.#polledAtMs - MAX_GAP_MS);
+    for (const [pid, sinceMs] of this.#silentSinceMs)
+      this.#silentSinceMs.set(pid, sinceMs + unwatchedMs);
     const probes = new Map(cluster.network.remotePids.map((pid) => [pid, this.#probe(pid)]));
     let status = await this.#collect(PROBE_TIMEOUT_MS);
     const missed = status.nodes.filter(({ state }) => state === 'unreachable');
@@ -54,6 +61,7 @@ export class MemberWatch {
         return facts ?? this.#silenceOf(pid, status, await (probes.get(pid) ?? this.#probe(pid)));
       }),
     );
+    this.#polledAtMs = nowMs();
     return { status, membership, nodes, hasLeader: status.leader !== undefined };
   }
 

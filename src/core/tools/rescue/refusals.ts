@@ -89,6 +89,18 @@ export function refusalOf(plan: RescuePlan, situation: Situation): OmnikvError {
   }
 }
 
+export function damagedBesideSurvivor(
+  { name, problem }: UnreadableSource,
+  host: string,
+  options: RescueOptions,
+): OmnikvError {
+  return notRescued(
+    `${name} is damaged (${problem}), and another node has survived on ${host}`,
+    advice`Stop this node first: ${stopNodes()}`,
+    ...rescueOn(host, options),
+  );
+}
+
 /** The command keeps the sources, which may be newer than that survivor. */
 export function rescueOn(host: string, { archive, from }: RescueOptions): readonly Advice[] {
   const named = archive === undefined ? [] : [isBucketUrl(archive) ? archive : resolve(archive)];

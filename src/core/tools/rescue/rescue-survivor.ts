@@ -46,7 +46,7 @@ import {
   type RescuePlan,
 } from './plan.js';
 import { readRecord, type RescueRecord } from './record.js';
-import { nothingReadable, notRescued, refusalOf } from './refusals.js';
+import { damagedBesideSurvivor, nothingReadable, notRescued, refusalOf } from './refusals.js';
 import { replaceNodes, type Replacement } from './replace-nodes.js';
 import { RescueSources, type Choice } from './sources.js';
 
@@ -297,6 +297,13 @@ export class SurvivorRescue {
     const { layout } = this.#cluster;
     const own = this.#here('running', 'stopped').map((pid) => layout.nodeDataDirectory(pid));
     const choice = await this.#sources!.choose(own);
+    // The plan preferred this host by its log alone. Waiving the damage would retire an intact node.
+    const damaged = this.#unreadable.find(({ name }) => own.includes(name));
+    const fellow = this.#seen.nodes.find(({ isHere, state }) => !isHere && state === 'running');
+    if (damaged !== undefined && fellow !== undefined) {
+      const host = hostsOf(this.#cluster).get(fellow.pid) ?? `the host of node ${fellow.pid}`;
+      throw damagedBesideSurvivor(damaged, host, this.#options);
+    }
     if (this.#lacksSource) throw this.#refusal({ kind: 'lacksSource' });
     if (choice === undefined) throw nothingReadable();
     return choice;
