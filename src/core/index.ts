@@ -20,7 +20,12 @@ export type {
 } from './runtime/embedded/replicated-node.js';
 export type { CallOptions } from './runtime/client/options.js';
 export { defineMachine, type ApplyContext, type Machine } from './logic/machine/machine.js';
-export { OmniPaxos, OmniPaxosConfig, type BuildOptions } from './entry-points/library/omnipaxos.js';
+export {
+  OmniPaxos,
+  OmniPaxosConfig,
+  type BuildOptions,
+  type ServerOptions,
+} from './entry-points/library/omnipaxos.js';
 export {
   describeError,
   ERROR_IDS,

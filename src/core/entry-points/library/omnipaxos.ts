@@ -51,8 +51,11 @@ export interface BuildOptions<T> extends ProtocolBuildOptions<T> {
   readonly logger?: NodeLogger | undefined;
 }
 
-interface ServerOptions<T> extends OmniPaxosOptions<T> {
+/** The options of the `OmniPaxos` constructor, which `OmniPaxosConfig.build` usually supplies. */
+export interface ServerOptions<T> extends OmniPaxosOptions<T> {
+  /** Receives the server's diagnostic log, instead of the file at `loggerFilePath`. */
   readonly logger?: NodeLogger | undefined;
+  /** The file or directory for the diagnostic log. Default: no log. */
   readonly loggerFilePath?: string | undefined;
 }
 
