@@ -12,7 +12,7 @@ import { readRoot } from '../style/sources.js';
  * last figure, such as 1730 for "etcd 3.7: 1,730/s".
  */
 function figureOf(cell: string): number {
-  const match = /gap ([\d,.]+) ms;/.exec(cell) ?? /([\d,.]+)(?:\/s| ms| MB| ×)$/.exec(cell);
+  const match = /gap ([\d,.]+) ms;/.exec(cell) ?? /([\d,.]+)(?:\/s| ms| MB| bytes| ×)$/.exec(cell);
   return Number(match?.[1]?.replaceAll(',', ''));
 }
 
