@@ -3,7 +3,10 @@
 import { Queue } from 'bullmq';
 
 const url = process.env.REDIS_URL;
-const queue = new Queue('invoices', { connection: url ? { url } : { path: 'run/redis.sock' } });
+const address = url ? { url } : { path: 'run/redis.sock' };
+// These settings keep ioredis from sending a write twice, and from waiting for a lost host.
+const connection = { ...address, autoResendUnfulfilledCommands: false, socketTimeout: 30_000 };
+const queue = new Queue('invoices', { connection });
 
 for (const invoice of process.argv.slice(2)) {
   // When add() resolves, a majority of the nodes has the job on disk.

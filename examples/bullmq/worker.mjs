@@ -9,7 +9,9 @@ async function send(job) {
 }
 
 const url = process.env.REDIS_URL;
-const connection = url ? { url } : { path: 'run/redis.sock' };
+const address = url ? { url } : { path: 'run/redis.sock' };
+// These settings keep ioredis from sending a write twice, and from waiting for a lost host.
+const connection = { ...address, autoResendUnfulfilledCommands: false, socketTimeout: 30_000 };
 const worker = new Worker('invoices', send, { connection });
 worker.on('error', console.error);
 process.once('SIGINT', () => worker.close());

@@ -5,6 +5,7 @@ Add a task for each argument:  python invoices.py 1 2 3
 """
 
 import os
+import socket
 import sys
 import time
 
@@ -12,6 +13,15 @@ from celery import Celery
 
 url = os.environ.get("REDIS_URL") or f"redis+socket://{os.path.abspath('run/redis.sock')}"
 app = Celery("invoices", broker=url)
+
+# These settings keep Celery from sending a task twice, and let Linux notice a lost host.
+app.conf.task_publish_retry = False
+app.conf.broker_transport_options = {
+    "socket_timeout": 30,
+    "socket_connect_timeout": 5,
+    "socket_keepalive": True,
+    "socket_keepalive_options": {socket.TCP_KEEPIDLE: 10, socket.TCP_KEEPINTVL: 5, socket.TCP_USER_TIMEOUT: 30_000},
+}
 
 
 # With acks_late, a task stays in omnikv until it has finished.

@@ -45,7 +45,12 @@ describe.skipIf(!HAS_REDIS_CLI || !PYTHON)('guides (need redis-tools and python3
       expectExample(cluster, { command: command.replace('6379', freePort), output }),
   );
 
-  it.each([CONNECTING, RECIPES].flatMap((page) => codeBlocks(page, 'js|python')))(
+  // remote-examples.test.js runs the program that connects to other hosts.
+  const programs = [CONNECTING, RECIPES]
+    .flatMap((page) => codeBlocks(page, 'js|python'))
+    .filter((source) => !source.includes('sentinels'));
+
+  it.each(programs)(
     'program %# prints what its comments say',
     async (source) => {
       const isPython = /^import redis$/m.test(source);

@@ -17,7 +17,7 @@ it('the chart and the plain manifests have the version of the package', () => {
 });
 
 it('the guide describes each value', () => {
-  const guide = readRoot('docs/operate/kubernetes.md');
+  const guide = readRoot('docs/reference/helm-chart.md');
   let parent = '';
   const values = readRoot('deploy/helm/values.yaml').matchAll(/^( *)(\w+):(.*)/gm);
   const names = [...values].flatMap(([, indent, name, value]) => {

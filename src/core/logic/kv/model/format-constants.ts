@@ -24,7 +24,7 @@ export const NETWORK_LEVEL = 3;
 export const REDIS_LEVEL = 4;
 /** The level that adds large Redis values, commands of several entries, and long and absolute TTLs. */
 export const LARGE_DATA_LEVEL = 5;
-/** The level of release 0.5.0. docs/operate/upgrade.md lists what it adds. */
+/** The level of release 0.5.0. docs/reference/older-releases.md lists what it adds. */
 export const RECOVERY_LEVEL = 6;
 /** The level of release 0.6.0, and the first that only an operator gives an existing cluster (O8). */
 export const OPERATOR_LEVEL = 7;
