@@ -1,9 +1,10 @@
-/** The segments that a node keeps for an archive survive power cuts, and their damage is harmless. */
+/** The files that a node keeps for an archive or an undo survive power cuts, and their damage is harmless. */
 
 import { expect, it } from 'vitest';
 
+import { flushed } from '../io/storage/flush-stories.js';
 import { crashStates } from '../support/crash-states.js';
-import { KeptRun, numbers } from '../support/kept-run.js';
+import { changeAt, KeptRun, numbers } from '../support/kept-run.js';
 import type { MemoryFileSystem } from '../support/memory-file-system.js';
 import { sweep } from '../support/sweep.js';
 
@@ -67,4 +68,53 @@ it.each<[string, Damage]>([
       expect([run.files, run.log.failure]).toEqual([[], undefined]);
     }
   }
+});
+
+it('after a power cut, a flush is in the log or kept whole, and never looks fresh once undone (Y50, Y52)', async () => {
+  const first = await KeptRun.open({ hasArchive: false });
+  await first.decide(0, 6);
+  await first.compact(6);
+  await first.change(6);
+  const from = first.bench.fileSystem.changes.length;
+  await first.decide(7, 12);
+  await first.compact(12);
+  await first.change(12, { change: 'replaced' });
+  await first.compact(13);
+  const plan = { seed: 'flush', pairs: 2, mixtures: sweep({ part: 1, whole: 50 }), from };
+  const seen = new Set<number>();
+  for (const { fileSystem, label } of crashStates(first.bench.fileSystem, plan)) {
+    const run = await KeptRun.open({ fileSystem, hasArchive: false });
+    const { snapshotIdx, decidedIdx } = run.log.state();
+    seen.add(snapshotIdx);
+    // The node applies the entries after its snapshot again.
+    if (snapshotIdx <= 6) run.flushes.add(changeAt(6));
+    if (snapshotIdx <= 12) run.flushes.add(changeAt(12, { change: 'replaced' }));
+    await run.decide(decidedIdx, 16);
+    await run.compact(16);
+    expect(run.flushes.describe(), label).toMatchObject({
+      changes: [{ index: 6 }, { index: 12 }],
+      known: [{ fromIdx: 6, toIdx: 16 }],
+      kept: [{ index: 6, snapshotIdx: 6, hasLaterLog: true }],
+    });
+    expect((await run.readAll()).slice(-10), label).toEqual(numbers(6, 16));
+    expect(run.snapshots, label).toEqual([6, 16]);
+  }
+  expect(seen).toEqual(new Set([6, 12, 13]));
+});
+
+it('a power cut while a flush is forgotten leaves none of its files (Y53)', async () => {
+  const first = await flushed();
+  const from = first.bench.fileSystem.changes.length;
+  first.forgottenIdx = 11;
+  await first.poll();
+  const plan = { seed: 'forget', pairs: 2, mixtures: sweep({ part: 1, whole: 50 }), from };
+  let count = 0;
+  for (const { fileSystem, label } of crashStates(first.bench.fileSystem, plan)) {
+    const run = await KeptRun.open({ fileSystem, hasArchive: false });
+    run.forgottenIdx = 11;
+    await run.poll();
+    expect([run.files, run.snapshots, run.hasRecord], label).toEqual([[], [30], false]);
+    count += 1;
+  }
+  expect(count).toBeGreaterThan(5);
 });

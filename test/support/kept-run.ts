@@ -1,9 +1,10 @@
-/** A log on a disk in memory that keeps its compacted segments for an archive. */
+/** A log on a disk in memory that keeps its compacted files for an archive or an undo. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { PersistentStorage } from '../../src/core/io/storage/index.js';
 import type { KeptPage } from '../../src/core/io/storage/kept/kept-reader.js';
+import type { RecordedChange } from '../../src/core/logic/wire/kept-flushes.js';
 import type { MemoryFileSystem } from './memory-file-system.js';
 import { entry, StorageBench, texts } from './storage-bench.js';
 import { writeSnapshot } from './write-snapshot.js';
@@ -12,23 +13,96 @@ export function numbers(fromIdx: number, toIdx: number): string[] {
   return Array.from({ length: toIdx - fromIdx }, (_, at) => String(fromIdx + at));
 }
 
+export function changeAt(index: number, fields: Partial<RecordedChange> = {}): RecordedChange {
+  return {
+    index,
+    timeMs: 0,
+    change: 'flushed',
+    databases: [0],
+    user: 'shop',
+    credential: undefined,
+    keyCount: 5,
+    sizeBytes: 1_000,
+    replacement: undefined,
+    dropped: undefined,
+    ...fields,
+  };
+}
+
+interface Options {
+  fileSystem?: MemoryFileSystem;
+  keptLogBytes?: number;
+  keepForUndoMs?: number;
+  segmentBytes?: number;
+  hasArchive?: boolean;
+}
+
 export class KeptRun {
-  isWanted: boolean | undefined = true;
+  appliedIdx = 0;
+  forgottenIdx = 0;
+  wallMs = 0;
 
   private constructor(
     readonly bench: StorageBench,
     readonly log: PersistentStorage<Uint8Array>,
+    public isWanted: boolean | undefined,
   ) {
     log.keptLog.segments.keepWhile(() => this.isWanted);
+    this.flushes.attach({
+      appliedIdx: () => this.appliedIdx,
+      forgottenIdx: () => this.forgottenIdx,
+      wallMs: () => this.wallMs,
+    });
+    this.load(log.state().snapshotIdx);
   }
 
-  static async open(
-    options: { fileSystem?: MemoryFileSystem; keptLogBytes?: number; segmentBytes?: number } = {},
-  ) {
-    const { fileSystem, keptLogBytes, segmentBytes = 4_096 } = options;
+  static async open({
+    fileSystem,
+    segmentBytes = 4_096,
+    hasArchive = true,
+    ...bounds
+  }: Options = {}) {
     const bench = new StorageBench({ fileSystem, logOptions: { segmentBytes } });
-    const { storage } = await PersistentStorage.openOrCreate({ ...bench.options, keptLogBytes });
-    return new KeptRun(bench, storage);
+    const { storage } = await PersistentStorage.openOrCreate({ ...bench.options, ...bounds });
+    return new KeptRun(bench, storage, hasArchive);
+  }
+
+  /** Opens a copy of the disk, as after a kill. */
+  restarted(options: Options = {}): Promise<KeptRun> {
+    const fileSystem = this.bench.fileSystem.copy();
+    return KeptRun.open({ fileSystem, hasArchive: this.isWanted === true, ...options });
+  }
+
+  get flushes() {
+    return this.log.keptLog.flushes;
+  }
+
+  get snapshots(): number[] {
+    return this.bench.fileSystem
+      .list('/data/snap')
+      .toSorted()
+      .map((name) => parseInt(name, 16));
+  }
+
+  get hasRecord(): boolean {
+    return this.bench.fileSystem.list('/data').includes('FLUSHES');
+  }
+
+  load(snapshotIdx: number): void {
+    this.appliedIdx = snapshotIdx;
+    this.flushes.snapshotLoaded(snapshotIdx);
+  }
+
+  /** Decides and applies an entry that is a flush, unless `fields` says otherwise. */
+  async change(index: number, fields: Partial<RecordedChange> = {}): Promise<void> {
+    await this.decide(index, index + 1);
+    this.flushes.add(changeAt(index, fields));
+  }
+
+  /** Checks the disk, as a node does every second. */
+  async poll(): Promise<void> {
+    this.log.diskRoom();
+    await this.idle();
   }
 
   get files(): string[] {
@@ -45,11 +119,18 @@ export class KeptRun {
       ]);
     }
     await this.log.flush();
+    this.appliedIdx = toIdx;
   }
 
-  async acceptUndecided(fromIdx: number, toIdx: number): Promise<void> {
+  acceptUndecided(fromIdx: number, toIdx: number): Promise<void> {
+    return this.accept(fromIdx, toIdx, 'never');
+  }
+
+  async accept(fromIdx: number, toIdx: number, text?: string): Promise<void> {
     for (let idx = fromIdx; idx < toIdx; idx++) {
-      this.log.submit([{ kind: 'appendOnPrefix', fromIdx: idx, entries: [entry('never', 900)] }]);
+      this.log.submit([
+        { kind: 'appendOnPrefix', fromIdx: idx, entries: [entry(text ?? idx, 900)] },
+      ]);
     }
     await this.log.flush();
   }

@@ -3,11 +3,13 @@
 import assert from 'node:assert/strict';
 
 import type * as CodecModule from '../../../src/core/logic/kv/operations/command-codec.js';
+import type * as Stories from '../../io/storage/flush-stories.js';
 import type * as WorldModule from '../../runtime/replica/redis-world.js';
 import type * as RunModule from '../../support/kept-run.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const RUN = 'test/support/kept-run.ts';
+const STORIES = 'test/io/storage/flush-stories.ts';
 const WORLD = 'test/runtime/replica/redis-world.ts';
 
 export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
@@ -116,6 +118,58 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     ],
     unseenBySimulator: 'no invariant compares the stamps with the clocks',
     kill: async (load) => assert.deepEqual(await stampsOfFallingClock(load, 12), [9_000, 4_000]),
+  },
+  {
+    id: 800,
+    title: 'a restart removes the snapshot before a flush',
+    takenFrom: 'rule Y50',
+    edits: [
+      { file: 'src/core/io/storage/open-data.ts', find: ' && !kept.includes(file)', replace: '' },
+    ],
+    firstSeed: 13_001n,
+    kill: async (load) => (await load<typeof Stories>(STORIES)).survivesRestart(),
+  },
+  {
+    id: 801,
+    title: 'a node that has skipped an undo with a snapshot offers the flush again',
+    takenFrom: 'rule Y52',
+    edits: [
+      {
+        file: 'src/core/io/storage/kept/flush-files.ts',
+        find: 'this.#record.skipTo(snapshotIdx);',
+        replace: '',
+      },
+    ],
+    firstSeed: 13_001n,
+    kill: async (load) => (await load<typeof Stories>(STORIES)).admitsSkippedEntries(),
+  },
+  {
+    id: 802,
+    title: 'the files of a flush stay on a full disk',
+    takenFrom: 'rule Y51',
+    edits: [
+      {
+        file: 'src/core/io/storage/kept/plan-flush-files.ts',
+        find: 'totalBytes + sizeBytes > diskBytes',
+        replace: 'false',
+      },
+    ],
+    unseenBySimulator: 'a node with a small disk may reject any write',
+    kill: async (load) => (await load<typeof Stories>(STORIES)).givesWayOnFullDisk(),
+  },
+  {
+    id: 803,
+    title: 'a node keeps the files of a forgotten flush',
+    takenFrom: 'rule Y53',
+    edits: [
+      {
+        file: 'src/core/io/storage/kept/flush-files.ts',
+        find: ' && change.index >= forgottenIdx()',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: 'no simulated client forgets a flush',
+    kill: async (load) => (await load<typeof Stories>(STORIES)).forgetsAfterDowntime(),
   },
 ];
 

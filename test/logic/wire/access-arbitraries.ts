@@ -11,6 +11,7 @@ import {
   type ClientRequestBody,
   type ServerReplyBody,
 } from '../../../src/core/logic/wire/client-messages.js';
+import { changeAt } from '../../support/kept-run.js';
 
 const uint = fc.maxSafeNat();
 const pid = fc.integer({ min: 1, max: 2 ** 32 - 1 });
@@ -220,6 +221,8 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({ kind: kind('rotateAuthority'), phaseIdx: uint }),
   fc.record({ kind: kind('renewalStatus') }),
   fc.record({ kind: kind('forgetArchive') }),
+  fc.record({ kind: kind('keptFlushes') }),
+  fc.record({ kind: kind('forgetFlushes'), beforeIdx: uint }),
   fc.record({
     kind: kind('agreeToRescue'),
     by: fc.integer({ min: 1, max: 1_000 }),
@@ -273,6 +276,21 @@ export const accessResponse: fc.Arbitrary<ServerReplyBody> = fc.oneof(
     entries: fc.uint8Array(),
   }),
   fc.record({ kind: kind('snapshotBytes'), sizeBytes: uint, bytes: fc.uint8Array() }),
+  fc.record({
+    kind: kind('keptFlushes'),
+    record: fc.record({
+      keepMs: uint,
+      appliedIdx: uint,
+      forgottenIdx: uint,
+      changes: few(uint.map((index) => changeAt(index))),
+      known: few(fc.record({ fromIdx: uint, toIdx: uint })),
+      omittedIdx: uint,
+      kept: few(
+        fc.record({ index: uint, snapshotIdx: uint, untilMs: uint, hasLaterLog: fc.boolean() }),
+      ),
+      snapshotIdx: uint,
+    }),
+  }),
   fc.record({
     kind: kind('users'),
     users: few(fc.record({ ...user, serial: uint, sinceMs: uint })),

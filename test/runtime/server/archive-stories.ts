@@ -44,7 +44,7 @@ class Node {
     return (this.watch = new BackupWatch({
       path: this.path,
       stateMachine: { stampMs: 1_000, level: 6, store: new KvStateMachine().store },
-      kept: { keepFrom, sizeBytes: 0, limitBytes: 0 },
+      kept: { keepFrom, archiveBytes: 0, limitBytes: 0 },
       compactedIdx: () => 3,
       wallMs: () => this.nowMs,
     }));

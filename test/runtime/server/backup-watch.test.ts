@@ -21,7 +21,7 @@ function setUp(stampMs = 1_000, level = 6) {
     new BackupWatch({
       path,
       stateMachine: { stampMs, level, store: new KvStateMachine().store },
-      kept: { keepFrom: (idx) => void (node.keptFromIdx = idx), sizeBytes: 0, limitBytes: 0 },
+      kept: { keepFrom: (idx) => void (node.keptFromIdx = idx), archiveBytes: 0, limitBytes: 0 },
       compactedIdx: () => 3,
       wallMs: () => node.nowMs,
     });

@@ -282,6 +282,8 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
   ],
   archiveAssertion: ['admin', 'data', () => [{ kind: 'archiveAssertion' }]],
   forgetArchive: ['admin', 'data', () => [{ kind: 'forgetArchive' }]],
+  keptFlushes: ['admin', 'data', () => [{ kind: 'keptFlushes' }]],
+  forgetFlushes: ['admin', 'data', () => [{ kind: 'forgetFlushes', beforeIdx: 0 }]],
   backupStored: ['admin', 'data', () => [{ kind: 'backupStored', backup: 'file' }]],
   events: ['reader', 'no data', () => [{ kind: 'events' }]],
   digest: ['admin', 'data', () => [{ kind: 'digest', atIdx: 0 }]],

@@ -18,6 +18,7 @@ const REDIS = {
   hasFullCaches: false,
   hasReplacements: false,
   swapsTables: false,
+  hasFlushes: false,
   hasFieldTtls: false,
 };
 

@@ -11,6 +11,7 @@ import {
   ARCHIVE_MARKS,
   ARCHIVER_MARKS,
   BACKLOG_MARKS,
+  FLUSH_MARKS,
   GATEWAY_MARKS,
   NARROWING_MARKS,
   OUTAGE_MARKS,
@@ -34,6 +35,7 @@ import {
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
   FIRST_SUSPENSION_SEED,
+  flushesDatabases,
   prefersLeader,
   swapsTables,
 } from '../../../src/core/tools/simulator/base/plan.js';
@@ -63,6 +65,7 @@ const RARE: ReadonlySet<string> = new Set([
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
   if (first >= FIRST_GATEWAY_SEED) return GATEWAY_MARKS;
+  if (flushesDatabases(BigInt(first))) return FLUSH_MARKS;
   if (swapsTables(BigInt(first))) return REPLACEMENT_MARKS;
   if (prefersLeader(BigInt(first))) return PREFERENCE_MARKS;
   if (first === Number(FIRST_NARROWING_SEED)) return NARROWING_MARKS;

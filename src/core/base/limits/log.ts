@@ -48,6 +48,14 @@ export const MAX_ARCHIVE_LOCATION_BYTES = 4_096;
 /** A node keeps at most this much compacted log for an archive, and this share of its spare disk (Y2). */
 export const DEFAULT_KEPT_LOG_BYTES = 1_024 * MiB;
 export const KEPT_LOG_SHARE = 0.1;
+/** A node keeps the state before a flush for this long by default, and for at most a year (Y50). */
+export const DEFAULT_KEEP_FOR_UNDO_MS = 24 * 60 * 60 * 1_000;
+export const MAX_KEEP_FOR_UNDO_MS = 365 * DEFAULT_KEEP_FOR_UNDO_MS;
+/** The states before this many flushes may exceed `keep_for_archive_bytes` (Y51). */
+export const UNBOUNDED_FLUSH_COUNT = 2;
+/** A node records this many flushes, swaps and replacements, and omits a longer description (Y52). */
+export const MAX_RECORDED_CHANGES = 200;
+export const MAX_RECORDED_TEXT_LENGTH = 2_048;
 /** A node remembers this many archives, and this many of the latest histories of each (Y38). */
 export const MAX_ARCHIVES = 8;
 export const MAX_REPORTED_HISTORIES = 8;

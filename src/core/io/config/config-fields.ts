@@ -12,6 +12,7 @@ import {
   MAX_PID,
   MAX_REDIS_WORK_LIMIT,
   REDIS_TRIAL_WORK,
+  MAX_KEEP_FOR_UNDO_MS,
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
 } from '../../base/limits.js';
@@ -67,6 +68,7 @@ export const SERVER_FIELDS: readonly ConfigField[] = [
   serverField('sync', 'storage', '"always" or "never"'),
   serverField('allow_network_disk', 'storage', 'true or false'),
   serverField('keep_for_archive_bytes', 'storage', `${WHOLE} of bytes from 0`),
+  serverField('keep_for_undo_ms', 'storage', `${WHOLE} from 0 to ${MAX_KEEP_FOR_UNDO_MS}`),
   serverField('listen', 'network', ALLOWED_ADDRESS),
   serverField('advertise', 'network', ALLOWED_ADDRESS),
   serverField('zone', 'network', `${ALLOWED_ZONE}, or "" for none`),

@@ -11,6 +11,7 @@ import {
   MAX_PID,
   MAX_REDIS_WORK_LIMIT,
   REDIS_TRIAL_WORK,
+  MAX_KEEP_FOR_UNDO_MS,
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
 } from '../../base/limits.js';
@@ -54,6 +55,7 @@ const serverFields = z.strictObject({
   ),
   sync: z.optional(z.enum(['always', 'never'])),
   keepForArchiveBytes: z.optional(z.int().check(z.gte(0))),
+  keepForUndoMs: z.optional(z.int().check(z.gte(0), z.lte(MAX_KEEP_FOR_UNDO_MS))),
   allowNetworkDisk: z.optional(z.boolean()),
   httpListen: z.optional(z.string().check(z.stringFormat('address', isHttpAddress))),
   listen: z.optional(z.string()),
@@ -70,6 +72,7 @@ export interface ServerOptions {
   readonly segmentBytes?: number | undefined;
   readonly sync?: 'always' | 'never' | undefined;
   readonly keepForArchiveBytes?: number | undefined;
+  readonly keepForUndoMs?: number | undefined;
   readonly allowNetworkDisk?: boolean | undefined;
   readonly httpListen?: string | undefined;
   readonly listen?: string | undefined;

@@ -29,6 +29,8 @@ export interface NodeConfig {
   readonly segmentBytes: number;
   /** The most compacted log to keep for an archive. Undefined for the default. */
   readonly keptLogBytes?: number | undefined;
+  /** How long to keep the state before a flush. Undefined for the default. */
+  readonly keepForUndoMs?: number | undefined;
   /** `never` skips fdatasync: a power cut can then lose acknowledged data. */
   readonly sync: 'always' | 'never';
   /**
@@ -80,6 +82,7 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
     http: httpListen === undefined ? undefined : parseHttpAddress(httpListen),
     redisWorkLimit: file.server.redisWorkLimit,
     keptLogBytes: file.server.keepForArchiveBytes,
+    keepForUndoMs: file.server.keepForUndoMs,
     // An absent value leaves the digest as earlier releases compute it.
     countsDowntime: file.server.countDowntime === false ? false : undefined,
     zone: file.server.zone === '' ? undefined : file.server.zone,

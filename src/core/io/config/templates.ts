@@ -13,6 +13,7 @@ import {
   DEFAULT_BUFFER_SIZE,
   DEFAULT_ELECTION_TICK_TIMEOUT,
   DEFAULT_FLUSH_BATCH_TICK_TIMEOUT,
+  DEFAULT_KEEP_FOR_UNDO_MS,
   DEFAULT_KEPT_LOG_BYTES,
   DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT,
   DEFAULT_SEGMENT_BYTES,
@@ -99,6 +100,7 @@ function settingsOf(config: NodeConfig) {
     sync: sync === 'always' ? undefined : `"${sync}"`,
     allow_network_disk: isNetworkDiskAllowed ? 'true' : undefined,
     keep_for_archive_bytes: config.keptLogBytes?.toString(),
+    keep_for_undo_ms: config.keepForUndoMs?.toString(),
     work_limit: redisWorkLimit?.toString(),
   };
 }
@@ -158,6 +160,7 @@ function renderDefaults(options: RenderNodeFileOptions): string {
     majority: String(Math.floor(pids.length / 2) + 1),
     segment_bytes: String(DEFAULT_SEGMENT_BYTES),
     keep_for_archive_bytes: String(DEFAULT_KEPT_LOG_BYTES),
+    keep_for_undo_ms: String(DEFAULT_KEEP_FOR_UNDO_MS),
     min_segment_bytes: String(MIN_SEGMENT_BYTES),
     max_segment_bytes: String(MAX_SEGMENT_BYTES),
   });

@@ -9,6 +9,7 @@
 import type { StoredState } from '../../logic/omnipaxos/model/storage-port.js';
 import type { HeldGuard } from '../platform/ports/index.js';
 import { crc32 } from '../../base/codec/checksum.js';
+import { reasonOf } from '../../base/errors.js';
 import {
   checkDirectory,
   cleanDirectory,
@@ -16,18 +17,19 @@ import {
   doesRequireSnapshots,
   parentOf,
   readIdentity,
-  snapshotFileName,
-  snapshotPathOf,
+  snapshotFile,
   syncNameOf,
   withoutTrailingSlash,
   writeLockText,
 } from './directory/data-directory.js';
-import type { DirectoryIdentity } from './format/identity.js';
+import { recordSeed, type DirectoryIdentity } from './format/identity.js';
+import { FlushRecord } from './kept/flush-record.js';
 import { LogFiles } from './log/log-files.js';
 import {
   resolveLogOptions,
   type LogOptions,
   type PersistentStorageOptions,
+  type StoragePorts,
 } from './format/persistent-storage-config.js';
 import { recoverLog, type RecoveredLog } from './recovery/recovery.js';
 import { dataMissing, missingSnapshot, withIo } from './format/storage-errors.js';
@@ -43,6 +45,7 @@ export interface OpenedData {
   readonly logOptions: LogOptions;
   readonly logFiles: LogFiles;
   readonly log: RecoveredLog;
+  readonly flushRecord: FlushRecord;
   readonly guard: HeldGuard;
 }
 
@@ -80,10 +83,9 @@ export function openHeldData<T>(
   const identity = readIdentity({ fileSystem, path, expected: options.identity });
   let snapshots: readonly string[] = [];
   let areSnapshotsRequired = false;
-  const fileOf = ({ snapshotIdx }: StoredState): string =>
-    `${snapshotPathOf(path)}/${snapshotFileName(snapshotIdx)}`;
+  let flushRecord = new FlushRecord();
   const onValidated = (state: StoredState): void => {
-    const named = fileOf(state);
+    const named = snapshotFile(path, state.snapshotIdx);
     const find = (): unknown => withIo(named, 'looking at', () => fileSystem.status(named));
     if (state.snapshotIdx > 0 && find() === undefined) throw missingSnapshot(named);
     // The process that created the directory may have crashed before its name was durable (D3).
@@ -91,16 +93,19 @@ export function openHeldData<T>(
     areSnapshotsRequired = doesRequireSnapshots(fileSystem, path, identity);
     const found = withIo(path, 'cleaning', () => cleanDirectory(fileSystem, path));
     for (const file of found.unknown) logger?.warn('storage.unknownFile', { file });
-    ({ snapshots } = found);
+    if (found.flushes !== undefined)
+      flushRecord = readFlushRecord(options.ports, found.flushes, identity, state);
+    const kept = flushRecord
+      .snapshotsBelow(state.snapshotIdx)
+      .map((idx) => snapshotFile(path, idx));
+    snapshots = found.snapshots.filter((file) => file !== named && !kept.includes(file));
     writeLockText(fileSystem, path, options.lockText ?? 'in use\n');
   };
   // Remove other snapshots only once the recovered log is durable. After a kill, the record that
   // refers to the newest snapshot may be only in the page cache, while the log on disk still needs
   // the previous snapshot (D34).
-  const onDurable = (state: StoredState): void => {
-    for (const file of snapshots) {
-      if (file !== fileOf(state)) withIo(file, 'removing', () => fileSystem.remove(file));
-    }
+  const onDurable = (): void => {
+    for (const file of snapshots) withIo(file, 'removing', () => fileSystem.remove(file));
   };
   const { segmentBytes, sync } = logOptions;
   const avoidsBlocking = options.ports.asyncFiles !== undefined;
@@ -122,14 +127,28 @@ export function openHeldData<T>(
     onValidated,
     onDurable,
   });
-  logger?.info('storage.opened', {
-    path,
-    acceptedIdx: log.state.acceptedIdx,
-    decidedIdx: log.state.decidedIdx,
-    segmentCount: log.paths.size,
-    isDirect: logFiles.isDirect,
-  });
-  return { path, identity, areSnapshotsRequired, logOptions, logFiles, log, guard };
+  const { acceptedIdx, decidedIdx } = log.state;
+  const [segmentCount, isDirect] = [log.paths.size, logFiles.isDirect];
+  logger?.info('storage.opened', { path, acceptedIdx, decidedIdx, segmentCount, isDirect });
+  return { path, identity, areSnapshotsRequired, logOptions, logFiles, log, flushRecord, guard };
+}
+
+/** A node starts without a record that it cannot read, which costs only the undo (Y51). */
+function readFlushRecord(
+  { fileSystem, logger }: StoragePorts,
+  file: string,
+  identity: DirectoryIdentity,
+  { acceptedIdx }: StoredState,
+): FlushRecord {
+  try {
+    const record = FlushRecord.decode(fileSystem.readFile(file), recordSeed(identity), acceptedIdx);
+    if (record?.isEmpty === false) return record;
+    fileSystem.remove(file);
+    if (record === undefined) logger?.warn('storage.flushRecordFailed', { reason: 'damaged' });
+  } catch (error) {
+    logger?.warn('storage.flushRecordFailed', { reason: reasonOf(error) });
+  }
+  return new FlushRecord();
 }
 
 /** Creates the directory and opens it. A lock keeps two processes from creating the same path. */

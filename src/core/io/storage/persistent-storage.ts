@@ -12,6 +12,7 @@ import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { DiskCall } from './directory/background-calls.js';
 import {
+  DEFAULT_KEEP_FOR_UNDO_MS,
   DEFAULT_KEPT_LOG_BYTES,
   LOG_TAIL_CACHE_BYTES,
   MAX_RECORD_BYTES,
@@ -165,14 +166,14 @@ export class PersistentStorage<T> implements Storage<T> {
       scheduler,
       state: log.state,
       failed,
-      synced: () => this.#handleSynced(),
+      synced: (state) => this.#handleSynced(state),
       switched: () => {
         log.paths.set(this.#writer.seq, this.#writer.path);
         this.#preparer.start();
       },
     });
     this.keptLog = this.#openKeptLog(options);
-    const kept = this.keptLog.segments;
+    const kept = this.keptLog;
     this.#reserve = new DiskReserve({ ...options.ports, logger, path, segmentBytes, kept });
     this.#membership = new MembershipFile(fileSystem, path);
     this.#snapshots = this.#openSnapshots(options);
@@ -199,13 +200,18 @@ export class PersistentStorage<T> implements Storage<T> {
     return repair;
   }
 
-  #openKeptLog({ ports, keptLogBytes }: PersistentStorageOptions<T>): KeptLog {
-    const { identity, log } = this.#data;
+  #openKeptLog({ ports, keptLogBytes, keepForUndoMs }: PersistentStorageOptions<T>): KeptLog {
+    const { identity, log, path, flushRecord } = this.#data;
     const options = {
+      path,
+      asyncFiles: ports.asyncFiles,
       fileSystem: ports.fileSystem,
       logger: ports.logger,
       seed: recordSeed(identity),
       found: log.kept,
+      record: flushRecord,
+      keepMs: keepForUndoMs ?? DEFAULT_KEEP_FOR_UNDO_MS,
+      state: () => this.#state,
       live: log.paths,
       maxBytes: keptLogBytes ?? DEFAULT_KEPT_LOG_BYTES,
       spareBytes: () => this.#reserve.spare?.sizeBytes,
@@ -226,7 +232,8 @@ export class PersistentStorage<T> implements Storage<T> {
       snapshotIdx: log.state.snapshotIdx,
       segments: log.paths,
       removing: (firstSeq) => this.#reader.forgetBefore(firstSeq),
-      keep: (path) => this.keptLog.segments.adopt(path),
+      keep: (path) => this.keptLog.segments.adopt(path, this.keptLog.flushes.hasFlush),
+      flushes: this.keptLog.flushes,
       // Only the current segment needs this, as older ones are always synced (D16). The sync uses
       // its own handle, because the writer may close this segment and start the next meanwhile.
       syncLog:
@@ -456,7 +463,8 @@ export class PersistentStorage<T> implements Storage<T> {
     if (error !== undefined) this.#fail(error);
   }
 
-  #handleSynced(): void {
+  #handleSynced({ decidedIdx }: StoredState): void {
+    this.keptLog.flushes.synced(decidedIdx, this.#writer.seq);
     this.#log.evict(this.#writer.durableLsn);
     this.#snapshots.proven(this.#queue.provenPosition);
   }

@@ -93,6 +93,7 @@ export class EffectApplier {
 
   #apply(effect: Effect): void {
     if (effect.kind === 'clear') {
+      this.#reportClearing(effect.db);
       this.#redis.clear(effect.db);
       if (effect.db === FIRST_STAGING_DATABASE) this.#staged = undefined;
       if (effect.hasNative !== true) return;
@@ -103,6 +104,13 @@ export class EffectApplier {
     else if (effect.kind === 'edit' && removesMany(effect.edit)) {
       this.#unfinished = this.#removeMany(effect, effect.edit);
     } else if (effect.kind !== 'publish' && effect.kind !== 'notify') this.#applyToKey(effect);
+  }
+
+  /** The native table is still whole, because an entry's changes reach it at the end. */
+  #reportClearing(db: number): void {
+    const { size, usedBytes } = this.#redis.database(db);
+    const native = db === 0 ? this.#store : { size: 0, usedBytes: 0 };
+    this.#store.observer.onClearing?.(db, size + native.size, usedBytes + native.usedBytes);
   }
 
   /** A copy of a collection is free, so no earlier entry need have paid for the removed elements. */

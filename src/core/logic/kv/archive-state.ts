@@ -10,6 +10,12 @@ import { storedSetting } from './redis/settings.js';
 export const INHERITED_STAMP_MS = 1;
 /** This setting exists from an admin's `--no-archive` until an archiver reads the log again. */
 export const NO_ARCHIVE_SETTING = 'no-archive';
+/** The nodes keep no files for the flushes below this index. A node that was down finds it here (Y53). */
+export const FORGOTTEN_FLUSHES_SETTING = 'forgotten-flushes';
+
+export function forgottenFlushIdxOf({ store }: Pick<KvStateMachine, 'store'>): number {
+  return Number(storedSetting(store.redis, FORGOTTEN_FLUSHES_SETTING) ?? 0);
+}
 
 /** `inherited`: the cluster was restored from one with an archive, and has none of its own yet. */
 export type ArchiveState = 'none' | 'inherited' | 'archived';

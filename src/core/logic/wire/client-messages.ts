@@ -8,6 +8,7 @@
 
 import type { TrafficNotice } from './client-traffic.js';
 import type { ArchiveLocation, AssertionNotice, GatewayNotice } from './node-status.js';
+import type { KeptFlushes } from './kept-flushes.js';
 import type { ErrorId } from '../../base/errors.js';
 import type { ClientCommand, CommandReply } from '../kv/operations/command.js';
 import type { VersionedValue } from '../kv/model/value.js';
@@ -107,6 +108,10 @@ export type ClientRequestBody =
   | { readonly kind: 'archiveAssertion' }
   /** Records that the cluster has no archive, until an archiver reads the log again (Y11). */
   | { readonly kind: 'forgetArchive' }
+  /** Asks one node which flushes it can replay, with `snapshotBytes` and `logPage` (Y50). */
+  | { readonly kind: 'keptFlushes' }
+  /** Makes all nodes remove the files of at least the flushes below this applied index (Y53). */
+  | { readonly kind: 'forgetFlushes'; readonly beforeIdx: number }
   /** Raises the cluster to a feature level, which ends the chance of a rollback (O8). */
   | { readonly kind: 'finishUpgrade'; readonly level: number }
   /** Reads the access state together with the rotation of the authority. The read is linearizable. */
@@ -328,6 +333,7 @@ export type ServerReplyBody =
    * or 0 if the node no longer has it.
    */
   | { readonly kind: 'snapshotBytes'; readonly sizeBytes: number; readonly bytes: Uint8Array }
+  | { readonly kind: 'keptFlushes'; readonly record: KeptFlushes }
   /**
    * `entries` begin at the request's index, and are empty unless the node has that entry. See
    * `unpackEntries`. If the entry is gone, `compactedIdx` is a later index from which the node may have

@@ -80,6 +80,8 @@ export interface NodeStatus {
   readonly store?: StoreStatus | undefined;
   /** Null if the cluster has no archive. Absent while a snapshot loads, and before protocol 12. */
   readonly archive?: ArchiveStatus | null | undefined;
+  /** The last flush whose earlier state the node has kept. Absent if it may have been undone. */
+  readonly undoableFlush?: UndoableFlush | undefined;
   /** Present while the node has heard no leader with a quorum. Absent before protocol 13. */
   readonly withoutQuorum?: WithoutQuorum | undefined;
   /** True if the disk is nearly full, so that new writes are rejected (D19). */
@@ -257,6 +259,17 @@ export interface StoreStatus {
   readonly evictedKeyCount?: number | undefined;
   /** Absent unless an `import --replace` is in progress, or has left replaced keys. */
   readonly replacement?: ReplacementStatus | undefined;
+}
+
+/** A flush that `omnikv undo` can take back from a node's own files. */
+export interface UndoableFlush {
+  /** The position of the flush in the log. */
+  readonly index: number;
+  readonly timeMs: number;
+  /** The node removes the files at this time, or earlier if its disk runs short. */
+  readonly untilMs: number;
+  /** How many keys the flush has removed. */
+  readonly keyCount: number;
 }
 
 /** What a running Redis gateway reports about itself. The counters begin at its start. */

@@ -29,6 +29,7 @@ import type {
   ServerReplyBody,
   ValueWithTtl,
 } from './client-messages.js';
+import { keptFlushesField } from './kept-flushes.js';
 import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
 import type { Decoded } from '../../base/codec/decoded.js';
 import { decodeAll, decodeEach, type ProtocolError } from '../../base/codec/decoded.js';
@@ -168,6 +169,7 @@ export const REPLIES: ReplyTable = {
     wallMs: uint,
     entries: bytesUpTo(MAX_REDIS_FRAME_BYTES, 'entries'),
   }),
+  keptFlushes: declared('keptFlushes', 92, { record: keptFlushesField }),
   events: declared('events', 18, { json: text(MAX_CLIENT_FRAME_BYTES, 'events') }),
   reconfiguring: { code: 11, write: noFields, read: () => ({ kind: 'reconfiguring' }) },
   changes: {

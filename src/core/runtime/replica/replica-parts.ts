@@ -23,6 +23,7 @@ import { OutcomeRecorder } from './outcomes/outcome-recorder.js';
 import { RecordedOutcomes } from './outcomes/recorded-outcomes.js';
 import type { Consensus } from './ports/consensus.js';
 import { ProtocolLog } from './protocol-log.js';
+import { FlushRecorder } from './redis/flush-recorder.js';
 import { RedisService } from './redis/redis-service.js';
 import type { ReplicaOptions } from './replica-options.js';
 import { FeatureLevels } from './requests/feature-levels.js';
@@ -89,6 +90,7 @@ export class ReplicaParts {
   /** The peers to which this node has a link. */
   readonly connected = new Set<number>();
   readonly #owner: PartsOwner;
+  readonly #flushes: FlushRecorder | undefined;
 
   constructor(options: ReplicaOptions, owner: PartsOwner) {
     const { pid, consensus, stateMachine } = options;
@@ -120,6 +122,8 @@ export class ReplicaParts {
     this.authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
     this.busyPeriods = this.#buildBusyPeriods();
     this.redis = this.#buildRedis();
+    this.#flushes =
+      options.keptLog && new FlushRecorder(options.keptLog.flushes, stateMachine, wallMs);
     this.#observeState();
     this.longPolls = this.#buildLongPolls();
     this.proposer = this.#buildProposer();
@@ -128,16 +132,7 @@ export class ReplicaParts {
     const isStore = stateMachine.machineName === undefined;
     const outcomes = isStore ? undefined : new RecordedOutcomes({ consensus, stateMachine });
     this.outcomeRecorder = outcomes && this.#buildOutcomeRecorder(outcomes);
-    this.applier = new Applier({
-      outcomes,
-      consensus,
-      stateMachine,
-      clock: options.ports.clock,
-      listener: this.proposer,
-      onEffects: (command, reply) => this.redis.rounds.onApplied(command, reply),
-      sliceEffects: options.redisSliceEffects ?? REDIS_SLICE_EFFECTS,
-      snapshots: this.snapshots,
-    });
+    this.applier = this.#buildApplier(outcomes);
     this.handOver = this.#buildHandOver();
     this.preference = this.#buildPreference();
     this.relay = this.#buildRelay();
@@ -188,7 +183,7 @@ export class ReplicaParts {
     this.redis.rounds.endPending(message);
   }
 
-  /** Reports each change of the state to the Redis service and to the native watches. */
+  /** Reports each change of the state to the Redis service, the native watches and the record of flushes. */
   #observeState(): void {
     const { nativePolls } = this;
     const redis = this.redis.observer();
@@ -202,12 +197,35 @@ export class ReplicaParts {
         redis.onDelete(index, key, isExpired);
         nativePolls.onDelete(index, key, isExpired);
       },
+      onEffect: (index, effect) => {
+        redis.onEffect?.(index, effect);
+        this.#flushes?.onEffect(effect);
+      },
+      onClearing: (db, keyCount, sizeBytes) => this.#flushes?.onClearing(db, keyCount, sizeBytes),
       onTableReplaced: (difference) => nativePolls.onTableReplaced(difference),
       onTicket: (ticket) => nativePolls.onTicket(ticket),
       onLoaded: (appliedIdx) => {
+        this.#flushes?.onLoaded(appliedIdx);
         redis.onLoaded(appliedIdx);
         nativePolls.onLoaded(appliedIdx);
       },
+    });
+  }
+
+  #buildApplier(outcomes: RecordedOutcomes | undefined): Applier {
+    const { consensus, stateMachine, ports, redisSliceEffects } = this.options;
+    return new Applier({
+      outcomes,
+      consensus,
+      stateMachine,
+      clock: ports.clock,
+      listener: this.proposer,
+      onEffects: (command, reply) => {
+        this.#flushes?.onApplied();
+        this.redis.rounds.onApplied(command, reply);
+      },
+      sliceEffects: redisSliceEffects ?? REDIS_SLICE_EFFECTS,
+      snapshots: this.snapshots,
     });
   }
 

@@ -51,6 +51,7 @@ export async function openNodeStorage(
     ...real,
     ports: options.disk?.wrap(real.ports) ?? real.ports,
     keptLogBytes: config.keptLogBytes,
+    keepForUndoMs: config.keepForUndoMs,
     logOptions: new LogOptions({ segmentBytes, sync }),
   });
   adoptMembershipFile(nodeFileSystem, { from: `${path}.members.json`, dataPath: path });

@@ -737,6 +737,7 @@ export class ServerNode {
       recovered: this.#recovered,
       store: isLoading ? undefined : this.#describeStore(),
       archive: isLoading ? undefined : this.#describeArchive(seesAll),
+      undoableFlush: isLoading ? undefined : this.#storage.keptLog.flushes.undoable(),
       withoutQuorum: this.#quorum.withoutQuorum,
       isDiskFull: this.#replica.isDiskFull,
       whyNotListening: this.#network?.whyWaiting,

@@ -59,7 +59,7 @@ function readOldPage(world: World, node: SimulatedNode, prng: Prng, stampedIdx: 
 }
 
 /** Returns the index after the page's last entry. */
-function checkPage(
+export function checkPage(
   { invariants, marks }: World,
   page: Page,
   { fromIdx, floorIdx }: { readonly fromIdx: number; readonly floorIdx: number },

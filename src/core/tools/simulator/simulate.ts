@@ -28,6 +28,8 @@ import {
   runsGateways,
   suspendsHosts,
   swapsTables,
+  drawFlushPlan,
+  flushesDatabases,
   type RunPlan,
 } from './base/plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
@@ -40,6 +42,7 @@ import {
   requireProgress,
   requireSettledMembers,
 } from './liveness.js';
+import { FlushFollower } from './flush-follower.js';
 import { followLog } from './log-follower.js';
 import { Narrowings } from './narrowing.js';
 import { Nemesis } from './nemesis.js';
@@ -134,6 +137,8 @@ function planOf(options: SimulationOptions, prng: Prng): RunPlan {
     return drawGatewayPlan(prng.split('plan'), nodeCount, safetyMs);
   if (workload === undefined && swapsTables(options.seed))
     return drawSwapPlan(prng.split('plan'), nodeCount, safetyMs);
+  if (workload === undefined && flushesDatabases(options.seed))
+    return drawFlushPlan(prng.split('plan'), nodeCount, safetyMs);
   const isFrom = (seed: bigint): boolean => hasFeaturesFrom(options, seed);
   const narrows = narrowingOf(options);
   const hasReplacements = replacesKeys(options.seed) && !isPlain(options);
@@ -199,7 +204,10 @@ function finishRun(
   const narrowings = plan.narrowing && new Narrowings(world, plan.narrowing, prng.split('halves'));
   narrowings?.start(nemesis);
   startRedisClients(world, plan);
-  if (isFrom(FIRST_ARCHIVE_SEED)) followLog(world, prng.split('archive'), safetyMs * 1_000);
+  // An archive would keep the log for a flush too, and so hide a fault.
+  if (plan.redis?.hasFlushes === true)
+    new FlushFollower(world, prng.split('flushes')).pollUntil(safetyMs * 1_000);
+  else if (isFrom(FIRST_ARCHIVE_SEED)) followLog(world, prng.split('archive'), safetyMs * 1_000);
   const { coordination } = plan;
   if (coordination !== undefined && workload === undefined) {
     world.run(Math.min(coordination.startMs, safetyMs / 2) * 1_000);
@@ -217,7 +225,8 @@ function finishRun(
     if (world.violation === undefined) requireConvergence(world);
   }
   if (world.violation === undefined) checkEnd(world, plan);
-  if (isFrom(FIRST_ARCHIVER_SEED)) archiveLog(world, prng.split('archiver'), onTrace);
+  if (isFrom(FIRST_ARCHIVER_SEED) && plan.redis?.hasFlushes !== true)
+    archiveLog(world, prng.split('archiver'), onTrace);
   return report(options, world, plan.faults);
 }
 

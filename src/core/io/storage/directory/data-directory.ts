@@ -39,6 +39,7 @@ import { EMPTY_STATE } from '../format/stored-state.js';
 export const IDENTITY_FILE = 'IDENTITY';
 export const LOCK_FILE = 'LOCK';
 export const CLOCK_FILE = 'CLOCK';
+export const FLUSHES_FILE = 'FLUSHES';
 const LOG_DIRECTORY = 'log';
 const SNAPSHOT_DIRECTORY = 'snap';
 export const MEMBERSHIP_FILE = 'members.json';
@@ -57,6 +58,7 @@ const KNOWN_NAMES: ReadonlySet<string> = new Set([
   IDENTITY_FILE,
   LOCK_FILE,
   CLOCK_FILE,
+  FLUSHES_FILE,
   'backups.json',
   'backups.latest',
   'zones.json',
@@ -261,6 +263,8 @@ export interface FoundFiles {
   readonly snapshots: readonly string[];
   /** The paths of files whose names omnikv does not use. */
   readonly unknown: readonly string[];
+  /** The path of the record of flushes, if there is one. */
+  readonly flushes: string | undefined;
 }
 
 /**
@@ -270,6 +274,7 @@ export interface FoundFiles {
 export function cleanDirectory(fileSystem: FileSystem, path: string): FoundFiles {
   const snapshots: string[] = [];
   const unknown: string[] = [];
+  let flushes: string | undefined;
   for (const directory of directoriesIn(fileSystem, path)) {
     for (const name of fileSystem.list(directory)) {
       const file = `${directory}/${name}`;
@@ -279,10 +284,12 @@ export function cleanDirectory(fileSystem: FileSystem, path: string): FoundFiles
         unknown.push(file);
       } else if (snapshotIdxOf(name) !== undefined) {
         snapshots.push(file);
+      } else if (name === FLUSHES_FILE) {
+        flushes = file;
       }
     }
   }
-  return { snapshots, unknown };
+  return { snapshots, unknown, flushes };
 }
 
 export interface DataContents {
@@ -314,7 +321,7 @@ function directoriesIn(fileSystem: FileSystem, path: string): readonly string[] 
 }
 
 function isKnownName(name: string, isInRoot: boolean): boolean {
-  if (!isInRoot) return /\.(seg|snap|torn)$/.test(name);
+  if (!isInRoot) return /\.(seg|kept|snap|torn)$/.test(name);
   return KNOWN_NAMES.has(name) || GUARD_FILE.test(name);
 }
 

@@ -32,7 +32,7 @@ export interface DiskReserveOptions {
   readonly path: string;
   /** The size of a log segment. */
   readonly segmentBytes: number;
-  /** The segments that are kept for an archive count as free, and give way after each query (D46). */
+  /** The files that are kept for an archive or an undo count as free, and give way after each query (D46). */
   readonly kept: { readonly sizeBytes: number; release(): void };
 }
 

@@ -100,6 +100,8 @@ export interface PersistentStorageOptions<T> extends PersistentStorageSettings<T
   readonly ports: StoragePorts;
   /** The most compacted log to keep for an archive. Default: `DEFAULT_KEPT_LOG_BYTES`. */
   readonly keptLogBytes?: number | undefined;
+  /** How long to keep the state before a flush. Default: `DEFAULT_KEEP_FOR_UNDO_MS`. */
+  readonly keepForUndoMs?: number | undefined;
   /**
    * Whether to copy arguments and results, for callers that may modify them. omnikv's own nodes
    * never modify them.

@@ -1,23 +1,46 @@
-/** The part of the log that a node has compacted, but keeps on its disk for an archive (Y2). */
+/** The files that a node has compacted, but keeps for an archive (Y2) or the undo of a flush (Y50). */
 
 import type { Scheduler } from '../../platform/ports/index.js';
 import { BackgroundCalls } from '../directory/background-calls.js';
+import { FlushFiles, type FlushFilesOptions } from './flush-files.js';
 import { KeptReader, type KeptReaderOptions } from './kept-reader.js';
 import { KeptSegments, type KeptSegmentsOptions } from './kept-segments.js';
 
 export interface KeptLog {
   readonly segments: KeptSegments;
+  readonly flushes: FlushFiles;
   readonly reader: KeptReader;
+  /** The disk space of all kept files. */
+  readonly sizeBytes: number;
+  /** Starts to remove the files that are no longer needed, and those beyond a bound. */
+  release(): void;
   /** The reads and removals, which the storage ends when it fails or closes. */
   readonly calls: BackgroundCalls;
 }
 
 export function openKeptLog(
-  options: Omit<KeptSegmentsOptions & KeptReaderOptions, 'calls' | 'segments'>,
+  options: Omit<
+    KeptSegmentsOptions & KeptReaderOptions & FlushFilesOptions,
+    'calls' | 'segments' | 'chooseForUndo'
+  >,
   scheduler: Scheduler,
 ): KeptLog {
   const calls = new BackgroundCalls(scheduler);
-  const segments = new KeptSegments({ ...options, calls });
+  const segments = new KeptSegments({
+    ...options,
+    calls,
+    chooseForUndo: (kept) => flushes.choose(kept),
+  });
+  const flushes: FlushFiles = new FlushFiles({ ...options, calls, segments });
   const reader = new KeptReader({ ...options, calls, segments: () => segments.list() });
-  return { segments, reader, calls };
+  return {
+    segments,
+    flushes,
+    reader,
+    calls,
+    get sizeBytes() {
+      return segments.sizeBytes + flushes.sizeBytes;
+    },
+    release: () => flushes.poll(),
+  };
 }

@@ -4,6 +4,7 @@
  * A kept segment is renamed from `.seg` to `.kept`, so recovery never reads it, and it may be damaged
  * or deleted at any time. At the bound, the newest segments are given up: an archive can use only the
  * entries that continue its own. Of several archives, the one that is furthest behind loses first (Y40).
+ * The segments that the undo of a flush needs have bounds of their own (Y51), so they cause no gap.
  */
 
 import { KEPT_LOG_SHARE } from '../../../base/limits.js';
@@ -11,6 +12,7 @@ import { isOutOfSpace } from '../../../base/system-error.js';
 import type { FileSystem, Logger } from '../../platform/ports/index.js';
 import { parseSegmentFileName } from '../format/segment-header.js';
 import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
+import { parentOf } from '../directory/data-directory.js';
 
 export interface SegmentFile {
   readonly seq: number;
@@ -33,6 +35,8 @@ export interface KeptSegmentsOptions {
   readonly maxBytes: number;
   /** The space above the disk's reserve, including that of the kept segments. */
   readonly spareBytes: () => number | undefined;
+  /** Returns the numbers of the segments that stay for the undo of a flush. */
+  readonly chooseForUndo: (kept: readonly KeptSegment[]) => ReadonlySet<number>;
   /** Called with a disk error, which must stop the storage (D17). */
   readonly failed: (error: Error) => void;
 }
@@ -61,12 +65,13 @@ export function recoverKept(
 
 export class KeptSegments {
   readonly #options: KeptSegmentsOptions;
-  readonly #kept: KeptSegment[];
+  #kept: KeptSegment[];
   /** The size of the files whose removal has begun. */
   #leavingBytes = 0;
   /** A restart forgets this, which only keeps more until the archiver's next report. */
   #fromIndices = [0];
   #isWanted: () => boolean | undefined = () => undefined;
+  #undoSeqs: ReadonlySet<number> = new Set();
   #hasWarned = false;
 
   constructor(options: KeptSegmentsOptions) {
@@ -77,6 +82,11 @@ export class KeptSegments {
   /** The disk space of the kept segments, which counts as free because they give way (D46). */
   get sizeBytes(): number {
     return sizeOf(this.#kept) + this.#leavingBytes;
+  }
+
+  /** The part of `sizeBytes` that counts under `limitBytes`. */
+  get archiveBytes(): number {
+    return sizeOf(this.#kept.filter(({ seq }) => !this.#undoSeqs.has(seq)));
   }
 
   get limitBytes(): number {
@@ -103,13 +113,16 @@ export class KeptSegments {
   }
 
   /** Takes over a segment that has just left the log. Returns false if the caller must remove it. */
-  adopt(path: string): boolean {
+  adopt(path: string, hasFlush: boolean): boolean {
     const { fileSystem } = this.#options;
     const segment = segmentAt(path)!;
-    if (this.#isWanted() !== true || segment.seq < this.#firstNeededSeq()) return false;
+    const isForArchive = this.#isWanted() === true && segment.seq >= this.#firstNeededSeq();
+    if (!isForArchive && !hasFlush) return false;
     const sizeBytes = fileSystem.status(path)?.sizeBytes ?? 0;
     const candidate = { ...segment, sizeBytes };
-    const excess = this.#beyondLimit([...this.#kept, candidate]);
+    const others = this.#notForUndo([...this.#kept, candidate]);
+    if (!isForArchive && others.includes(candidate)) return false;
+    const excess = this.#beyondLimit(this.#neededByArchive(others));
     if (excess.includes(candidate)) {
       this.#warnOfLimit();
       return false;
@@ -122,26 +135,43 @@ export class KeptSegments {
       throw error;
     }
     this.#kept.push({ ...segment, path: keptPath, sizeBytes });
-    if (excess.length > 0) this.release();
+    if (excess.length > 0 || hasFlush) this.release();
     return true;
   }
 
-  /** Starts to remove the segments that the archive no longer needs, and those beyond the bound. */
+  /** Starts to remove the segments that are no longer needed, and those beyond a bound. */
   release(): void {
-    const kept = this.#kept;
-    if (kept.length === 0) return;
-    const neededSeq = this.#isWanted() === false ? Infinity : this.#firstNeededSeq();
-    const leaving = kept.splice(0, kept.findLastIndex(({ seq }) => seq < neededSeq) + 1);
-    for (const segment of this.#beyondLimit(kept)) {
-      leaving.push(...kept.splice(kept.indexOf(segment), 1));
-      this.#warnOfLimit();
-    }
+    const others = this.#notForUndo(this.#kept);
+    if (others.length === 0) return;
+    const needed = this.#neededByArchive(others);
+    const excess = this.#beyondLimit(needed);
+    if (excess.length > 0) this.#warnOfLimit();
+    const leaving = [...others.slice(0, others.length - needed.length), ...excess];
     if (leaving.length === 0) return;
+    this.#kept = this.#kept.filter((segment) => !leaving.includes(segment));
     const { calls, failed } = this.#options;
     this.#leavingBytes += sizeOf(leaving);
     calls.run(this.#removing(leaving), (error) => {
       if (error !== undefined && !calls.hasEnded) failed(error);
     });
+  }
+
+  /** Drops the segments that another program has deleted from the list. */
+  forgetDeleted(): void {
+    if (this.#kept.length === 0) return;
+    const directory = parentOf(this.#kept[0]!.path);
+    const names = new Set(this.#options.fileSystem.list(directory));
+    this.#kept = this.#kept.filter(({ path }) => names.has(path.slice(directory.length + 1)));
+  }
+
+  #notForUndo(segments: readonly KeptSegment[]): KeptSegment[] {
+    const seqs = (this.#undoSeqs = this.#options.chooseForUndo(segments));
+    return segments.filter(({ seq }) => !seqs.has(seq));
+  }
+
+  #neededByArchive(segments: readonly KeptSegment[]): KeptSegment[] {
+    const neededSeq = this.#isWanted() === false ? Infinity : this.#firstNeededSeq();
+    return segments.filter(({ seq }) => seq >= neededSeq);
   }
 
   /** Chooses the segments to give up: the newest of those that only the oldest position needs. */
@@ -180,11 +210,11 @@ export class KeptSegments {
 }
 
 /** An entry was last written in or after the last segment that began without it. */
-function seqOf(idx: number, segments: readonly SegmentFile[]): number {
+export function seqOf(idx: number, segments: readonly SegmentFile[]): number {
   return segments.findLast(({ firstIdx }) => firstIdx <= idx)?.seq ?? 0;
 }
 
-function segmentAt(path: string): SegmentFile | undefined {
+export function segmentAt(path: string): SegmentFile | undefined {
   const file = path.slice(path.lastIndexOf('/') + 1);
   const name = parseSegmentFileName(file.replace(/\.kept$/, '.seg'));
   return name && { seq: name.seq, firstIdx: name.firstIdx, path };

@@ -57,7 +57,7 @@ export interface FlushQueueOptions {
   /** Handles a disk error for the whole storage, and must call `fail` on this queue (D17). */
   readonly failed: (error: Error) => void;
   /** Called after every successful write or segment switch, before the waiters are notified. */
-  readonly synced: () => void;
+  readonly synced: (state: StoredState) => void;
   /** Called after every switch to a new segment. */
   readonly switched: () => void;
 }
@@ -220,7 +220,7 @@ export class FlushQueue {
     }
     this.#durablePosition = position;
     this.#provenPosition = this.#provingPosition;
-    this.#options.synced();
+    this.#options.synced(this.#writtenState);
     const isDone = (waiter: Waiter): boolean => waiter.position <= position;
     const ready = this.#waiters.filter(isDone);
     this.#waiters = this.#waiters.filter((waiter) => !isDone(waiter));

@@ -40,7 +40,7 @@ export interface LogTrimmerOptions {
   readonly syncLog: DiskCall | undefined;
   /** Called before segments are removed. */
   readonly removing: (firstSeq: number) => void;
-  /** Offers a segment to the archive. Returns true if the file has left the log under another name. */
+  /** Offers a segment to the kept log. Returns true if the file has left the log under another name. */
   readonly keep: (path: string) => boolean;
   /** Called with a disk error, which must stop the storage (D17). */
   readonly failed: (error: Error) => void;

@@ -125,15 +125,21 @@ export class SnapshotFiles {
     return this.#finished.has(snapshotIdx);
   }
 
-  /** Removes older snapshots. Newer ones stay, because the log may be about to refer to one. */
-  *removeBefore(snapshotIdx: LogIndex): Generator<DiskCall, void> {
+  /**
+   * Removes the older snapshots that `keep` does not take over. Newer ones stay, because the log may
+   * be about to refer to one.
+   */
+  *removeBefore(
+    snapshotIdx: LogIndex,
+    keep: (idx: LogIndex) => boolean,
+  ): Generator<DiskCall, void> {
     const { fileSystem } = this.#options;
     for (const name of fileSystem.list(this.#directory)) {
       const idx = snapshotIdxOf(name);
       if (idx === undefined || idx >= snapshotIdx) continue;
       this.#finished.delete(idx);
       this.#options.repair.release(`${this.#directory}/${name}`);
-      yield removing(fileSystem, `${this.#directory}/${name}`);
+      if (!keep(idx)) yield removing(fileSystem, `${this.#directory}/${name}`);
     }
   }
 

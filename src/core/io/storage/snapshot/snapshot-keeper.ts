@@ -11,6 +11,7 @@ import { BackgroundCalls } from '../directory/background-calls.js';
 import { logPathOf, requireSnapshots } from '../directory/data-directory.js';
 import type { DiskReserve } from '../directory/disk-reserve.js';
 import type { DirectoryIdentity } from '../format/identity.js';
+import type { FlushFiles } from '../kept/flush-files.js';
 import { LogTrimmer, type LogTrimmerOptions, type Trim } from './log-trimmer.js';
 import type { StoragePorts } from '../format/persistent-storage-config.js';
 import { SnapshotFiles } from './snapshot-files.js';
@@ -32,6 +33,7 @@ export interface SnapshotKeeperOptions extends Pick<
    */
   readonly areSnapshotsRequired: boolean;
   readonly reserve: DiskReserve;
+  readonly flushes: Pick<FlushFiles, 'snapshotBegins' | 'adoptSnapshot'>;
   /** Returns what the current state of the log allows to be removed. */
   readonly covered: () => Trim;
 }
@@ -71,13 +73,15 @@ export class SnapshotKeeper implements SnapshotStore {
       keep: options.keep,
       syncLog,
       failed,
-      removeSnapshotsBefore: (snapshotIdx) => this.#files.removeBefore(snapshotIdx),
+      removeSnapshotsBefore: (snapshotIdx) =>
+        this.#files.removeBefore(snapshotIdx, (idx) => options.flushes.adoptSnapshot(idx)),
     });
   }
 
   create(snapshotIdx: LogIndex): SnapshotWriter {
     const { snapshotIdx: namedIdx } = this.#options.covered();
     assert(snapshotIdx >= Math.max(namedIdx, 1), 'the log names a later snapshot');
+    this.#options.flushes.snapshotBegins(snapshotIdx);
     return this.#files.create(snapshotIdx, { isNamed: snapshotIdx === namedIdx });
   }
 

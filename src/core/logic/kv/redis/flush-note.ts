@@ -1,5 +1,5 @@
 /**
- * The entry of a flush names its user, so that `omnikv undo` can show it from an archive. The note is a
+ * The entry of a flush names its user and its time, which `omnikv undo` needs. Each note is a
  * hidden key that the same entry sets and drops: it changes no state, and every release can apply it.
  */
 
@@ -8,6 +8,7 @@ import { SUBSCRIPTIONS_DATABASE } from '../model/format-constants.js';
 import type { Effect } from './model/effect.js';
 
 const NOTE = { db: SUBSCRIPTIONS_DATABASE, key: 'flushed-by' };
+const TIME_NOTE = { db: SUBSCRIPTIONS_DATABASE, key: 'flushed-at' };
 
 /** No user has this in its name, because of the space. */
 const CREDENTIAL = 'credential ';
@@ -22,20 +23,38 @@ export function flushNoteOf(rights: {
   readonly userName?: string | undefined;
   readonly credential?: string | undefined;
 }): Effect[] {
-  const value = rights.userName ?? CREDENTIAL + (rights.credential ?? LOCAL);
+  return effectsOf(NOTE, rights.userName ?? CREDENTIAL + (rights.credential ?? LOCAL));
+}
+
+/** A cluster without an archive has no stamps, and a node may apply the entry much later (Y50). */
+export function flushTimeNoteOf(wallMs: number): Effect[] {
+  return effectsOf(TIME_NOTE, String(Math.max(0, Math.floor(wallMs))));
+}
+
+function effectsOf(note: typeof NOTE, value: string): Effect[] {
   return [
-    { kind: 'set', ...NOTE, value, keepsTtl: false },
-    { kind: 'drop', ...NOTE, isExpired: false },
+    { kind: 'set', ...note, value, keepsTtl: false },
+    { kind: 'drop', ...note, isExpired: false },
   ];
 }
 
 export function isFlushNote(effect: Effect): boolean {
-  return 'key' in effect && effect.db === NOTE.db && effect.key === NOTE.key;
+  return concerns(NOTE, effect) || concerns(TIME_NOTE, effect);
 }
 
-/** Returns undefined unless the effect is such a note. */
+function concerns({ db, key }: typeof NOTE, effect: Effect): boolean {
+  return 'key' in effect && effect.db === db && effect.key === key;
+}
+
+/** Returns undefined unless the effect notes the time of a flush. */
+export function flushTimeOf(effect: Effect): number | undefined {
+  const isNote = effect.kind === 'set' && concerns(TIME_NOTE, effect);
+  return isNote && /^\d{1,15}$/.test(effect.value) ? Number(effect.value) : undefined;
+}
+
+/** Returns undefined unless the effect notes the user of a flush. */
 export function flusherOf(effect: Effect): Flusher | undefined {
-  if (effect.kind !== 'set' || !isFlushNote(effect)) return undefined;
+  if (effect.kind !== 'set' || !concerns(NOTE, effect)) return undefined;
   const { value } = effect;
   return value.startsWith(CREDENTIAL)
     ? { credential: value.slice(CREDENTIAL.length) }

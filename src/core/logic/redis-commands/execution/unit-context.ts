@@ -11,7 +11,7 @@ import {
   REDIS_DATABASES,
   SETTINGS_DATABASE,
 } from '../../kv/model/format-constants.js';
-import { flushNoteOf } from '../../kv/redis/flush-note.js';
+import { flushNoteOf, flushTimeNoteOf } from '../../kv/redis/flush-note.js';
 import type { Collection, Effect } from '../../kv/redis/model/effect.js';
 import { belongsToReplacement, type Selection } from '../../kv/redis/replacement.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
@@ -344,7 +344,8 @@ export class UnitContext implements Context, ViewOwner {
     const reply = command.run(new ArgumentCursor(args), this);
     this.flushCommand = command.name;
     if (this.#scope.draft.sizeBytes > sizeBytes)
-      for (const effect of flushNoteOf(this.#rights)) this.emit(effect);
+      for (const effect of [...flushNoteOf(this.#rights), ...flushTimeNoteOf(this.wallMs)])
+        this.emit(effect);
     return reply;
   }
 

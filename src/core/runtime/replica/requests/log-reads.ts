@@ -1,6 +1,7 @@
 /**
  * Answers an archiver's requests for decided entries, and records in the log whether the cluster has
  * an archive. Compacted entries come from the kept segments, so a slow archiver delays no snapshot (Y2).
+ * An undo reads the same pages, and asks here which flushes the node has kept (Y50).
  */
 
 import { assertRule } from '../../../base/assert.js';
@@ -8,7 +9,12 @@ import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { LOG_PAGE_BYTES } from '../../../base/limits.js';
 import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
 import type { KeptLog } from '../../../io/storage/kept/kept-log.js';
-import { archiveStateOf, NO_ARCHIVE_SETTING } from '../../../logic/kv/archive-state.js';
+import {
+  archiveStateOf,
+  FORGOTTEN_FLUSHES_SETTING,
+  forgottenFlushIdxOf,
+  NO_ARCHIVE_SETTING,
+} from '../../../logic/kv/archive-state.js';
 import { LARGE_DATA_LEVEL, SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import { ownEffects } from '../../../logic/kv/operations/command.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
@@ -23,7 +29,9 @@ import type { FeatureLevels } from './feature-levels.js';
 import { DISK_FULL } from './proposer.js';
 import { refuse, type Refusal, type Waiter } from './request.js';
 
-export type ArchiveRequest = RequestOf<'decidedLog' | 'logPage' | 'forgetArchive'>;
+export type ArchiveRequest = RequestOf<
+  'decidedLog' | 'logPage' | 'forgetArchive' | 'keptFlushes' | 'forgetFlushes'
+>;
 
 export interface LogReadsOptions {
   readonly consensus: Consensus;
@@ -39,7 +47,7 @@ export interface LogReadsOptions {
 
 const NOT_RECORDED_YET: Refusal = {
   code: 'OMNIKV_OVERLOADED',
-  message: 'the leader is recording whether the cluster has an archive',
+  message: 'the leader is recording the request in its log',
   leader: 0,
 };
 const NOT_READABLE_YET: Refusal = {
@@ -50,6 +58,12 @@ const NOT_READABLE_YET: Refusal = {
 const NOT_THE_STORE: Refusal = {
   code: 'OMNIKV_WRONG_MACHINE',
   message: 'only the key-value store can be archived',
+  leader: 0,
+};
+
+const BEYOND_THE_LOG: Refusal = {
+  code: 'OMNIKV_INVALID_VALUE',
+  message: 'the index is beyond the end of the log',
   leader: 0,
 };
 
@@ -69,11 +83,13 @@ export class LogReads {
     });
   }
 
-  /** The caller has confirmed the leadership, unless the request is a `logPage`. */
+  /** The caller has confirmed the leadership, unless any node may answer the request. */
   answer(waiter: Waiter, request: ArchiveRequest): void {
     const { stateMachine, wallMs } = this.#options;
     const state = archiveStateOf(stateMachine);
     if (request.kind === 'logPage') this.#sendPage(waiter, request, 0);
+    else if (request.kind === 'keptFlushes') this.#describeFlushes(waiter);
+    else if (request.kind === 'forgetFlushes') this.#forgetFlushes(waiter, request.beforeIdx);
     else if (request.kind === 'forgetArchive') {
       if (state === 'none') waiter.sink.reply(waiter.requestId, { kind: 'pong' });
       else refuse(waiter, this.#record(FORGET));
@@ -81,6 +97,26 @@ export class LogReads {
       const range = { fromIdx: request.fromIdx, toIdx: Infinity };
       this.#sendPage(waiter, range, Math.max(0, Math.floor(wallMs())));
     } else refuse(waiter, this.#record(REMEMBER));
+  }
+
+  #describeFlushes(waiter: Waiter): void {
+    const record = this.#options.keptLog?.flushes.describe();
+    if (record === undefined) refuse(waiter, NOT_THE_STORE);
+    else waiter.sink.reply(waiter.requestId, { kind: 'keptFlushes', record });
+  }
+
+  #forgetFlushes(waiter: Waiter, beforeIdx: number): void {
+    const { stateMachine } = this.#options;
+    const setting = { db: SETTINGS_DATABASE, key: FORGOTTEN_FLUSHES_SETTING, keepsTtl: false };
+    if (forgottenFlushIdxOf(stateMachine) >= beforeIdx)
+      waiter.sink.reply(waiter.requestId, { kind: 'pong' });
+    else if (beforeIdx > stateMachine.appliedIdx) refuse(waiter, BEYOND_THE_LOG);
+    // With the applied index, the setting never falls, even if two requests overlap.
+    else
+      refuse(
+        waiter,
+        this.#record({ kind: 'set', ...setting, value: String(stateMachine.appliedIdx) }),
+      );
   }
 
   #sendPage(

@@ -292,6 +292,12 @@ export class Reader {
     return kind === 'scan' && this.sortSlice();
   }
 
+  #finishUpgrade(read: Read, level: number): void {
+    const refusal = this.#options.finishUpgrade(level);
+    if (refusal === undefined) read.sink.reply(read.requestId, { kind: 'pong' });
+    else refuse(read, refusal);
+  }
+
   #reply(read: Read): void {
     this.#release(read);
     const { requestId, sink, body } = read;
@@ -340,14 +346,13 @@ export class Reader {
       case 'decidedLog':
       case 'logPage':
       case 'forgetArchive':
+      case 'keptFlushes':
+      case 'forgetFlushes':
         this.#options.readLog(read, body);
         return;
-      case 'finishUpgrade': {
-        const refusal = this.#options.finishUpgrade(body.level);
-        if (refusal === undefined) sink.reply(requestId, { kind: 'pong' });
-        else refuse(read, refusal);
+      case 'finishUpgrade':
+        this.#finishUpgrade(read, body.level);
         return;
-      }
       case 'snapshot':
         this.#options.makeSnapshot(read);
         return;

@@ -55,7 +55,7 @@ interface Origin {
 export interface BackupWatchOptions {
   readonly path: string;
   readonly stateMachine: Pick<KvStateMachine, 'stampMs' | 'store' | 'level'>;
-  readonly kept: Pick<KeptSegments, 'keepFrom' | 'sizeBytes' | 'limitBytes'>;
+  readonly kept: Pick<KeptSegments, 'keepFrom' | 'archiveBytes' | 'limitBytes'>;
   readonly compactedIdx: () => number;
   readonly wallMs: () => number;
 }
@@ -165,7 +165,7 @@ export class BackupWatch {
       isInherited: state === 'inherited',
       ...summarizeArchives(this.#describe(this.#reports.archives)),
       assertionFailureCount: this.#assertionFailureCount,
-      keptBytes: kept.sizeBytes,
+      keptBytes: kept.archiveBytes,
     };
   }
 
@@ -216,7 +216,7 @@ export class BackupWatch {
     out.gauge(
       'omnikv_archive_kept_bytes',
       'The log that this node keeps for the archive.',
-      kept.sizeBytes,
+      kept.archiveBytes,
     );
     out.gauge(
       'omnikv_archive_kept_limit_bytes',

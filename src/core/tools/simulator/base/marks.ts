@@ -56,6 +56,12 @@ export const ARCHIVE_MARKS = [
   'compacted log read for an archive',
 ] as const;
 
+/** The marks of runs with flushes. */
+export const FLUSH_MARKS = [
+  'compacted log read for an undo',
+  'record of flushes has a gap',
+] as const;
+
 /** Only the runs with slow disks on all nodes reach these marks. */
 export const SLOW_DISK_MARKS = ['all disks slow', 'leader replaced on slow disks'] as const;
 
@@ -195,6 +201,7 @@ export const MARKS = [
   ...PART_MARKS,
   ...REPLACEMENT_MARKS,
   ...ARCHIVE_MARKS,
+  ...FLUSH_MARKS,
   ...ARCHIVER_MARKS,
   ...GATEWAY_MARKS,
   ...NARROWING_MARKS,

@@ -127,6 +127,14 @@ export function swapsTables(seed: bigint): boolean {
   return seed >= FIRST_SWAP_SEED && seed <= LAST_SWAP_SEED;
 }
 
+export const FIRST_FLUSH_SEED = 13_001n;
+const LAST_FLUSH_SEED = 13_500n;
+
+/** In one range of seeds, clients flush databases, whose earlier states the nodes keep (Y50). */
+export function flushesDatabases(seed: bigint): boolean {
+  return seed >= FIRST_FLUSH_SEED && seed <= LAST_FLUSH_SEED;
+}
+
 /** Only an even number of members has a half that is too small for an ordinary quorum. */
 const NARROWING_NODE_COUNTS = [2, 2, 3, 4, 4, 4, 4, 4, 5, 6];
 
@@ -352,6 +360,21 @@ export function drawSwapPlan(prng: Prng, nodeCount: number | undefined, safetyMs
   };
 }
 
+/** The clients flush only their caches, whose replies have no model. */
+export function drawFlushPlan(
+  prng: Prng,
+  nodeCount: number | undefined,
+  safetyMs: number,
+): RunPlan {
+  const hasSmallParts = prng.split('small parts').chance(0.3);
+  const plan = drawPlan(prng, { nodeCount, safetyMs, hasFullCaches: true, hasSmallParts });
+  return {
+    ...plan,
+    cluster: { ...plan.cluster, snapshots: { pointBytes: 8_192, keptBytes: 1_024 } },
+    redis: { ...plan.redis!, startMs: 0, thinkUs: 60_000, hasFlushes: true },
+  };
+}
+
 /** How the clients use Redis commands, which need feature level 4. */
 function drawRedis(prng: Prng, hasReplacements: boolean, hasFullCaches: boolean) {
   return {
@@ -376,6 +399,8 @@ function drawRedis(prng: Prng, hasReplacements: boolean, hasFullCaches: boolean)
     hasReplacements,
     /** Only `drawSwapPlan` sets this. */
     swapsTables: false,
+    /** Only `drawFlushPlan` sets this. */
+    hasFlushes: false,
     /** Like replacements, the TTLs of hash fields need feature level 6. */
     hasFieldTtls: hasReplacements && prng.chance(0.5),
   };

@@ -64,7 +64,8 @@ export class RedisCache implements Actor {
   }
 
   #command(): Arguments {
-    const { prng } = this.#options;
+    const { prng, plan } = this.#options;
+    if (plan.hasFlushes && prng.chance(0.1)) return ['FLUSHDB'];
     const key = `page${prng.int(1, 6)}`;
     const value = 'x'.repeat(prng.chance(0.1) ? 3_000 : prng.int(1, 200));
     const otherDb = (): string => String(prng.pick(DATABASES));

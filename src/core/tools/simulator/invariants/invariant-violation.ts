@@ -63,6 +63,7 @@ export const INVARIANTS = {
   57: 'a preferred node takes over no more often than its doubling wait allows',
   58: 'the survivors alone decide only the log that they adopted, and the stop sign that names them',
   59: 'no assertion fails, not even one whose failure is contained',
+  60: 'a node records every flush and swap that it applies, and keeps the log that an undo needs',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

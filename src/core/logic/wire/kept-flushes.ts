@@ -1,0 +1,98 @@
+/** What a node knows about recent flushes, and which of their files it has kept for an undo (Y50). */
+
+import { bool, list, oneOf, optional, record, text, uint } from '../../base/codec/fields.js';
+import { MAX_RECORDED_CHANGES, MAX_RECORDED_TEXT_LENGTH } from '../../base/limits.js';
+import { REDIS_DATABASES } from '../kv/model/format-constants.js';
+
+/**
+ * Why a node lacks the state before a flush. `disk`: it exceeded a tenth of the spare disk space.
+ * `limit`: it exceeded `keep_for_archive_bytes`. `missing`: a file was deleted. `olderLeader`: a
+ * release before 0.8.0 ran the flush, and did not record its time.
+ */
+export type FlushDropReason = 'disk' | 'limit' | 'missing' | 'olderLeader';
+
+/** An entry that has flushed, swapped or replaced whole databases. */
+export interface RecordedChange {
+  readonly index: number;
+  /** The leader's time for a flush, and otherwise the time at which this node applied the entry. */
+  readonly timeMs: number;
+  readonly change: 'flushed' | 'swapped' | 'replaced';
+  readonly databases: readonly number[];
+  /** The Redis user of a flush, or else the credential of its gateway. */
+  readonly user: string | undefined;
+  readonly credential: string | undefined;
+  /** What a flush has removed. */
+  readonly keyCount: number;
+  readonly sizeBytes: number;
+  /** The id of a replacement, and the description that its command has stored. */
+  readonly replacement: { readonly id: string; readonly plan: string } | undefined;
+  /** Set for a flush whose files are gone. */
+  readonly dropped: FlushDropReason | undefined;
+}
+
+/** The node has this snapshot, and the entries from there up to and including the flush. */
+export interface KeptFlush {
+  readonly index: number;
+  /** 0 stands for the empty state, which has no file. */
+  readonly snapshotIdx: number;
+  readonly untilMs: number;
+  /** Whether the node also has every entry after the flush. */
+  readonly hasLaterLog: boolean;
+}
+
+/** One node's answer to `keptFlushes`. All lists are in the order of the log. */
+export interface KeptFlushes {
+  /** The node's `keep_for_undo_ms`. With 0, it records nothing. */
+  readonly keepMs: number;
+  readonly appliedIdx: number;
+  /** An admin has made the nodes forget the flushes below this index. */
+  readonly forgottenIdx: number;
+  /** The record begins with the oldest flush that has neither expired nor been forgotten. */
+  readonly changes: readonly RecordedChange[];
+  /** In these ranges of entries, `changes` has every swap and replacement, and the last flush (Y52). */
+  readonly known: readonly { readonly fromIdx: number; readonly toIdx: number }[];
+  /** A full record omits the flushes that removed least. It has omitted none from this index on. */
+  readonly omittedIdx: number;
+  readonly kept: readonly KeptFlush[];
+  /** The index of the node's current snapshot, which it may replace at any time. */
+  readonly snapshotIdx: number;
+}
+
+// A UTF-16 code unit takes up to three bytes.
+const shortText = text(3 * MAX_RECORDED_TEXT_LENGTH, 'text');
+
+export const recordedChangeField = record<RecordedChange>({
+  index: uint,
+  timeMs: uint,
+  change: oneOf<RecordedChange['change']>({ flushed: 1, swapped: 2, replaced: 3 }, 'change'),
+  databases: list(uint, REDIS_DATABASES),
+  user: optional(shortText),
+  credential: optional(shortText),
+  keyCount: uint,
+  sizeBytes: uint,
+  replacement: optional(
+    record<NonNullable<RecordedChange['replacement']>>({ id: shortText, plan: shortText }),
+  ),
+  dropped: optional(
+    oneOf<FlushDropReason>({ disk: 1, limit: 2, missing: 3, olderLeader: 4 }, 'reason'),
+  ),
+});
+
+export const knownRangesField = list(
+  record<KeptFlushes['known'][number]>({ fromIdx: uint, toIdx: uint }),
+  MAX_RECORDED_CHANGES,
+);
+
+export const keptFlushesField = record<KeptFlushes>({
+  keepMs: uint,
+  appliedIdx: uint,
+  forgottenIdx: uint,
+  changes: list(recordedChangeField, MAX_RECORDED_CHANGES),
+  known: knownRangesField,
+  omittedIdx: uint,
+  kept: list(
+    record<KeptFlush>({ index: uint, snapshotIdx: uint, untilMs: uint, hasLaterLog: bool }),
+    MAX_RECORDED_CHANGES,
+  ),
+  snapshotIdx: uint,
+});
