@@ -26,7 +26,7 @@ export async function compareJobMemory(jobCount: number, restMs: number): Promis
       const list = nodes.map((mb) => mb.toFixed(1)).join(', ');
       say(`waiting jobs: the nodes grew by ${list} MB, and Redis by ${other.toFixed(1)} MB`);
       return {
-        what: `One node's memory for ${jobCount.toLocaleString('en')} waiting BullMQ jobs`,
+        what: `Growth of one node's memory for ${jobCount.toLocaleString('en')} waiting BullMQ jobs`,
         unit: 'MB',
         against: 'Redis',
         own: Math.max(...nodes),

@@ -31,18 +31,23 @@ import { peerNamed, startOmnikv, type Servers } from './servers.js';
 
 /** The first row meets new processes, and V8 needs about ten seconds to compile their hot code. */
 const COLD_START_ROUNDS = 3;
-const JOBS_PER_SECOND = [1_000, 200];
-const PACED_FIGURES: readonly (readonly [keyof PacedFigures, string])[] = [
-  ['addMedianMs', 'median time to add a job'],
-  ['completedMedianMs', 'median time until it is completed'],
-  ['completedP99Ms', 'p99 until it is completed'],
-  ['cpuMs', 'CPU time of all servers for each job'],
-];
 /**
- * At lower rates, the round trips of one job fill the time until the next. The CPU time then only
- * shows that a core is busy, whatever a job costs.
+ * The figures that are meaningful at each offered rate of jobs. The high rate can exceed what a system
+ * completes, so its latencies would measure a growing backlog. At the low rate, the round trips of one
+ * job fill the time until the next, so its CPU time would only show that a core is busy.
  */
-const MIN_RATE_FOR_CPU_TIME = 1_000;
+const PACED_FIGURES = new Map<number, readonly (readonly [keyof PacedFigures, string])[]>([
+  [1_000, [['cpuMs', 'CPU time of all servers for each job, with 1,000 jobs/s offered']]],
+  [
+    200,
+    [
+      ['addMedianMs', '200 jobs/s: median time to add a job'],
+      ['completedMedianMs', '200 jobs/s: median time until it is completed'],
+      ['completedP99Ms', '200 jobs/s: p99 until it is completed'],
+    ],
+  ],
+]);
+const JOBS_PER_SECOND = [...PACED_FIGURES.keys()];
 /** The goal for jobs, as a share of the rate of a Redis with as many synced copies. */
 const REPLICATED_GOAL = { atLeast: 0.7 };
 
@@ -57,10 +62,8 @@ async function comparePaced(
     owns.push(await pacedJobs(own, rate, durationMs));
     others.push(await pacedJobs(other, rate, durationMs));
   }
-  const figures = PACED_FIGURES.filter(([key]) => key !== 'cpuMs' || rate >= MIN_RATE_FOR_CPU_TIME);
-  return figures.map(([key, label]) => {
+  return PACED_FIGURES.get(rate)!.map(([key, what]) => {
     const valuesOf = (all: PacedFigures[]) => all.slice(warmUpRounds).map((round) => round[key]);
-    const what = `${rate.toLocaleString('en')} jobs/s: ${label}`;
     return {
       what,
       unit: 'ms',

@@ -89,7 +89,7 @@ await runScript('sessions', async () => {
     rowOf({ what, unit, against: 'Redis', own: own[name], other: other[name], goal: undefined });
   const wait = "A reader's longest wait during";
   const rows = [
-    compare('memory', `One node's memory for each of ${all} sessions`, 'bytes'),
+    compare('memory', `Growth of one node's memory for each of ${all} sessions`, 'bytes'),
     compare('flush', `${wait} \`FLUSHALL ASYNC\``),
     { cells: [`${wait} \`import --replace\``, format(own.replace, 'ms'), '', ''] },
     compare('evict', `${wait} ${some} pipelined writes that evict`),
