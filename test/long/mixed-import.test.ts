@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { readVersion } from '../../src/core/base/package-path.js';
 import { ROOT } from '../style/sources.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -32,7 +33,7 @@ return #keys .. ' ' .. digest`;
 
 it.each(RELEASES)(
   '%s and this release import and undo the same keys',
-  async (_, commit) => {
+  async (oldVersion, commit) => {
     const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
     const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
     const programs = { old: join(builtCommit(commit), 'bin/run.js'), new: RUN_JS };
@@ -89,7 +90,8 @@ it.each(RELEASES)(
         await cluster.ok('verify');
       }
     }
-    expect((await cluster.ok('upgrade')).match(/^node \d +0\.6\.0$/gm)).toHaveLength(2);
+    const versions = (await cluster.ok('upgrade')).match(/(?<=^node \d +)[\d.]+$/gm);
+    expect(versions).toEqual([readVersion(), oldVersion, oldVersion]);
   },
   1_200_000,
 );

@@ -2,18 +2,22 @@
 
 import { expect, it } from 'vitest';
 
-import { readRoot } from './sources.js';
+import { readRoot, sourceFiles } from './sources.js';
 
 it('the chart has the current alerts; npm run docs:manifests copies them', () => {
   expect(readRoot('deploy/helm/files/alerts.yaml')).toBe(readRoot('deploy/alerts.yaml'));
 });
 
-it('the chart and the plain manifests have the version of the package', () => {
+it('the chart, the manifests and the guide have the version of the package', () => {
   const { version } = JSON.parse(readRoot('package.json')) as { version: string };
   expect(readRoot('deploy/helm/Chart.yaml')).toContain(
     `version: ${version}\nappVersion: ${version}\n`,
   );
-  expect(readRoot('deploy/kubernetes.yaml')).toContain(`/omnikv:${version}"`);
+  const tags = sourceFiles(['deploy', 'docs'], ['.yaml', '.md']).flatMap(({ path, text }) =>
+    (text.match(/(?<=example\/omnikv:)[\d.]+/g) ?? []).map((tag) => ({ path, tag })),
+  );
+  expect(tags).toContainEqual({ path: 'deploy/kubernetes.yaml', tag: version });
+  expect(tags.filter(({ tag }) => tag !== version)).toEqual([]);
 });
 
 it('the guide describes each value', () => {
