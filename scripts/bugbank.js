@@ -13,8 +13,8 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { availableParallelism } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import ts from 'typescript';
-import { loadBugBank } from './lab/load-bug-bank.js';
-import { readOptions } from './lab/options.js';
+import { loadBugBank } from './support/load-bug-bank.js';
+import { readOptions } from './support/options.js';
 
 const options = readOptions({
   cap: 2_000,
@@ -25,7 +25,7 @@ const options = readOptions({
 });
 const root = resolve(import.meta.dirname, '..');
 const place = join(root, 'reports/bugbank');
-const worker = join(import.meta.dirname, 'lab/hunt-seeds.js');
+const worker = join(import.meta.dirname, 'support/hunt-seeds.js');
 
 function compileAll(directory) {
   for (const entry of readdirSync(join(root, directory), { recursive: true })) {

@@ -5,7 +5,7 @@
  * node scripts/build-release.js 22742a1d 0a76e47e
  */
 
-import { builtCommit, resolveCommit } from './lab/built-commit.js';
+import { builtCommit, resolveCommit } from './support/built-commit.js';
 
 for (const revision of process.argv.slice(2)) {
   const commit = resolveCommit(revision);

@@ -8,8 +8,8 @@
  * npm run demo
  */
 
-import { connectTo, readAll } from './lab/cluster-client.js';
-import { createLab, processesOf, withCleanup } from './lab/omnikv.js';
+import { connectTo, readAll } from './support/cluster-client.js';
+import { createSandbox, processesOf, withCleanup } from './support/omnikv.js';
 
 const PUT_COUNT = 1_000;
 const CONCURRENCY = 16;
@@ -32,10 +32,10 @@ function show(text) {
  *
  * @param {{ answer?: string, exit?: number }} expected `answer` is the exact standard output
  */
-async function step(lab, line, expected = {}) {
+async function step(sandbox, line, expected = {}) {
   process.stdout.write(`$ ${line}\n`);
   for (const command of line.split(' && ')) {
-    const answer = await lab.run(command.split(' ').slice(1));
+    const answer = await sandbox.run(command.split(' ').slice(1));
     show(answer.stdout);
     // After a success, standard error has only progress messages.
     if (answer.exit !== 0) show(answer.stderr);
@@ -81,19 +81,19 @@ function killAll(osPids) {
   for (const osPid of osPids) process.kill(osPid, 'SIGKILL');
 }
 
-async function crashInTheMiddle(lab) {
-  const { nodes } = await lab.json(['status']);
+async function crashInTheMiddle(sandbox) {
+  const { nodes } = await sandbox.json(['status']);
   const osPids = nodes.map((node) => node.osPid);
   process.stdout.write(`${PUT_COUNT} puts, ${CONCURRENCY} at a time; after 300 answers:\n`);
-  const client = connectTo(lab.directory, { deadlineMs: 1_500, maxSessions: CONCURRENCY });
+  const client = connectTo(sandbox.directory, { deadlineMs: 1_500, maxSessions: CONCURRENCY });
   const { acknowledged, unanswered } = await putMany(client, (count) => {
     if (count === 300) killAll(osPids);
   });
   client.close();
   process.stdout.write(`${acknowledged.size} acknowledged, ${unanswered} without an answer\n`);
   if (acknowledged.size === PUT_COUNT) throw new Difference('the crash came too late');
-  await step(lab, 'omnikv recover');
-  const reader = connectTo(lab.directory, {});
+  await step(sandbox, 'omnikv recover');
+  const reader = connectTo(sandbox.directory, {});
   const found = await readAll(reader, 'thousand-');
   reader.close();
   for (const [key, value] of acknowledged) {
@@ -106,53 +106,53 @@ async function crashInTheMiddle(lab) {
   process.stdout.write(`all ${acknowledged.size} acknowledged puts are there, every value exact\n`);
 }
 
-async function run(lab) {
+async function run(sandbox) {
   title('A cluster of three real processes');
-  await step(lab, 'omnikv init --nodes 3');
-  await step(lab, 'omnikv start');
-  await step(lab, 'omnikv put key 5');
-  await step(lab, 'omnikv get key', { answer: '5' });
-  await step(lab, `omnikv put big ${MAX}`);
-  await step(lab, 'omnikv get big', { answer: MAX });
+  await step(sandbox, 'omnikv init --nodes 3');
+  await step(sandbox, 'omnikv start');
+  await step(sandbox, 'omnikv put key 5');
+  await step(sandbox, 'omnikv get key', { answer: '5' });
+  await step(sandbox, `omnikv put big ${MAX}`);
+  await step(sandbox, 'omnikv get big', { answer: MAX });
 
   title('One node is killed (SIGKILL) and comes back');
-  await step(lab, 'omnikv crash 2 && omnikv recover 2');
-  await step(lab, 'omnikv get key', { answer: '5' });
+  await step(sandbox, 'omnikv crash 2 && omnikv recover 2');
+  await step(sandbox, 'omnikv get key', { answer: '5' });
 
   title('The leader is killed: the others elect a new one');
-  await step(lab, 'omnikv crash leader');
-  await step(lab, 'omnikv put key 6');
-  await step(lab, 'omnikv status', { exit: 3 });
-  await step(lab, 'omnikv recover');
-  await step(lab, 'omnikv get key', { answer: '6' });
+  await step(sandbox, 'omnikv crash leader');
+  await step(sandbox, 'omnikv put key 6');
+  await step(sandbox, 'omnikv status', { exit: 3 });
+  await step(sandbox, 'omnikv recover');
+  await step(sandbox, 'omnikv get key', { answer: '6' });
 
   title('Two nodes are killed: no majority, no answer, and nothing is made up');
-  await step(lab, 'omnikv crash 1');
-  await step(lab, 'omnikv crash 3');
-  await step(lab, 'omnikv get key --timeout 1s', { exit: 69 });
-  await step(lab, 'omnikv recover');
-  await step(lab, 'omnikv get key', { answer: '6' });
+  await step(sandbox, 'omnikv crash 1');
+  await step(sandbox, 'omnikv crash 3');
+  await step(sandbox, 'omnikv get key --timeout 1s', { exit: 69 });
+  await step(sandbox, 'omnikv recover');
+  await step(sandbox, 'omnikv get key', { answer: '6' });
 
   title('All three are killed at once in the middle of a thousand puts');
-  await crashInTheMiddle(lab);
+  await crashInTheMiddle(sandbox);
 
   title('Stopped, started, and still there');
-  await step(lab, 'omnikv stop && omnikv start');
-  await step(lab, 'omnikv get key', { answer: '6' });
-  await step(lab, 'omnikv get big', { answer: MAX });
-  await step(lab, 'omnikv incr key 36', { answer: '42' });
-  await step(lab, 'omnikv status');
-  await step(lab, 'omnikv stop');
+  await step(sandbox, 'omnikv stop && omnikv start');
+  await step(sandbox, 'omnikv get key', { answer: '6' });
+  await step(sandbox, 'omnikv get big', { answer: MAX });
+  await step(sandbox, 'omnikv incr key 36', { answer: '42' });
+  await step(sandbox, 'omnikv status');
+  await step(sandbox, 'omnikv stop');
 
-  const left = await processesOf(lab.directory);
+  const left = await processesOf(sandbox.directory);
   if (left.length > 0) throw new Difference(`still running: ${left.map((p) => p.osPid).join()}`);
 }
 
 const startedMs = performance.now();
-const lab = await createLab('omnikv démo');
-process.stdout.write(`Working in ${lab.directory}\n`);
+const sandbox = await createSandbox('omnikv démo');
+process.stdout.write(`Working in ${sandbox.directory}\n`);
 try {
-  await withCleanup(lab, () => run(lab));
+  await withCleanup(sandbox, () => run(sandbox));
   const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
   process.stdout.write(`\nThe job is done (${seconds} s). Everything is stopped and removed.\n`);
 } catch (error) {

@@ -14,10 +14,10 @@ import { fork } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
-import { bundleTests } from './lab/bundle-tests.js';
-import { readOptions } from './lab/options.js';
+import { bundleTests } from './support/bundle-tests.js';
+import { readOptions } from './support/options.js';
 
-const WORKER = join(import.meta.dirname, 'lab/explore-worker.js');
+const WORKER = join(import.meta.dirname, 'support/explore-worker.js');
 /** Instances are rebuilt all the time, and a larger young generation saves collections. */
 const WORKER_FLAGS = ['--min-semi-space-size=32', '--max-semi-space-size=32'];
 /** A terminal shows the progress in one line that is overwritten. A log gets a line now and then. */

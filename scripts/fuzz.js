@@ -8,7 +8,7 @@
 import { spawn } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { readOptions } from './lab/options.js';
+import { readOptions } from './support/options.js';
 
 const PROCESSES = 2;
 const options = readOptions({ frames: 20_000_000, seed: String(Date.now() % 1_000_000) });

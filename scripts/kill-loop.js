@@ -11,10 +11,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Prng } from '../build/src/core/tools/simulator/base/prng.js';
-import { underCheckedLoad } from './lab/checked-load.js';
-import { connectTo, readAll } from './lab/cluster-client.js';
-import { createLab, processesOf, socketsOf, withCleanup } from './lab/omnikv.js';
-import { readOptions } from './lab/options.js';
+import { underCheckedLoad } from './support/checked-load.js';
+import { connectTo, readAll } from './support/cluster-client.js';
+import { createSandbox, processesOf, socketsOf, withCleanup } from './support/omnikv.js';
+import { readOptions } from './support/options.js';
 
 const options = readOptions({
   rounds: 50,
@@ -32,17 +32,17 @@ function say(text) {
 }
 
 /** The load starts before the crash, and stops a little after the recovery. */
-async function runRound(lab, round) {
+async function runRound(sandbox, round) {
   const victim = round % options['all-every'] === 0 ? 'all' : String(prng.int(1, options.nodes));
   const load = { concurrency: options.concurrency, deadlineMs: DEADLINE_MS };
-  const report = await underCheckedLoad(lab, load, async () => {
+  const report = await underCheckedLoad(sandbox, load, async () => {
     await sleep(prng.int(50, 500));
-    await lab.ok(['crash', victim]);
+    await sandbox.ok(['crash', victim]);
     await sleep(prng.int(0, 300));
-    await lab.ok(['recover']);
+    await sandbox.ok(['recover']);
     await sleep(prng.int(50, 300));
   });
-  await lab.ok(['verify', '--timeout', '30s']);
+  await sandbox.ok(['verify', '--timeout', '30s']);
   say(
     `round ${round}/${options.rounds}: crash ${victim}; ${report.operationCount} calls ` +
       `acknowledged, ${report.unknown} unknown, ${report.errors} failed`,
@@ -51,8 +51,8 @@ async function runRound(lab, round) {
 }
 
 /** Each round uses new keys, so those in `before` must still have their values. Returns all keys. */
-async function requireKept(lab, before) {
-  const client = connectTo(lab.directory, { deadlineMs: DEADLINE_MS });
+async function requireKept(sandbox, before) {
+  const client = connectTo(sandbox.directory, { deadlineMs: DEADLINE_MS });
   const now = await readAll(client, '').finally(() => client.close());
   for (const [key, value] of before) {
     if (now.get(key) !== value) throw new Error(`${key} was ${value}, and is now ${now.get(key)}`);
@@ -60,27 +60,27 @@ async function requireKept(lab, before) {
   return now;
 }
 
-async function run(lab) {
-  await lab.ok(['init', '--nodes', String(options.nodes)]);
-  await lab.ok(['start']);
+async function run(sandbox) {
+  await sandbox.ok(['init', '--nodes', String(options.nodes)]);
+  await sandbox.ok(['start']);
   const counts = { acknowledged: 0, unknown: 0 };
   let stored = new Map();
   for (let round = 1; round <= options.rounds; round++) {
-    const { operationCount, unknown } = await runRound(lab, round);
+    const { operationCount, unknown } = await runRound(sandbox, round);
     counts.acknowledged += operationCount;
     counts.unknown += unknown;
-    stored = await requireKept(lab, stored);
+    stored = await requireKept(sandbox, stored);
   }
-  await lab.ok(['stop']);
-  const left = [...(await processesOf(lab.directory)), ...(await socketsOf(lab.directory))];
+  await sandbox.ok(['stop']);
+  const left = [...(await processesOf(sandbox.directory)), ...(await socketsOf(sandbox.directory))];
   if (left.length > 0) throw new Error(`left behind: ${JSON.stringify(left)}`);
   return counts;
 }
 
 say(`kill loop: ${options.rounds} rounds on ${options.nodes} nodes, seed ${options.seed}`);
-const lab = await createLab('kill loop');
+const sandbox = await createSandbox('kill loop');
 try {
-  const counts = await withCleanup(lab, () => run(lab));
+  const counts = await withCleanup(sandbox, () => run(sandbox));
   const summary = { rounds: options.rounds, seed: options.seed, ...counts };
   if (options.json) process.stdout.write(`${JSON.stringify({ ok: true, ...summary })}\n`);
   say(`${counts.acknowledged} acknowledged calls; no write was lost or applied twice`);

@@ -7,7 +7,7 @@
 import { cruise, format } from 'dependency-cruiser';
 
 import config from '../.dependency-cruiser.cjs';
-import { folderCycles } from './lab/folder-cycles.js';
+import { folderCycles } from './support/folder-cycles.js';
 
 const { enhancedResolveOptions, ...options } = config.options;
 const ruleSet = { forbidden: config.forbidden };

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 
 import { inRoot } from './build/files.js';
-import { readOptions } from './lab/options.js';
+import { readOptions } from './support/options.js';
 
 const USAGE = 64;
 const UNAVAILABLE = 69;

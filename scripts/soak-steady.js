@@ -11,9 +11,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connectTo } from './lab/cluster-client.js';
-import { createLab, withCleanup } from './lab/omnikv.js';
-import { readOptions } from './lab/options.js';
+import { connectTo } from './support/cluster-client.js';
+import { createSandbox, withCleanup } from './support/omnikv.js';
+import { readOptions } from './support/options.js';
 
 const options = readOptions({ seconds: 600, 'value-size': 8, concurrency: 256, nodes: 3 });
 const SAMPLE_MS = 1_000;
@@ -27,14 +27,14 @@ function check(holds, finding) {
   if (!holds) process.exitCode = 1;
 }
 
-async function statusesOf(lab) {
-  const client = connectTo(lab.directory, {});
+async function statusesOf(sandbox) {
+  const client = connectTo(sandbox.directory, {});
   const asked = Array.from({ length: options.nodes }, (_, at) => client.status(at + 1));
   return await Promise.all(asked).finally(() => client.close());
 }
 
-function sampleOf(lab, { pid, osPid }) {
-  const data = join(lab.directory, 'data', `node${pid}`);
+function sampleOf(sandbox, { pid, osPid }) {
+  const data = join(sandbox.directory, 'data', `node${pid}`);
   const sizeOf = (name) => statSync(join(data, name), { throwIfNoEntry: false })?.size ?? 0;
   const memoryKib = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${osPid}/status`, 'utf8'))?.[1];
   return {
@@ -68,23 +68,23 @@ async function sampling(promise, sample) {
   return await settled;
 }
 
-async function run(lab) {
-  await lab.ok(['init', '--nodes', String(options.nodes)]);
-  await lab.ok(['start']);
-  const before = await statusesOf(lab);
+async function run(sandbox) {
+  await sandbox.ok(['init', '--nodes', String(options.nodes)]);
+  await sandbox.ok(['start']);
+  const before = await statusesOf(sandbox);
   const samples = before.map(() => []);
   const flags = ['value-size', 'concurrency'].map((name) => `--${name}=${options[name]}`);
-  const bench = lab.ok(['bench', ...flags, `--duration=${options.seconds}s`, '--json']);
+  const bench = sandbox.ok(['bench', ...flags, `--duration=${options.seconds}s`, '--json']);
   const { operations, errors, unknown } = JSON.parse(
-    await sampling(bench, () => before.map((node, at) => samples[at].push(sampleOf(lab, node)))),
+    await sampling(bench, () => before.map((node, at) => samples[at].push(sampleOf(sandbox, node)))),
   );
   check(errors + unknown === 0, `${operations} puts, ${errors} failed, ${unknown} unknown`);
-  const ballots = [before, await statusesOf(lab)].map(
+  const ballots = [before, await statusesOf(sandbox)].map(
     (statuses) => statuses.find(({ isServing }) => isServing)?.promise,
   );
   check(ballots[0] === ballots[1], `ballot ${ballots.join(' → ')}`);
   for (const [at, { pid }] of before.entries()) checkNode(pid, samples[at]);
 }
 
-const lab = await createLab('steady');
-await withCleanup(lab, () => run(lab));
+const sandbox = await createSandbox('steady');
+await withCleanup(sandbox, () => run(sandbox));

@@ -9,7 +9,7 @@ import { randomInt } from 'node:crypto';
 import { execa } from 'execa';
 
 import { inRoot } from './build/files.js';
-import { readOptions } from './lab/options.js';
+import { readOptions } from './support/options.js';
 
 /** The simulator enables all of its faults and features only above the seeds that the tests use. */
 const FIRST_SEED = 1_000_000;

@@ -17,12 +17,12 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { builtCommit, resolveCommit } from './lab/built-commit.js';
-import { underCheckedLoad } from './lab/checked-load.js';
-import { startJobLoad } from './lab/job-load.js';
-import { createLab, killIfAlive, processesOf, withCleanup } from './lab/omnikv.js';
-import { readOptions } from './lab/options.js';
-import { connectToGateway, startQueueLoad, startRedisLoad } from './lab/redis-load.js';
+import { builtCommit, resolveCommit } from './support/built-commit.js';
+import { underCheckedLoad } from './support/checked-load.js';
+import { startJobLoad } from './support/job-load.js';
+import { createSandbox, killIfAlive, processesOf, withCleanup } from './support/omnikv.js';
+import { readOptions } from './support/options.js';
+import { connectToGateway, startQueueLoad, startRedisLoad } from './support/redis-load.js';
 
 /** The first release. Its nodes cannot change their members. */
 const FIRST = '35b0596';
@@ -43,36 +43,36 @@ const options = readOptions({ from: PREVIOUS, concurrency: 16, 'pause-ms': 0 });
 const hasGateway = ![FIRST, SECOND].includes(options.from);
 
 /** The members must not change while a node is too old to decode a stop sign (M6). */
-async function expectMembersToStay(lab) {
-  const { exit, stderr } = await lab.run(['member', 'remove', '3']);
+async function expectMembersToStay(sandbox) {
+  const { exit, stderr } = await sandbox.run(['member', 'remove', '3']);
   if (exit !== 0 && stderr.includes('node 2 runs an earlier version')) return;
   throw new Error(`member remove beside earlier nodes ended with ${exit}: ${stderr}`);
 }
 
-async function expectOutput(lab, args, pattern, bin) {
-  const stdout = await lab.ok(args, bin);
+async function expectOutput(sandbox, args, pattern, bin) {
+  const stdout = await sandbox.ok(args, bin);
   if (!pattern.test(stdout)) throw new Error(`omnikv ${args.join(' ')} printed ${stdout}`);
 }
 
 /** An earlier node confirms that it has reloaded its faults, but it ignores those of disks. */
-async function expectDiskFaultToBeReported(lab) {
-  const { stderr } = await lab.run(['disk', '2', '--delay', '1ms']);
-  await lab.ok(['disk', '--heal']);
+async function expectDiskFaultToBeReported(sandbox) {
+  const { stderr } = await sandbox.run(['disk', '2', '--delay', '1ms']);
+  await sandbox.ok(['disk', '--heal']);
   if (!stderr.includes('node 2 has not applied the change: it runs an earlier version')) {
     throw new Error(`disk beside earlier nodes said: ${stderr}`);
   }
 }
 
 /** An upgraded leader must not write an entry that its followers cannot read (O4). */
-async function expectNewOperationsToWait(lab) {
-  await expectOutput(lab, ['get', 'old', '--meta'], /kept/);
-  const { stderr } = await lab.run(['put', 'new', '1', '--ttl', '1h']);
+async function expectNewOperationsToWait(sandbox) {
+  await expectOutput(sandbox, ['get', 'old', '--meta'], /kept/);
+  const { stderr } = await sandbox.run(['put', 'new', '1', '--ttl', '1h']);
   if (!stderr.includes('OMNIKV_UPGRADE_PENDING')) throw new Error(`put --ttl said: ${stderr}`);
 }
 
 /** The new gateway needs feature level 4, so it must not replace the old one before all nodes can serve it. */
-async function expectGatewayToStay(lab) {
-  const { stderr } = await lab.run(['restart', 'redis']);
+async function expectGatewayToStay(sandbox) {
+  const { stderr } = await sandbox.run(['restart', 'redis']);
   if (!stderr.includes('OMNIKV_UPGRADE_PENDING')) throw new Error(`restart redis said: ${stderr}`);
 }
 
@@ -88,10 +88,10 @@ async function isListening(path) {
 }
 
 /** Runs `work` beside a further gateway, which `restart redis` leaves alone like one on another host. */
-async function withFurtherGateway(lab, bin, work) {
-  const path = join(lab.directory, 'further.sock');
+async function withFurtherGateway(sandbox, bin, work) {
+  const path = join(sandbox.directory, 'further.sock');
   let answer;
-  const exited = lab.run(['redis', '--socket', path], bin).then((result) => (answer = result));
+  const exited = sandbox.run(['redis', '--socket', path], bin).then((result) => (answer = result));
   while (!(await isListening(path))) {
     if (answer !== undefined) throw new Error(`the gateway did not start: ${answer.stderr}`);
     await sleep(20);
@@ -105,8 +105,8 @@ async function withFurtherGateway(lab, bin, work) {
 }
 
 /** Gives a gateway of this version, and one of 0.2.0, a key that holds a hash. */
-async function useNewGateway(lab, path) {
-  const oldPath = join(lab.directory, GATEWAY_SOCKET);
+async function useNewGateway(sandbox, path) {
+  const oldPath = join(sandbox.directory, GATEWAY_SOCKET);
   const [current, old, other] = [path, oldPath, oldPath].map(connectToGateway);
   try {
     await current.expect('HSET hash field 1', ':1');
@@ -124,53 +124,53 @@ async function useNewGateway(lab, path) {
   }
 }
 
-async function useNewOperations(lab) {
-  const { version } = await lab.json(['put', 'count', '5']);
-  await expectOutput(lab, ['transaction', 'check old kept; decr count 2; put moved 2'], /3/);
-  await expectOutput(lab, ['mget', 'count', 'moved'], /count\t3\nmoved\t2/);
-  const stale = await lab.run(['del', 'count', '--if-version', String(version)]);
+async function useNewOperations(sandbox) {
+  const { version } = await sandbox.json(['put', 'count', '5']);
+  await expectOutput(sandbox, ['transaction', 'check old kept; decr count 2; put moved 2'], /3/);
+  await expectOutput(sandbox, ['mget', 'count', 'moved'], /count\t3\nmoved\t2/);
+  const stale = await sandbox.run(['del', 'count', '--if-version', String(version)]);
   if (stale.exit !== 5) throw new Error(`a stale conditional delete ended with ${stale.exit}`);
-  await lab.ok(['quota', '1GiB']);
-  await lab.ok(['expire', 'old', '1h']);
-  await expectOutput(lab, ['lock', 'job', '--', 'echo', 'held'], /held/);
-  await lab.ok(['put', 'brief', '1', '--ttl', '10ms']);
-  while ((await lab.run(['get', 'brief'])).exit === 0) await sleep(10);
+  await sandbox.ok(['quota', '1GiB']);
+  await sandbox.ok(['expire', 'old', '1h']);
+  await expectOutput(sandbox, ['lock', 'job', '--', 'echo', 'held'], /held/);
+  await sandbox.ok(['put', 'brief', '1', '--ttl', '10ms']);
+  while ((await sandbox.run(['get', 'brief'])).exit === 0) await sleep(10);
   const watch = ['watch', 'brief', '--since', String(version), '--for', '3s', '--json'];
-  await expectOutput(lab, watch, /"put".*\n.*"isExpired":true/);
+  await expectOutput(sandbox, watch, /"put".*\n.*"isExpired":true/);
 }
 
-async function upgradeOlderRelease(lab) {
-  await lab.ok(['restart', '1']);
-  await lab.ok(['leader', 'move', '1']);
-  if (options.from === FIRST) await expectMembersToStay(lab);
-  else if (options.from === SECOND) await expectNewOperationsToWait(lab);
-  else await expectGatewayToStay(lab);
-  await expectDiskFaultToBeReported(lab);
-  await lab.ok(['restart', '--rolling']);
-  await useNewOperations(lab);
+async function upgradeOlderRelease(sandbox) {
+  await sandbox.ok(['restart', '1']);
+  await sandbox.ok(['leader', 'move', '1']);
+  if (options.from === FIRST) await expectMembersToStay(sandbox);
+  else if (options.from === SECOND) await expectNewOperationsToWait(sandbox);
+  else await expectGatewayToStay(sandbox);
+  await expectDiskFaultToBeReported(sandbox);
+  await sandbox.ok(['restart', '--rolling']);
+  await useNewOperations(sandbox);
   if (options.from !== THIRD) return;
-  await withFurtherGateway(lab, undefined, (path) => useNewGateway(lab, path));
+  await withFurtherGateway(sandbox, undefined, (path) => useNewGateway(sandbox, path));
 }
 
 /** Checks the level, and that every node runs the release of `bin`. */
-async function expectCluster(lab, level, bin) {
-  const [release] = /\d+\.\d+\.\d+/.exec(await lab.ok(['--version'], bin));
-  const { store, nodes } = await lab.json(['status']);
+async function expectCluster(sandbox, level, bin) {
+  const [release] = /\d+\.\d+\.\d+/.exec(await sandbox.ok(['--version'], bin));
+  const { store, nodes } = await sandbox.json(['status']);
   if (store.level === level && nodes.every(({ version }) => version === release)) return;
   throw new Error(`level ${store.level} on ${nodes.map(({ version }) => version).join(', ')}`);
 }
 
 /** Restarts the directory's gateway, which must say `pattern` and then serve. */
-async function restartGateway(lab, pattern) {
-  const { exit, stdout, stderr } = await lab.run(['restart', 'redis']);
+async function restartGateway(sandbox, pattern) {
+  const { exit, stdout, stderr } = await sandbox.run(['restart', 'redis']);
   if (exit !== 0 || !pattern.test(stdout + stderr)) {
     throw new Error(`restart redis ended with ${exit}: ${stdout}${stderr}`);
   }
-  await expectGatewayToServe(lab);
+  await expectGatewayToServe(sandbox);
 }
 
-async function expectGatewayToServe(lab) {
-  const gateway = connectToGateway(join(lab.directory, GATEWAY_SOCKET));
+async function expectGatewayToServe(sandbox) {
+  const gateway = connectToGateway(join(sandbox.directory, GATEWAY_SOCKET));
   try {
     await gateway.expect('XADD restarts * by upgrade', /^\d+-\d+$/);
     await gateway.expect('EXPIRE restarts 3600', ':1');
@@ -181,80 +181,80 @@ async function expectGatewayToServe(lab) {
 }
 
 /** Has the new gateway write more than feature level 4 allows. */
-async function writeLargeData(lab, expected) {
-  const gateway = connectToGateway(join(lab.directory, GATEWAY_SOCKET));
+async function writeLargeData(sandbox, expected) {
+  const gateway = connectToGateway(join(sandbox.directory, GATEWAY_SOCKET));
   const script =
     "local v = string.rep('x', 2^22) redis.call('RPUSH', 'large', v, v) " +
     "return redis.call('SET', 'large-string', v)";
   await gateway.expect(`EVAL "${script}" 0`, expected).finally(() => gateway.close());
 }
 
-async function expectNoFinish(lab, flags, pattern) {
-  const { exit, stderr } = await lab.run(['upgrade', 'finish', ...flags]);
+async function expectNoFinish(sandbox, flags, pattern) {
+  const { exit, stderr } = await sandbox.run(['upgrade', 'finish', ...flags]);
   if (exit === 0 || !pattern.test(stderr))
     throw new Error(`upgrade finish ended with ${exit}: ${stderr}`);
 }
 
 /** Afterwards the earlier release still works as a client, but cannot run a node or harm its data. */
-async function finishUpgrade(lab, earlier) {
-  await lab.ok(['stop', '3']);
-  await expectNoFinish(lab, ['--yes'], /node 3 does not answer/);
-  await lab.ok(['start', '3']);
-  await expectOutput(lab, ['upgrade', 'finish', '--yes'], /the upgrade is finished/);
-  await expectCluster(lab, HIGHEST_LEVEL);
-  await expectOutput(lab, ['get', 'old'], /kept/, earlier);
-  await lab.ok(['verify']);
-  await lab.ok(['stop', '3']);
-  const { exit, stderr } = await lab.run(['start', '3'], earlier);
+async function finishUpgrade(sandbox, earlier) {
+  await sandbox.ok(['stop', '3']);
+  await expectNoFinish(sandbox, ['--yes'], /node 3 does not answer/);
+  await sandbox.ok(['start', '3']);
+  await expectOutput(sandbox, ['upgrade', 'finish', '--yes'], /the upgrade is finished/);
+  await expectCluster(sandbox, HIGHEST_LEVEL);
+  await expectOutput(sandbox, ['get', 'old'], /kept/, earlier);
+  await sandbox.ok(['verify']);
+  await sandbox.ok(['stop', '3']);
+  const { exit, stderr } = await sandbox.run(['start', '3'], earlier);
   if (exit === 0) throw new Error('the earlier release started at the highest level');
   process.stdout.write(`the earlier release refuses to start: ${stderr}`);
-  await lab.ok(['restart', '3']);
+  await sandbox.ok(['restart', '3']);
 }
 
-async function upgradeAndRollBack(lab, earlier) {
+async function upgradeAndRollBack(sandbox, earlier) {
   const level = LEVELS[options.from];
-  await lab.ok(['restart', '1']);
+  await sandbox.ok(['restart', '1']);
   const unchanged = (reason) =>
     new RegExp(level < AUTOMATIC_LEVEL ? `not raised: ${reason}` : `at feature level ${level}`);
-  await lab.ok(['leader', 'move', '2']);
-  await restartGateway(lab, unchanged('the leader runs an older omnikv'));
-  await lab.ok(['leader', 'move', '1']);
-  await restartGateway(lab, unchanged('node 2 runs an older omnikv'));
-  await expectNoFinish(lab, ['--yes'], /node 2, 3 runs an older omnikv/);
-  await writeLargeData(lab, level < 5 ? /^-.*OMNIKV_UPGRADE_PENDING/ : '+OK');
-  await lab.ok(['restart', '--rolling']);
-  await useNewOperations(lab);
-  await lab.ok(['backup', 'upgraded.backup']);
-  if (level >= AUTOMATIC_LEVEL) await restartGateway(lab, unchanged());
-  await expectNoFinish(lab, [], /no terminal to ask on/);
-  await expectOutput(lab, ['upgrade'], /A rollback is possible/);
-  await expectCluster(lab, level);
+  await sandbox.ok(['leader', 'move', '2']);
+  await restartGateway(sandbox, unchanged('the leader runs an older omnikv'));
+  await sandbox.ok(['leader', 'move', '1']);
+  await restartGateway(sandbox, unchanged('node 2 runs an older omnikv'));
+  await expectNoFinish(sandbox, ['--yes'], /node 2, 3 runs an older omnikv/);
+  await writeLargeData(sandbox, level < 5 ? /^-.*OMNIKV_UPGRADE_PENDING/ : '+OK');
+  await sandbox.ok(['restart', '--rolling']);
+  await useNewOperations(sandbox);
+  await sandbox.ok(['backup', 'upgraded.backup']);
+  if (level >= AUTOMATIC_LEVEL) await restartGateway(sandbox, unchanged());
+  await expectNoFinish(sandbox, [], /no terminal to ask on/);
+  await expectOutput(sandbox, ['upgrade'], /A rollback is possible/);
+  await expectCluster(sandbox, level);
 
-  await rollBack(lab, earlier);
+  await rollBack(sandbox, earlier);
 
-  await lab.ok(['restart', '--rolling']);
+  await sandbox.ok(['restart', '--rolling']);
   const warning = level < AUTOMATIC_LEVEL ? `[^]*this raises the feature level from ${level}` : '';
   const reached = Math.max(level, AUTOMATIC_LEVEL);
-  await restartGateway(lab, new RegExp(`is at feature level ${reached}${warning}`));
-  await expectCluster(lab, reached);
-  await finishUpgrade(lab, earlier);
-  await writeLargeData(lab, '+OK');
-  await lab.ok(['leader', 'move']);
+  await restartGateway(sandbox, new RegExp(`is at feature level ${reached}${warning}`));
+  await expectCluster(sandbox, reached);
+  await finishUpgrade(sandbox, earlier);
+  await writeLargeData(sandbox, '+OK');
+  await sandbox.ok(['leader', 'move']);
 }
 
 /** These are the manual's steps. `restart redis` of 0.4.0 would make an upgraded leader raise the level. */
-async function rollBack(lab, earlier) {
-  await lab.ok(['stop', 'redis'], earlier);
-  await lab.ok(['start', 'redis'], earlier);
-  await lab.ok(['restart', '--rolling'], earlier);
-  await expectGatewayToServe(lab);
-  await lab.ok(['export', 'upgraded.backup', '--output', 'upgraded.ndjson'], earlier);
-  await lab.ok(['verify'], earlier);
-  await expectCluster(lab, LEVELS[options.from], earlier);
+async function rollBack(sandbox, earlier) {
+  await sandbox.ok(['stop', 'redis'], earlier);
+  await sandbox.ok(['start', 'redis'], earlier);
+  await sandbox.ok(['restart', '--rolling'], earlier);
+  await expectGatewayToServe(sandbox);
+  await sandbox.ok(['export', 'upgraded.backup', '--output', 'upgraded.ndjson'], earlier);
+  await sandbox.ok(['verify'], earlier);
+  await expectCluster(sandbox, LEVELS[options.from], earlier);
 }
 
 /** Runs `work` while clients use the earlier release's gateway at `path`. */
-async function underRedisLoad(lab, path, work) {
+async function underRedisLoad(sandbox, path, work) {
   const connections = [];
   const open = () => connections[connections.push(connectToGateway(path)) - 1];
   const pauseMs = options['pause-ms'];
@@ -263,7 +263,7 @@ async function underRedisLoad(lab, path, work) {
     const stopQueue = options.from === THIRD ? undefined : await startQueueLoad(open, pauseMs);
     await work();
     const [rounds, jobs = 0] = await Promise.all([stopWrites(), stopQueue?.()]);
-    await expectOutput(lab, ['get', 'redis-counter'], new RegExp(`^${rounds}\n`));
+    await expectOutput(sandbox, ['get', 'redis-counter'], new RegExp(`^${rounds}\n`));
     process.stdout.write(
       `the gateway of ${options.from} served ${rounds} rounds of commands and ${jobs} jobs\n`,
     );
@@ -276,8 +276,8 @@ async function underRedisLoad(lab, path, work) {
  * Runs `work` while BullMQ passes jobs in both directions between the earlier release's gateway at
  * `path` and the directory's gateway, which is upgraded and rolled back.
  */
-async function underJobLoad(lab, path, work) {
-  const restartedPath = join(lab.directory, GATEWAY_SOCKET);
+async function underJobLoad(sandbox, path, work) {
+  const restartedPath = join(sandbox.directory, GATEWAY_SOCKET);
   const stops = await Promise.all([
     startJobLoad('to-restarted', path, restartedPath),
     startJobLoad('from-restarted', restartedPath, path),
@@ -287,32 +287,32 @@ async function underJobLoad(lab, path, work) {
   process.stdout.write(`BullMQ ran each of ${counts.join(' and ')} jobs once\n`);
 }
 
-async function replaceNodes(lab, earlier) {
+async function replaceNodes(sandbox, earlier) {
   const isRecent = options.from in LEVELS;
   const work = async () => {
     await sleep(1_000);
-    await (isRecent ? upgradeAndRollBack(lab, earlier) : upgradeOlderRelease(lab));
-    await lab.ok(['member', 'replace', '3']);
+    await (isRecent ? upgradeAndRollBack(sandbox, earlier) : upgradeOlderRelease(sandbox));
+    await sandbox.ok(['member', 'replace', '3']);
     await sleep(1_000);
   };
   const workUnderLoads = (path) => {
-    const withJobs = () => underJobLoad(lab, path, work);
-    return underRedisLoad(lab, path, options.from === PREVIOUS ? withJobs : work);
+    const withJobs = () => underJobLoad(sandbox, path, work);
+    return underRedisLoad(sandbox, path, options.from === PREVIOUS ? withJobs : work);
   };
-  if (isRecent) await withFurtherGateway(lab, earlier, workUnderLoads);
-  else if (hasGateway) await underRedisLoad(lab, join(lab.directory, GATEWAY_SOCKET), work);
+  if (isRecent) await withFurtherGateway(sandbox, earlier, workUnderLoads);
+  else if (hasGateway) await underRedisLoad(sandbox, join(sandbox.directory, GATEWAY_SOCKET), work);
   else await work();
 }
 
-async function upgrade(lab, earlier) {
-  await lab.ok(['init', '--nodes', '3', ...(hasGateway ? ['--redis'] : [])], earlier);
-  await lab.ok(['start'], earlier);
-  await lab.ok(['put', 'old', 'kept', '--text'], earlier);
+async function upgrade(sandbox, earlier) {
+  await sandbox.ok(['init', '--nodes', '3', ...(hasGateway ? ['--redis'] : [])], earlier);
+  await sandbox.ok(['start'], earlier);
+  await sandbox.ok(['put', 'old', 'kept', '--text'], earlier);
   const load = { concurrency: options.concurrency, pauseMs: options['pause-ms'] };
-  const report = await underCheckedLoad(lab, load, () => replaceNodes(lab, earlier));
-  await lab.ok(['verify']);
-  await lab.ok(['stop']);
-  await lab.ok(['verify', '--files', 'all']);
+  const report = await underCheckedLoad(sandbox, load, () => replaceNodes(sandbox, earlier));
+  await sandbox.ok(['verify']);
+  await sandbox.ok(['stop']);
+  await sandbox.ok(['verify', '--files', 'all']);
   const { operationCount, errors, unknown, firstError } = report;
   process.stdout.write(
     `${options.from} to here: ${operationCount} acknowledged calls, ${errors} failed, ${unknown} unknown\n`,
@@ -323,10 +323,10 @@ async function upgrade(lab, earlier) {
 }
 
 /** A node that replays the load's log on a busy machine takes longer than these commands wait by default. */
-function withPatientWaits(lab) {
+function withPatientWaits(sandbox) {
   const waits = ([name]) => ['start', 'restart', 'verify'].includes(name);
-  const ok = (args, bin) => lab.ok(waits(args) ? [...args, '--timeout', '300s'] : args, bin);
-  return { ...lab, ok };
+  const ok = (args, bin) => sandbox.ok(waits(args) ? [...args, '--timeout', '300s'] : args, bin);
+  return { ...sandbox, ok };
 }
 
 const commit = resolveCommit(options.from);
@@ -338,5 +338,5 @@ if (commit === undefined) {
 }
 
 const earlier = join(builtCommit(commit), 'bin/run.js');
-const lab = withPatientWaits(await createLab('upgrade'));
-await withCleanup(lab, () => upgrade(lab, earlier));
+const sandbox = withPatientWaits(await createSandbox('upgrade'));
+await withCleanup(sandbox, () => upgrade(sandbox, earlier));

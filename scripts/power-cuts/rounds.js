@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Prng } from '../../build/src/core/tools/simulator/base/prng.js';
-import { createLab, killIfAlive, processesOf } from '../lab/omnikv.js';
+import { createSandbox, killIfAlive, processesOf } from '../support/omnikv.js';
 import { Disk, mountCloningFileSystem } from './disk.js';
 import { Load } from './load.js';
 
@@ -24,16 +24,16 @@ if (process.ppid !== 1) throw new Error('Run scripts/power-cuts.js, which create
 const options = JSON.parse(process.argv[2]);
 const prng = new Prng(options.seed);
 await mountCloningFileSystem(tmpdir());
-const lab = await createLab('cluster');
-const disk = new Disk(tmpdir(), lab.directory);
-const load = new Load(lab.directory);
+const sandbox = await createSandbox('cluster');
+const disk = new Disk(tmpdir(), sandbox.directory);
+const load = new Load(sandbox.directory);
 const counts = { cuts: 0, cutsInSnapshots: 0, cutsInChanges: 0, cutsInStarts: 0, changes: 0 };
 
 /** `--dir` lets `processesOf` find the command, which a power cut must end too. */
-const commandLine = (words) => [...words, '--dir', lab.directory, ...PATIENT];
-const omnikv = (...words) => lab.ok(commandLine(words));
+const commandLine = (words) => [...words, '--dir', sandbox.directory, ...PATIENT];
+const omnikv = (...words) => sandbox.ok(commandLine(words));
 const namesIn = (...path) => {
-  const folder = join(lab.directory, ...path);
+  const folder = join(sandbox.directory, ...path);
   return existsSync(folder) ? readdirSync(folder) : [];
 };
 const configuredPids = () =>
@@ -68,7 +68,7 @@ function inBackground(...words) {
 }
 
 async function signalAll(signal) {
-  const processes = await processesOf(lab.directory);
+  const processes = await processesOf(sandbox.directory);
   for (const { osPid } of processes) killIfAlive(osPid, signal);
   return processes;
 }
@@ -141,7 +141,7 @@ async function duringStart() {
 }
 
 async function isRunning(pid) {
-  return (await processesOf(lab.directory)).some(({ command }) =>
+  return (await processesOf(sandbox.directory)).some(({ command }) =>
     command.includes(`--node ${pid} `),
   );
 }
@@ -170,9 +170,9 @@ async function duringChange() {
 
 async function createCluster() {
   await disk.create(options['file-system']);
-  await lab.ok(['init', '--nodes', '3']);
+  await sandbox.ok(['init', '--nodes', '3']);
   for (const pid of configuredPids()) {
-    const path = join(lab.directory, 'config', `node${pid}.toml`);
+    const path = join(sandbox.directory, 'config', `node${pid}.toml`);
     const text = readFileSync(path, 'utf8')
       .replace(/^# segment_bytes = .*$/m, `segment_bytes = ${SEGMENT_BYTES}`)
       .replace(/^# sync = .*$/m, `sync = "${options.sync}"`);
@@ -202,7 +202,7 @@ async function run() {
 
 function printLogs() {
   for (const name of namesIn('logs')) {
-    const lines = readFileSync(join(lab.directory, 'logs', name), 'utf8').split('\n');
+    const lines = readFileSync(join(sandbox.directory, 'logs', name), 'utf8').split('\n');
     console.error(`\n${name}:\n${lines.slice(-15).join('\n')}`);
   }
 }

@@ -40,7 +40,7 @@ export function bugBankPlugin(root: string): Plugin {
 }
 
 async function bundleBank(root: string): Promise<readonly Mutant[]> {
-  const url = pathToFileURL(join(root, 'scripts/lab/load-bug-bank.js')).href;
+  const url = pathToFileURL(join(root, 'scripts/support/load-bug-bank.js')).href;
   const { loadBugBank } = (await import(/* @vite-ignore */ url)) as {
     loadBugBank: (directory: string) => Promise<{ MUTANTS: readonly Mutant[] }>;
   };

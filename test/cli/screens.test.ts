@@ -69,7 +69,7 @@ function eventsBefore(lab: Lab): TimedLine[] {
 }
 
 const fileOf = (screen: string, name: string, { columns, rows }: (typeof SIZES)[number]) =>
-  `../screens/${screen} ${name} ${columns}x${rows}.txt`.replaceAll(/,? /g, '-');
+  `./screens/${screen} ${name} ${columns}x${rows}.txt`.replaceAll(/,? /g, '-');
 
 async function summaries(): Promise<ReadonlyMap<string, string>> {
   const names = COMMAND_GROUPS.flatMap((group) => group.commands);

@@ -66,7 +66,7 @@ describe('on three hosts', { timeout: 600_000 }, () => {
   });
 
   it('rotates twice, while a client of 0.5.0 holds a lock', async () => {
-    const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
+    const script = pathToFileURL(join(ROOT, 'scripts/support/built-commit.js')).href;
     const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
     const program = join(builtCommit(RELEASE_0_5), 'bin/run.js');
     const old = await drill.addClient('writer', 'old');

@@ -34,7 +34,7 @@ return #keys .. ' ' .. digest`;
 it.each(RELEASES)(
   '%s and this release import and undo the same keys',
   async (oldVersion, commit) => {
-    const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
+    const script = pathToFileURL(join(ROOT, 'scripts/support/built-commit.js')).href;
     const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
     const programs = { old: join(builtCommit(commit), 'bin/run.js'), new: RUN_JS };
     const cluster = new TempCluster('c');

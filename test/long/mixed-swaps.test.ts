@@ -14,7 +14,7 @@ const FILL = "for n = 1, ARGV[1] do redis.call('SET', 'session:' .. n, 'v' .. n,
 const FLUSH = "redis.call('FLUSHALL') redis.call('MSET', 'session:7', 'again', 'new', '1')";
 
 it('a flush and a replacement agree with 0.7.0, survive a rollback, and work at level 8', async () => {
-  const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
+  const script = pathToFileURL(join(ROOT, 'scripts/support/built-commit.js')).href;
   const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
   const program = join(builtCommit(RELEASE_0_7), 'bin/run.js');
   const cluster = new TempCluster('c');

@@ -13,7 +13,7 @@ const SIXTH_RELEASE = 'da5c3d9a9c081c3e1cfa37ce638820217d80fc36';
 
 /** Starts a cluster and an archiver of an earlier commit. `archive` waits until a write is archived. */
 async function archivedCluster(commit: string) {
-  const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
+  const script = pathToFileURL(join(ROOT, 'scripts/support/built-commit.js')).href;
   const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
   const program = join(builtCommit(commit), 'bin/run.js');
   const cluster = new TempCluster('c');

@@ -21,7 +21,7 @@ const { db1, db2 } = hosts;
 let oldProgram = '';
 
 beforeAll(async () => {
-  const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
+  const script = pathToFileURL(join(ROOT, 'scripts/support/built-commit.js')).href;
   const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
   oldProgram = join(builtCommit(RELEASE_0_6), 'bin/run.js');
   await hosts.form('127.0.0.144');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { folderCycles } from '../../scripts/lab/folder-cycles.js';
+import { folderCycles } from '../../scripts/support/folder-cycles.js';
 
 const file = (source, ...imports) => ({
   source,

@@ -4,7 +4,7 @@ import { it } from 'vitest';
 
 import { MAX_UNDECIDED_BYTES } from '../../../src/core/base/limits.js';
 import { jsonCodec, MemoryStorage, PersistentStorage } from '../../../src/core/io/storage/index.js';
-import { storageContract, type StorageSubject } from '../../contract/storage-contract.js';
+import { storageContract, type StorageSubject } from '../../support/storage-contract.js';
 import { entry, StorageBench } from '../../support/storage-bench.js';
 import { writeSnapshot } from '../../support/write-snapshot.js';
 

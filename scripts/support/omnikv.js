@@ -1,5 +1,5 @@
 /**
- * Runs `bin/run.js` as a user does, in a temporary directory (a "lab"), and cleans up afterwards.
+ * Runs `bin/run.js` as a user does, in a temporary directory (a "sandbox"), and cleans up afterwards.
  * The cleanup signals only processes whose command line names that directory.
  */
 
@@ -15,16 +15,16 @@ const BIN = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
  * @typedef {{ stdout: string, stderr: string, exit: number }} Answer
  * @typedef {{ directory: string, run: (args: readonly string[], bin?: string) => Promise<Answer>,
  *   ok: (args: readonly string[], bin?: string) => Promise<string>,
- *   json: (args: readonly string[]) => Promise<any>, remove: () => Promise<void> }} Lab
+ *   json: (args: readonly string[]) => Promise<any>, remove: () => Promise<void> }} Sandbox
  */
 
 /**
  * Creates an empty directory in which commands run. `ok` returns the standard output of a command,
  * and throws if the command fails.
  *
- * @param {string} name @returns {Promise<Lab>}
+ * @param {string} name @returns {Promise<Sandbox>}
  */
-export async function createLab(name) {
+export async function createSandbox(name) {
   const parent = await mkdtemp(join(tmpdir(), 'omnikv-'));
   const directory = join(parent, name);
   await mkdir(directory);
@@ -117,10 +117,10 @@ export function killIfAlive(osPid, signal = 'SIGKILL') {
   }
 }
 
-/** Runs `work` and then removes the lab, also after an error or Ctrl-C. @param {Lab} lab */
-export async function withCleanup(lab, work) {
+/** Runs `work` and then removes the sandbox, also after an error or Ctrl-C. @param {Sandbox} sandbox */
+export async function withCleanup(sandbox, work) {
   let removal;
-  const remove = () => (removal ??= lab.remove());
+  const remove = () => (removal ??= sandbox.remove());
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     process.once(signal, () => {
       process.stderr.write(`\n${signal}: stopping and removing everything …\n`);

@@ -14,14 +14,14 @@ const WORKLOAD = { operation: 'mixed', keyCount: 64, valueSizeBytes: 8, duration
  * Runs `work` under a load on new keys, and returns the load's report. Throws unless the history,
  * which ends with a read of every key, is linearizable. `pauseMs` separates the calls of one caller.
  *
- * @param {import('./omnikv.js').Lab} lab
+ * @param {import('./omnikv.js').Sandbox} sandbox
  * @param {{ concurrency: number, pauseMs?: number, deadlineMs?: number }} options
  * @param {() => Promise<void>} work
  */
-export async function underCheckedLoad(lab, { concurrency, pauseMs = 0, deadlineMs }, work) {
-  const history = join(lab.directory, 'history.ndjson');
+export async function underCheckedLoad(sandbox, { concurrency, pauseMs = 0, deadlineMs }, work) {
+  const history = join(sandbox.directory, 'history.ndjson');
   const file = new LineFile(history);
-  const client = openClient(lab.directory, { deadlineMs, maxSessions: concurrency });
+  const client = openClient(sandbox.directory, { deadlineMs, maxSessions: concurrency });
   const recorded = startRecording({ writeLine: (line) => file.write(line) })(client);
   const stopping = new AbortController();
   const { signal } = stopping;
@@ -34,6 +34,6 @@ export async function underCheckedLoad(lab, { concurrency, pauseMs = 0, deadline
     work().finally(() => stopping.abort()),
   ]).finally(() => client.close());
   file.close();
-  await lab.ok(['check', history, '--timeout', '10m']);
+  await sandbox.ok(['check', history, '--timeout', '10m']);
   return report;
 }
