@@ -1,7 +1,7 @@
 # Keeps an encrypted archive of the cluster in deploy/kubernetes.yaml in a bucket. Set the image
 # and the bucket below, and create the Secrets as docs/operate/kubernetes.md says.
 #
-# This file is output of the chart in deploy/helm; npm run docs:manifests writes it.
+# This file is output of the chart in deploy/helm. To write it: npm run generate -- manifests
 ---
 # The archiver has a pod of its own, so that a wrong bucket cannot make the nodes unready.
 apiVersion: apps/v1

@@ -3,7 +3,7 @@
 #   omnikv token | kubectl create secret generic omnikv --from-file=token=/dev/stdin
 #   kubectl apply -f deploy/kubernetes.yaml
 #
-# This file is output of the chart in deploy/helm; npm run docs:manifests writes it.
+# This file is output of the chart in deploy/helm. To write it: npm run generate -- manifests
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,6 +1,6 @@
 /**
  * Generates docs/reference/commands.md from the help texts of the commands. With --check, it only fails if
- * the page is out of date. `npm run docs:commands` builds the package and then runs this script.
+ * the page is out of date. `npm run generate -- commands` builds the package and then runs this script.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -166,6 +166,6 @@ function render() {
 const { code: page } = await format(PAGE, render(), { printWidth: 100, proseWrap: 'always' });
 if (!process.argv.includes('--check')) writeFileSync(inRoot(PAGE), page);
 else if (readFileSync(inRoot(PAGE), 'utf8') !== page) {
-  process.stderr.write(`${PAGE} is out of date; run npm run docs:commands\n`);
+  process.stderr.write(`${PAGE} is out of date; run npm run generate -- commands\n`);
   process.exitCode = 1;
 }

@@ -1,7 +1,7 @@
 /**
  * Writes the commands of the emergency pages from the actions that `omnikv why` prints. A line
  * `<!-- commands: NAME -->` in a page marks each block. With --check, it only fails if a page is
- * out of date. `npm run docs:commands` builds the package and then runs this script.
+ * out of date. `npm run generate -- commands` builds the package and then runs this script.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -108,7 +108,7 @@ for (const path of PAGES) {
   });
   if (!process.argv.includes('--check')) writeFileSync(inRoot(path), page);
   else if (written !== page) {
-    process.stderr.write(`${path} is out of date; run npm run docs:commands\n`);
+    process.stderr.write(`${path} is out of date; run npm run generate -- commands\n`);
     process.exitCode = 1;
   }
 }

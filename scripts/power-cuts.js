@@ -2,7 +2,7 @@
  * Cuts the power of a cluster on a real file system, again and again, and counts the acknowledged
  * writes that it loses. It needs root, loop devices, xfsprogs and the file system's mkfs.
  *
- * npm run soak:power -- --file-system btrfs --cuts 100 --seed 7
+ * npm run soak -- power --file-system btrfs --cuts 100 --seed 7
  *
  * The rounds run in mount and process namespaces of their own. However this script ends, the kernel
  * then kills their processes, unmounts their file systems and frees their loop devices.

@@ -1,38 +1,20 @@
-/**
- * Searches for bugs with new seeds until its time is up: in the simulator, the properties and the
- * decoders. It finishes the step that has begun. Each step prints the command that repeats it.
- *
- * npm run soak -- --minutes 30
- */
+/** Runs one long search for bugs: `npm run soak -- NAME [OPTIONS]`. */
 
-import { randomInt } from 'node:crypto';
-import { execa } from 'execa';
+const USAGE = 64;
+const SOAKS = {
+  seeds: () => import('./soak/seeds.js'),
+  crash: () => import('./soak/crash.js'),
+  kill: () => import('./soak/kill.js'),
+  power: () => import('./power-cuts.js'),
+  steady: () => import('./soak/steady.js'),
+  fuzz: () => import('./soak/fuzz.js'),
+};
 
-import { inRoot } from './build/files.js';
-import { readOptions } from './support/options.js';
-
-/** The simulator enables all of its faults and features only above the seeds that the tests use. */
-const FIRST_SEED = 1_000_000;
-const PROPERTY_FILES = `$(git grep -l "from 'fast-check'" 'test/*.test.ts')`;
-const STEPS = [
-  (seed) => `node bin/run.js simulate --seeds 100 --first ${seed}`,
-  (seed) =>
-    `OMNIKV_PROPERTY_SEED=${seed} npx vitest run --project pure --project slow ${PROPERTY_FILES}`,
-  (seed) => `node bin/run.js simulate --seeds 200 --for 3s --first ${seed}`,
-  (seed) => `node scripts/fuzz.js --frames 200000 --seed ${seed}`,
-];
-
-const { minutes } = readOptions({ minutes: 30 });
-const run = execa({ cwd: inRoot('.'), stdio: 'inherit', shell: true });
-await run('npm run -s build');
-const endMs = performance.now() + minutes * 60_000;
-let count = 0;
-while (performance.now() < endMs) {
-  const command = STEPS[count++ % STEPS.length](randomInt(FIRST_SEED, 2 ** 31));
-  process.stdout.write(`$ ${command}\n`);
-  if ((await run(command, { reject: false })).failed) {
-    process.stderr.write(`This step failed: ${command}\n`);
-    process.exit(1);
-  }
+// The soak runs in this process, so it gets the signals and reads the remaining arguments.
+const [name] = process.argv.splice(2, 1);
+if (!Object.hasOwn(SOAKS, name)) {
+  const names = Object.keys(SOAKS).join(', ');
+  process.stderr.write(`Usage: npm run soak -- NAME [OPTIONS]\nThe soaks are ${names}.\n`);
+  process.exit(USAGE);
 }
-process.stdout.write(`${count} steps found no failure\n`);
+await SOAKS[name]();

@@ -1,4 +1,4 @@
-/** Writes the plain manifests from the chart, and the chart's copy of the alerts: npm run docs:manifests */
+/** Writes the plain manifests from the chart, and the chart's copy of the alerts: npm run generate -- manifests */
 
 import { writeFileSync } from 'node:fs';
 

@@ -2,7 +2,7 @@
  * Compares the throughput of two commits. The exit status is 1 if HEAD has less than 0.9 of BASE's,
  * and 3 if the measurements cannot tell.
  *
- * npm run bench:gate -- BASE [HEAD] [--op put] [--slice 200] [--starts 4] [--max-starts 12]
+ * npm run bench -- gate BASE [HEAD] [--op put] [--slice 200] [--starts 4] [--max-starts 12]
  *
  * Both clusters run at once, and get the load in alternating slices of `--slice` milliseconds, so a
  * drift of the machine affects both alike. Two starts of one build still differ by chance, for
@@ -124,4 +124,4 @@ async function gate(): Promise<void> {
   process.exitCode = EXIT_STATUS[verdict];
 }
 
-await runScript('bench:gate', gate, 2);
+await runScript('gate', gate, 2);

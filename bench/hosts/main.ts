@@ -21,7 +21,7 @@ const LOAD = { concurrency: 256, keyCount: 1_000 };
 /** Each round has a new load process, whose code must be compiled first. */
 const ROUND_WARM_UP_MS = 1_000;
 const SCRAPE_PERIOD_MS = 1_000;
-/** The share of the throughput with which `bench:gate` passes. */
+/** The share of the throughput with which `bench -- gate` passes. */
 const GATE_BOUND = 0.9;
 
 async function comparePuts(

@@ -19,7 +19,7 @@ export interface BenchOptions {
   readonly csvPath?: string | undefined;
 }
 
-/** The flags that describe a load. `bench:gate` accepts them too. */
+/** The flags that describe a load. `bench -- gate` accepts them too. */
 export const RUN_FLAGS = {
   op: { type: 'string', default: 'put' },
   'read-ratio': { type: 'string', default: '0.5' },

@@ -1,7 +1,7 @@
 /**
  * Measures every figure of docs/reference/benchmarks.md, and rewrites that page's results.
  *
- * npm run bench:table -- --only skeleton,core --repetitions 3 --duration 2 --page docs/reference/benchmarks.md
+ * npm run bench -- table --only skeleton,core --repetitions 3 --duration 2 --page docs/reference/benchmarks.md
  *
  * Each section is written as soon as it is measured. One that fails keeps its old results, and makes
  * the exit status 1. The goals are printed at the end; missing one does not affect the status.
@@ -58,7 +58,7 @@ async function describeMachine(): Promise<string> {
   return `${cores}, with ${versions.join(', ')}`;
 }
 
-await runScript('bench:table', async () => {
+await runScript('table', async () => {
   const given = readArguments({ only: '', repetitions: '3', duration: '2', page: '' });
   const sections = sectionsNamed(given.list('only'));
   const settings = {

@@ -56,7 +56,7 @@ export async function derivedFiles() {
   };
   for (const [path, { template, values, header }] of Object.entries(MANIFESTS)) {
     const output = await render('omnikv', values, [`--show-only=templates/${template}`]);
-    const comment = `${header}\n\nThis file is output of the chart in deploy/helm; npm run docs:manifests writes it.`;
+    const comment = `${header}\n\nThis file is output of the chart in deploy/helm. To write it: npm run generate -- manifests`;
     const body = output.replaceAll(/^# Source: .*\n/gm, '').replaceAll(/\n+(?=\n---\n)/g, '');
     files[path] = `${comment.replaceAll(/^/gm, '# ').replaceAll(/ $/gm, '')}\n${body.trimEnd()}\n`;
   }

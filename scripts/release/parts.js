@@ -71,7 +71,7 @@ export const PARTS = {
   portable: { programs: ['cc'], sweeps: 'whole', projects: ['portable'] },
   'node-24': { ...NPM_TEST, programs: ['node-24', ...PROGRAMS_OF_NPM_TEST] },
   'node-26': { ...NPM_TEST, programs: ['node-26', ...PROGRAMS_OF_NPM_TEST] },
-  soak: { programs: [], commands: ['npm run soak -- --minutes 30'] },
+  soak: { programs: [], commands: ['npm run soak -- seeds --minutes 30'] },
   lab: {
     programs: [],
     commands: Object.keys(DRILLS).map((name) => `npm run check:kubernetes -- --keep ${name}`),

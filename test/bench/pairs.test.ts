@@ -1,4 +1,4 @@
-/** The order in which `bench:gate` measures two commits. */
+/** The order in which `bench -- gate` measures two commits. */
 
 import { expect, it } from 'vitest';
 

@@ -2,7 +2,7 @@
  * Feeds malformed frames to the frame reader and all decoders, a million of them in the long suite
  * (N5, N10).
  *
- * To run more or other frames: npm run fuzz -- --frames 20000000 --seed 7
+ * To run more or other frames: npm run soak -- fuzz --frames 20000000 --seed 7
  */
 
 import { expect, it } from 'vitest';

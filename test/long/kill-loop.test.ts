@@ -11,7 +11,7 @@ import { cliEnvironment } from '../support/cli.js';
 
 describe('the kill loop', () => {
   it('loses no acknowledged write, duplicates none, and leaves nothing behind (S2)', async () => {
-    const script = join(ROOT, 'scripts/kill-loop.js');
+    const script = join(ROOT, 'scripts/soak/kill.js');
     const args = [script, '--rounds', '3', '--all-every', '3', '--seed', 'ci', '--json'];
     const options = { env: cliEnvironment(), timeout: 110_000 };
     const { stdout } = await promisify(execFile)(process.execPath, args, options);

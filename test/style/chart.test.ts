@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 
 import { readRoot, sourceFiles } from './sources.js';
 
-it('the chart has the current alerts; npm run docs:manifests copies them', () => {
+it('the chart has the current alerts (npm run generate -- manifests)', () => {
   expect(readRoot('deploy/helm/files/alerts.yaml')).toBe(readRoot('deploy/alerts.yaml'));
 });
 

@@ -7,7 +7,7 @@ import { ROOT } from '../style/sources.js';
 it.each([
   ['docs/reference/commands.md', 'scripts/command-guide.js'],
   ['docs/operate/emergency.md', 'scripts/emergency-guide.js'],
-])('%s equals the output of npm run docs:commands', (_, script) => {
+])('%s equals the output of npm run generate -- commands', (_, script) => {
   const options = { cwd: ROOT, encoding: 'utf8' } as const;
   const { status, stderr } = spawnSync(process.execPath, [script, '--check'], options);
   expect(stderr).toBe('');

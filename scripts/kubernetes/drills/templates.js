@@ -14,7 +14,7 @@ export async function* templates() {
     assert.equal(
       readFileSync(inRoot(path), 'utf8'),
       text,
-      `${path} is stale: npm run docs:manifests`,
+      `${path} is stale: npm run generate -- manifests`,
     );
   yield 'helm lint passes, and the plain manifests are the output of the chart';
 

@@ -114,7 +114,7 @@ test('COMMAND GETKEYSANDFLAGS agrees with Redis on movable keys and on bad argum
   );
 });
 
-test('the manual lists the commands of the table; npm run docs:redis updates it', () => {
+test('the manual lists the commands of the table (npm run generate -- redis)', () => {
   const rows = Object.entries(COMMAND_GROUPS).map(([key, { title }]) => {
     const names = harness.gateway.commands
       .filter(({ group }) => group === key)

@@ -5,15 +5,15 @@
  * use about as much memory and as many open files in the last third of the run as in the second
  * (R6, R7). The first third is the warm-up.
  *
- * npm run soak:steady -- --seconds 600 --value-size 1024
+ * npm run soak -- steady --seconds 600 --value-size 1024
  */
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connectTo } from './support/cluster-client.js';
-import { createSandbox, withCleanup } from './support/omnikv.js';
-import { readOptions } from './support/options.js';
+import { connectTo } from '../support/cluster-client.js';
+import { createSandbox, withCleanup } from '../support/omnikv.js';
+import { readOptions } from '../support/options.js';
 
 const options = readOptions({ seconds: 600, 'value-size': 8, concurrency: 256, nodes: 3 });
 const SAMPLE_MS = 1_000;
@@ -76,7 +76,9 @@ async function run(sandbox) {
   const flags = ['value-size', 'concurrency'].map((name) => `--${name}=${options[name]}`);
   const bench = sandbox.ok(['bench', ...flags, `--duration=${options.seconds}s`, '--json']);
   const { operations, errors, unknown } = JSON.parse(
-    await sampling(bench, () => before.map((node, at) => samples[at].push(sampleOf(sandbox, node)))),
+    await sampling(bench, () =>
+      before.map((node, at) => samples[at].push(sampleOf(sandbox, node))),
+    ),
   );
   check(errors + unknown === 0, `${operations} puts, ${errors} failed, ${unknown} unknown`);
   const ballots = [before, await statusesOf(sandbox)].map(

@@ -6,15 +6,15 @@
  * and all nodes must have the same state. At the end, no process and no socket may be left.
  * The seed repeats the choice of nodes and the pauses, but not the timing of real processes.
  *
- * npm run soak:kill -- --rounds 50 --seed 7
+ * npm run soak -- kill --rounds 50 --seed 7
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Prng } from '../build/src/core/tools/simulator/base/prng.js';
-import { underCheckedLoad } from './support/checked-load.js';
-import { connectTo, readAll } from './support/cluster-client.js';
-import { createSandbox, processesOf, socketsOf, withCleanup } from './support/omnikv.js';
-import { readOptions } from './support/options.js';
+import { Prng } from '../../build/src/core/tools/simulator/base/prng.js';
+import { underCheckedLoad } from '../support/checked-load.js';
+import { connectTo, readAll } from '../support/cluster-client.js';
+import { createSandbox, processesOf, socketsOf, withCleanup } from '../support/omnikv.js';
+import { readOptions } from '../support/options.js';
 
 const options = readOptions({
   rounds: 50,

@@ -2,13 +2,13 @@
  * Feeds malformed frames to every decoder. Two processes share the work, each with its own seed.
  * A failure prints the seed and the frame's body.
  *
- * npm run fuzz -- --frames 20000000 --seed 7
+ * npm run soak -- fuzz --frames 20000000 --seed 7
  */
 
 import { spawn } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { readOptions } from './support/options.js';
+import { readOptions } from '../support/options.js';
 
 const PROCESSES = 2;
 const options = readOptions({ frames: 20_000_000, seed: String(Date.now() % 1_000_000) });
