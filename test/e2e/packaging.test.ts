@@ -127,6 +127,13 @@ describe('the published package', () => {
     expect(await run('help member replace')).toContain('member replace');
   });
 
+  it('omits the file in which Compose keeps its token, and so does git', async () => {
+    const [file] = /(?<=> )deploy\/[\w.]+/.exec(readInstalled('deploy/compose.yaml'))!;
+    expect(existsSync(join(directory, 'copy', file))).toBe(true);
+    expect(existsSync(join(installed, file))).toBe(false);
+    expect(await runAsUser('git', ['check-ignore', file], ROOT)).toBe(file);
+  });
+
   it('is packed without rewriting package.json', () => {
     expect(readInstalled('package.json')).toBe(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   });

@@ -32,12 +32,11 @@ it('the guide describes each value', () => {
   expect(names).toContain('archive.url');
 });
 
-it('only the budget of a single node lets its unready pod be evicted at any time', () => {
-  const nodes = readRoot('deploy/helm/templates/nodes.yaml');
-  expect(nodes).toMatch(
-    /if eq \(int \.Values\.replicas\) 1 }}[^{]*unhealthyPodEvictionPolicy: AlwaysAllow/,
-  );
-  expect(readRoot('deploy/kubernetes.yaml')).not.toContain('AlwaysAllow');
+it('the rendered budget of three nodes protects an unready pod too', () => {
+  const documents = readRoot('deploy/kubernetes.yaml').split(/^---$/m);
+  const budget = documents.find((text) => /^kind: PodDisruptionBudget$/m.test(text));
+  expect(budget).toMatch(/^ {2}maxUnavailable: 1$/m);
+  expect(budget).not.toContain('AlwaysAllow');
 });
 
 it('the image names an exact version of Node.js, of the series that the release check runs', () => {
@@ -46,10 +45,4 @@ it('the image names an exact version of Node.js, of the series that the release 
     readRoot('scripts/release/programs.js'),
   )!;
   expect(versions).toEqual(Array(2).fill(expect.stringMatching(`^${series}\\.\\d+-slim$`)));
-});
-
-it('the token that Compose keeps in deploy/.env is neither committed nor packed', () => {
-  expect(readRoot('deploy/compose.yaml')).toContain('> deploy/.env');
-  expect(readRoot('.gitignore')).toContain('/deploy/.env');
-  expect(readRoot('package.json')).toContain('"!deploy/.env"');
 });

@@ -27,6 +27,8 @@ export async function packCopy(copy: string): Promise<string> {
     recursive: true,
     filter: (path) => basename(path) !== 'node_modules' && !skipped.includes(relative(ROOT, path)),
   });
+  // A checkout in which Compose has run holds this secret, which the tarball must omit.
+  writeFileSync(join(copy, 'deploy/.env'), 'OMNIKV_TOKEN=secret\n');
   return join(copy, await runAsUser('npm', ['pack', '--silent'], copy));
 }
 

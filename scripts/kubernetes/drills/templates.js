@@ -8,7 +8,8 @@ import { inRoot } from '../../build/files.js';
 import { CHART, derivedFiles, IMAGE, render } from '../manifests.js';
 import { Release } from '../release.js';
 
-export async function* templates() {
+/** These checks need only Helm. */
+async function* renderedFiles() {
   await execa('helm', ['lint', '--strict', CHART, `--set=image=${IMAGE},secret=a`]);
   for (const [path, text] of Object.entries(await derivedFiles()))
     assert.equal(
@@ -17,6 +18,16 @@ export async function* templates() {
       `${path} is stale: npm run generate -- manifests`,
     );
   yield 'helm lint passes, and the plain manifests are the output of the chart';
+
+  for (const replicas of [1, 3, 5]) {
+    const nodes = await render('a', [`replicas=${replicas}`], ['--show-only=templates/nodes.yaml']);
+    assert.equal(/^ {2}unhealthyPodEvictionPolicy: AlwaysAllow$/m.test(nodes), replicas === 1);
+  }
+  yield 'only the budget of a single node lets its unready pod be evicted at any time';
+}
+
+export async function* templates() {
+  yield* renderedFiles();
 
   const others = [
     ['replicas=1', 'leaderZone=fra', 'imagePullSecrets[0].name=registry', 'env.A=b'],
