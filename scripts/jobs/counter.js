@@ -11,7 +11,7 @@ export const IN_FLIGHT = 4;
 /** BullMQ needs up to a minute to run a job again whose reply its worker has missed. */
 const STALLED_MS = 90_000;
 const TIMEOUT_MS = 480_000;
-/** So many jobs are held back when a fault begins, which is more than any drill may lose. */
+/** At least this many jobs are held back when a fault begins. No drill may lose as many. */
 const MIN_BACKLOG = 3;
 
 /**

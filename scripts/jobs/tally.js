@@ -12,7 +12,7 @@ export function eventsIn(log, name) {
   });
 }
 
-/** Returns each run that another run of the same job follows. */
+/** Returns all runs of each job except its last. */
 function repeatedRuns(runs) {
   const lastRuns = new Map(runs.map((run) => [run.id, run]));
   return runs.filter((run) => lastRuns.get(run.id) !== run);

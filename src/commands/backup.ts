@@ -172,7 +172,7 @@ export default class Backup extends ClusterCommand {
       this.output.line(`the nodes have forgotten ${name}, unless its archiver reports again`);
       if (remaining.length === 0)
         this.output.note(
-          advice`they still expect an archive; to end that: ${omnikv`backup --no-archive`}`,
+          advice`they still expect an archive; to run without one: ${omnikv`backup --no-archive`}`,
         );
       this.output.success({ forgotten: id, remaining });
       return;

@@ -69,7 +69,7 @@ export default class Dev extends BaseCommand {
       min: 1,
       max: MAX_INIT_NODES,
     }),
-    chaos: boolean({ description: 'keep killing the leader, and report the faults in the end' }),
+    chaos: boolean({ description: 'keep killing the leader, and report the faults at the end' }),
     seed: seedFlag({ name: 'seed', description: 'repeat the faults of an earlier --chaos' }),
     mix: string({
       description: 'the faults of --chaos: a list of crash, pause and disk (crash)',

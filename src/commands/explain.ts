@@ -29,7 +29,7 @@ const PREFIX = 'OMNIKV_';
 const MORE = [
   ['omnikv explain ballot', 'what a word means'],
   ['omnikv explain OMNIKV_NO_QUORUM', 'what an error means, and what to do'],
-  ['omnikv explain words', 'a line on each word; "errors" lists those'],
+  ['omnikv explain words', 'all words; "errors" lists the error ids'],
 ] as const;
 
 export default class Explain extends BaseCommand {

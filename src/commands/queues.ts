@@ -21,7 +21,7 @@ export default class Queues extends StoreCommand {
   static override description =
     'The queues of BullMQ, Bull, Celery, Sidekiq, RQ and Laravel are recognised by what the library ' +
     'has written. Those with stalled jobs come first, and the others are ranked by the jobs that wait, ' +
-    'are overdue or have failed in the last minute. The commonest reason of the latest failures ' +
+    'are overdue or have failed in the last minute. The most common cause of the latest failures ' +
     'follows the table. A stream shows the lag of its consumer groups. Any other list is ' +
     'marked as unrecognised, and shows its length. A trend appears only if a count moves clearly throughout one second. A ' +
     'restricted credential sees only its own queues.';

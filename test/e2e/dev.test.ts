@@ -130,7 +130,7 @@ describe('as a server', () => {
     expect((await second.stop()).status).toBe(0);
     await nothingRemains();
     expect((await dev(['--dir', '.', '--chaos', '--', 'true']).ended).stderr).toContain(
-      'needs one of 3',
+      'needs a 3-node cluster',
     );
 
     await project.ok('start');

@@ -1,4 +1,4 @@
-/** What the scenarios are written with. */
+/** The building blocks of the scenarios. */
 
 import type { NextMembers } from '../../src/core/logic/omnipaxos/reconfiguration.js';
 import type { MessageKind } from './model/scenario.js';

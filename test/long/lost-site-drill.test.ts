@@ -150,7 +150,7 @@ function rescueOfManual(host: Host): string {
 }
 
 describe.skipIf(lacksHosts() || lacksLibraries())('a cluster', { timeout: 2_400_000 }, () => {
-  it('survives a lost half, by a count that an emptied store fails', async () => {
+  it('survives a lost half, and the same count fails on an emptied store', async () => {
     const drill = await SiteDrill.create(2);
     const disasters = new Disasters(drill, await drill.startApplications(), ['app']);
     await disasters.survive({

@@ -1,4 +1,4 @@
-/** Gives a node another state than its peers have. */
+/** Makes a node's state differ from that of its peers. */
 
 import { readFileSync } from 'node:fs';
 

@@ -15,7 +15,7 @@ export { afterRestore, IN_FLIGHT, type JobCounter } from '../../scripts/jobs/cou
 type Variables = Readonly<Record<string, string>>;
 
 export const PYTHON = packagePath('test/redis-clients/node_modules/.venv/bin/python');
-/** BullMQ runs a job again whose lock expires in an outage, as on Redis. A drill that allows no repeat needs this. */
+/** BullMQ repeats a job whose lock expires in an outage, as on Redis. A drill that allows no repeat needs this. */
 export const LONG_LOCKS = { LOCK_MS: '1800000' };
 
 const RUN_SH = packagePath('scripts/jobs/load/run.sh');

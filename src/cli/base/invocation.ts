@@ -35,12 +35,12 @@ export function invocationOf(
   return { name: name.split(' '), parts, flagNames: Object.keys(syntax.flags), isAtTerminal };
 }
 
-/** Tells the value of a flag such as `join --redis [PORT]` from a flag or an invitation after it. */
+/** Whether the word after a flag such as `--redis [PORT]` is its value, and not a flag or an invitation. */
 export function isOptionalValue(word: string | undefined): boolean {
   return /^[^-/][^/]*$/.test(word ?? '');
 }
 
-/** Puts a placeholder in the place of a secret, and of a pipe that the shell has since closed. */
+/** Substitutes a placeholder for a secret, and for a pipe that the shell has since closed. */
 function repeatable(name: string, value: string): string {
   // By the time that the advice is followed, "10m ago" may be after the mistake.
   if (name === 'at') return fixedTime(value, Date.now());

@@ -80,7 +80,7 @@ function rateOf({ earlier, durationMs }: QueueReport, queue: Queue, part?: Queue
 }
 
 /**
- * One second cannot show that a queue is steady, and one batch of jobs is no rate. So a trend needs
+ * One second cannot show that a queue is steady, and one batch of jobs does not show a rate. A trend needs
  * a clear change in the same direction in both halves of that time.
  */
 function trendOf(report: QueueReport, queue: Queue, part?: QueuePart): string | undefined {

@@ -77,7 +77,7 @@ export async function openRestoreSource(
     if (from !== undefined)
       throw usageError(
         'restore',
-        `--from can be compared only with an archive, and ${file} is none`,
+        `--from can be compared only with an archive, and ${file} is not one`,
       );
     const source = await backupSource(file, key);
     return { source, users: usersOf(source), grants: grantsOf(source), ends: [] };
@@ -146,7 +146,7 @@ async function latestAuthority(catalog: Catalog, selected: Moment) {
   }
 }
 
-/** Follows a restore from nodes alone, which may have moved those nodes from `data` to `movedTo`. */
+/** Call this after a restore without an archive. It may have moved its source from `data` to `movedTo`. */
 export function warnOfOmittedArchive(
   output: Output,
   { archive }: NodeSource,

@@ -103,7 +103,7 @@ function flagOf({ type, description, placeholder, choices }: Field): unknown {
     // The value is checked here because oclif adds the name of the flag to the error.
     parse: async (text) => {
       const context = { words: [], flags: new Map(), input: undefined };
-      // What a value means depends on --text, and a node on the cluster. Neither is known yet.
+      // Values and host names are checked later, once --text and the cluster are known.
       if (type !== 'value' && (type !== 'pid' || /^\d+$/.test(text)))
         WORD_READERS[type](argument(text), context);
       return await Promise.resolve(text);

@@ -120,8 +120,8 @@ function valueFromWord(word: Word, { words, flags, input }: WordContext): Value 
   const { at, text, isQuoted } = word;
   if (input !== undefined && words.includes(word)) return input;
   if (text === '-' && !isQuoted) {
-    const message = '- is standard input for a command, and not a value in a line';
-    throw new LineError(at, message, ["'-' is the text", omnikv`put KEY -`]);
+    const message = 'a line cannot read standard input';
+    throw new LineError(at, message, ["write '-' to store a dash", omnikv`put KEY -`]);
   }
   return flags.has('base64') ? fromBase64(text) : typedValue(text, flags.has('text'));
 }

@@ -67,7 +67,7 @@ export class Output {
   readonly isJson: boolean;
   /** Returns the reader of advice, if a supervisor runs the cluster's node. */
   findSupervised: () => SupervisedAudience | undefined = () => undefined;
-  /** The command that advice to try again repeats. */
+  /** The user's command line, which `again()` repeats in advice. */
   invocation: Invocation | undefined;
   readonly #options: Required<Omit<OutputOptions, 'directory' | 'url'>>;
   /** The flag that named the cluster, with its value. */

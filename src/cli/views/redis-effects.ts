@@ -33,7 +33,7 @@ function decode(bytes: Uint8Array): readonly Effect[] | undefined {
   }
 }
 
-/** A small flush is logged as a drop of each string, a clear and a note. The clear says it all. */
+/** A small flush is logged as a drop of each string, a clear and a note. The clear implies the drops. */
 function withoutFlushedDrops(effects: readonly Effect[]): readonly Effect[] {
   const kept: Effect[] = [];
   for (const effect of effects) {

@@ -130,7 +130,7 @@ const registry = {
     exit: EXIT.failed,
     meaning:
       'The name is taken or unknown, or the limit on invitations, credentials or nodes is reached.',
-    next: advice`To see the credentials and invitations: ${omnikv`access list`}. To end one: ${omnikv`access revoke NAME`}`,
+    next: advice`To see the credentials and invitations: ${omnikv`access list`}. To revoke one: ${omnikv`access revoke NAME`}`,
   },
   OMNIKV_ROTATION_PENDING: {
     exit: EXIT.failed,

@@ -1,5 +1,5 @@
 /**
- * Words a step by comparing a server before and after it. Nothing here predicts what the protocol
+ * Describes a step by comparing a server before and after it. Nothing here predicts what the protocol
  * does, so a sentence can only report what happened.
  */
 

@@ -1,4 +1,4 @@
-/** The sentence of the current step, and the controls of time. */
+/** The sentence of the current step, and the playback controls. */
 
 import type { JSX } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';

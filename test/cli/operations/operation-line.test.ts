@@ -101,7 +101,7 @@ describe('a line of words', () => {
     ['put a 5 6', 9, /one word too many/, /quotes/],
     ['put a 18446744073709551616', 7, /too large/, /--text/],
     ['put a -1', 7, /no flag "-1"/, /quotes/],
-    ['put a -', 7, /standard input/, /'-' is the text/],
+    ['put a -', 7, /standard input/, /write '-' to store a dash/],
     ['put "" 5', 5, /at least 1 byte/, /1 to 1024/],
     ['put a 5 --txt', 9, /no flag "--txt"/, /--text/],
     ['put a 5 --text=false', 9, /--text takes no value/, /alone/],

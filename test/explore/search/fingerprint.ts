@@ -13,7 +13,7 @@ const NOT_STATE = new Set(
   [
     // Constants, and what is derived from other fields.
     '_storage _options _stopSigns _events _undecided _incoming _lastChunk',
-    // What only `isSynchronised` reads.
+    // Only `isSynchronised` reads this.
     '_reportedIdx',
     // Timers, and what decides only when a request is repeated.
     'asked _ticks _tick _resendTicks _askedAtTick _askedAtIdx _answeredAtTick _behindSince _hasGap',

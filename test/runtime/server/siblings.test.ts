@@ -12,7 +12,7 @@ beforeEach(() => {
   world = new SiblingWorld();
 });
 
-it('both give the facts of both, even if only one is at an old address, until one stops', async () => {
+it('each reports both clusters, even if only one is at an old address, until one stops', async () => {
   const [first, second] = [world.start(1, 'ba'), world.start(3, 'ca')];
   expect(await world.check()).toEqual(['c', 'b']);
   expect(warningOf({ kind: 'sibling', ownId: 'b', ...first.rivals[0]! })).toMatch(

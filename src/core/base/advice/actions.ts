@@ -221,7 +221,7 @@ function withArgumentsProtected(words: readonly string[], dashedValues: readonly
 }
 
 /**
- * Advises the command that is running, as in `again({ yes: true })`. An error omits a suggestion
+ * Advises repeating the current command, as in `again({ yes: true })`. An error omits a suggestion
  * that would add a flag which that command lacks.
  */
 export function again(

@@ -1,4 +1,4 @@
-/** Sets prose and commands into lines, so that each command can be copied up to the end of its line. */
+/** Arranges prose and commands in lines, so that each command can be copied up to the end of its line. */
 
 import type { Line } from './command-lines.js';
 
@@ -24,7 +24,7 @@ export function flow(parts: readonly (string | readonly Line[])[]): Line[] {
       isPiped = false;
       return;
     }
-    // A step in words says by itself how it follows the one before.
+    // A step in prose brings its own conjunction.
     write(at === 0 ? '' : step.isProse ? ' ' : ', and then ');
     const line = lines.at(-1)!;
     line.lead = withPlace(line.lead, step.place) + leadOf(step);

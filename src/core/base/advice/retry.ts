@@ -1,4 +1,4 @@
-/** Words the advice to run the reader's own command again, so that none of its arguments gets lost. */
+/** Renders the advice to run the reader's own command again, so that none of its arguments gets lost. */
 
 import { commandLine } from '../text/escape.js';
 import type { Action, FlagChanges, RetryAction } from './actions.js';
@@ -6,15 +6,14 @@ import type { Audience, Invocation, TypedPart } from './audience.js';
 import { command, onAnotherHost, prose, withoutFlag, type Line } from './command-lines.js';
 
 /**
- * Each of these gives up data, or selects other data, so an earlier `--yes` was the answer to
- * another question.
+ * Each of these flags discards data or selects other data, so an earlier `--yes` does not cover it.
  */
 const CAN_LOSE_DATA: readonly string[] = [
   ...['skip-unreadable', 'skip-unsupported', 'take-over', 'force', 'replace', 'discard'],
   ...['at', 'before', 'clock', 'history', 'cluster'],
 ];
 
-/** Shared code advises several commands, and not all of them have the flag that it proposes. */
+/** Several commands share some advice, and not all of them have the flag that it proposes. */
 export function isPossible(action: Action, { invocation }: Audience): boolean {
   if (action.kind !== 'retry' || action.name !== undefined || invocation === undefined) return true;
   return newFlags(action).every(({ flag }) => invocation.flagNames.includes(flag));

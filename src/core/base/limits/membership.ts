@@ -16,9 +16,9 @@ export const DEFAULT_LEADER_ZONE_PRIORITY = 100;
 export const MAX_PREDECESSORS = 32;
 /** How long a starting node waits to learn whether a successor has taken a member's address (N36). */
 export const SUCCESSOR_CALL_TIMEOUT_MS = 3_000;
-/** How often a node looks for a second cluster at the addresses of abandoned or replaced members (N65, N66). */
+/** How often a node checks for a second cluster at the addresses of abandoned or replaced members (N65, N66). */
 export const ABANDONED_CHECK_MS = 10_000;
-/** For how long after the abandonment or the restore it looks. */
+/** How long those checks continue after the abandonment or the restore. */
 export const ABANDONED_WATCH_MS = 30 * 24 * 60 * 60 * 1_000;
 /** A gateway or an archiver follows a successor once its cluster has had no quorum for this long (N48). */
 export const SUCCESSOR_WAIT_MS = 30_000;

@@ -1,7 +1,7 @@
 /**
  * The directory of `omnikv dev`: a temporary one, or one that keeps its data between runs.
  *
- * `dev` opens a port without a password, and kills every node in the end. It therefore uses an
+ * `dev` opens a port without a password, and kills every node when it exits. It therefore uses an
  * existing cluster only if a marker file shows that `dev` created it, and if none of its processes runs.
  */
 
@@ -132,7 +132,7 @@ async function reopen(layout: ClusterLayout): Promise<Cluster> {
   }
   const cluster = findCluster({ directory });
   requireOwner(layout, cluster.pids);
-  // If the last run has just been killed, its reaper would take the new processes for the old ones.
+  // If the last run has just been killed, its reaper would mistake the new processes for the old ones.
   const { reaper, place } = marker;
   const isTidy =
     reaper === undefined ||
@@ -155,7 +155,7 @@ function requireSize(
 ): void {
   const wanted = nodeCount ?? Math.max(pids.length, minNodeCount);
   if (wanted === pids.length) return;
-  const message = `${layout.directory} holds a cluster of ${pids.length}, and this run needs one of ${wanted}`;
+  const message = `${layout.directory} holds a ${pids.length}-node cluster, but this run needs a ${wanted}-node cluster`;
   throw new OmnikvError('OMNIKV_USAGE', message, {
     suggestions: [
       advice`Use another directory: ${omnikv`dev --nodes ${wanted} --dir NEW_DIRECTORY`}`,

@@ -1,5 +1,5 @@
 /**
- * Starts the nodes and the gateway of `omnikv dev`, and ends them again.
+ * Starts the nodes and the gateway of `omnikv dev`, and stops them.
  *
  * The nodes are processes of their own, so that a test can kill them. The gateway runs in this
  * process, which saves the memory and the start of a third Node.js, and frees the port when it dies.

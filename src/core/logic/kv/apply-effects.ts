@@ -49,7 +49,7 @@ export class EffectApplier {
   #live: NativeChanges;
   /** Undefined until an effect concerns the staged table. */
   #staged: NativeChanges | undefined;
-  /** The work that precedes the next effect. Each value is a number of steps. */
+  /** The work that precedes the next effect. It yields counts of steps done. */
   #unfinished: Iterator<number, void> | undefined;
   #hasCommitted = false;
   /** What the effects so far cost beyond their size (D44). */

@@ -79,7 +79,7 @@ export type ContentPart =
   | RedisKeysPart
   | FragmentPart;
 
-/** Rows of the staged table. Each part says of that table what the head says of the live one. */
+/** Rows of the staged table. The head describes only the live table, so each part repeats these fields. */
 export interface StagedRowsPart extends Pick<StateHead, 'rowCount' | 'firstFreeRow'> {
   readonly kind: 'stagedRows';
   readonly rows: RowsPart;

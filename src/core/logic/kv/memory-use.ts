@@ -55,8 +55,8 @@ export function tableBytes(store: Store): number {
 }
 
 /**
- * Staged strings count as they do below feature level 8, so that finishing an upgrade makes no undo too
- * large. They need no space for sorting, and any rest is part of the measured overhead (R13).
+ * Staged strings count as they do below feature level 8, so that an undo that fits before an upgrade
+ * also fits after it. They need no space for sorting, and the remainder is part of the measured overhead (R13).
  */
 function stagedBytes(staged: Store): number {
   const { size, rows, expiries } = staged;

@@ -72,7 +72,7 @@ export class NativeChanges {
     this.#isFlushed = true;
   }
 
-  /** Writes the changes, after which this object must not be used. Each value is a number of steps. */
+  /** Writes the changes, after which this object must not be used. It yields counts of steps done. */
   *commit(index: number, level: number): Generator<number, void> {
     const [store, changes] = [this.#store, this.#changes];
     if (this.#isFlushed && level >= TABLE_SWAP_LEVEL)

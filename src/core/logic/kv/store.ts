@@ -187,7 +187,7 @@ export class Store implements KeySpace {
     this.#reportReplaced(other, index, (key) => after.has(key), after);
   }
 
-  /** Drops all rows in constant time. The caller must write the keys that it calls rewritten. */
+  /** Drops all rows in constant time. The caller must then write each key for which `isRewritten` is true. */
   flush(index: number, isRewritten: (key: string) => boolean): void {
     this.#reportReplaced(this.take(), index, isRewritten);
   }
@@ -195,7 +195,7 @@ export class Store implements KeySpace {
   /**
    * The flush below feature level 8. It leaves the free rows that removing each key in row order would
    * leave, because older nodes do that (O5). The caller must write or remove the rewritten keys, which
-   * keep only their rows. Each value is a number of rows.
+   * keep only their rows. The generator yields counts of rows done.
    */
   *flushKeepingRows(
     index: number,

@@ -38,7 +38,7 @@ export interface Rival {
   readonly address: string;
 }
 
-/** What has become of a restored cluster. A restore before release 0.8.0 has recorded no indices. */
+/** The origin and progress of a restored cluster. Restores before release 0.8.0 recorded no indices. */
 export interface Branch {
   readonly restoredAtMs: number;
   /** The length of the old cluster's log in the restored data. */
@@ -143,7 +143,8 @@ const WORDINGS: { readonly [Kind in NodeCondition['kind']]: (it: ConditionOf<Kin
   }),
   filesRewritten: () => ({
     text: 'files of its data were deleted, and it has written them again',
-    remedy: 'Keep clean-up jobs out of its data directory, whose log/ holds data and no messages',
+    remedy:
+      'Keep clean-up jobs out of its data directory, whose log/ holds the data, not log messages',
   }),
   assertionFailed: ({ count, rule }) => {
     const what =

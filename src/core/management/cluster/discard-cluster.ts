@@ -18,7 +18,7 @@ import { removeSocketDirectory } from './directory/socket-directory.js';
 import { killProcesses } from './processes/stop-nodes.js';
 import { findGateway } from './redis/gateway-record.js';
 
-/** False once the cluster has been removed or replaced. The directory's processes are then another's. */
+/** False once the cluster has been removed or replaced. Any processes there then belong to another. */
 export function holdsCluster(directory: string, clusterId: string): boolean {
   const path = new ClusterLayout({ directory, fileSystem }).clusterFile;
   try {

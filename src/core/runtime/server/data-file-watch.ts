@@ -9,9 +9,9 @@ import type { NodeCondition } from '../../logic/wire/node-conditions.js';
 const CHECK_MS = 1_000;
 /** How long `status` mentions a finished repair, because the cause may delete the files again. */
 const WARNING_MS = 24 * 60 * 60 * 1_000;
-/** This many handles fit the files that a node reserves under any `ulimit -n` (R9). */
+/** A node reserves enough descriptors for this many handles, whatever `ulimit -n` is (R9). */
 const MIN_HANDLES = 16;
-/** The most clients, handshakes and peers that a node accepts need fewer files than this. */
+/** An upper bound for the descriptors that a node's clients, handshakes and peers use. */
 const CONNECTION_FILES = 2_048;
 
 export class DataFileWatch {

@@ -109,7 +109,7 @@ export async function readersOf(chunks: Chunks, key: EncryptionKey): Promise<str
   return readers;
 }
 
-/** The library holds the whole header in memory, and would read an endless one for ever. */
+/** The library holds the whole header in memory, and would read an endless one forever. */
 async function* withBoundedHeader(chunks: AsyncIterable<Buffer>, name: string): Chunks {
   let [seenBytes, tail, isComplete] = [0, '', false];
   for await (const chunk of chunks) {

@@ -5,7 +5,7 @@ import { OmnikvError } from '../../base/errors.js';
 export interface RedisAddress {
   readonly host: string;
   readonly port: number;
-  /** If this is set, the host only stands in for a cluster node that announces none. */
+  /** If this is set, `host` is only the default for a cluster node that announces no host. */
   readonly socketPath?: string | undefined;
   readonly isTls: boolean;
   readonly username: string | undefined;

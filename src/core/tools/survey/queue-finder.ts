@@ -50,13 +50,13 @@ const MAX_KNOWN_KEYS = 5_000;
 const MAX_MEASURED_PARTS = 40;
 /** An empty list has no key. A queue that has drained stays listed for this long. */
 const DRAINED_MS = 600_000;
-/** The reasons of failures cost more than the counts, and change less often. */
+/** Failure reasons cost more to read than the counts, and change less often. */
 const FAILURES_VALID_MS = 10_000;
 
 export interface FinderOptions {
   readonly databases: readonly number[];
   readonly prefix: ByteString;
-  /** Lists only the queues that an application calls so, such as `bull:mail` for `mail`. */
+  /** Selects queues by their name in the application: `mail` selects `bull:mail`. */
   readonly name?: ByteString;
   /** Returns the Unix time. */
   readonly nowMs: () => number;

@@ -1,5 +1,5 @@
 /**
- * Finds a Node.js for child processes. `process.execPath` is not enough: under Bun it is no Node.js,
+ * Finds a Node.js for child processes. `process.execPath` is not enough: under Bun it names Bun,
  * and it has its links resolved, so it names a directory that the next upgrade of Node.js removes.
  */
 

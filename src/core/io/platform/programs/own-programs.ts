@@ -33,7 +33,7 @@ function packageLink(): string {
   return link;
 }
 
-/** The environment with which a child process can find the package again in its turn. */
+/** The environment with which a child process can find the package for its own children. */
 export function packageVariables(): Readonly<Record<string, string>> {
   return packageLink() === packagePath('.') ? {} : { OMNIKV_INTERNAL_PACKAGE: packageLink() };
 }

@@ -1,5 +1,5 @@
 /**
- * Writes the segments and snapshots again that were deleted under a running node (D50).
+ * Restores the segments and snapshots that were deleted under a running node (D50).
  *
  * A deleted file stays readable through an open handle, so this class keeps one for every file that
  * the next start needs. A repair copies the bytes back, which restores the promise and the undecided
@@ -50,7 +50,7 @@ export class FileRepair {
   #freeHandles = 0;
   /** The file whose handle a copy is reading, so that it must not be closed. */
   #source: NeededFile | undefined;
-  /** What waits for the current repair. Undefined if there is none. */
+  /** The callbacks that wait for the current repair, or undefined if no repair is running. */
   #waiters: (() => void)[] | undefined;
   #awaitsRetry = false;
   #isClosing = false;

@@ -141,7 +141,8 @@ export class RedisData {
   }
 
   clear(index: number): void {
-    // No leader clears a database without keys, so a table of free rows goes with the notes.
+    // A leader never clears an empty database, so an empty staged table is dropped with the
+    // replacement's notes instead.
     const isSpent = index === REPLACEMENT_DATABASE && this.#staged?.size === 0;
     if (index === FIRST_STAGING_DATABASE || isSpent) this.#staged?.take();
     this.renew(index);

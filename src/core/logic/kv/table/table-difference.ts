@@ -1,5 +1,5 @@
 /**
- * The puts and deletes to which the replacement of a whole table amounts. It is created in constant
+ * Expresses the replacement of a whole table as puts and deletes. A difference is created in constant
  * time, and can be read later, while both tables keep changing (W10).
  */
 
@@ -63,11 +63,11 @@ export interface ReplacedTables {
   readonly before: PastTable;
   /** Undefined after a flush. */
   readonly after: PastTable | undefined;
-  /** Whether the entry reports this key of the old table in another way than by a delete from here. */
+  /** Whether the entry reports this old key separately, so that the difference omits its delete. */
   readonly isRewritten: (key: string) => boolean;
 }
 
-/** It has the deletes and then the puts, each in the order of their rows, which is equal on all nodes. */
+/** Lists the deletes and then the puts, each in row order, which is the same on all nodes. */
 export class TableDifference {
   readonly #tables: ReplacedTables;
   #position = 0;

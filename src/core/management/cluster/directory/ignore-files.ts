@@ -95,7 +95,7 @@ function patternsBelow(subdirectory: string): string {
   const [heading, ...lines] = readPatterns().split('\n');
   const below = lines.filter((line) => line.startsWith(`/${subdirectory}/`));
   const anchored = below.map((line) => line.slice(subdirectory.length + 1));
-  // Yarn takes a leading slash for the root of the package, and only Yarn understands `./`.
+  // Yarn treats a leading slash as the root of the package, and only Yarn understands `./`.
   return [heading, ...anchored, ...anchored.map((line) => `.${line}`), ''].join('\n');
 }
 

@@ -9,9 +9,9 @@
 import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
 import { TableDifference } from '../../../logic/kv/table/table-difference.js';
 
-/** Passing a row or a change costs as much as copying this many bytes. */
+/** Visiting a row or a change costs as much as copying this many bytes. */
 const CHANGE_BYTES = 64;
-/** A new change works off this multiple of its own cost, so the backlog ends under any load. */
+/** Each new change drains this multiple of its own cost, so the backlog empties under any load. */
 const CATCH_UP_FACTOR = 8;
 
 export interface ChangeRecorder {

@@ -15,7 +15,7 @@ const SLOW_SYNC_MS = 200;
 const SLOW_RUN_LENGTH = 3;
 const WINDOW_MS = 5_000;
 const SLOW_TOTAL_MS = 2_000;
-/** A sync may take longer by the time that its data needs at this modest speed, about 16 MiB/s. */
+/** A sync is allowed extra time for its data, at a conservative speed of about 16 MiB/s. */
 const MIN_BYTES_PER_MS = 16 * 1_024;
 /** A disk is no longer slow this long after its last slow sync, if a quick one has followed. */
 const RECOVERY_MS = 3_000;

@@ -103,7 +103,7 @@ export class Siblings implements Handler<'siblings'> {
     }
   }
 
-  /** Returns whether the other cluster is a sibling. A successor or a predecessor is none (N64). */
+  /** Returns whether the other cluster is a sibling. Successors and predecessors are not (N64). */
   #meet(clusterId: string, { address, predecessorIds, branch }: Introduction): boolean {
     const lineage = this.#lineage();
     const parentId = lineage.find((id) => predecessorIds.includes(id));

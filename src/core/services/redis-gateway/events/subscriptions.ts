@@ -433,7 +433,7 @@ export class Subscriptions {
       held?.();
       const { outage } = this.#counts;
       // A write that was in doubt may have taken effect long before it was answered. It is repeated
-      // only once, or a leader that is always slow would keep the publishers waiting for ever.
+      // only once, or a leader that is always slow would keep the publishers waiting forever.
       if (outage === undefined && !this.#isEmpty && this.#counts.isStale && !isRepeat) {
         isRepeat = true;
         this.#afterWrite.push(() => undefined);

@@ -15,8 +15,8 @@ import { isUnavailable } from '../requests/failures.js';
 type PopEnd = 'servedAtOnce' | 'servedLater' | 'timedOut';
 
 /**
- * Expects that each end of a pop is followed by what followed it the last time. This also fits a BullMQ
- * worker, whose pops alternate between waiting and finding the marker that it has set itself.
+ * Predicts whether a pop finds nothing, from what last followed the same outcome of the previous pop.
+ * This also fits a BullMQ worker, whose pops alternate between waiting and finding its own marker.
  */
 export class PopForecast {
   readonly #isEmptyAfter = { servedAtOnce: false, servedLater: false };

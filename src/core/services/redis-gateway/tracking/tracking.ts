@@ -325,7 +325,7 @@ export class Tracking {
 
   /**
    * Lettuce stores a reply on another thread than the one that handles invalidations. An invalidation
-   * that directly follows the reply finds nothing to remove, and the value would stay for ever.
+   * that directly follows the reply finds nothing to remove, and the value would stay forever.
    */
   #invalidateTwice(cache: Cache, key: ByteString): void {
     this.#invalidate(cache, key);

@@ -47,7 +47,7 @@ export function inHistory(contents: Contents, number: number | undefined): Conte
   };
 }
 
-/** Advises the running command for the state before an index, instead of the moment that it names. */
+/** Advises repeating the user's command with `--before idx`, in place of the moment that it named. */
 export function againBefore(idx: number, history?: number): Advice {
   return again({ at: false, clock: false, before: idx, history });
 }

@@ -84,7 +84,7 @@ function expireCommand(name: string, format: TimeFormat): Command {
 
 export function areMet(conditions: ReadonlySet<string>, old: Ttl | undefined, ttl: Ttl): boolean {
   if (conditions.has(old === undefined ? 'xx' : 'nx')) return false;
-  // Two absolute times are compared exactly. A key without a TTL lives for ever.
+  // Two absolute times are compared exactly. A key without a TTL never expires.
   const gainMs =
     old?.unixMs !== undefined && ttl.unixMs !== undefined
       ? ttl.unixMs - old.unixMs
