@@ -1,18 +1,20 @@
-/** omnikv undo: `import --replace` from the cluster's own archive, which finds the moment by itself. */
+/** omnikv undo: `import --replace` from the cluster's own past, which finds the moment by itself. */
 
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import { advice } from '../core/base/advice/index.js';
 import { byDefault, durationFlag, longTimeoutFlag } from '../cli/base/flags.js';
-import { dryRunFlag, replacementFlags, stateFlags } from '../cli/base/import-flags.js';
+import { dryRunFlag, givenFlags, replacementFlags, stateFlags } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
-import { momentFlags, momentOf } from '../cli/base/moment-flags.js';
+import { momentFlags, selectedMoment } from '../cli/base/moment-flags.js';
 import { checkSelection } from '../cli/operations/replace-command.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
-import { findOwnArchive, importBackup } from '../cli/undo/undo-archive.js';
+import { runForget } from '../cli/undo/forget-command.js';
 import { runUndo } from '../cli/undo/undo-command.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/base/errors.js';
+import { addressBookOf, connectToCluster } from '../core/management/cluster/index.js';
+import { importBackup } from '../core/tools/archive/index.js';
 import { isArchiveLocation } from '../core/tools/object-store/index.js';
 
 /** The archive of an idle cluster may end a minute in the past. */
@@ -21,22 +23,23 @@ const DEFAULT_WAIT_MS = 120_000;
 export default class Undo extends StoreCommand {
   static override summary = 'Undo a flush, or go back to an earlier time.';
   static override description =
-    "Lists the latest flushes in the cluster's archive, and proposes to set the databases that " +
-    'the last one emptied back to their state before it. If other flushes shortly precede that ' +
-    'one, the command asks which to undo. --at and --before choose another moment. All databases ' +
+    'Sets the databases that the last flush emptied back to their state before it. The nodes keep ' +
+    'that state for up to 24 hours, so this needs no backup. If other flushes shortly precede the last ' +
+    'one, the command asks which to undo. With an archive, --at and --before can choose any moment. All databases ' +
     'then go back, unless --before names a flush, or --db or --only narrows the selection. The ' +
     'selected keys lose every later write, so the command says what would happen to keys and jobs, ' +
     'and asks first. Jobs that arrived after a flush leave their queues, unless you pass --keep-jobs. ' +
     'The command changes all keys in one step, and saves the previous ones in a file. A script must ' +
     'pass --yes, with --at or --before. If the command is interrupted, run it again.';
   static override examples = [
-    '<%= config.bin %> undo archive',
+    '<%= config.bin %> undo',
     "<%= config.bin %> undo archive --at '10m ago' --db 0 --dry-run",
+    '<%= config.bin %> undo --forget --yes',
   ];
   static override args = {
     archive: string({
       description:
-        'the directory or s3:// URL that omnikv backup --follow writes to (the one that the cluster knows)',
+        'the directory or s3:// URL that omnikv backup --follow writes to (the nodes, or the archive that they know)',
       ignoreStdin: true,
     }),
   };
@@ -45,6 +48,9 @@ export default class Undo extends StoreCommand {
     ...replacementFlags(),
     'keep-jobs': boolean({
       description: 'add the jobs that arrived after the flush to the restored queues',
+    }),
+    forget: boolean({
+      description: 'undo nothing, and make the nodes delete what they keep of all flushes so far',
     }),
     ...dryRunFlag(),
     ...stateFlags(),
@@ -67,17 +73,49 @@ export default class Undo extends StoreCommand {
         'undo',
         `--keep-jobs is for the undo of a whole flush, so it excludes --${narrowing}`,
       );
+    const { archive } = args;
+    if (flags.forget) checkForgetting(archive, flags);
     const key = await keyOf(flags);
-    const source =
-      args.archive ?? (await findOwnArchive(this.reachCluster(flags), flags, this.output));
-    if (!(await isArchiveLocation(source))) throw noArchive(source);
-    const moment = (await momentOf('undo', source, flags))!;
+    if (archive !== undefined && !(await isArchiveLocation(archive))) throw noArchive(archive);
+    const moment = selectedMoment('undo', flags);
     const cluster = this.reachCluster(flags);
+    // No node relays a request for another node's files.
+    addressBookOf(cluster).allowForwarders('anyNode');
     const client = await this.openClient(flags);
+    const nodeClient = await connectToCluster(cluster);
     const { argv, output, interruption } = this;
-    const context = { source, argv, flags, key, moment, cluster, client, output, interruption };
-    output.success(await runUndo(context).finally(() => client.close()));
+    output.keepsSteps = false;
+    const context = {
+      archive,
+      argv,
+      flags,
+      key,
+      moment,
+      cluster,
+      client,
+      nodeClient,
+      output,
+      interruption,
+    };
+    try {
+      output.success(await (flags.forget ? runForget(context) : runUndo(context)));
+    } finally {
+      client.close();
+      nodeClient.close();
+    }
   }
+}
+
+/** A flag that seems to select some flushes must not let the nodes forget all of them. */
+function checkForgetting(archive: string | undefined, flags: object): void {
+  if (archive !== undefined) throw usageError('undo', '--forget changes no archive, so name none');
+  const others = { ...momentFlags(), ...replacementFlags(), ...stateFlags(), 'keep-jobs': true };
+  const other = givenFlags(flags, others).find(([name]) => name !== 'yes');
+  if (other !== undefined)
+    throw usageError(
+      'undo',
+      `--forget applies to all flushes so far, so it excludes --${other[0]}`,
+    );
 }
 
 function noArchive(path: string): OmnikvError {

@@ -1,9 +1,7 @@
-import { hostname } from 'node:os';
-
 import { boolean } from '@oclif/core/flags';
-import { advice, omnikv, renderLines } from '../core/base/advice/index.js';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
+import { adviseOnFlush } from '../cli/views/flush-advice.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { stepsInsteadOfRestore } from '../cli/views/lost-half.js';
 import { stepsForDamagedNodes, stepsForLostHosts } from '../cli/views/lost-hosts.js';
@@ -18,7 +16,6 @@ import {
   type ClusterExplanation,
 } from '../core/management/admin/index.js';
 import { dataDirectoryOf } from '../core/management/cluster/index.js';
-import { printable } from '../core/base/text.js';
 
 const SHOWN_PAST = 6;
 
@@ -59,40 +56,10 @@ export default class Why extends ClusterCommand {
     const shown = past.events.slice(-shownCount);
     const lately = shown.map(pastEventToJson);
     const flush = shown.find((event) => event.kind === 'flushed');
-    if (flush !== undefined) this.#adviseOnFlush(why, flush.isReplacedSince === true);
+    if (flush !== undefined) adviseOnFlush(this.output, flush, why);
     const answer = (flags['as-leader'] ? whyLeaderCommandToJson : whyToJson)(why, audience);
     const recovery = this.#adviseOnLostHosts(why);
     this.conclude({ ...answer, lately, recovery }, whyError(why, dataDirectoryOf(cluster)));
-  }
-
-  /** Only the archive shows whether a later replacement has undone the flush, or has changed other keys. */
-  #adviseOnFlush({ archive }: ClusterExplanation, isReplacedSince: boolean): void {
-    const { output } = this;
-    if (archive === null || archive === undefined || archive.isInherited) {
-      if (isReplacedSince) return;
-      output.line('');
-      output.prose(
-        advice`If the cluster has an archive, you can take a flush back: ${omnikv`undo ARCHIVE`}. Without one, go back to a backup file: ${omnikv`import FILE --replace`}`,
-      );
-      return;
-    }
-    const { path = 'ARCHIVE', host = hostname(), isEncrypted = false } = archive.location ?? {};
-    const other = host === hostname() ? undefined : host;
-    const undo = {
-      kind: 'undo',
-      path,
-      isEncrypted,
-      isDryRun: isReplacedSince,
-      host: other,
-    } as const;
-    const { text, place } = renderLines([undo], output.audience)[0]!;
-    const where = place === undefined ? '' : ` ${place}`;
-    const sentence = isReplacedSince
-      ? `If keys are still missing, check${where} whether that flush has been undone:`
-      : `If that flush was a mistake, take it back${where}:`;
-    output.line('');
-    output.prose(printable(sentence));
-    output.line(printable(`  ${text}`));
   }
 
   #adviseOnLostHosts(why: ClusterExplanation): readonly RenderedStep[] {

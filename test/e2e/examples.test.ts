@@ -39,8 +39,8 @@ const SPECIAL: Readonly<Record<string, { before?: readonly string[][]; status?: 
   // The cluster has a leader. test/long/abandon-hosts.test.ts abandons members that are lost.
   'omnikv member abandon 1 2': { status: 69 },
   'omnikv member abandon 2 --yes': { status: 69 },
-  // There is no archive here. test/e2e/undo.test.ts has one.
-  'omnikv undo archive': { status: 64 },
+  // There is no flush and no archive here. test/e2e/undo.test.ts has both.
+  'omnikv undo': { status: 64 },
   "omnikv undo archive --at '10m ago' --db 0 --dry-run": { status: 64 },
   'omnikv recover 2': { before: [['crash', '2']] },
   'omnikv recover': { before: [['crash', '2']] },

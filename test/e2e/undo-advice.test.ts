@@ -3,20 +3,23 @@
  * database 1, so a command that has lost an argument takes a later write out of database 2.
  */
 
-import { cpSync, renameSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { execa } from 'execa';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { commandLine } from '../../src/core/base/text.js';
+import { MAX_RECORDED_CHANGES } from '../../src/core/base/limits.js';
+import { SETTINGS_DATABASE } from '../../src/core/logic/kv/model/format-constants.js';
+import { piecesOf } from '../../src/core/logic/kv/redis/snapshot-parts.js';
+import { SnapshotEncoder } from '../../src/core/logic/wire/snapshot-codec.js';
+import { backupSource } from '../../src/core/tools/backup/index.js';
 import { openCatalog } from '../../src/core/tools/archive/index.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
-import { cliEnvironment, RUN_JS, type CliResult } from '../support/cli.js';
+import type { CliResult } from '../support/cli.js';
 import { holdAt } from '../support/held-command.js';
-import { patiently } from '../support/patient-timeout.js';
 import { filledIn, printedIn } from '../support/printed-command.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { keepFlushesFor, onTerminal, snapshotsOf, takeSnapshots } from '../support/undo-cluster.js';
 import { wallClockMs } from '../support/until.js';
 
 const cluster = new TempCluster();
@@ -48,17 +51,18 @@ async function confirm(words: readonly string[]): Promise<void> {
   await cluster.ok(...printedIn(await refused(...words), /--yes$/));
 }
 
-async function onTerminal(input: string, words: readonly string[]) {
-  const command = commandLine([process.execPath, RUN_JS, ...patiently(words)]);
-  const options = {
-    cwd: cluster.directory,
-    env: cliEnvironment(),
-    extendEnv: false,
-    input,
-    reject: false,
-  };
-  const { stdout } = await execa('script', ['-qec', command, '/dev/null'], options);
-  return { stdout, stderr: '' };
+/** Copies a backup, with a syntax error in the library `shop`. */
+async function breakLibrary(from: string, to: string): Promise<void> {
+  const source = await backupSource(from);
+  const encoder = new SnapshotEncoder(source.snapshotIdx);
+  const chunks = Array.from(source.parts(), (part) => {
+    if (part.kind !== 'redisKeys' || part.db !== SETTINGS_DATABASE)
+      return Buffer.from(encoder.encode(part));
+    const text = JSON.stringify([...piecesOf(part)]).replace('function() end', 'function() ???');
+    return Buffer.from(encoder.encode({ ...part, pieces: JSON.parse(text) as typeof part.pieces }));
+  });
+  source.close();
+  writeFileSync(to, Buffer.concat([...chunks, encoder.end()]));
 }
 
 async function flush(): Promise<void> {
@@ -76,7 +80,11 @@ beforeAll(async () => {
   await cluster.ok('init', '--nodes', '1', '--redis');
   await cluster.ok('start');
   const path = cluster.path('run', 'redis.sock');
-  [one, two] = [new Redis({ path, db: 1 }), new Redis({ path, db: 2 })];
+  [one, two] = [
+    new Redis({ path, maxRetriesPerRequest: null, db: 1 }),
+    new Redis({ path, maxRetriesPerRequest: null, db: 2 }),
+  ];
+  for (const redis of [one, two]) redis.on('error', () => undefined);
 });
 beforeEach(async ({ task }) => {
   round = task.name;
@@ -103,8 +111,63 @@ describe('without an archive, the advice restores only the selection', () => {
   });
 });
 
-describe('with an archive, the advice restores only the selection', () => {
-  beforeAll(() => startArchiver());
+describe('with only the nodes, the advice restores only the selection', () => {
+  beforeEach(async () => void (await cluster.ok('undo', '--forget', '--yes')));
+
+  /** Writes a backup that is named after the test, and returns the snapshot that only the flush needs. */
+  async function flushAfterBackup(): Promise<string> {
+    await cluster.ok('backup', round);
+    const snapshot = snapshotsOf(cluster, 1).at(-1)!;
+    await flush();
+    await takeSnapshots(cluster, [1]);
+    return snapshot;
+  }
+
+  it.each<[string, (snapshot: string) => unknown]>([
+    ['made them forget', () => cluster.ok('undo', '--forget', '--yes')],
+    ['were deleted', (snapshot) => rmSync(snapshot)],
+    ['no node could send', (snapshot) => truncateSync(snapshot, 40)],
+  ])('the keys are gone: %s', async (reason, lose) => {
+    const snapshot = await flushAfterBackup();
+    const words = await proposal('undo', '--db', '1');
+    await lose(snapshot);
+    const refusal = await refused(...words);
+    expect(refusal.stderr).toContain(reason);
+    await confirm(filledIn(printedIn(refusal, /backup file/), { FILE: round }));
+  });
+
+  it('the keys cannot be read for a while', async () => {
+    const snapshot = await flushAfterBackup();
+    const bytes = readFileSync(snapshot);
+    truncateSync(snapshot, 40);
+    const refusal = await refused(...(await proposal('undo', '--db', '1')));
+    writeFileSync(snapshot, bytes);
+    await cluster.ok(...printedIn(refusal, /Then/));
+  });
+
+  it('the record after the flush is incomplete', async () => {
+    await flush();
+    await one.pipeline().select(3).set('swapped', '1').select(1).exec();
+    for (let count = 0; count < MAX_RECORDED_CHANGES; count++) await one.swapdb(3, 4);
+    await confirm(printedIn(await refused('undo', '--db', '1', '--yes'), /still missing/));
+  });
+
+  it('a person has chosen no flush', async () => {
+    await flush();
+    await one.set('flushed', 'again');
+    await flush();
+    const refusal = await onTerminal(cluster, '\n', ['undo', '--db', '1']);
+    expect(await one.get('flushed')).toBeNull();
+    await onTerminal(cluster, '1\ny\n', printedIn(refusal, /omnikv undo/));
+  });
+});
+
+describe('with only an archive, the advice restores only the selection', () => {
+  beforeAll(async () => {
+    keepFlushesFor(cluster, 0);
+    await cluster.ok('restart');
+    await startArchiver();
+  });
 
   it('nothing was flushed', async () => {
     await archived();
@@ -166,9 +229,12 @@ describe('with an archive, the advice restores only the selection', () => {
 
   it('a person has said --yes too early, and is asked about the moment that the advice adds', async () => {
     await flush();
-    const words = printedIn(await onTerminal('', ['undo', '--db', '1', '--yes']), /--before/);
-    const { stdout } = await onTerminal('y\n', words);
-    expect(stdout, stdout).toMatch(/Replace the selection\?.*replaced all keys/s);
+    const words = printedIn(
+      await onTerminal(cluster, '', ['undo', '--db', '1', '--yes']),
+      /--before/,
+    );
+    const { stdout } = await onTerminal(cluster, 'y\n', words);
+    expect(stdout, stdout).toMatch(/Undo the flush\?.*replaced all keys/s);
   });
 
   it('the archive is that of another cluster', async () => {
@@ -220,5 +286,42 @@ describe('with an archive, the advice restores only the selection', () => {
     await startArchiver();
     const refusal = await refused('undo', '--db', '1', '--before', String(toIdx), '--yes');
     await confirm(printedIn(refusal, /state before it/));
+  });
+
+  it('the archive is ahead of a cluster that runs on an older copy of its disk', async () => {
+    await flush();
+    await archived();
+    await cluster.ok('stop');
+    cpSync(cluster.path('data'), cluster.path('older'), { recursive: true });
+    await cluster.ok('start');
+    for (let count = 0; count < 100; count++) await two.incr('lost');
+    await archived();
+    await archiver!.stop('SIGTERM');
+    await cluster.ok('stop');
+    rmSync(cluster.path('data'), { recursive: true });
+    renameSync(cluster.path('older'), cluster.path('data'));
+    await cluster.ok('start');
+    const refusal = await refused('undo', archive, '--db', '1', '--keep-jobs');
+    const { changes } = await cluster.json(...printedIn(refusal, /List its flushes/));
+    const INDEX = String((changes as { index: number }[]).at(-1)!.index);
+    await confirm(filledIn(printedIn(refusal, /INDEX/), { INDEX }));
+  });
+
+  it('the state has a function library that this release cannot load', async () => {
+    await two.set('later', round);
+    await one.function('LOAD', "#!lua name=shop\nredis.register_function('f', function() end)");
+    await cluster.ok('backup', 'intact');
+    await cluster.ok('stop');
+    await breakLibrary(cluster.path('intact'), cluster.path('broken'));
+    await cluster.ok('restore', 'broken', '--force');
+    await cluster.ok('start');
+    await startArchiver(cluster.path('second'));
+    const { version } = await cluster.json('put', 'mistake', '1');
+    await flush();
+    // The undo of a flush leaves the libraries alone, so they cannot prevent it.
+    await cluster.ok('undo', 'second', '--dry-run');
+    const refusal = await refused('undo', 'second', '--before', String(version), '--yes');
+    await confirm(printedIn(refusal, /--skip-unsupported/));
+    expect((await cluster.run(['get', 'mistake'])).stdout).toBe('');
   });
 });

@@ -1,4 +1,4 @@
-/** `omnikv undo` finds the flush, takes back only that, and never guesses for a script. */
+/** `omnikv undo` finds the flush in an archive, takes back only that, and never guesses for a script. */
 
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, symlinkSync } from 'node:fs';
@@ -11,6 +11,7 @@ import { ArchiverProcess } from '../support/archiver-process.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { patiently } from '../support/patient-timeout.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { keepFlushesFor } from '../support/undo-cluster.js';
 import { wallClockMs } from '../support/until.js';
 
 const cluster = new TempCluster();
@@ -38,6 +39,7 @@ function onTerminal(input: string, words = UNDO) {
 
 beforeAll(async () => {
   await cluster.ok('init', '--nodes', '1', '--redis');
+  keepFlushesFor(cluster, 0);
   await cluster.ok('start');
   await startArchiver().upToDate();
 });
@@ -116,7 +118,7 @@ it('neither undo nor why proposes a flush that has been undone', async () => {
   const { stderr } = await cluster.run(['undo', '--before', before, '--dry-run']);
   expect(stderr).toContain('undoing it again takes back every write since then');
   expect(stderr).toContain('unchanged: 1 key');
-  expect(stderr).not.toMatch(/to replace|0 keys/);
+  expect(stderr).not.toMatch(/to set back|0 keys/);
 });
 
 it('asks which of the flushes that are not undone', () => {
@@ -126,7 +128,7 @@ it('asks which of the flushes that are not undone', () => {
   }
   expect(onTerminal('y\n').stdout).toMatch(/undone[^]*no flush was chosen/);
   expect(onTerminal('1\n').stdout).toContain('was undone at');
-  expect(onTerminal('3\nn\n').stdout).toMatch(/is saved in[^]*nothing was replaced/);
+  expect(onTerminal('3\nn\n').stdout).toMatch(/Undo the flush[^]*nothing was replaced/);
   expect(onTerminal('2\ny\n').status).toBe(0);
   expect(redis(1, 'LLEN', 'jobs')).toBe('3');
 });

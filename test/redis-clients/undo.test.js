@@ -17,6 +17,7 @@ import { MockBucket } from '../support/mock-bucket.js';
 import { BUCKET, S3Server, useS3Endpoint } from '../support/s3-server.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { keepFlushesFor } from '../support/undo-cluster.js';
 import { pace, until } from '../support/until.js';
 
 const IMPORT_LATER = codeBlocks('docs/reference/jobs-in-an-undo.md', 'sh')
@@ -78,6 +79,7 @@ it(
     const cluster = new TempCluster();
     onTestFinished(() => cluster.dispose());
     await cluster.ok('init', '--redis');
+    keepFlushesFor(cluster, 0);
     await cluster.ok('start');
     await cluster.ok('keygen', 'backup.key');
     const options = {
@@ -115,7 +117,7 @@ it(
     expect(error.code, error.message).toBe('OMNIKV_USAGE');
     const undo = wordsOf(error.suggestions[0].replace(' --json', ''));
 
-    const staged = await holdAt(cluster, 'the selection is', undo);
+    const staged = await holdAt(cluster, 'going back in', undo);
     await Promise.all([staged.kill(), killLeader()]);
     await cluster.ok('recover');
     const exchanged = await holdAt(cluster, 'replaced all keys', undo);

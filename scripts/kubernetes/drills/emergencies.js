@@ -40,10 +40,12 @@ export async function* emergencies() {
   await release.type('kubectl exec jobs-0 -- tar -c tls | tar -x');
   await release.redis('set flushed yes');
   await release.redis('flushall');
-  const [undo] = ofPage('omnikv undo');
-  await until('omnikv why to advise the undo of the page', async () => {
+  const [undo] = ofPage('omnikv undo s3:');
+  await until('omnikv why to advise an undo from the nodes', async () => {
     const reports = await Promise.all([0, 1, 2].map((ordinal) => release.report(ordinal, 'why')));
-    return reports.some((report) => commandsIn(report, 'kubectl').includes(undo));
+    return reports.some((report) =>
+      commandsIn(report, 'kubectl').some((line) => line.endsWith('omnikv undo')),
+    );
   });
   await release.converse(undo, [YES]);
   assert.match(await release.redis('get flushed'), /yes/);

@@ -62,11 +62,7 @@ export async function momentOf(
   path: string | undefined,
   flags: MomentFlags,
 ): Promise<Moment | undefined> {
-  const { at, clock, before, history } = flags;
-  if (at === undefined && clock !== undefined)
-    throw usageError(command, '--clock is only for --at');
-  if (at !== undefined && before !== undefined)
-    throw usageError(command, '--at and --before both select a moment: use one of them');
+  const moment = selectedMoment(command, flags);
   if (path === undefined || !(await isArchiveLocation(path))) {
     const flag = (['at', 'before', 'history', 'cluster'] as const).find(
       (name) => flags[name] !== undefined,
@@ -78,6 +74,17 @@ export async function momentOf(
         : `, and ${path} is ${isBucketUrl(path) ? 'a file' : 'not a directory'}`;
     throw usageError(command, `--${flag} needs the directory of an archive${found}`);
   }
+  return moment;
+}
+
+export function selectedMoment(
+  command: string,
+  { at, clock, before, history }: MomentFlags,
+): Moment {
+  if (at === undefined && clock !== undefined)
+    throw usageError(command, '--clock is only for --at');
+  if (at !== undefined && before !== undefined)
+    throw usageError(command, '--at and --before both select a moment: use one of them');
   if (at !== undefined) return { kind: 'at', timeMs: at, clock, history };
   return before === undefined
     ? { kind: 'latest', history }

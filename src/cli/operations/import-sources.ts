@@ -35,7 +35,7 @@ import { momentFlags, momentOf } from '../base/moment-flags.js';
 import { usageError } from '../base/to-omnikv-error.js';
 import type { Output } from '../terminal/output.js';
 import { runMeasuredStep } from '../terminal/progress.js';
-import { noteAgeing } from '../views/render-ageing.js';
+import { noteAgeing, noteExpired } from '../views/render-ageing.js';
 import { noteMoment } from '../views/render-archive.js';
 import { isOperation, recordsOfLine } from './import-lines.js';
 import { isSocketFile, openServerSource } from './redis-server-source.js';
@@ -163,9 +163,10 @@ async function openRdb(input: Input, context: SourceContext): Promise<ImportData
   return await openStore(new RdbSource(await openSeekable(input), name), 'rdb', context);
 }
 
+/** `flushMs` is the time of the flush that has ended the state, if it is opened to undo that. */
 export async function openState(
   format: string,
-  context: StoreContext,
+  context: StoreContext & { readonly flushMs?: number | undefined },
   open: () => Promise<StateSource>,
 ): Promise<ImportData> {
   const { flags, output } = context;
@@ -173,9 +174,11 @@ export async function openState(
   const keys = new StateKeys(
     await open(),
     flags['keep-deadlines'] === true ? undefined : Date.now(),
+    context.flushMs,
   );
   const data = await openStore(keys, format, context);
-  noteAgeing(output, keys, 'will not be imported');
+  if (context.flushMs === undefined) noteAgeing(output, keys, 'will not be imported');
+  else noteExpired(output, keys);
   return withSavedSelection(data, keys.notes);
 }
 

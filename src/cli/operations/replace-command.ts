@@ -5,7 +5,6 @@ import { createHash } from 'node:crypto';
 import { advice, again } from '../../core/base/advice/index.js';
 import { bytesOfText } from '../../core/base/codec/byte-string.js';
 import { OmnikvError } from '../../core/base/errors.js';
-import { printable } from '../../core/base/text.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import {
   describeLibraries,
@@ -33,7 +32,13 @@ import { ask, canAsk } from '../terminal/ask.js';
 import { counted } from '../terminal/counted.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { runMeasuredStep, runStep } from '../terminal/progress.js';
-import { countsOf, notePreview, renderReplacement } from '../views/render-replacement.js';
+import {
+  countsOf,
+  IMPORT_WORDING,
+  notePreview,
+  renderReplacement,
+  type Wording,
+} from '../views/render-replacement.js';
 import { fileFor, noteTakingBack, saveOptionsOf, type SaveContext } from './save-replaced.js';
 
 type Flags = SourceFlags & ReplacementFlags & SaveContext['flags'];
@@ -42,8 +47,9 @@ interface ReplaceContext extends SaveContext {
   /** The name of the command, and its words as they were typed. */
   readonly name: 'import' | 'undo';
   readonly argv: readonly string[];
-  /** The argument that names the source. */
-  readonly source: string;
+  /** The argument that names the source. An undo has none, because the nodes and the archive hold the same past. */
+  readonly source?: string;
+  readonly wording?: Wording;
   readonly flags: Flags;
   readonly client: Client;
   /** Opens the source, and narrows it with `selectFrom`. */
@@ -110,7 +116,7 @@ export function selectFrom(
 /** A dry run stages nothing, and succeeds without a cluster. Closes the data, and returns the JSON result. */
 export async function rehearseReplacement(
   data: ImportData,
-  context: Pick<ReplaceContext, 'flags' | 'output' | 'review'>,
+  context: Pick<ReplaceContext, 'flags' | 'output' | 'review' | 'wording'>,
   connect: () => Promise<Client>,
 ): Promise<JsonObject> {
   const { output } = context;
@@ -131,7 +137,10 @@ export async function rehearseReplacement(
   } finally {
     client?.close();
   }
-  return { ...renderReplacement(output, data, true), ...(preview && countsOf(preview)) };
+  return {
+    ...renderReplacement(output, data, true, context.wording),
+    ...(preview && countsOf(preview)),
+  };
 }
 
 /** Returns the JSON result. */
@@ -153,7 +162,7 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
       interruption,
       open: () => openForReplacement(file, context),
       confirm: async (data, preview) => {
-        notePreview(output, data, preview);
+        notePreview(output, data, preview, context.wording);
         await context.review?.();
         return await confirm(file, preview, context);
       },
@@ -161,7 +170,7 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
       report: (event) => {
         if (event.kind === 'sourceChanged') output.warn(event.warning);
         else if (event.kind === 'exchanged') {
-          const rendered = renderReplacement(output, event.data, false);
+          const rendered = renderReplacement(output, event.data, false, context.wording);
           result = { ...rendered, ...countsOf(event.preview), resumed: false };
           replacement = { id, undo: event.data.undo };
         } else {
@@ -199,18 +208,12 @@ async function openForReplacement(file: string, context: ReplaceContext): Promis
 
 async function confirm(
   file: string,
-  { keys }: Preview,
-  { flags, output, interruption: { signal } }: ReplaceContext,
+  preview: Preview,
+  { flags, output, wording = IMPORT_WORDING, interruption: { signal } }: ReplaceContext,
 ): Promise<boolean> {
   if (flags.yes === true) return true;
-  const lostCount = keys.replace.count + keys.remove.count;
-  if (lostCount > 0) {
-    output.note(
-      `the cluster loses the ${counted(lostCount, 'current key')} to replace or remove, with every write to them so far`,
-    );
-  }
-  output.note(`a copy of the selection is saved in ${printable(file)}`);
-  if (!(await ask('Replace the selection? [y/N] ', signal))) return false;
+  for (const line of wording.cautions(preview, file)) output.note(line);
+  if (!(await ask(`${wording.question()} [y/N] `, signal))) return false;
   // The question may have been open for long.
   await checkNewFile(file, signal);
   return true;
@@ -218,12 +221,17 @@ async function confirm(
 
 async function showPreview(
   data: ImportData,
-  { client, flags, output }: Pick<ReplaceContext, 'client' | 'flags' | 'output'>,
+  {
+    client,
+    flags,
+    output,
+    wording,
+  }: Pick<ReplaceContext, 'client' | 'flags' | 'output' | 'wording'>,
 ): Promise<Preview> {
   const preview = await runStep(output, LABELS.comparing, () =>
     previewReplacement(client, data, { deadlineMs: flags.timeout }),
   );
-  notePreview(output, data, preview);
+  notePreview(output, data, preview, wording);
   return preview;
 }
 
@@ -232,12 +240,15 @@ async function showPreview(
  * so it leaves out the user and the password of a URL.
  */
 function digestOf({ name, source, argv, flags }: ReplaceContext): string {
-  const isRedis = isUrl(source) && !isBucketUrl(source);
-  const place =
-    isRedis || source === '-' ? source.replace(/\/\/.*@/s, '//') : resolveLocation(source);
+  const place = source === undefined ? undefined : placeOf(source);
   // The time counts as it was typed, because "10m ago" is another moment in each run.
   const at = argv.find((word, index) => word.startsWith('--at=') || argv[index - 1] === '--at');
   const given = givenFlags({ ...flags, at }, { ...contentFlags(), ...selectionFlags() });
   const identity = [name, place, given.sort(([a], [b]) => (a < b ? -1 : 1))];
   return createHash('sha256').update(JSON.stringify(identity)).digest('hex');
+}
+
+function placeOf(source: string): string {
+  const isRedis = isUrl(source) && !isBucketUrl(source);
+  return isRedis || source === '-' ? source.replace(/\/\/.*@/s, '//') : resolveLocation(source);
 }

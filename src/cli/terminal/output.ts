@@ -69,6 +69,8 @@ export class Output {
   findSupervised: () => SupervisedAudience | undefined = () => undefined;
   /** The user's command line, which `again()` repeats in advice. */
   invocation: Invocation | undefined;
+  /** Whether a step that has succeeded leaves its line on a terminal. */
+  keepsSteps = true;
   readonly #options: Required<Omit<OutputOptions, 'directory' | 'url'>>;
   /** The flag that named the cluster, with its value. */
   readonly #clusterFlag: Audience['cluster'];

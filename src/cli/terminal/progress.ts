@@ -84,6 +84,10 @@ class StepLine {
     clearTimeout(this.#delay);
     clearInterval(this.#timer);
     if (!this.#isShown) return;
+    if (mark === '✓' && this.#output.isStderrTerminal && !this.#output.keepsSteps) {
+      this.#output.stderr.write(CLEAR_LINE);
+      return;
+    }
     const took = formatDuration(performance.now() - this.#startedMs);
     const painted = this.#output.paint(mark, mark === '✓' ? 'green' : 'red', this.#output.stderr);
     const prefix = this.#output.isStderrTerminal ? CLEAR_LINE : '';

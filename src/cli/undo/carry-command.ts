@@ -4,7 +4,6 @@ import { advice, again, elsewhere, omnikv, type Advice } from '../../core/base/a
 import { adviceOf, OmnikvError, reasonOf } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import { persistentClient, type Client } from '../../core/runtime/client/index.js';
-import { findChangesAfter, findFlushAt, type Catalog } from '../../core/tools/archive/index.js';
 import { backupSource, saveBackup } from '../../core/tools/backup/index.js';
 import { selectedKeysIn } from '../../core/tools/import/index.js';
 import { checkNewFile, isBucketUrl } from '../../core/tools/object-store/index.js';
@@ -24,6 +23,7 @@ import {
   type CarryingPlan,
   type Entry,
   type Job,
+  type Past,
   type SettledJob,
   type Undo,
 } from '../../core/tools/undo/index.js';
@@ -35,10 +35,10 @@ import type { JsonObject } from '../terminal/output.js';
 import { runMeasuredStep, runStep } from '../terminal/progress.js';
 import { noteCarrying, noteUnrecognised, renderCarried } from './render-jobs.js';
 import { fileFor, keyFlagOf, statusOf } from '../operations/save-replaced.js';
-import { awaitAllChanges, openOwnCatalog, type UndoContext } from './undo-source.js';
+import { openPastAfter, type UndoContext } from './undo-source.js';
 
 interface Work {
-  readonly catalog: Catalog;
+  readonly past: Past;
   readonly undo: Pick<Undo, 'id' | 'before'>;
   readonly plan: CarryingPlan;
   /** The jobs that were running at the flush. */
@@ -55,14 +55,14 @@ export async function checkLeaderCarries(context: UndoContext): Promise<void> {
   await readProgress(patientClient(context), '');
 }
 
-export function keepJobsCommand({ history, index }: Entry, { source }: UndoContext): Advice {
+export function keepJobsCommand({ history, index }: Entry): Advice {
   const moment = {
     at: false,
     clock: false,
     before: index,
     history: history > 1 ? history : undefined,
   };
-  return again({ ...moment, 'keep-jobs': true }, { args: [source] });
+  return again({ ...moment, 'keep-jobs': true });
 }
 
 /** Follows the replacement of this run, or that of an interrupted one. Returns fields of the JSON result. */
@@ -73,21 +73,20 @@ export async function carryAfterExchange(
 ): Promise<JsonObject> {
   if (before === undefined) throw cannotCarry('an older omnikv has replaced the keys', '');
   return await reportingFailure(before, context, async () => {
-    const catalog = await openOwnCatalog(context);
-    await awaitAllChanges(catalog, context);
-    return await carry(await prepare(catalog, { id, before }, context), context);
+    const past = await openPastAfter(before, context);
+    return await carry(await prepare(past, { id, before }, context), context);
   });
 }
 
 /** For a flush that an earlier command has undone. Returns fields of the JSON result. */
 export async function finishCarrying(
-  catalog: Catalog,
+  past: Past,
   undo: Undo,
   context: UndoContext,
 ): Promise<JsonObject> {
   const { flags, output, interruption } = context;
   applyBucketFlags(flags, flags.save);
-  const work = await prepare(catalog, undo, context);
+  const work = await prepare(past, undo, context);
   const record = await readProgress(patientClient(context), undo.id);
   const pending = jobsToCarry(work.plan, record);
   noteCarrying(output, pending);
@@ -124,7 +123,7 @@ async function reportingFailure(
     return await work();
   } catch (cause) {
     const message = 'the flush is undone, but the carrying of the newer jobs is not finished';
-    const repeat = advice`This finishes it, and carries no job twice: ${keepJobsCommand(before, context)}`;
+    const repeat = advice`This finishes it, and carries no job twice: ${keepJobsCommand(before)}`;
     const suggestions = [...(cause instanceof OmnikvError ? adviceOf(cause) : []), repeat];
     throw (
       context.interruption.error(message, [repeat]) ??
@@ -136,28 +135,28 @@ async function reportingFailure(
   }
 }
 
-function prepare(catalog: Catalog, undo: Work['undo'], context: UndoContext): Promise<Work> {
+function prepare(past: Past, undo: Work['undo'], context: UndoContext): Promise<Work> {
   const { history, index } = undo.before;
   const replay = async (at: number) => {
     context.interruption.signal.throwIfAborted();
-    return (await stateBefore(catalog, { history, index: at })).stateMachine;
+    return (await stateBefore(past, { history, index: at })).stateMachine;
   };
   return runStep(context.output, 'finding the newer jobs', async () => {
-    const flush = await findFlushAt(catalog, index, history);
+    const flush = await past.flushAt(index, history);
     if (flush === undefined)
       throw cannotCarry('the undo went back to a moment that is not just before a flush', '');
-    const changes = await findChangesAfter(catalog, flush);
+    const changes = await past.changesAfter(flush);
     const found = changes.map(undoOf).find((each) => each?.id === undo.id);
-    if (found === undefined) throw cannotCarry('the archive lacks the undo', '');
+    if (found === undefined) throw cannotCarry('the undo is not recorded', '');
     const { databases, exchange } = found;
     const interval = intervalOf(flush, databases, changes, exchange);
-    const obstacle = obstacleToCarrying(interval, catalog, exchange);
+    const obstacle = obstacleToCarrying(interval, past, exchange);
     if (obstacle !== undefined) throw cannotCarry(obstacle, '');
     const state = await replay(index);
     const restored = { ...(await listState(state, databases)), state };
     const sources = [...laterSourcesOf(interval), { index: exchange.index, databases }];
     const repeating = restored.jobs.filter(({ store }) => store.state === 'running');
-    return { catalog, undo, repeating, plan: await planCarrying(restored, sources, replay) };
+    return { past, undo, repeating, plan: await planCarrying(restored, sources, replay) };
   });
 }
 
@@ -189,7 +188,7 @@ async function carry(work: Work, context: UndoContext): Promise<JsonObject> {
 
 /** Saves the databases of one source without its carried jobs, so that a worker can run the others. */
 async function saveRest(
-  { catalog, undo }: Work,
+  { past, undo }: Work,
   { index, databases }: CarryingPlan['sources'][number],
   jobs: readonly SettledJob[],
   { flags, key, output, interruption: { signal } }: UndoContext,
@@ -204,7 +203,7 @@ async function saveRest(
       (await backupSource(file, key)).close();
       return;
     }
-    const state = await stateBefore(catalog, { history: undo.before.history, index });
+    const state = await stateBefore(past, { history: undo.before.history, index });
     removeJobs(
       state.stateMachine,
       jobs.filter(({ fate }) => fate === 'carried'),

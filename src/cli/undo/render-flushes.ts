@@ -1,44 +1,71 @@
-/** What `omnikv undo` says about the flushes in an archive. */
+/** What `omnikv undo` says about flushes. */
 
+import { LOCAL } from '../../core/base/audit.js';
 import { formatDuration } from '../../core/base/text.js';
 import { formatTime, type Change, type Flush } from '../../core/tools/archive/index.js';
-import { isBefore, type MarkedFlush } from '../../core/tools/undo/index.js';
+import {
+  isBefore,
+  nameDatabases,
+  type MarkedFlush,
+  type Past,
+  type UndoTarget,
+} from '../../core/tools/undo/index.js';
+import { counted } from '../terminal/counted.js';
 import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
 
 /** The numbers in the first column are the answers to the question which flush to undo. */
-export function noteFlushes(output: Output, flushes: readonly MarkedFlush[], nowMs: number): void {
+export function noteFlushes(output: Output, flushes: readonly MarkedFlush[], past: Past): void {
   if (output.isJson) return;
-  const rows = flushes.map(({ timeMs, user, credential, databases, index, undone }, at) => [
-    String(at + 1),
-    formatTime(timeMs),
-    `${formatDuration(Math.max(0, nowMs - timeMs))} ago`,
-    nameFlusher(user, credential),
-    nameDatabases(databases),
-    `index ${index}`,
-    ...(undone.size === 0
-      ? []
-      : [
-          undone.size < databases.length
-            ? `undone in ${nameDatabases([...undone.keys()])}`
-            : 'undone',
-        ]),
-  ]);
+  const rows = flushes.map((flush, at) => {
+    const { timeMs, databases, keyCount, index } = flush;
+    const keys = keyCount === undefined ? '' : `${counted(keyCount, 'key')} in `;
+    const facts = [
+      formatTime(timeMs),
+      ageOf(flush),
+      nameFlusher(flush),
+      keys + nameDatabases(databases),
+    ];
+    return [String(at + 1), ...facts, `--before ${index}`, ...marksOf(flush, past)];
+  });
   output.note(flushes.length === 1 ? 'the latest flush:' : 'the latest flushes:');
   for (const row of renderTable(rows)) output.note(`  ${row}`, { isCommand: true });
 }
 
-export function describeFlush({ databases, timeMs }: Flush): string {
-  return `the flush of ${nameDatabases(databases)} at ${formatTime(timeMs)}`;
+export function noteTarget(output: Output, { past, flush, databases, changes }: UndoTarget): void {
+  if (flush === undefined) return;
+  const flusher = flush.credential === LOCAL ? 'a local client' : nameFlusher(flush);
+  output.note(
+    `${flusher} flushed ${nameDatabases(flush.databases)} at ${formatTime(flush.timeMs)}, ${ageOf(flush)}`,
+  );
+  warnAboutLater(output, flush, databases, changes ?? []);
+  const gap = past.gapAfter(flush);
+  if (gap !== undefined) output.note(`${gap}, so no newer job can be kept`);
 }
 
-export function flushToJson(flush: MarkedFlush): JsonObject {
+export function flushToJson(flush: MarkedFlush, past: Past): JsonObject {
   const { timeMs, index, history, user = null, credential = null, databases } = flush;
-  const undoneDatabases = [...flush.undone.keys()];
-  return { time: formatTime(timeMs), index, history, user, credential, databases, undoneDatabases };
+  const facts = { time: formatTime(timeMs), index, history, user, credential, databases };
+  return {
+    ...facts,
+    undoneDatabases: [...flush.undone.keys()],
+    dropped: past.lossOf(flush) ?? null,
+  };
+}
+
+function marksOf(flush: MarkedFlush, past: Past): string[] {
+  const { undone, databases } = flush;
+  if (undone.size === databases.length) return ['undone'];
+  if (past.lossOf(flush) !== undefined) return ['dropped'];
+  if (undone.size > 0) return [`undone in ${nameDatabases([...undone.keys()])}`];
+  return past.doubtAbout(flush) === undefined ? [] : ['perhaps undone'];
+}
+
+function ageOf({ timeMs }: Flush): string {
+  return `${formatDuration(Math.max(0, Date.now() - timeMs))} ago`;
 }
 
 /** A second undo of the same flush would take back the writes since the first one. */
-export function warnAboutLater(
+function warnAboutLater(
   output: Output,
   flush: MarkedFlush,
   databases: readonly number[],
@@ -72,11 +99,7 @@ export function caution(output: Output, text: string): void {
   else output.warn(text);
 }
 
-function nameFlusher(user: string | undefined, credential: string | undefined): string {
+function nameFlusher({ user, credential }: Flush): string {
   if (user !== undefined) return `user ${user}`;
   return credential === undefined ? 'unknown user' : `credential ${credential}`;
-}
-
-function nameDatabases(databases: readonly number[]): string {
-  return `${databases.length === 1 ? 'database' : 'databases'} ${databases.join(', ')}`;
 }

@@ -1,7 +1,6 @@
 /** Says what an undo would do to the jobs, and offers a terminal to keep the newer ones. */
 
 import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
-import { findChangesAfter } from '../../core/tools/archive/index.js';
 import { clusterExchange, RejectionError } from '../../core/tools/redis-transfer/index.js';
 import {
   cannotCarry,
@@ -41,10 +40,10 @@ const MAX_COUNTED_FLUSHES = 10;
 
 /** Throws unless the newer jobs can be told from the restored ones. */
 export function checkCarrying(
-  { catalog, flush, databases, changes }: UndoTarget,
+  { past, flush, databases, changes }: UndoTarget,
   outcome: string,
 ): void {
-  const obstacle = obstacleToCarrying(intervalOf(flush!, databases, changes!), catalog);
+  const obstacle = obstacleToCarrying(intervalOf(flush!, databases, changes!), past);
   if (obstacle !== undefined) throw cannotCarry(obstacle, outcome);
 }
 
@@ -83,8 +82,8 @@ export async function reviewJobs(
 
 /** Another undo may have ended since this one began. None can now, because this one has the staging area. */
 async function checkAgain(target: UndoTarget, context: UndoContext): Promise<UndoTarget> {
-  await awaitAllChanges(target.catalog, context);
-  const latest = { ...target, changes: await findChangesAfter(target.catalog, target.flush!) };
+  await awaitAllChanges(target.past, context);
+  const latest = { ...target, changes: await target.past.changesAfter(target.flush!) };
   checkCarrying(latest, '');
   return latest;
 }
@@ -104,7 +103,7 @@ async function offer(target: UndoTarget, context: UndoContext): Promise<boolean>
 }
 
 async function count(
-  { catalog }: UndoTarget,
+  { past }: UndoTarget,
   interval: Interval | undefined,
   { data: { scope }, state }: UndoSource,
   context: UndoContext,
@@ -119,8 +118,7 @@ async function count(
     jobs: listing.jobs.filter(({ store }) => store.key.startsWith(scope.prefix)),
     unrecognised: listing.unrecognised.filter(({ key }) => key.startsWith(scope.prefix)),
   });
-  const isAfterFlush =
-    interval !== undefined && obstacleToCarrying(interval, catalog) === undefined;
+  const isAfterFlush = interval !== undefined && obstacleToCarrying(interval, past) === undefined;
   let sources = isAfterFlush ? laterSourcesOf(interval) : [];
   if (sources.length > MAX_COUNTED_FLUSHES && context.flags['keep-jobs'] !== true) {
     context.output.warn(
@@ -131,7 +129,7 @@ async function count(
   const newer: Listing[] = [];
   for (const { index, databases } of sources) {
     context.interruption.signal.throwIfAborted();
-    const { stateMachine } = await stateBefore(catalog, {
+    const { stateMachine } = await stateBefore(past, {
       history: interval!.flush.history,
       index,
     });

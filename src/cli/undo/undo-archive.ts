@@ -2,29 +2,64 @@
 
 import { hostname } from 'node:os';
 
-import { advice, again, elsewhere, type Advice } from '../../core/base/advice/index.js';
+import { advice, again, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
-import { explainCluster } from '../../core/management/admin/index.js';
-import type { ReachedCluster } from '../../core/management/cluster/index.js';
-import { importInstead, isArchive } from '../../core/tools/archive/index.js';
+import { explainCluster, type ClusterExplanation } from '../../core/management/admin/index.js';
+import { isArchive } from '../../core/tools/archive/index.js';
 import { isBucketUrl } from '../../core/tools/object-store/index.js';
-import type { KeyFileFlags } from '../base/key-file-flag.js';
-import type { Output } from '../terminal/output.js';
+import { ArchivePast, type FoundArchive } from '../../core/tools/undo/index.js';
+import { keyFlagOf } from '../operations/save-replaced.js';
 import { runStep } from '../terminal/progress.js';
+import { accessOf, type UndoContext } from './undo-context.js';
 
-export async function findOwnArchive(
-  cluster: ReachedCluster,
-  flags: KeyFileFlags,
-  output: Output,
-): Promise<string> {
-  const { archive } = await runStep(output, 'asking the nodes', () => explainCluster(cluster, {}));
+/** A running archiver reports several times within this. */
+const SILENT_MS = 15_000;
+/** A hanging node must not delay an undo that can do without its report. */
+const BRIEF_TIMEOUT_MS = 1_000;
+
+/** Returns undefined if the user has named no archive, and the cluster has none. */
+export async function openOwnArchive(
+  context: UndoContext,
+  isOptional: boolean,
+): Promise<FoundArchive | undefined> {
+  const { archive: named, cluster, flags, key, output } = context;
+  const timeoutMs = isOptional || named !== undefined ? BRIEF_TIMEOUT_MS : undefined;
+  const { archive } = await runStep(output, 'asking the nodes', () =>
+    explainCluster(cluster, { timeoutMs }),
+  );
+  const location = named ?? locationOf(archive, flags);
+  if (location === undefined) return undefined;
+  const past = await ArchivePast.open({
+    ...accessOf(context),
+    location,
+    key,
+    clusterId: cluster.clusterId,
+    namedClusterId: flags.cluster,
+    waitMs: flags.wait,
+    entriesCommand: (...words) => entriesCommand(location, flags, words),
+    warn: (text) => output.warn(text),
+  });
+  const silences = (archive?.archives ?? []).map(({ reportAgeMs }) => reportAgeMs);
+  return { past, isSilent: silences.length > 0 && Math.min(...silences) >= SILENT_MS };
+}
+
+/** Returns the command that searches the same archive. */
+export function entriesCommand(
+  location: string,
+  flags: UndoContext['flags'],
+  words: readonly string[],
+): Advice {
+  const cluster = flags.cluster === undefined ? [] : ['--cluster', flags.cluster];
+  return omnikv`entries ${location} ${cluster} ${words} ${keyFlagOf(flags)}`;
+}
+
+function locationOf(
+  archive: ClusterExplanation['archive'],
+  flags: UndoContext['flags'],
+): string | undefined {
   if (archive === undefined) throw unknown('no node says where the archive is');
-  if (archive === null || archive.isInherited) {
-    throw new OmnikvError('OMNIKV_USAGE', 'the cluster has no archive; nothing was replaced', {
-      suggestions: [advice`To go back to a backup file: ${importBackup('FILE')}`],
-    });
-  }
+  if (archive === null || archive.isInherited) return undefined;
   const locations = (archive.archives ?? [])
     .toSorted((a, b) => (a.ageMs ?? Number.MAX_VALUE) - (b.ageMs ?? Number.MAX_VALUE))
     .flatMap((each) => each.location ?? []);
@@ -45,19 +80,7 @@ export async function findOwnArchive(
         : advice`On ${printable(host)}: ${elsewhere(command)}`;
     throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [suggestion] });
   }
-  output.note(`the archive is ${printable(path)}`);
   return path;
-}
-
-/** A backup file has only one state, so the undo's moment does not apply to it. */
-export function importBackup(path: string): Advice {
-  return importInstead(path, {
-    at: false,
-    clock: false,
-    before: false,
-    history: false,
-    cluster: false,
-  });
 }
 
 function unknown(problem: string): OmnikvError {

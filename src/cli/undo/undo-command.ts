@@ -1,12 +1,12 @@
 /** The course of `omnikv undo`: choose, preview, replace the keys, and carry the newer jobs. */
 
-import { advice, again } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { advice } from '../../core/base/advice/index.js';
 import { formatTime } from '../../core/tools/archive/index.js';
 import { ReplacementClient } from '../../core/tools/import/index.js';
-import { cannotCarry, type Undo } from '../../core/tools/undo/index.js';
+import { describeFlush, earlierUndoOf } from '../../core/tools/undo/index.js';
 import type { JsonObject } from '../terminal/output.js';
-import { describeFlush, flushToJson } from './render-flushes.js';
+import { flushToJson } from './render-flushes.js';
+import { undoWording } from './undo-wording.js';
 import {
   carryAfterExchange,
   checkLeaderCarries,
@@ -39,8 +39,12 @@ export async function runUndo(context: UndoContext): Promise<JsonObject> {
         output.note(
           `${describeFlush(target.flush!)} was undone at ${formatTime(undo.exchange.timeMs)}, so no key is replaced`,
         );
-        const answer = { flush: flushToJson(target.flush!), resumed: true, dryRun: isDryRun };
-        return { ...answer, ...(await finishCarrying(target.catalog, undo, context)) };
+        const answer = {
+          flush: flushToJson(target.flush!, target.past),
+          resumed: true,
+          dryRun: isDryRun,
+        };
+        return { ...answer, ...(await finishCarrying(target.past, undo, context)) };
       }
       checkCarrying(target, '; nothing was replaced');
     }
@@ -53,7 +57,7 @@ export async function runUndo(context: UndoContext): Promise<JsonObject> {
     return source.data;
   };
   const review = async (): Promise<void> => {
-    jobs = await reviewJobs(target!, source!, context);
+    jobs = await reviewJobs(source!.target, source!, context);
   };
   const followUp: Parameters<typeof runReplacement>[0]['followUp'] = async ({ id, undo }) => {
     if (flags['keep-jobs'] === true || jobs?.keepsJobs === true)
@@ -62,24 +66,16 @@ export async function runUndo(context: UndoContext): Promise<JsonObject> {
     const mayKeep = jobs?.mayKeepJobs ?? (context.moment.kind !== 'at' && flags.only === undefined);
     if (mayKeep && undo !== undefined)
       output.note(
-        advice`to bring the newer jobs back into their queues: ${keepJobsCommand(undo, context)}`,
+        advice`to bring the newer jobs back into their queues: ${keepJobsCommand(undo)}`,
         { isCommand: true },
       );
     return {};
   };
+  const wording = undoWording(() => target?.flush !== undefined);
   const result = isDryRun
-    ? await rehearseReplacement(await open(), { ...context, review }, () => Promise.resolve(client))
-    : await runReplacement({ ...context, name: 'undo', open, review, followUp });
+    ? await rehearseReplacement(await open(), { ...context, review, wording }, () =>
+        Promise.resolve(client),
+      )
+    : await runReplacement({ ...context, name: 'undo', wording, open, review, followUp });
   return { ...source?.answer, ...jobs?.answer, ...result };
-}
-
-/** Returns the undo that has already taken the flush back in all selected databases. */
-function earlierUndoOf({ flush, databases }: UndoTarget): Undo | undefined {
-  if (flush === undefined) throw cannotCarry('that entry is not a flush', '; nothing was replaced');
-  const undos = databases.map((db) => flush.undone.get(db));
-  if (undos.every((undo) => undo?.id === undos[0]?.id)) return undos[0];
-  const message = 'the databases of this flush were not undone together; nothing was replaced';
-  throw new OmnikvError('OMNIKV_USAGE', message, {
-    suggestions: databases.map((db) => advice`For database ${db}: ${again({ db })}`),
-  });
 }

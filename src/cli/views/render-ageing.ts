@@ -1,4 +1,4 @@
-/** What `restore` and `export` say about the TTLs in a backup. */
+/** What `restore`, `export` and `undo` say about the TTLs in a backup. */
 
 import type { Ageing, FieldCounts } from '../../core/tools/backup/ageing.js';
 import { formatDuration } from '../../core/base/text.js';
@@ -10,6 +10,19 @@ interface AgedKeys {
   readonly expiringKeyCount: number;
   readonly overdueKeyCount: number;
   readonly fields: FieldCounts;
+}
+
+const CLOCK_IS_BEHIND = "this machine's clock is earlier than the data, so no TTL was shortened";
+
+/** The undo of a flush mentions TTLs only if some have ended. */
+export function noteExpired(output: Output, { ageing, overdueKeyCount, fields }: AgedKeys): void {
+  if (ageing.isClockBehind) output.warn(CLOCK_IS_BEHIND);
+  const counts = Object.entries({ key: overdueKeyCount, 'hash field': fields.overdueCount });
+  const expired = counts.flatMap(([noun, count]) => (count > 0 ? counted(count, noun) : []));
+  if (expired.length > 0)
+    output.note(
+      `${expired.join(' and ')} expired since then, and will not return without --keep-deadlines`,
+    );
 }
 
 /** `fate` says what happens to the keys and hash fields that have expired. `hasFlag` says whether the command has `--keep-deadlines`. */
@@ -26,7 +39,7 @@ export function noteAgeing(
     shares.push(`${fields.overdueCount} of ${counted(fields.expiringCount, 'hash field')}`);
   if (shares.length === 0) return;
   if (ageing.isClockBehind) {
-    output.warn("this machine's clock is earlier than the data, so no TTL was shortened");
+    output.warn(CLOCK_IS_BEHIND);
   } else if (ageing.ageMs > 0) {
     const expired = `${shares.join(' and ')} with a TTL expired in that time`;
     const consequence =

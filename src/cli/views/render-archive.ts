@@ -65,12 +65,16 @@ function describeEvent(event: ArchiveEvent): string {
 }
 
 /** Says which state was selected, and returns the fields for the command's JSON result. */
-export function noteMoment(output: Output, source: ArchiveSource): JsonObject {
+export function noteMoment(
+  output: Output,
+  source: ArchiveSource,
+  { isKnown } = { isKnown: false },
+): JsonObject {
   const { snapshotIdx: beforeIdx, history, isTimeConfirmed, warnings } = source;
   const place = `index ${beforeIdx}${history > 1 ? ` of history ${history}` : ''}`;
   const lastTime = formatTime(source.timeMs);
   for (const warning of warnings) output.warn(warning);
-  output.note(`the state before ${place}, whose last entry is of ${lastTime}`);
+  if (!isKnown) output.note(`the state before ${place}, whose last entry is of ${lastTime}`);
   if (isTimeConfirmed === undefined) return { archive: { beforeIdx, history, lastTime, warnings } };
   if (!isTimeConfirmed) output.note("the leader's clock alone has placed that time");
   return { archive: { beforeIdx, history, lastTime, isTimeConfirmed, warnings } };

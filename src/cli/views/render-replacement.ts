@@ -2,6 +2,7 @@
 
 import { advice, omnikv } from '../../core/base/advice/index.js';
 import { textOfBytes } from '../../core/base/codec/byte-string.js';
+import { printable } from '../../core/base/text.js';
 import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
 import { describeLibraries, type ImportData, type Preview } from '../../core/tools/import/index.js';
 import { counted } from '../terminal/counted.js';
@@ -21,13 +22,52 @@ export function describeScope({ databases, prefix, isNativeOnly }: ImportData['s
   return `all keys${under} in ${databases.length === REDIS_DATABASES ? 'all databases' : `database ${databases.join(', ')}`}`;
 }
 
-export function notePreview(output: Output, { scope }: ImportData, preview: Preview): void {
-  output.note(`the selection is ${describeScope(scope)}`);
-  for (const [verb, { count, named }] of Object.entries(preview.keys))
+/** The phrases in which an import and an undo differ. */
+export interface Wording {
+  readonly heading: (data: ImportData) => string;
+  readonly labels: Readonly<Record<keyof Preview['keys'] | 'unchanged', string>>;
+  /** The lines before the question. `file` gets the replaced keys. */
+  readonly cautions: (preview: Preview, file: string) => readonly string[];
+  readonly question: () => string;
+  readonly source: (data: ImportData) => string;
+}
+
+export const IMPORT_WORDING: Wording = {
+  heading: ({ scope }) => `the selection is ${describeScope(scope)}`,
+  labels: { add: 'to add', replace: 'to replace', remove: 'to remove', unchanged: 'unchanged' },
+  cautions: (preview, file) => {
+    const lostCount = lostCountOf(preview);
+    const loss = `the cluster loses the ${counted(lostCount, 'current key')} to replace or remove, with every write to them so far`;
+    const copy = `a copy of the selection is saved in ${printable(file)}`;
+    return lostCount > 0 ? [loss, copy] : [copy];
+  },
+  question: () => 'Replace the selection?',
+  source: ({ format, keyCount, obstacleCount }) =>
+    `${counted(keyCount, 'key')} (${format}${obstacleCount > 0 ? `, ${obstacleCount} skipped` : ''})`,
+};
+
+export function lostCountOf({ keys }: Preview): number {
+  return keys.replace.count + keys.remove.count;
+}
+
+export function notePreview(
+  output: Output,
+  data: ImportData,
+  preview: Preview,
+  { heading, labels } = IMPORT_WORDING,
+): void {
+  output.note(heading(data));
+  for (const change of ['add', 'replace', 'remove'] as const) {
+    const { count, named } = preview.keys[change];
     if (count > 0)
-      output.note(`to ${verb}: ${listKeys({ count, named: named.slice(0, EXAMPLE_COUNT) })}`);
+      output.note(
+        `${labels[change]}: ${listKeys({ count, named: named.slice(0, EXAMPLE_COUNT) })}`,
+      );
+  }
   const { unchangedCount = 0 } = preview;
-  if (unchangedCount > 0) output.note(`unchanged: ${counted(unchangedCount, 'key')}`);
+  // Beside keys that return, the unchanged ones are no news.
+  if (unchangedCount > 0 && preview.keys.add.count === 0)
+    output.note(`${labels.unchanged}: ${counted(unchangedCount, 'key')}`);
   for (const [verb, libraries] of Object.entries(preview.libraries))
     if (libraries.length > 0) output.note(`to ${verb}: ${describeLibraries(libraries)}`);
   if (preview.pause !== undefined) output.note(PAUSE_NOTES[preview.pause]);
@@ -44,9 +84,14 @@ export function countsOf({ keys: { add, replace, remove }, unchangedCount }: Pre
 }
 
 /** Prints the result of a replacement, and returns it as JSON. */
-export function renderReplacement(output: Output, data: ImportData, dryRun: boolean): JsonObject {
+export function renderReplacement(
+  output: Output,
+  data: ImportData,
+  dryRun: boolean,
+  wording = IMPORT_WORDING,
+): JsonObject {
   const { format, keyCount: keys, obstacleCount: skipped } = data;
-  const source = `${counted(keys, 'key')} (${format}${skipped > 0 ? `, ${skipped} skipped` : ''})`;
+  const source = wording.source(data);
   output.line(`${dryRun ? 'would replace' : 'replaced'} ${describeScope(data.scope)} by ${source}`);
   return { format, keys, imported: dryRun ? 0 : keys, skipped, dryRun };
 }

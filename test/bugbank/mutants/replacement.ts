@@ -1,4 +1,4 @@
-/** Mutants of `omnikv undo` and `import --replace` (G48 to G51, G78, G79, G95, Y33). */
+/** Mutants of `omnikv undo` and `import --replace` (G48 to G51, G78, G79, G95, Y33, Y57 to Y59). */
 
 import {
   FIRST_REPLACEMENT_SEED,
@@ -8,6 +8,7 @@ import type * as Swaps from '../../logic/kv/redis/table-swap-scenarios.js';
 import type * as Scenarios from '../../runtime/replica/replacement-scenarios.js';
 import type * as Flushes from '../../tools/archive/flush-scenarios.js';
 import type * as Interrupted from '../../tools/import/interrupted-replacement.js';
+import type * as Nodes from '../../tools/undo/node-scenarios.js';
 import type * as Carrying from '../../tools/undo/interrupted-carrying.js';
 import type { Load, Mutant } from '../mutant.js';
 
@@ -29,6 +30,7 @@ const interruptedOf = (load: Load) =>
 /** At this step, the command has read the record and the guarded keys of the batch with a custom id. */
 const BEFORE_CUSTOM_ID = 21;
 
+const nodesOf = (load: Load) => load<typeof Nodes>('test/tools/undo/node-scenarios.ts');
 const carryingOf = (load: Load) => load<typeof Carrying>('test/tools/undo/interrupted-carrying.ts');
 
 export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
@@ -158,6 +160,48 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: NO_COMMAND,
     kill: async (load) =>
       (await load<typeof Flushes>('test/tools/archive/flush-scenarios.ts')).waitsOnlyForFlushes(),
+  },
+  {
+    id: 830,
+    title: 'an undo from the nodes counts as one of an earlier history',
+    takenFrom: 'rule Y57',
+    edits: [
+      {
+        file: 'src/core/tools/undo/past/undone-flushes.ts',
+        find: ' || [a.history, b.history].includes(LIVE_HISTORY)',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: NO_COMMAND,
+    kill: async (load) => (await nodesOf(load)).recognisesTheOtherSource(),
+  },
+  {
+    id: 831,
+    title: 'an undo overlooks a gap between the records of two nodes',
+    takenFrom: 'rule Y58',
+    edits: [
+      {
+        file: 'src/core/tools/undo/past/node-records.ts',
+        find: 'range.fromIdx <= idx',
+        replace: 'true',
+      },
+    ],
+    unseenBySimulator: NO_COMMAND,
+    kill: async (load) => (await nodesOf(load)).proposesOnlyWhatIsKnown(),
+  },
+  {
+    id: 832,
+    title: 'an undo goes back to where the kept log ends',
+    takenFrom: 'rule Y59',
+    edits: [
+      {
+        file: 'src/core/tools/undo/past/nodes-past.ts',
+        find: 'stateMachine.appliedIdx !== toIdx',
+        replace: 'false',
+      },
+    ],
+    unseenBySimulator: NO_COMMAND,
+    kill: async (load) => (await nodesOf(load)).replaysEveryEntryOrFails(),
   },
   {
     id: 393,

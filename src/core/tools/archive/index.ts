@@ -25,11 +25,15 @@ export {
   findChangesAfter,
   findFlushAt,
   findRecentFlushes,
+  importBackup,
   importInstead,
   flushesOf,
   indexAfterLastFlush,
+  nearbyOf,
+  readArchivedEntries,
   type DatabaseChange,
   type Flush,
+  type RecentFlushes,
 } from './recent-flushes.js';
 export { findContinuation } from './successor-places.js';
 export type { ArchiveEvent, GapCause } from './write/context.js';

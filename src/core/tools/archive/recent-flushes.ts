@@ -11,9 +11,10 @@ import { readLogPages } from '../../runtime/client/archive-calls.js';
 import type { Client } from '../../runtime/client/index.js';
 import type { Range } from './model/contents.js';
 import { numberOf } from './model/names.js';
-import { inHistory, placeOfIndex, rangeAt } from './model/plan-restore.js';
+import { inHistory, placeOfIndex, rangeAt, type Place } from './model/plan-restore.js';
 import { searchArchive } from './open-archive.js';
 import type { Catalog } from './read/catalog.js';
+import { readEntries } from './read/read-entries.js';
 import type { BegunReplacement, Change } from './read/search.js';
 import { runTask } from './real-store.js';
 
@@ -23,6 +24,8 @@ export interface Flush extends Pick<
 > {
   /** The databases that had keys before this entry emptied them. */
   readonly databases: readonly number[];
+  /** The number of those keys, which only the nodes record. */
+  readonly keyCount?: number;
 }
 
 /** A flush, a swap or a replacement of one database. */
@@ -74,8 +77,22 @@ export async function findRecentFlushes(
     );
     if (flushes.length > 0 && fromMs < flushes.at(-1)!.timeMs - NEARBY_MS) break;
   }
-  const nearby = flushes.filter(({ timeMs }) => timeMs >= flushes.at(-1)!.timeMs - NEARBY_MS);
-  return { flushes, nearby, changes: changesOf(found), hasGap };
+  return { flushes, nearby: nearbyOf(flushes), changes: changesOf(found), hasGap };
+}
+
+/** The last flush, and those that shortly precede it. */
+export function nearbyOf(flushes: readonly Flush[]): Flush[] {
+  return flushes.filter(({ timeMs }) => timeMs >= flushes.at(-1)!.timeMs - NEARBY_MS);
+}
+
+/** Passes on every entry from the place up to `toIdx`, or throws. */
+export function readArchivedEntries(
+  catalog: Catalog,
+  from: Place,
+  toIdx: number,
+  onEntry: (entry: Uint8Array, index: number) => void,
+): Promise<void> {
+  return runTask(readEntries(catalog, from, toIdx, (entry, { idx }) => onEntry(entry, idx)));
 }
 
 /** Returns the changes after an entry, oldest first, as far as the archive has them. */
@@ -97,6 +114,17 @@ export async function findChangesAfter(
 export function importInstead(location: string, changes: FlagChanges = {}): Advice {
   const flags = { wait: false, 'keep-jobs': false, replace: true, ...changes };
   return again(flags, { name: 'import', args: [location] });
+}
+
+/** A backup file has only one state, so the undo's moment does not apply to it. */
+export function importBackup(path: string): Advice {
+  return importInstead(path, {
+    at: false,
+    clock: false,
+    before: false,
+    history: false,
+    cluster: false,
+  });
 }
 
 /** Returns undefined if the entry is not a flush. Throws OMNIKV_NOT_ARCHIVED if it is outside the archive or in a gap. */

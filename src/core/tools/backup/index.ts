@@ -1,10 +1,12 @@
 /** Backups, restores and the state behind an export. */
 
 export { readSavedAuthority } from '../../io/certificates/index.js';
+export { downloadSnapshot } from './download-snapshot.js';
+export { nextTurn } from './ended.js';
 export { openNewSnapshot } from './new-snapshot.js';
 export { nodeSource, readNodes, sourceOfNode, type NodeSource } from './node-source.js';
 export { openBackup } from './open-backup.js';
-export { readSnapshot } from './read-snapshot.js';
+export { readOpenSnapshot, readSnapshot } from './read-snapshot.js';
 export { reportBackup } from './report-backup.js';
 export { restoreCluster, type RestoreReport } from './restore-cluster.js';
 export { saveBackup } from './save-backup.js';
@@ -12,6 +14,7 @@ export { sortRecords } from './sort-records.js';
 export {
   backupSource,
   grantsOf,
+  memorySource,
   sourceOfBackup,
   usersOf,
   type StateSource,

@@ -35,8 +35,13 @@ export interface ImportData {
   readonly isSaved?: boolean | undefined;
   /** Whether the source lacks keys that `skippedKeys` cannot name, as a node of a Redis Cluster does. */
   readonly isPartial?: boolean;
-  /** Set by an undo, whose source is the cluster's own state before this entry of its archive. */
-  readonly undo?: { readonly history: number; readonly index: number };
+  /** Set by an undo, whose source is the cluster's own state before this entry. */
+  readonly undo?: {
+    readonly history: number;
+    readonly index: number;
+    /** Set if the history is not the archive's last one. */
+    readonly isOfEarlierLog?: boolean | undefined;
+  };
   readonly keyCount: number;
   /** The number of native keys, plus `workOf` for each piece. */
   readonly work: number;

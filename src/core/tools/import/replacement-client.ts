@@ -43,8 +43,10 @@ const PLAN = z.object({
     prefix: z.string(),
     isNativeOnly: z.boolean(),
   }),
-  /** The entry of the cluster's own archive before which an undo goes back. 0.6.0 records none. */
-  undo: z.optional(z.object({ history: z.int(), index: z.int() })),
+  /** The entry of the cluster's own log before which an undo goes back. 0.6.0 records none. */
+  undo: z.optional(
+    z.object({ history: z.int(), index: z.int(), isOfEarlierLog: z.optional(z.boolean()) }),
+  ),
 });
 
 type Plan = z.infer<typeof PLAN>;

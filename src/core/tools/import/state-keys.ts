@@ -42,13 +42,16 @@ export class StateKeys implements ImportSource {
   readonly notes = new RedisData();
   readonly #state: StateSource;
   readonly #wallMs: number | undefined;
+  readonly #stateMs: number | undefined;
   readonly #scratch = fastViewOf(new Uint8Array(MAX_SLOT_VALUE_BYTES));
 
   /**
    * Keys that expired before `wallMs` are left out. Without it, each key gets the time that it had
-   * left in the state. Closing the source closes the state.
+   * left in the state. `stateMs` is the Unix time of the state, from which the TTLs count that had not
+   * started yet. Without it, they keep their full length. Closing the source closes the state.
    */
-  constructor(state: StateSource, wallMs: number | undefined) {
+  constructor(state: StateSource, wallMs: number | undefined, stateMs?: number) {
+    this.#stateMs = stateMs;
     this.#state = state;
     this.#wallMs = wallMs;
   }
@@ -125,8 +128,15 @@ export class StateKeys implements ImportSource {
   }
 
   /** A TTL that has not started can still have an absolute time that has passed. */
-  #isOverdue({ expiry, unixMs = Infinity }: Lifetime): boolean {
+  #isOverdue(lifetime: Lifetime): boolean {
+    const { expiry, unixMs = Infinity } = this.#dated(lifetime);
     return isDue(expiry, this.ageing.logMs) || (expiry < 0 && unixMs <= (this.#wallMs ?? 0));
+  }
+
+  #dated(lifetime: Lifetime): Lifetime {
+    const { expiry, unixMs } = lifetime;
+    if (expiry >= 0 || unixMs !== undefined || this.#stateMs === undefined) return lifetime;
+    return { expiry, unixMs: this.#stateMs - expiry };
   }
 
   #count(lifetime: Lifetime): void {
@@ -139,7 +149,11 @@ export class StateKeys implements ImportSource {
     if (ttlMs === undefined || this.#wallMs === undefined) return { ttlMs };
     // A deadline from a clock that is behind would end the key early at the leader.
     if (this.ageing.isClockBehind) return { ttlMs };
-    const expiresAtMs = unixDeadlineOf({ expiry, unixMs }, this.ageing.logMs, this.#wallMs);
+    const expiresAtMs = unixDeadlineOf(
+      this.#dated({ expiry, unixMs }),
+      this.ageing.logMs,
+      this.#wallMs,
+    );
     return { ttlMs: undefined, expiresAtMs };
   }
 }

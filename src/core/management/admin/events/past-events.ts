@@ -35,6 +35,8 @@ export type PastEvent = { readonly atEpochMs: number } & (
       readonly command: string;
       readonly user: string | null;
       readonly credential?: string;
+      /** The position of the flush in the log. */
+      readonly index?: number;
       /** Set if an undo or an import has replaced keys after the flush. */
       readonly isReplacedSince?: true;
     }
@@ -234,7 +236,8 @@ class PastReader {
     if (at !== -1) this.#events.splice(at, 1);
     const user = typeof fields.user === 'string' ? fields.user : null;
     const credential = typeof fields.credential === 'string' && { credential: fields.credential };
-    this.#events.push({ kind: 'flushed', command, user, ...credential, atEpochMs });
+    const index = typeof fields.index === 'number' && { index: fields.index };
+    this.#events.push({ kind: 'flushed', command, user, ...credential, ...index, atEpochMs });
   }
 
   #endGap(atEpochMs: number): number | undefined {

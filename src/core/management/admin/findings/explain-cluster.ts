@@ -11,6 +11,7 @@ import {
   sickNodesOf,
   type ClusterOverview,
 } from '../status/cluster-overview.js';
+import type { UndoableFlush } from '../../../logic/wire/node-status.js';
 import { collectStatus, type ClusterStatus } from '../status/cluster-status.js';
 import type { SickNode } from '../status/symptoms.js';
 import {
@@ -76,6 +77,7 @@ export interface ClusterExplanation {
   readonly members?: ClusterOverview['nodes'];
   /** Undefined if no node says whether the cluster has an archive, and null if it has none. */
   readonly archive?: ClusterOverview['archive'];
+  readonly undoableFlush?: UndoableFlush | undefined;
 }
 
 export async function explainCluster(

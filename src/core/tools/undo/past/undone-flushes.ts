@@ -1,16 +1,17 @@
-/** Tells from an archive's changes which flushes have been undone. */
+/** Tells from the changes after a flush whether it has been undone. */
 
-import type { DatabaseChange, Flush } from '../archive/index.js';
-import { parsePlan } from '../import/index.js';
+import type { ArchiveSource, DatabaseChange, Flush } from '../../archive/index.js';
+import { parsePlan, type ImportData } from '../../import/index.js';
+import { LIVE_HISTORY, type Entry, type Past } from './past.js';
 
-export type Entry = Pick<Flush, 'history' | 'index'>;
+type Origin = NonNullable<ImportData['undo']>;
 
 /** An undo that has exchanged the keys. */
 export interface Undo {
   /** The id of its replacement. */
   readonly id: string;
   /** The undo went back to the state before this entry. */
-  readonly before: Entry;
+  readonly before: Origin;
   readonly databases: readonly number[];
   readonly exchange: Entry & Pick<Flush, 'timeMs'>;
 }
@@ -29,8 +30,16 @@ export function markFlush(flush: Flush, changes: readonly DatabaseChange[]): Mar
   };
 }
 
-export function isBefore(a: Entry, b: Entry): boolean {
-  return a.history === b.history ? a.index < b.index : a.history < b.history;
+/** What an undo records about the state to which it goes back, so that both kinds of past can place it (Y57). */
+export function originOf({ history, snapshotIdx: index }: ArchiveSource, past: Past): Origin {
+  return { history, index, isOfEarlierLog: history !== past.histories.at(-1) || undefined };
+}
+
+/** The nodes do not know under which numbers an archive has their log, so only the index counts for them (Y57). */
+export function isBefore(a: Entry, b: Origin): boolean {
+  if (a.history === LIVE_HISTORY && b.isOfEarlierLog === true) return false;
+  const isSameLog = a.history === b.history || [a.history, b.history].includes(LIVE_HISTORY);
+  return isSameLog ? a.index < b.index : a.history < b.history;
 }
 
 /** Returns undefined for a flush, a swap, an import, an undo of only a prefix, and an undo by 0.6.0. */
@@ -45,7 +54,7 @@ export function undoOf({ replacement, history, index, timeMs }: DatabaseChange):
 /** Returns the undo through which a database's current keys descend from a state before the flush (Y43). */
 function findUndo(flush: Entry, db: number, changes: readonly DatabaseChange[]): Undo | undefined {
   /** A later undo has taken back everything from this entry on. */
-  let discardedFrom: Entry | undefined;
+  let discardedFrom: Origin | undefined;
   for (const change of changes.toReversed()) {
     if (change.db !== db || change.change !== 'replaced' || !isBefore(flush, change)) continue;
     if (discardedFrom !== undefined && !isBefore(change, discardedFrom)) continue;

@@ -1,18 +1,9 @@
-/** Finds the states of an archive that hold the jobs after a flush. */
+/** Finds the past states that hold the jobs after a flush. */
 
-import { OmnikvError } from '../../base/errors.js';
-import {
-  archiveSource,
-  flushesOf,
-  formatTime,
-  numberOf,
-  type ArchiveSource,
-  type Catalog,
-  type DatabaseChange,
-  type Flush,
-} from '../archive/index.js';
-import type { Source } from './plan-carrying.js';
-import { isBefore, type Entry } from './undone-flushes.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { flushesOf, formatTime, type DatabaseChange, type Flush } from '../../archive/index.js';
+import type { Entry, Past } from './past.js';
+import { isBefore } from './undone-flushes.js';
 
 /** What happened to some databases between a flush and its undo. */
 export interface Interval {
@@ -22,7 +13,7 @@ export interface Interval {
   readonly changes: readonly DatabaseChange[];
 }
 
-/** Without `exchange`, the interval lasts until the archive's end. */
+/** Without `exchange`, the interval lasts until the present. */
 export function intervalOf(
   flush: Flush,
   databases: readonly number[],
@@ -37,7 +28,7 @@ export function intervalOf(
 }
 
 /** The states before the later flushes. */
-export function laterSourcesOf({ changes }: Interval): Source[] {
+export function laterSourcesOf({ changes }: Interval): Pick<Flush, 'index' | 'databases'>[] {
   return flushesOf(changes).map(({ index, databases }) => ({ index, databases }));
 }
 
@@ -47,7 +38,7 @@ export function laterSourcesOf({ changes }: Interval): Source[] {
  */
 export function obstacleToCarrying(
   { flush, databases, changes }: Interval,
-  { contents }: Catalog,
+  past: Past,
   exchange?: Entry,
 ): string | undefined {
   const other = databases.find((db) => !flush.databases.includes(db));
@@ -55,14 +46,7 @@ export function obstacleToCarrying(
   const change = changes.find((each) => each.change !== 'flushed');
   if (change !== undefined)
     return `database ${change.db} was ${change.change} at ${formatTime(change.timeMs)}, after the flush`;
-  const rangeOf = ({ history, index }: Entry) =>
-    contents.ranges.find(
-      (range) =>
-        numberOf(range.history) === history && range.fromIdx <= index && index < range.toIdx,
-    );
-  const isWhole =
-    rangeOf(flush) === (exchange === undefined ? contents.ranges.at(-1) : rangeOf(exchange));
-  return isWhole ? undefined : 'the archive has a gap after the flush';
+  return past.gapAfter(flush, exchange);
 }
 
 export function cannotCarry(obstacle: string, outcome: string): OmnikvError {
@@ -75,8 +59,4 @@ export function cannotCarry(obstacle: string, outcome: string): OmnikvError {
       ],
     },
   );
-}
-
-export function stateBefore(catalog: Catalog, { history, index }: Entry): Promise<ArchiveSource> {
-  return archiveSource(catalog, { kind: 'before', idx: index, history });
 }

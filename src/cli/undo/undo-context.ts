@@ -1,0 +1,29 @@
+/** What all steps of `omnikv undo` share. */
+
+import type { ReachedCluster } from '../../core/management/cluster/index.js';
+import type { Client } from '../../core/runtime/client/index.js';
+import type { Moment } from '../../core/tools/archive/index.js';
+import type { Need, NodeAccess } from '../../core/tools/undo/index.js';
+import type { ReplacementFlags, SourceFlags } from '../base/import-flags.js';
+import type { SaveContext } from '../operations/save-replaced.js';
+
+export interface UndoContext extends SaveContext, Pick<NodeAccess, 'nodeClient'> {
+  /** The archive that the user has named. */
+  readonly archive: string | undefined;
+  readonly argv: readonly string[];
+  readonly flags: SaveContext['flags'] &
+    SourceFlags &
+    ReplacementFlags & { readonly wait: number; readonly 'keep-jobs'?: boolean | undefined };
+  /** `latest` stands for the state before the last flush. */
+  readonly moment: Moment;
+  readonly cluster: ReachedCluster;
+  readonly client: Client;
+}
+
+export function needOf({ moment, flags }: UndoContext): Need {
+  return { moment, db: flags.db, keepsJobs: flags['keep-jobs'] === true };
+}
+
+export function accessOf({ client, nodeClient, flags, interruption }: UndoContext): NodeAccess {
+  return { client, nodeClient, deadlineMs: flags.timeout, signal: interruption.signal };
+}

@@ -1,0 +1,28 @@
+/** How `omnikv undo` words the preview, the question and the result of its replacement. */
+
+import { counted } from '../terminal/counted.js';
+import { describeScope, lostCountOf, type Wording } from '../views/render-replacement.js';
+
+/** `isOfFlush` is called only after the user has chosen what to undo. */
+export function undoWording(isOfFlush: () => boolean): Wording {
+  return {
+    heading: ({ scope }) => `going back in time with ${describeScope(scope)}:`,
+    labels: {
+      add: '  to bring back',
+      replace: '  to set back',
+      remove: '  to remove',
+      unchanged: '  unchanged',
+    },
+    cautions: (preview) => {
+      const lostCount = lostCountOf(preview);
+      return lostCount === 0
+        ? []
+        : [
+            `the newer writes to ${counted(lostCount, 'key')} leave the cluster, and are saved in a file`,
+          ];
+    },
+    question: () => (isOfFlush() ? 'Undo the flush?' : 'Go back to that moment?'),
+    source: ({ keyCount }) =>
+      `the ${counted(keyCount, 'key')} ${isOfFlush() ? 'from before the flush' : 'of that moment'}`,
+  };
+}

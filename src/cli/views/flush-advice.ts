@@ -1,0 +1,79 @@
+/** What `omnikv why` advises after a flush. It proposes an undo only if the nodes or an archive have that flush. */
+
+import { hostname } from 'node:os';
+
+import { advice, omnikv, renderLines, type Action } from '../../core/base/advice/index.js';
+import { ARCHIVE_WARNING_MS } from '../../core/base/limits.js';
+import { printable } from '../../core/base/text.js';
+import type { ClusterExplanation } from '../../core/management/admin/index.js';
+import type { Output } from '../terminal/output.js';
+
+interface LoggedFlush {
+  readonly atEpochMs: number;
+  readonly index?: number;
+  readonly isReplacedSince?: true;
+}
+
+type Sources = Pick<ClusterExplanation, 'archive' | 'undoableFlush'>;
+
+const TAKE_BACK = 'If that flush was a mistake, take it back';
+
+export function adviseOnFlush(
+  output: Output,
+  flush: LoggedFlush,
+  { archive, undoableFlush }: Sources,
+): void {
+  const isReplacedSince = flush.isReplacedSince === true;
+  const found = archiveWith(flush, archive);
+  if (undoableFlush !== undefined && undoableFlush.index === flush.index)
+    propose(output, TAKE_BACK, omnikv`undo`);
+  else if (found !== undefined) {
+    const { path = 'ARCHIVE', host = hostname(), isEncrypted = false } = found.location ?? {};
+    const other = host === hostname() ? undefined : host;
+    // Only the undo can tell whether a later replacement has undone the flush, or has changed other keys.
+    const sentence = isReplacedSince
+      ? 'If keys are still missing, check whether that flush has been undone'
+      : found.isBehind
+        ? 'If that flush was a mistake, get the archiver to catch up, and then take it back'
+        : TAKE_BACK;
+    propose(output, sentence, {
+      kind: 'undo',
+      path,
+      isEncrypted,
+      isDryRun: isReplacedSince,
+      host: other,
+    });
+  } else if (undoableFlush !== undefined) {
+    // The logged flush may have removed nothing.
+    const sentence = `If the flush at ${new Date(undoableFlush.timeMs).toISOString()} was a mistake, take it back`;
+    propose(output, sentence, omnikv`undo --before ${undoableFlush.index}`);
+  } else if (!isReplacedSince) {
+    output.line('');
+    output.prose(
+      advice`No node and no archive reports the keys from before that flush. To go back to a backup file: ${omnikv`import FILE --replace`}`,
+    );
+  }
+}
+
+/** Returns the most current archive that began before the flush. */
+function archiveWith({ atEpochMs }: LoggedFlush, archive: Sources['archive']) {
+  if (archive === null || archive === undefined || archive.isInherited) return undefined;
+  const [best] = (archive.archives ?? [archive])
+    .map(({ location, windowStartMs, ageMs }) => ({
+      location,
+      startMs: windowStartMs ?? Infinity,
+      ageMs: ageMs ?? Number.MAX_VALUE,
+    }))
+    .filter(({ startMs }) => startMs <= atEpochMs)
+    .sort((a, b) => a.ageMs - b.ageMs);
+  return (
+    best && { ...best, isBehind: best.ageMs > Math.max(ARCHIVE_WARNING_MS, Date.now() - atEpochMs) }
+  );
+}
+
+function propose(output: Output, sentence: string, action: Action): void {
+  const { text, place } = renderLines([action], output.audience)[0]!;
+  output.line('');
+  output.prose(printable(place === undefined ? `${sentence}:` : `${sentence} ${place}:`));
+  output.line(printable(`  ${text}`));
+}

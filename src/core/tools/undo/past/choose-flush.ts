@@ -1,0 +1,162 @@
+/** Decides which flush an undo takes back, and in which databases. */
+
+import { advice, again } from '../../../base/advice/index.js';
+import { OmnikvError } from '../../../base/errors.js';
+import {
+  formatTime,
+  importBackup,
+  type DatabaseChange,
+  type Flush,
+  type RecentFlushes,
+} from '../../archive/index.js';
+import type { Need } from './archive-past.js';
+import { cannotCarry } from './interval.js';
+import type { Past } from './past.js';
+import { markFlush, type MarkedFlush, type Undo } from './undone-flushes.js';
+
+/** What the user has chosen to undo. */
+export interface UndoTarget {
+  readonly past: Past;
+  /** Undefined for a moment that is not just before a flush. */
+  readonly flush: MarkedFlush | undefined;
+  /** The databases that go back to before the flush. */
+  readonly databases: readonly number[];
+  /** The changes after the flush. Undefined if they could not be read. */
+  readonly changes: readonly DatabaseChange[] | undefined;
+}
+
+export interface Proposal extends Pick<RecentFlushes, 'changes' | 'hasGap'> {
+  /** The flushes to show, oldest first. The list ends with the last flush. */
+  readonly listed: readonly MarkedFlush[];
+  /** Whether the last flush may only repeat an earlier mistake, so that the user must choose. */
+  readonly isRepeated: boolean;
+}
+
+const LISTED_COUNT = 10;
+
+/** Throws if there is no flush. */
+export async function proposeFlushes(past: Past, { moment, db }: Need): Promise<Proposal> {
+  const { flushes, nearby, changes, hasGap } = await past.recentFlushes({
+    history: moment.history,
+    db,
+  });
+  if (flushes.length === 0) throw past.noFlush(db);
+  // Many small flushes must not push the one that did the harm out of the list.
+  const largest = nearby.reduce((a, b) => ((b.keyCount ?? 0) >= (a.keyCount ?? 0) ? b : a));
+  const shown = flushes.filter(
+    (flush, at) => flush === largest || at >= flushes.length - LISTED_COUNT,
+  );
+  const listed = shown.map((flush) => markFlush(flush, changes));
+  const isRepeated = listed
+    .slice(0, -1)
+    .some((flush, at) => nearby.includes(shown[at]!) && isOpen(flush, db));
+  return { listed, isRepeated, changes, hasGap };
+}
+
+/**
+ * Returns why a flush must not be proposed, or undefined if it may be. One that has been undone is
+ * proposed only to finish carrying its jobs (Y43).
+ */
+export function objectionTo(
+  flush: MarkedFlush,
+  past: Past,
+  { db, keepsJobs }: Need,
+): OmnikvError | undefined {
+  if (!isOpen(flush, db) && !keepsJobs) {
+    const { exchange } = flush.undone.get(selectedOf(flush, db)[0]!)!;
+    const message = `${describeFlush(flush)} was undone at ${formatTime(exchange.timeMs)}; nothing was replaced`;
+    const carry = advice`To carry the jobs that the undo has taken out, or to finish that: ${again({ 'keep-jobs': true })}`;
+    const once =
+      'To go back once more, and lose every write since that undo, name the moment with --before.';
+    const suggestions = past.gapAfter(flush, exchange) === undefined ? [carry, once] : [once];
+    return new OmnikvError('OMNIKV_USAGE', message, { suggestions });
+  }
+  const [loss, doubt] = [lossError(flush, past), past.doubtAbout(flush)];
+  if (loss !== undefined || doubt === undefined) return loss;
+  const message = `${describeFlush(flush)} may have been undone already, because ${doubt}; nothing was replaced`;
+  const anyway = again({ before: flush.index, 'keep-jobs': false, yes: false });
+  return new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: [
+      advice`If its keys are still missing, go back to before it, and lose every write since: ${anyway}`,
+    ],
+  });
+}
+
+/** The target for a flush of a proposal. It leaves out the databases in which the flush has been undone. */
+export function targetOf(
+  flush: MarkedFlush,
+  past: Past,
+  { changes }: Proposal,
+  db: number | undefined,
+): UndoTarget {
+  const databases = isOpen(flush, db) ? remainingOf(flush, db) : selectedOf(flush, db);
+  return { past, flush, databases, changes };
+}
+
+/** The target for a moment that the user has named. */
+export async function targetAt(
+  past: Past,
+  { moment, db, keepsJobs }: Need,
+  warn: (text: string) => void,
+): Promise<UndoTarget> {
+  const flush =
+    moment.kind === 'before' ? await past.flushAt(moment.idx, moment.history) : undefined;
+  if (flush === undefined) return { past, flush, databases: [], changes: undefined };
+  const loss = lossError(flush, past);
+  if (loss !== undefined) throw loss;
+  let doubt = past.doubtAbout(flush);
+  // The undo itself needs nothing that follows the flush, so a damaged object there must not prevent it.
+  const changes = await past.changesAfter(flush).catch((error: unknown) => {
+    if (keepsJobs || !(error instanceof OmnikvError)) throw error;
+    doubt = error.message;
+    return undefined;
+  });
+  if (doubt !== undefined) warn(`it is not known whether this flush was undone: ${doubt}`);
+  return {
+    past,
+    flush: markFlush(flush, changes ?? []),
+    databases: selectedOf(flush, db),
+    changes,
+  };
+}
+
+/** Returns the undo that has already taken the flush back in all selected databases. */
+export function earlierUndoOf({ flush, databases }: UndoTarget): Undo | undefined {
+  if (flush === undefined) throw cannotCarry('that entry is not a flush', '; nothing was replaced');
+  const undos = databases.map((db) => flush.undone.get(db));
+  if (undos.every((undo) => undo?.id === undos[0]?.id)) return undos[0];
+  const message = 'the databases of this flush were not undone together; nothing was replaced';
+  throw new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: databases.map((db) => advice`For database ${db}: ${again({ db })}`),
+  });
+}
+
+/** The selected databases in which the flush has not been undone. */
+export function remainingOf(flush: MarkedFlush, db: number | undefined): number[] {
+  return selectedOf(flush, db).filter((each) => !flush.undone.has(each));
+}
+
+export function describeFlush({ databases, timeMs }: Flush): string {
+  return `the flush of ${nameDatabases(databases)} at ${formatTime(timeMs)}`;
+}
+
+export function nameDatabases(databases: readonly number[]): string {
+  return `${databases.length === 1 ? 'database' : 'databases'} ${databases.join(', ')}`;
+}
+
+function isOpen(flush: MarkedFlush, db: number | undefined): boolean {
+  return remainingOf(flush, db).length > 0;
+}
+
+function selectedOf(flush: Flush, db: number | undefined): readonly number[] {
+  return db === undefined ? flush.databases : [db];
+}
+
+function lossError(flush: Flush, past: Past): OmnikvError | undefined {
+  const loss = past.lossOf(flush);
+  if (loss === undefined) return undefined;
+  const message = `${describeFlush(flush)} cannot be undone, because ${loss}; nothing was replaced`;
+  return new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: [advice`To go back to a backup file: ${importBackup('FILE')}`],
+  });
+}

@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+
+import { StateKeys } from '../../../src/core/tools/import/index.js';
+import type { StateSource } from '../../../src/core/tools/backup/index.js';
+import {
+  proposesOnlyWhatIsKnown,
+  recognisesTheOtherSource,
+  replaysEveryEntryOrFails,
+  saysWhatIsGone,
+} from './node-scenarios.js';
+
+it('the nodes and the archive recognise the undos of each other (Y57)', recognisesTheOtherSource);
+it(
+  'proposes a flush only if the records together cover all that followed it (Y58)',
+  proposesOnlyWhatIsKnown,
+);
+it(
+  'joins the logs of several nodes, and never stops before the flush (Y59)',
+  replaysEveryEntryOrFails,
+);
+it('says what the nodes have dropped or forgotten', saysWhatIsGone);
+
+it('counts a TTL that had not started from the time of the flush', async () => {
+  const pieces = [1_000, 9_000].map((ttlMs) => ({
+    key: `ttl ${ttlMs}`,
+    isContinued: false,
+    expiry: -ttlMs,
+    content: 'value',
+  }));
+  const state: StateSource = {
+    snapshotIdx: 1,
+    parts: () => [{ kind: 'redisKeys', db: 1, pieces }],
+    close: () => undefined,
+  };
+  const items = [];
+  for await (const run of new StateKeys(state, 55_000, 50_000).read()) items.push(...run);
+  expect(items).toMatchObject([{ key: 'ttl 9000', expiresAtMs: 59_000 }]);
+});
