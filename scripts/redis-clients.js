@@ -1,6 +1,6 @@
 /**
- * Installs the Redis libraries in test/redis-clients/, unless they are up to date: those for Node,
- * and with `--python` also those for Python, in a virtual environment.
+ * Installs Jest and the Redis libraries in test/redis-clients/, unless they are up to date: those for
+ * Node, and with `--python` also those for Python, in a virtual environment.
  */
 
 import { rmSync, statSync, writeFileSync } from 'node:fs';

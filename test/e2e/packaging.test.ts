@@ -25,12 +25,12 @@ import {
   packCopy,
   runAsUser,
 } from '../support/installed-omnikv.js';
+import { jestProgram } from '../support/jest.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 /** Packing builds everything, which takes minutes on a busy machine. */
 const PACKING_TIMEOUT_MS = 600_000;
 const TSC = join(ROOT, 'node_modules/typescript/bin/tsc');
-const JEST = fileURLToPath(import.meta.resolve('jest/bin/jest'));
 
 /** `type` of package.json, then `moduleResolution` and `module` of tsconfig.json. */
 const PROJECTS = [
@@ -111,7 +111,7 @@ describe('the published package', () => {
     const project = join(directory, 'commonjs');
     const text = "test('loses nothing', require('./node16/consumer.js').main, 120_000);\n";
     writeFileSync(join(project, 'consumer.test.js'), text);
-    await runNode([JEST, '--no-cache', '--watchman=false'], project);
+    await runNode([jestProgram(), '--no-cache', '--watchman=false'], project);
   });
 
   it('installs globally and runs a cluster', async () => {

@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
+import { jestProgram, jsdomEnvironment } from '../support/jest.js';
+
 const ROOT = join(import.meta.dirname, '../..');
 
 let project: string;
@@ -61,12 +63,12 @@ it('works under Jest in jsdom with fake timers installed before the import', asy
     const modules = [require('omnikv/testing'), require('omnikv/client')];
     it('scenario', () => require('./scenario.cjs')(...modules), 100_000);`;
   const config = {
-    testEnvironment: join(ROOT, 'node_modules/jest-environment-jsdom'),
+    testEnvironment: jsdomEnvironment(),
     fakeTimers: { enableGlobally: true, now: 0 },
     transform: {},
     watchman: false,
     cache: false,
   };
-  const args = [join(ROOT, 'node_modules/jest/bin/jest.js'), '--config', JSON.stringify(config)];
+  const args = [jestProgram(), '--config', JSON.stringify(config)];
   expect(await run('a.test.js', source, args)).toMatch(/Tests: +1 passed/);
 });
