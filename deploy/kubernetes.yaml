@@ -69,7 +69,7 @@ metadata:
     app.kubernetes.io/instance: "omnikv"
     app.kubernetes.io/part-of: omnikv
   annotations:
-    omnikv/template: "d06db022b62d253b"
+    omnikv/template: "77f2a3165541008c"
 spec:
   serviceName: "omnikv"
   # --members must list exactly this many pods.
