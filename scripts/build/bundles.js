@@ -30,6 +30,7 @@ const CLI = {
 const PROGRAMS = {
   'simulation-worker': 'src/cli/proof/simulation-worker.ts',
   'redis-gateway': 'src/core/services/redis-gateway/process/main.ts',
+  archiver: 'src/core/services/archiver/main.ts',
   'kill-job': 'src/cli/job/kill-job.ts',
   'update-pods': 'src/core/tools/kubernetes/update-main.ts',
   'smoke-test': 'src/core/tools/kubernetes/smoke-test.ts',

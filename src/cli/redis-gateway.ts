@@ -18,7 +18,7 @@ import {
   type Cluster,
   type ClusterLocation,
   type GatewayAddress,
-  type GatewayStopOutcome,
+  type StopOutcome,
   type LevelOutcome,
   type StartedGateway,
 } from '../core/management/cluster/index.js';
@@ -31,34 +31,16 @@ import { storeOf } from '../core/management/admin/status/store-usage.js';
 import { HIGHEST_AUTOMATIC_LEVEL } from '../core/logic/kv/model/format-constants.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { printable } from '../core/base/text.js';
+import type { ProcessChoice } from './base/process-choice.js';
 import { counted } from './terminal/counted.js';
 import type { JsonObject, Output } from './terminal/output.js';
 import { wrapText } from './terminal/wrap-text.js';
 
 const LEVEL_QUERY_MS = 2_000;
 
-/** The argument NODES, in which the word `redis` names the gateway. */
-export interface ProcessChoice {
-  readonly selectors: readonly string[];
-  /** False if the argument names only the gateway. */
-  readonly hasNodes: boolean;
-  /** `implied` means that the argument is absent or `all`. */
-  readonly gateway: 'named' | 'implied' | 'no';
-}
-
 interface ReportedGateway extends StartedGateway {
   readonly howToConnect?: string | undefined;
   readonly level?: LevelOutcome;
-}
-
-export function chooseProcesses(argument: readonly string[] = []): ProcessChoice {
-  const words = argument.flatMap((word) => word.split(','));
-  if (!words.includes('redis')) {
-    const isAll = words.length === 0 || words.includes('all');
-    return { selectors: argument, hasNodes: true, gateway: isAll ? 'implied' : 'no' };
-  }
-  const selectors = words.filter((word) => word !== 'redis');
-  return { selectors, hasNodes: selectors.length > 0, gateway: 'named' };
 }
 
 export async function startChosenGateway(
@@ -75,7 +57,7 @@ export async function stopChosenGateway(
   cluster: Cluster,
   { gateway }: ProcessChoice,
   timeoutMs: number,
-): Promise<GatewayStopOutcome | undefined> {
+): Promise<StopOutcome | undefined> {
   if (gateway === 'no') return undefined;
   const running = await findGateway(cluster);
   if (gateway === 'implied' && running?.isManaged !== true) return undefined;
@@ -188,10 +170,7 @@ function renderLevel(output: Output, outcome: LevelOutcome): JsonObject {
   return { level: null };
 }
 
-export function renderGatewayStop(
-  output: Output,
-  outcome: GatewayStopOutcome | undefined,
-): JsonObject {
+export function renderGatewayStop(output: Output, outcome: StopOutcome | undefined): JsonObject {
   if (outcome === undefined) return {};
   if (outcome === 'alreadyDown') output.note('the Redis gateway was already down');
   else output.line(`Redis gateway ${outcome}`);

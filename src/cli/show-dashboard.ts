@@ -39,6 +39,7 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
     isDemo,
     isReadOnly: options.isReadOnly === true,
     pageDirectory: join(root, 'dist', 'page'),
+    audience: output.audience,
     readPast: await openPastEvents(cluster),
   });
   const { url, port } = dashboard;

@@ -17,10 +17,12 @@ import { usageError } from '../cli/base/to-omnikv-error.js';
 import { parseRetention, parseSize } from '../cli/base/units.js';
 import { readToken } from '../cli/operations/read-token.js';
 import { renderArchiveEvent } from '../cli/views/render-archive.js';
+import { turnBackupOff } from '../cli/backup/backup-settings.js';
+import { DEFAULT_KEEP } from '../core/io/config/backup-config.js';
 import { detectSupervision } from '../core/io/platform/supervisor.js';
 import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { withCredential } from '../core/management/cluster/index.js';
+import { isRemote, withCredential } from '../core/management/cluster/index.js';
 import {
   archiverNameOf,
   continueArchive,
@@ -31,8 +33,6 @@ import {
 import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
 import { isBucketUrl, resolveLocation } from '../core/tools/object-store/index.js';
-
-const DEFAULT_KEEP = '7d';
 
 const CREDENTIAL_NOTES: Readonly<Record<string, string>> = {
   'credentials-renewed': 'the credentials were renewed for a rotation of the authority',
@@ -68,7 +68,7 @@ export default class Backup extends ClusterCommand {
     'The file holds one consistent state, with every write that was acknowledged before the command ' +
     'began. It is verified before it gets its final name, and never replaces another file. A name that ends in .gz is compressed. ' +
     'With --follow, the command runs until it is stopped, and keeps snapshots and the log in a directory or bucket, ' +
-    'from which restore and export read the state of any second.';
+    'from which restore and export read the state of any second. To keep such an archive in the background, give --backup to init, start or run.';
   static override examples = [
     '<%= config.bin %> backup today.omnikv',
     '<%= config.bin %> backup "$(date +%F).omnikv"',
@@ -107,7 +107,7 @@ export default class Backup extends ClusterCommand {
       dependsOn: ['members'],
     }),
     'no-archive': boolean({
-      description: 'make the nodes forget the archive FILE, or all archives',
+      description: 'make the nodes forget the archive FILE, or all archives, and turn --backup off',
       exclusive: ['follow', ...FOLLOW_FLAGS],
     }),
     ...keyFileFlag(),
@@ -166,7 +166,10 @@ export default class Backup extends ClusterCommand {
   }
 
   async #forget(name: string | undefined, flags: FollowFlags): Promise<void> {
-    const client = await this.reachCluster(flags).connect();
+    const cluster = this.reachCluster(flags);
+    if (!isRemote(cluster) && (await turnBackupOff(cluster, name)))
+      this.output.note('the backup of this directory is off, and its archive stays as it is');
+    const client = await cluster.connect();
     if (name !== undefined) {
       const { id, remaining } = await forgetArchive(client, name).finally(() => client.close());
       this.output.line(`the nodes have forgotten ${name}, unless its archiver reports again`);

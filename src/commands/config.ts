@@ -1,8 +1,8 @@
 import { ClusterCommand, nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { readNodeConfig } from '../cli/base/node-config-file.js';
-import { chooseProcesses } from '../cli/redis-gateway.js';
 import { renderTable, toJson, type JsonObject } from '../cli/terminal/output.js';
 import {
+  isBackupConfigured,
   isGatewayConfigured,
   requireValidGateway,
   validateCluster,
@@ -20,15 +20,19 @@ export default class Config extends ClusterCommand {
   static override summary = 'Show and check the configuration of nodes and the gateway.';
   static override description =
     'Defaults are filled in. Each file is checked on its own, against the files of the other nodes, and ' +
-    'against its data directory. The files that config/redis.toml names are checked too. Errors name the file, line and key.';
+    'against its data directory. The files that config/redis.toml and config/backup.toml name are checked too. Errors name the file, line and key.';
   static override examples = ['<%= config.bin %> config', '<%= config.bin %> config 2 --json'];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),
+    nodes: nodesArgument({
+      isRequired: false,
+      meaning: 'which nodes (all)',
+      offersCompanions: true,
+    }),
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Config);
-    const choice = chooseProcesses(this.namedProcesses(args.nodes, flags));
+    const choice = this.chooseProcesses(this.namedProcesses(args.nodes, flags), flags);
     const reports = choice.hasNodes ? await this.#validate(flags, choice.selectors) : [];
     const cluster = this.findGatewayDirectory(flags);
     const nodes: JsonObject[] = [];
@@ -38,14 +42,17 @@ export default class Config extends ClusterCommand {
     if (choice.gateway === 'named' && !hasGateway)
       this.output.note('there is no config/redis.toml');
     const gateway = hasGateway ? await this.#showGateway(cluster) : undefined;
+    const hasBackup = choice.archiver !== 'no' && isBackupConfigured(cluster);
+    const backup = hasBackup ? await this.#showBackup(cluster) : undefined;
     this.conclude(
       {
         clusterId: cluster.clusterId,
         nodes,
         files,
         ...(gateway && { redis: fileToJson(gateway) }),
+        ...(backup && { backup: fileToJson(backup) }),
       },
-      errorOf(gateway === undefined ? reports : [...reports, gateway]),
+      errorOf([...reports, gateway, backup].flatMap((report) => report ?? [])),
     );
   }
 
@@ -55,19 +62,29 @@ export default class Config extends ClusterCommand {
     return (await validateCluster(cluster)).filter(({ pid }) => pids.includes(pid));
   }
 
-  async #showGateway(cluster: Cluster): Promise<FileReport> {
-    const path = cluster.layout.redisConfigFile;
-    try {
+  #showGateway(cluster: Cluster): Promise<FileReport> {
+    return this.#showSettings(cluster.layout.redisConfigFile, async () => {
       const config = await requireValidGateway(cluster);
+      const { port, passwordFile, noPassword } = config;
+      if (port !== undefined && passwordFile === undefined && noPassword !== true)
+        this.output.note(`port ${port} needs OMNIKV_REDIS_PASSWORD when the gateway starts`);
+      return config;
+    });
+  }
+
+  async #showBackup(cluster: Cluster): Promise<FileReport> {
+    const { requireValidBackup } = await import('../cli/backup/backup-settings.js');
+    return await this.#showSettings(cluster.layout.backupConfigFile, () =>
+      requireValidBackup(cluster),
+    );
+  }
+
+  async #showSettings(path: string, read: () => Promise<object>): Promise<FileReport> {
+    try {
+      const config = await read();
       this.output.line(`# ${path}`);
       const rows = Object.entries(config).map(([name, value]) => [snakeCase(name), toText(value)]);
       for (const row of renderTable(rows)) this.output.line(row);
-      if (
-        config.port !== undefined &&
-        config.passwordFile === undefined &&
-        config.noPassword !== true
-      )
-        this.output.note(`port ${config.port} needs OMNIKV_REDIS_PASSWORD when the gateway starts`);
       return { path, error: undefined };
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;

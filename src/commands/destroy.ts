@@ -71,6 +71,12 @@ export default class Destroy extends ClusterCommand {
       this.output.note(`kept, moved aside earlier: ${path}; remove it if you do not need it`);
     }
     this.output.line(`removed the cluster in ${directory}`);
+    if (report.archive !== undefined) {
+      const { location, isComplete } = report.archive;
+      this.output.line(
+        `kept its archive${isComplete ? '' : ', which may lack the last writes'}: ${location}`,
+      );
+    }
     this.output.success({ directory, ...report });
   }
 }

@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 
 import { boolean } from '@oclif/core/flags';
 import { advice, launch, omnikv, START_NEW_NODE, startNodes } from '../core/base/advice/index.js';
+import { backupFlags, backupOfFlags } from '../cli/backup/backup-flags.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
@@ -11,11 +12,17 @@ import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { newPlacementOf, placementFlags } from '../cli/base/placement-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import {
-  addGateway,
+  extendCluster,
   DEFAULT_INIT_NODES,
+  findArchiver,
+  findCluster,
   initCluster,
   loopbackWarning,
+  type GatewayReport,
 } from '../core/management/cluster/index.js';
+import type { BackupConfig } from '../core/io/config/backup-config.js';
+import { ClusterLayout } from '../core/io/config/cluster-layout.js';
+import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
 import { withPortOffset } from '../core/io/config/network-config.js';
 import { parseZone } from '../core/io/config/placement.js';
 import { formatEndpoint } from '../core/base/endpoint.js';
@@ -24,11 +31,14 @@ import { MAX_INIT_NODES } from '../core/base/limits.js';
 import { installedUnitAudience } from '../core/io/platform/supervisor.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 
+/** Resolves to the fields for the JSON result. */
+type AddBackup = () => Promise<object>;
+
 export default class Init extends BaseCommand {
   static override summary = 'Create a cluster in this directory, or in --dir.';
   static override description =
     'Writes config/cluster.toml, config/node1.toml … and creates the data directories. The directory ' +
-    'need not be empty. In an existing cluster, --redis adds the gateway and keeps the data.';
+    'need not be empty. In an existing cluster, --redis adds the gateway and --backup the archiver, and the data is kept.';
   static override examples = [
     '<%= config.bin %> init --nodes 3',
     '<%= config.bin %> init --nodes 5 --dir lab',
@@ -37,6 +47,7 @@ export default class Init extends BaseCommand {
     nodes: indexFlag({ description: `how many nodes, 1 to ${MAX_INIT_NODES} (3)` }),
     force: boolean({ description: 'move the data of a stopped cluster aside and start over' }),
     redis: boolean({ description: 'let start and stop also run a gateway for Redis clients' }),
+    ...backupFlags(),
     ...networkFlags(),
     ...placementFlags({
       description: 'the zone of all nodes, or of each in turn: a,b,c creates three nodes',
@@ -77,17 +88,13 @@ export default class Init extends BaseCommand {
     const directory = resolve(workingDirectory(), flags.dir ?? '');
     this.output.findSupervised = () => installedUnitAudience(directory);
     const isPlaced = placements.some((node) => (node.zone ?? node.leaderPriority) !== undefined);
-    const mayAdd = flags.redis && !flags.force && !isPlaced;
+    const addBackup = await this.#prepareBackup(directory, await backupOfFlags(flags));
+    const mayAdd = (flags.redis || addBackup !== undefined) && !flags.force && !isPlaced;
     const existing = mayAdd
-      ? await addGateway({ directory, network, nodeCount: flags.nodes })
+      ? await extendCluster({ directory, network, nodeCount: flags.nodes, hasRedis: flags.redis })
       : undefined;
     if (existing !== undefined) {
-      const { isAdded, ...cluster } = existing;
-      const outcome = isAdded ? 'now has' : 'already has';
-      this.output.line(`the cluster in ${cluster.directory} ${outcome} a Redis gateway`);
-      const next = cluster.pids.length > 0 ? startNodes() : omnikv`start redis`;
-      if (!this.output.isJson) this.output.note(advice`next: ${next}`);
-      this.output.success({ ...cluster, movedTo: null });
+      await this.#extend(existing, flags.redis, addBackup);
       return;
     }
     const report = await initCluster({
@@ -100,6 +107,7 @@ export default class Init extends BaseCommand {
     });
     const count = counted(report.pids.length, 'node');
     this.output.line(`a cluster of ${count} in ${report.directory}`);
+    const backup = await addBackup?.();
     if (network !== undefined) {
       for (const pid of report.pids) {
         const { advertise } = withPortOffset(network, pid - 1);
@@ -113,7 +121,42 @@ export default class Init extends BaseCommand {
     if (nodeCount < DEFAULT_INIT_NODES)
       this.output.note(`${count} cannot survive any failure; 3 nodes survive one`);
     if (!this.output.isJson) this.output.note(advice`next: ${START_NEW_NODE}`);
-    this.output.success({ ...report, movedTo: report.movedTo ?? null });
+    this.output.success({ ...report, movedTo: report.movedTo ?? null, ...backup });
+  }
+
+  async #extend(
+    { isAdded, ...cluster }: GatewayReport,
+    hasRedis: boolean,
+    addBackup: AddBackup | undefined,
+  ): Promise<void> {
+    const outcome = isAdded ? 'now has' : 'already has';
+    if (hasRedis)
+      this.output.line(`the cluster in ${cluster.directory} ${outcome} a Redis gateway`);
+    // This throws in a guest directory, where no command would start the archiver.
+    const isRunning =
+      addBackup && (await findArchiver(findCluster({ directory: cluster.directory })));
+    const backup = await addBackup?.();
+    const next = cluster.pids.length > 0 ? startNodes() : omnikv`start redis`;
+    if (!this.output.isJson && hasRedis) this.output.note(advice`next: ${next}`);
+    if (!this.output.isJson && addBackup)
+      this.output.note(advice`next: ${isRunning ? omnikv`restart backup` : omnikv`start backup`}`);
+    this.output.success({ ...cluster, movedTo: null, ...backup });
+  }
+
+  /** Checks the flags before any file is created. */
+  async #prepareBackup(
+    directory: string,
+    flags: BackupConfig | undefined,
+  ): Promise<AddBackup | undefined> {
+    if (flags === undefined) return undefined;
+    const { prepareBackup } = await import('../cli/backup/backup-settings.js');
+    const layout = new ClusterLayout({ directory, fileSystem });
+    const change = await prepareBackup(this.output, { layout, fileSystem }, flags);
+    return async () => {
+      await change.apply();
+      this.output.line(`the backup goes to ${flags.location}`);
+      return { backup: { location: flags.location } };
+    };
   }
 }
 

@@ -11,7 +11,6 @@ import {
 } from '../cli/views/render-log-line.js';
 import { loggerFileOf } from '../cli/base/node-config-file.js';
 import { EXIT } from '../core/base/errors.js';
-import { chooseProcesses } from '../cli/redis-gateway.js';
 
 const DEFAULT_LINE_COUNT = 50;
 const FOLLOW_MS = 200;
@@ -27,7 +26,11 @@ export default class Logs extends ClusterCommand {
     '<%= config.bin %> logs leader -n 5 --json',
   ];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),
+    nodes: nodesArgument({
+      isRequired: false,
+      meaning: 'which nodes (all)',
+      offersCompanions: true,
+    }),
   };
   static override flags = {
     follow: boolean({ char: 'f', description: 'show new lines until Ctrl-C' }),
@@ -42,7 +45,7 @@ export default class Logs extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Logs);
-    const { selectors, hasNodes, gateway } = chooseProcesses(args.nodes);
+    const { selectors, hasNodes, gateway, archiver } = this.chooseProcesses(args.nodes, flags);
     const tails: { readonly pid: LogLine['pid']; readonly tail: LogTail }[] = [];
     if (hasNodes) {
       const cluster = this.findCluster(flags);
@@ -53,6 +56,10 @@ export default class Logs extends ClusterCommand {
     if (gateway !== 'no') {
       const { layout } = this.findGatewayDirectory(flags);
       tails.push({ pid: 'redis', tail: new LogTail(layout.redisLogFile) });
+    }
+    if (archiver !== 'no') {
+      const { layout } = this.findGatewayDirectory(flags);
+      tails.push({ pid: 'backup', tail: new LogTail(layout.backupLogFile) });
     }
     const lineCount = flags.lines ?? DEFAULT_LINE_COUNT;
     this.#show(

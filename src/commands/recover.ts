@@ -1,3 +1,4 @@
+import { ensureArchiver } from '../cli/backup/archiver.js';
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { notePaused, renderRecover } from '../cli/views/render-report.js';
@@ -7,7 +8,7 @@ export default class Recover extends ClusterCommand {
   static override summary = 'Start nodes that are down, and wait until they catch up.';
   static override description =
     'Reports how many entries a node read from its disk and from its peers. Without a quorum it exits once the ' +
-    'node is up, and says what is missing.';
+    'node is up, and says what is missing. It also starts the archiver of --backup, if that is down.';
   static override examples = ['<%= config.bin %> recover 2', '<%= config.bin %> recover'];
   static override args = {
     nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (down)' }),
@@ -27,6 +28,7 @@ export default class Recover extends ClusterCommand {
       const paused = await this.selectNodes(cluster, { selectors, fallback: 'paused' });
       notePaused(this.output, paused);
     }
-    renderRecover(this.output, report);
+    const start = { hasLeader: report.leader !== undefined, timeoutMs: flags.timeout };
+    renderRecover(this.output, report, await ensureArchiver(this.output, cluster, start));
   }
 }

@@ -4,6 +4,8 @@ import { resolve } from 'node:path';
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { advice, again, omnikv } from '../core/base/advice/index.js';
+import { ensureArchiver } from '../cli/backup/archiver.js';
+import { borrowBackupAccess } from '../cli/backup/backup-settings.js';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
@@ -24,7 +26,13 @@ import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
 import { detectSupervision, installedUnitAudience } from '../core/io/platform/supervisor.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { hostsOf, nodesWithHosts } from '../core/management/admin/index.js';
-import { completeRescue, type LocalCluster } from '../core/management/cluster/index.js';
+import {
+  completeRescue,
+  findCluster,
+  supervisedAudienceOf,
+  type LocalCluster,
+} from '../core/management/cluster/index.js';
+import { setVariables } from '../core/tools/archive/index.js';
 import { readSavedAuthority } from '../core/tools/backup/index.js';
 import { isBucketUrl } from '../core/tools/object-store/index.js';
 import {
@@ -34,7 +42,6 @@ import {
   readRecord,
   removeRecord,
   rescueEmpty,
-  setVariables,
   startHere,
   SurvivorRescue,
   type Operator,
@@ -100,7 +107,7 @@ export default class Rescue extends ClusterCommand {
     }),
   };
 
-  /** Each takes back variables that were read from standard input. */
+  /** Each takes back variables that were read from standard input or from a file. */
   readonly #undo: (() => void)[] = [];
 
   async run(): Promise<void> {
@@ -116,13 +123,21 @@ export default class Rescue extends ClusterCommand {
     const directory = cluster?.layout.directory ?? pathOf(flags.dir ?? '');
     const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
     if (cluster === undefined) this.#fitAdviceToEmpty(layout);
+    const stored = await borrowBackupAccess(
+      this.output,
+      { layout, fileSystem: nodeFileSystem },
+      archive,
+    );
+    if (stored !== undefined) this.#undo.push(stored.resetVariables);
     const secrets = flags.stdin ? await this.#readSecrets() : {};
     const saved = flags['keep-authority'];
     const hosts = cluster === undefined ? new Map<number, string>() : hostsOf(cluster);
+    // The nodes' data says where the archives are. Without it, only the configuration knows.
+    const hasData = cluster?.pids.some((pid) => existsSync(layout.nodeDataDirectory(pid))) === true;
     const options = {
-      archive,
+      archive: archive ?? (hasData || flags.from ? undefined : stored?.location),
       from: flags.from?.map(pathOf) ?? [],
-      key: (await keyOf(flags, this.output)) ?? secrets.key,
+      key: (await keyOf(flags, this.output)) ?? secrets.key ?? stored?.key,
       authority: saved === undefined ? secrets.authority : readSavedAuthority(pathOf(saved)),
       network: networkOf(flags),
       clusterId: flags.cluster,
@@ -213,20 +228,30 @@ export default class Rescue extends ClusterCommand {
     });
   }
 
+  /** `omnikv run` starts its archiver itself. */
+  async #resumeBackup({ directory }: ClusterLayout, timeoutMs: number): Promise<object> {
+    const cluster = findCluster({ directory });
+    if (supervisedAudienceOf(cluster) !== undefined) return {};
+    const render = await ensureArchiver(this.output, cluster, { hasLeader: true, timeoutMs });
+    return render();
+  }
+
   async #conclude(outcome: RescueOutcome, { layout, hosts, timeoutMs }: Place): Promise<void> {
     const { output } = this;
     if (outcome.kind === 'unneeded' || outcome.kind === 'started') {
       const done =
         outcome.kind === 'started' ? 'starting this node was enough' : 'nothing was changed';
       output.line(`the cluster has a leader, so ${done}`);
-      output.success({ outcome: outcome.kind });
+      const backup = outcome.kind === 'started' && (await this.#resumeBackup(layout, timeoutMs));
+      output.success({ outcome: outcome.kind, ...backup });
       return;
     }
     if (outcome.kind === 'abandoned') {
       const { members } = outcome.report.configuration;
       output.line(`the cluster serves again, with ${nodesWithHosts(members, hosts)}`);
+      const backup = await this.#resumeBackup(layout, timeoutMs);
       const recovery = renderRebuilding(output, outcome.others);
-      output.success({ outcome: outcome.kind, members, recovery });
+      output.success({ outcome: outcome.kind, members, recovery, ...backup });
       return;
     }
     const { directory } = layout;
@@ -247,9 +272,10 @@ export default class Rescue extends ClusterCommand {
       isAwaited && (await this.step('starting the node', () => awaitLeader(directory, timeoutMs)));
     const size = nodeCount > 1 ? `with ${nodeCount} nodes` : 'without a spare node';
     if (isServing) output.line(`the cluster serves again, ${size}`);
+    const backup = outcome.restart === 'byCommand' && (await this.#resumeBackup(layout, timeoutMs));
     const recovery = renderRebuilding(output, others, movedTo === undefined);
     removeRecord(layout);
-    const answer = { ...fields, isServing, recovery };
+    const answer = { ...fields, isServing, recovery, ...backup };
     const late = new OmnikvError('OMNIKV_WAIT_TIMEOUT', 'the rescued node does not serve yet', {
       suggestions: [advice`The rescue is complete. To see what the node is doing: ${omnikv`why`}`],
     });

@@ -1,4 +1,5 @@
 import { boolean } from '@oclif/core/flags';
+import { ensureArchiver } from '../cli/backup/archiver.js';
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
@@ -8,12 +9,7 @@ import {
   requireValidGateway,
   restartNodes,
 } from '../core/management/cluster/index.js';
-import {
-  chooseProcesses,
-  renderGatewayStart,
-  restartChosenGateway,
-  warnOfLevel,
-} from '../cli/redis-gateway.js';
+import { renderGatewayStart, restartChosenGateway, warnOfLevel } from '../cli/redis-gateway.js';
 
 export default class Restart extends ClusterCommand {
   static override summary = 'Restart nodes, which reloads their configuration.';
@@ -26,7 +22,11 @@ export default class Restart extends ClusterCommand {
     'systemctl restart omnikv.';
   static override examples = ['<%= config.bin %> restart 2', '<%= config.bin %> restart --rolling'];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),
+    nodes: nodesArgument({
+      isRequired: false,
+      meaning: 'which nodes (all)',
+      offersCompanions: true,
+    }),
   };
   static override flags = {
     rolling: boolean({ description: 'one after the other, the leader last' }),
@@ -36,19 +36,31 @@ export default class Restart extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Restart);
-    const choice = chooseProcesses(
+    const choice = this.chooseProcesses(
       flags.check ? args.nodes : this.namedProcesses(args.nodes, flags),
+      flags,
     );
     const mode = flags.rolling ? 'rolling' : 'atOnce';
     const restartGateway = async () => {
       if (flags.rolling && choice.gateway !== 'named') return undefined;
       return await restartChosenGateway(this.findGatewayDirectory(flags), choice, flags.timeout);
     };
+    const restartArchiver = async (hasLeader: boolean) => {
+      if (choice.archiver === 'no') return () => ({});
+      const isNamed = choice.archiver === 'named';
+      const start = { isRestart: true, isNamed, hasLeader, timeoutMs: flags.timeout };
+      return await ensureArchiver(this.output, this.findGatewayDirectory(flags), start);
+    };
+    const restartCompanions = async (hasLeader: boolean) => {
+      const [gateway, renderArchiver] = [await restartGateway(), await restartArchiver(hasLeader)];
+      return () => ({ ...renderGatewayStart(this.output, gateway), ...renderArchiver() });
+    };
     if (choice.gateway === 'named' && !flags.check)
       await warnOfLevel(this.output, this.reachCluster(flags));
     if (!choice.hasNodes) {
       if (flags.check) throw usageError('restart', '--check is for nodes; a gateway has no vote');
-      this.output.success(renderGatewayStart(this.output, await restartGateway()));
+      const render = await restartCompanions(true);
+      this.output.success(render());
       return;
     }
     const cluster = this.findCluster(flags);
@@ -75,7 +87,6 @@ export default class Restart extends ClusterCommand {
     const restarted = nameNodes(report.nodes.map(({ pid }) => pid));
     const interrupted = this.interruption.error(`restart was interrupted: it started ${restarted}`);
     if (interrupted !== undefined) throw interrupted;
-    const gateway = await restartGateway();
-    renderStart(this.output, report, () => renderGatewayStart(this.output, gateway));
+    renderStart(this.output, report, await restartCompanions(report.leader !== undefined));
   }
 }

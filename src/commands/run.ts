@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 
 import { string as argument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
+import { backupFlags, backupOfFlags } from '../cli/backup/backup-flags.js';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import { ignoreSuccessorFlag } from '../cli/base/flags.js';
 import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
@@ -46,7 +47,8 @@ export default class Run extends ClusterCommand {
     'This process is the node. It logs to standard error as well as to its log file, and tells systemd when it ' +
     'is ready. SIGTERM and Ctrl-C hand over the leadership and exit with 0. With --members db1,db2,db3, nodes that have ' +
     'no data form one cluster, and a node whose data is lost or damaged replaces the member with its address. They ' +
-    'share a token, from OMNIKV_TOKEN or --token-file. --redis also runs a Redis gateway, and restarts it if it dies.';
+    'share a token, from OMNIKV_TOKEN or --token-file. --redis also runs a Redis gateway, and restarts it if it dies. ' +
+    'It does the same for an archiver, with --backup or if config/backup.toml exists.';
   static override examples = [
     '<%= config.bin %> run 1',
     '<%= config.bin %> run 2 --http 127.0.0.1:16680',
@@ -92,6 +94,7 @@ export default class Run extends ClusterCommand {
         'only print a command that runs the node with its V8 flags, for Node.js before 22.15',
     }),
     ...gatewayFlags('redis-'),
+    ...backupFlags(),
   };
 
   async run(): Promise<void> {
@@ -117,6 +120,7 @@ export default class Run extends ClusterCommand {
       http: flags.http,
       placement,
       redis,
+      backup: { flags: await backupOfFlags(flags), logger },
       restart,
       ignoredSuccessor: flags['ignore-successor'],
     };

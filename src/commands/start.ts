@@ -1,5 +1,8 @@
 import { boolean, string } from '@oclif/core/flags';
+import type { InferredFlags } from '@oclif/core/interfaces';
 import { advice, omnikv, stopNodes } from '../core/base/advice/index.js';
+import { ensureArchiver, stopChosenArchiver, type ArchiverStart } from '../cli/backup/archiver.js';
+import { backupFlags, backupOfFlags } from '../cli/backup/backup-flags.js';
 import {
   ClusterCommand,
   describeWork,
@@ -16,10 +19,11 @@ import {
 } from '../cli/gateway-port.js';
 import { renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { OmnikvError } from '../core/base/errors.js';
+import { OmnikvError, reasonOf } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import {
   completeRescue,
+  findArchiver,
   ignoreSuccessor,
   initIfEmpty,
   rejoinIfPassedOver,
@@ -28,8 +32,11 @@ import {
   stopGateway,
   type Cluster,
   type StartedGateway,
+  type StartReport,
 } from '../core/management/cluster/index.js';
-import { chooseProcesses, renderGatewayStart, startChosenGateway } from '../cli/redis-gateway.js';
+import { renderGatewayStart, startChosenGateway } from '../cli/redis-gateway.js';
+
+type Flags = InferredFlags<typeof Start.flags> & DirectoryFlags;
 
 export default class Start extends ClusterCommand {
   static override summary = 'Start the nodes that are down; wait until a leader serves.';
@@ -37,14 +44,18 @@ export default class Start extends ClusterCommand {
     'In an empty working directory it first creates a cluster of three nodes, unless --dir, ' +
     'OMNIKV_DIR, --foreground or NODES is given. Files whose names begin with a dot do ' +
     'not count. The nodes keep running after the command exits and the terminal closes; with --foreground ' +
-    'they stop when the command does. If config/redis.toml exists, it also starts the Redis gateway.';
+    'they stop when the command does. If config/redis.toml exists, it also starts the Redis gateway, and if config/backup.toml does, the archiver.';
   static override examples = [
     '<%= config.bin %> start',
     '<%= config.bin %> start 2 --no-wait',
     '<%= config.bin %> start --foreground',
   ];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (down)', offersRedis: true }),
+    nodes: nodesArgument({
+      isRequired: false,
+      meaning: 'which nodes (down)',
+      offersCompanions: true,
+    }),
   };
   static override flags = {
     wait: boolean({ description: 'wait until a leader serves', default: true, allowNo: true }),
@@ -56,6 +67,7 @@ export default class Start extends ClusterCommand {
     }),
     'no-password': noPasswordFlag(['redis']),
     'cluster-mode': clusterModeFlag(['redis']),
+    ...backupFlags(),
     'ignore-successor': ignoreSuccessorFlag(),
     timeout: startTimeoutFlag(),
   };
@@ -70,7 +82,7 @@ export default class Start extends ClusterCommand {
     const named = flags.foreground
       ? args.nodes
       : this.namedProcesses(args.nodes, flags, flags.redis);
-    const chosen = chooseProcesses(named);
+    const chosen = this.chooseProcesses(named, flags);
     const choice = flags.redis === undefined ? chosen : ({ ...chosen, gateway: 'named' } as const);
     const startGateway = async () => {
       const directory = this.findGatewayDirectory(flags);
@@ -83,9 +95,14 @@ export default class Start extends ClusterCommand {
       const started = await startChosenGateway(directory, choice, options);
       return started && { ...started, howToConnect };
     };
+    const archiver = {
+      flags: await backupOfFlags(flags),
+      isNamed: choice.archiver === 'named',
+      hasLeader: flags.wait,
+      timeoutMs: flags.timeout,
+    };
     if (!choice.hasNodes) {
-      if (flags.foreground) throw usageError('redis', 'for the foreground, use omnikv redis');
-      this.output.success(renderGatewayStart(this.output, await startGateway()));
+      await this.#startWithoutNodes(flags, startGateway, archiver);
       return;
     }
     const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
@@ -95,9 +112,44 @@ export default class Start extends ClusterCommand {
     await this.noteFailures(cluster, pids);
     ignoreSuccessor(cluster, pids, flags['ignore-successor']);
     if (flags.foreground) {
-      await this.#foreground(cluster, pids, flags.timeout, await startGateway());
+      await this.#foreground(cluster, pids, await startGateway(), archiver);
       return;
     }
+    const failed = async (error: unknown): Promise<never> => {
+      // Nodes may be running, and may serve as soon as other hosts have started.
+      await this.#tryArchiver(cluster, { ...archiver, hasLeader: false });
+      throw error;
+    };
+    const report = await this.#startNodes(cluster, pids, flags).catch(failed);
+    const gateway = await this.#beside('the Redis gateway is not', startGateway()).catch(failed);
+    const starting = ensureArchiver(this.output, cluster, {
+      ...archiver,
+      hasLeader: report.leader !== undefined,
+    });
+    const renderArchiver = await this.#beside('that backup is not', starting);
+    renderStart(this.output, report, () => ({
+      ...renderGatewayStart(this.output, gateway),
+      ...renderArchiver(),
+    }));
+    if (report.nodes.some(({ outcome }) => outcome === 'started')) this.#noteNextSteps(isNew);
+  }
+
+  async #startWithoutNodes(
+    flags: Flags,
+    startGateway: () => Promise<StartedGateway | undefined>,
+    archiver: ArchiverStart,
+  ): Promise<void> {
+    const isWanted = archiver.isNamed === true || archiver.flags !== undefined;
+    if (flags.foreground && isWanted)
+      throw usageError('backup', 'for the foreground, use --follow');
+    if (flags.foreground) throw usageError('redis', 'for the foreground, use omnikv redis');
+    const gateway = renderGatewayStart(this.output, await startGateway());
+    const render =
+      isWanted && (await ensureArchiver(this.output, this.findCluster(flags), archiver));
+    this.output.success({ ...gateway, ...(render && render()) });
+  }
+
+  async #startNodes(cluster: Cluster, pids: readonly number[], flags: Flags): Promise<StartReport> {
     const report = await this.step(describeWork('starting', pids), async (onStep) => {
       const readiness = flags.wait ? 'leader' : 'none';
       const options = { readiness, timeoutMs: flags.timeout, onStep } as const;
@@ -111,12 +163,23 @@ export default class Start extends ClusterCommand {
       });
     });
     if (pids.length === 0) this.output.note('no node is down');
-    const gateway = await startGateway().catch((error: unknown) => {
-      this.output.note('the nodes are running, but the Redis gateway is not');
+    return report;
+  }
+
+  /** If a process beside the nodes fails to start, this says that the nodes have started. */
+  #beside<Result>(problem: string, starting: Promise<Result>): Promise<Result> {
+    return starting.catch((error: unknown) => {
+      this.output.note(`the nodes are running, but ${problem}`);
       throw error;
     });
-    renderStart(this.output, report, () => renderGatewayStart(this.output, gateway));
-    if (report.nodes.some(({ outcome }) => outcome === 'started')) this.#noteNextSteps(isNew);
+  }
+
+  /** Never rejects, because the nodes decide how the command ends. */
+  async #tryArchiver(cluster: Cluster, archiver: ArchiverStart): Promise<void> {
+    await ensureArchiver(this.output, cluster, archiver).then(
+      (render) => render(),
+      (error: unknown) => this.output.warn(`the backup has a problem: ${reasonOf(error)}`),
+    );
   }
 
   #noteNextSteps(isNew: boolean): void {
@@ -170,22 +233,29 @@ export default class Start extends ClusterCommand {
   async #foreground(
     cluster: Cluster,
     pids: readonly number[],
-    timeoutMs: number,
     gateway: StartedGateway | undefined,
+    archiver: ArchiverStart,
   ): Promise<void> {
     // A signal stops the foreground nodes, which is the normal way for this command to exit.
     this.interruption.begin();
-    const stopOwnGateway = async () => {
+    const ownsArchiver = (await findArchiver(cluster)) === undefined;
+    let archiving: Promise<void> | undefined;
+    const stopCompanions = async () => {
       if (gateway?.outcome === 'started') await stopGateway(cluster);
+      await archiving;
+      if (ownsArchiver) await stopChosenArchiver(this.output, cluster, 'implied');
     };
     await runInForeground(cluster, {
       pids,
-      timeoutMs,
+      timeoutMs: archiver.timeoutMs,
       signal: this.interruption.signal,
       onStep: (step) => this.output.note(step),
-      onReady: (report) =>
-        renderStart(this.output, report, () => renderGatewayStart(this.output, gateway)),
-      beforeStop: stopOwnGateway,
+      onReady: (report) => {
+        renderStart(this.output, report, () => renderGatewayStart(this.output, gateway));
+        const start = { ...archiver, isForeground: ownsArchiver, hasLeader: false };
+        archiving = this.#tryArchiver(cluster, start);
+      },
+      beforeStop: stopCompanions,
     });
     this.interruption.end();
   }

@@ -24,6 +24,7 @@ import { workloadLines } from '../cli/views/render-workload.js';
 import {
   archiveLines,
   collectOverview,
+  backupNotes,
   findingsOf,
   statusToJson,
   summaryOf,
@@ -81,6 +82,7 @@ export default class Status extends ClusterCommand {
     for (const line of lines) this.output.line(line);
     const paragraphs = [
       ...(overview.zones ? [overview.zones.summary] : []),
+      ...backupNotes(status),
       ...archiveLines(status),
     ];
     for (const line of paragraphs) this.output.paragraph(line);

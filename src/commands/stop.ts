@@ -6,43 +6,55 @@ import { renderStop } from '../cli/views/render-report.js';
 import { stopNodes } from '../core/management/cluster/index.js';
 import { allPids } from '../core/management/admin/index.js';
 import { SHUTDOWN_GRACE_MS } from '../core/base/limits.js';
-import { chooseProcesses, renderGatewayStop, stopChosenGateway } from '../cli/redis-gateway.js';
+import { stopChosenArchiver } from '../cli/backup/archiver.js';
+import { renderGatewayStop, stopChosenGateway } from '../cli/redis-gateway.js';
 
 export default class Stop extends ClusterCommand {
   static override summary = 'Stop nodes, all of them unless some are named.';
   static override examples = ['<%= config.bin %> stop', '<%= config.bin %> stop 2,3'];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),
+    nodes: nodesArgument({
+      isRequired: false,
+      meaning: 'which nodes (all)',
+      offersCompanions: true,
+    }),
   };
   static override flags = {
     timeout: durationFlag({
-      description: 'how long a node may take before it is killed',
+      description: 'how long a process may take before it is killed',
       ...byDefault(SHUTDOWN_GRACE_MS),
     }),
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Stop);
-    const choice = chooseProcesses(this.namedProcesses(args.nodes, flags));
-    const stopGateway = async () => {
+    const choice = this.chooseProcesses(this.namedProcesses(args.nodes, flags), flags);
+    const stopCompanions = async () => {
       const directory = this.findGatewayDirectory(flags);
-      return renderGatewayStop(
+      const gateway = renderGatewayStop(
         this.output,
         await stopChosenGateway(directory, choice, flags.timeout),
       );
+      const archiver = await stopChosenArchiver(
+        this.output,
+        directory,
+        choice.archiver,
+        flags.timeout,
+      );
+      return { ...gateway, ...archiver };
     };
     if (!choice.hasNodes) {
-      this.output.success(await stopGateway());
+      this.output.success(await stopCompanions());
       return;
     }
     const cluster = this.findCluster(flags);
     const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'all' });
-    // The gateway stops first, because it needs the nodes to answer the commands in progress.
-    const gateway = await stopGateway();
+    // The gateway needs the nodes for the commands in progress, and the archiver for their writes.
+    const companions = await stopCompanions();
     const report = await this.step(`stopping ${nameNodes(pids)}`, async (onStep) => {
       return await stopNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });
-    renderStop(this.output, report, gateway);
+    renderStop(this.output, report, companions);
     if (pids.length < allPids(cluster).length) await this.noteLostQuorum(cluster);
   }
 }

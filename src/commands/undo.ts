@@ -3,6 +3,12 @@
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import { advice } from '../core/base/advice/index.js';
+import {
+  borrowBackupAccess,
+  isOwnArchive,
+  type BorrowedAccess,
+} from '../cli/backup/backup-settings.js';
+import type { DirectoryFlags } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag, longTimeoutFlag } from '../cli/base/flags.js';
 import { dryRunFlag, givenFlags, replacementFlags, stateFlags } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
@@ -13,9 +19,9 @@ import { runForget } from '../cli/undo/forget-command.js';
 import { runUndo } from '../cli/undo/undo-command.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/base/errors.js';
-import { addressBookOf, connectToCluster } from '../core/management/cluster/index.js';
+import { addressBookOf, connectToCluster, isRemote } from '../core/management/cluster/index.js';
 import { importBackup } from '../core/tools/archive/index.js';
-import { isArchiveLocation } from '../core/tools/object-store/index.js';
+import { isArchiveLocation, isBucketUrl } from '../core/tools/object-store/index.js';
 
 /** The archive of an idle cluster may end a minute in the past. */
 const DEFAULT_WAIT_MS = 120_000;
@@ -75,6 +81,8 @@ export default class Undo extends StoreCommand {
       );
     const { archive } = args;
     if (flags.forget) checkForgetting(archive, flags);
+    const stored = flags.forget ? undefined : await this.#borrowAccess(archive, flags);
+    flags['key-file'] ??= stored?.key?.path;
     const key = await keyOf(flags);
     if (archive !== undefined && !(await isArchiveLocation(archive))) throw noArchive(archive);
     const moment = selectedMoment('undo', flags);
@@ -102,7 +110,19 @@ export default class Undo extends StoreCommand {
     } finally {
       client.close();
       nodeClient.close();
+      stored?.resetVariables();
     }
+  }
+
+  /** The settings of `--backup` apply neither to another archive, nor to a bucket for the saved keys. */
+  async #borrowAccess(
+    archive: string | undefined,
+    flags: DirectoryFlags & { readonly save?: string | undefined },
+  ): Promise<BorrowedAccess | undefined> {
+    const cluster = this.reachCluster(flags);
+    if (isRemote(cluster) || isBucketUrl(flags.save ?? '')) return undefined;
+    if (archive !== undefined && !(await isOwnArchive(cluster, archive))) return undefined;
+    return await borrowBackupAccess(this.output, cluster, archive);
   }
 }
 

@@ -95,6 +95,7 @@ function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
     launch: [launch(omnikv`run --members db1 --token-file ${value}`)],
     stopAsRoot: [{ kind: 'stopAsRoot', directory: value }],
     startNewNode: [{ kind: 'startNewNode' }],
+    keepBackup: [{ kind: 'keepBackup' }],
     startArchiver: [{ kind: 'startArchiver' }],
     upgrade: [{ kind: 'upgrade' }],
     raiseHeap: [{ kind: 'raiseHeap' }],

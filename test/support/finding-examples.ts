@@ -134,6 +134,10 @@ export const EXAMPLES: Readonly<Record<FindingId, ClusterStatus>> = {
   archiveBehind: allSay(archive({ ageMs: 90_000, reportAgeMs: 90_000 })),
   archiveFailing: allSay(archive({ error: 'the bucket is full' })),
   archiveUnknown: allSay({ ...archive({}), ...NO_QUORUM }, ALONE),
+  archiverDown: {
+    ...three(),
+    archiver: { location: '/mnt/backups/shop', state: 'down', osPid: null, problem: null },
+  },
   archiveOutdated: allSay(
     archive({
       archives: [

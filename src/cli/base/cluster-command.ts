@@ -11,6 +11,7 @@ import {
   addressBookOf,
   chooseCluster,
   gatewayDirectoryOf,
+  isBackupConfigured,
   isGatewayConfigured,
   isRemote,
   knownAddresses,
@@ -35,6 +36,7 @@ import { loginName } from '../../core/io/platform/login-name.js';
 import { givenDirectory } from './arguments.js';
 import { COMMAND_PLACES } from '../../core/base/advice/command-places.js';
 import { withHostAdvice } from './unavailable-error.js';
+import { chooseProcesses, type ProcessChoice } from './process-choice.js';
 import { BaseCommand } from './base-command.js';
 import { describeTooFew } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 
@@ -52,8 +54,8 @@ interface NodesArgumentOptions {
   readonly meaning: string;
   /** Whether the help offers `down`. By default it does unless the argument is required. */
   readonly offersDown?: boolean;
-  /** Whether the word `redis` names the Redis gateway. */
-  readonly offersRedis?: boolean;
+  /** Whether the words `redis` and `backup` name the Redis gateway and the archiver. */
+  readonly offersCompanions?: boolean;
 }
 
 /** Defines the variadic argument NODES. */
@@ -61,8 +63,11 @@ export function nodesArgument(options: NodesArgumentOptions) {
   const { offersDown = !options.isRequired } = options;
   const words = ['all', 'leader', 'followers', 'random', 'minority'];
   const form = `2 or 1,3 or HOST or zone:NAME or ${[...words, ...(offersDown ? ['down'] : [])].join(', ')}`;
-  const redis = options.offersRedis === true ? '; redis is the Redis gateway' : '';
-  const description = `${options.meaning}: ${form}${redis}`;
+  const others =
+    options.offersCompanions === true
+      ? '; redis is the Redis gateway, and backup the archiver'
+      : '';
+  const description = `${options.meaning}: ${form}${others}`;
   return string({ description, required: options.isRequired, multiple: true, ignoreStdin: true });
 }
 
@@ -140,6 +145,13 @@ export abstract class ClusterCommand extends BaseCommand {
   /** Finds the directory of the Redis gateway, which may be a guest directory. */
   protected findGatewayDirectory(flags: DirectoryFlags): Cluster {
     return gatewayDirectoryOf(this.reachCluster(flags)) ?? this.findCluster(flags);
+  }
+
+  protected chooseProcesses(
+    nodes: readonly string[] | undefined,
+    flags: DirectoryFlags,
+  ): ProcessChoice {
+    return chooseProcesses(nodes ?? [], () => isBackupConfigured(this.findGatewayDirectory(flags)));
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Warns about a secret file or directory that git would commit. */
 
-import { basename, dirname, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { dirname, relative, resolve } from 'node:path';
 
 import type { Output } from '../terminal/output.js';
 
@@ -15,12 +16,15 @@ export async function warnIfGitWouldAdd(
   content: string,
 ): Promise<void> {
   const { execa } = await import('execa');
-  const path = resolve(file);
-  const name = `./${basename(path)}${file.endsWith('/') ? '/' : ''}`;
+  // Git is asked about a file inside a directory, because an empty line with CRLF matches a final slash.
+  const path = resolve(file, file.endsWith('/') ? 'object' : '');
+  let parent = dirname(path);
+  while (!existsSync(parent)) parent = dirname(parent);
+  const name = `./${relative(parent, path)}`;
   // A repository can name a program as its file monitor, which git would run.
   const args = ['-c', 'core.fsmonitor=', 'check-ignore', '--quiet', '--', name];
   const { exitCode } = await execa('git', args, {
-    cwd: dirname(path),
+    cwd: parent,
     reject: false,
     stdio: 'ignore',
     timeout: TIMEOUT_MS,

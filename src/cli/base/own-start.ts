@@ -6,7 +6,7 @@
 
 import { existsSync } from 'node:fs';
 
-import type { Restart } from '../../core/base/gateway-companion.js';
+import type { Restart } from '../../core/base/companion.js';
 import { commandLine } from '../../core/base/text.js';
 import {
   flagsFor,
@@ -50,11 +50,12 @@ export function prepareRestart(): Restart | undefined {
   // A secret on standard input cannot be read twice.
   if (execve === undefined || argv.some((word) => word.endsWith('/dev/stdin'))) return undefined;
   const [environment, directory] = [{ ...process.env }, workingDirectory()];
-  return (damage, gatewayPid) => {
+  return (damage, childPids = []) => {
     // A failed `execve` aborts the process, whereas a supervisor finds the new installation.
     if (![process.execPath, argv[0]!, directory].every((path) => existsSync(path))) return;
     process.chdir(directory);
-    const words = afterReaping(gatewayPid, [process.execPath, ...process.execArgv, ...argv]);
+    let words = [process.execPath, ...process.execArgv, ...argv];
+    for (const childPid of childPids) words = afterReaping(childPid, words);
     execve(words[0]!, words, {
       ...environment,
       ...(damage === undefined ? {} : { [DAMAGE_VARIABLE]: damage }),
@@ -70,9 +71,9 @@ export function prepareRestart(): Restart | undefined {
  * first, since its event loop must not run again (D17). A shell reaps any child while it waits for
  * `sleep`. It gives up after 15 s, and the new program then reports a gateway that still runs.
  */
-export function afterReaping(childPid: number | undefined, words: readonly string[]): string[] {
+export function afterReaping(childPid: number, words: readonly string[]): string[] {
   // A failed `execve` aborts the process, which is worse than a zombie.
-  if (childPid === undefined || !existsSync(SHELL)) return [...words];
+  if (!existsSync(SHELL)) return [...words];
   const script =
     'polls=0; while kill -0 "$0" 2>/dev/null && [ $((polls += 1)) -le 150 ]; do sleep 0.1; done; exec "$@"';
   return [SHELL, '-c', script, String(childPid), ...words];

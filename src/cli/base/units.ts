@@ -4,18 +4,9 @@
  */
 
 import { OmnikvError } from '../../core/base/errors.js';
+import { quantityOf, UNIT_BYTES, UNIT_MS, type Units } from '../../core/base/text/quantities.js';
 import { MAX_TTL_MS } from '../../core/logic/kv/model/format-constants.js';
 import { quoteForMessage } from '../terminal/output.js';
-
-type Units = Readonly<Record<string, number>>;
-
-const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
-
-/** The number times its unit, rounded; NaN if the text is not a number and one of the units. */
-function quantityOf(text: string, units: Units): number {
-  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)([A-Za-z]+)$/.exec(text) ?? [];
-  return Object.hasOwn(units, unit) ? Math.round(Number(amount) * units[unit]!) : Number.NaN;
-}
 
 /** The exact form of a positive whole number, in the largest unit that divides it. */
 function formatQuantity(quantity: number, units: Units): string {
@@ -82,17 +73,6 @@ export function parsePercent(text: string): number {
   throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: isBare ? [`write ${text}%`] : [] });
 }
 
-const UNIT_BYTES = {
-  B: 1,
-  KB: 1e3,
-  MB: 1e6,
-  GB: 1e9,
-  TB: 1e12,
-  KiB: 2 ** 10,
-  MiB: 2 ** 20,
-  GiB: 2 ** 30,
-  TiB: 2 ** 40,
-} as const;
 const MAX_BYTES_PER_SECOND = 100 * 2 ** 30;
 
 /** Returns whole bytes per second, at least 1. */

@@ -10,10 +10,13 @@ import { printable } from '../../core/base/text.js';
 import { toJson } from '../terminal/output.js';
 import type { JsonObject } from '../terminal/output.js';
 
-type Writer = number | 'redis';
+/** The JSON field that names each of the other processes. */
+const COMPANIONS = { redis: 'gateway', backup: 'archiver' } as const;
+
+type Writer = number | keyof typeof COMPANIONS;
 
 export interface LogLine<Pid extends Writer = Writer> {
-  /** The node that wrote the line, or the Redis gateway. */
+  /** The node that wrote the line, the Redis gateway or the archiver. */
   readonly pid: Pid;
   readonly text: string;
   readonly fields: JsonObject | undefined;
@@ -41,12 +44,12 @@ export function sortByTime<Line extends LogLine>(lines: readonly Line[]): Line[]
 }
 
 export function logLineToJson(line: LogLine): JsonObject {
-  const source = line.pid === 'redis' ? { gateway: line.pid } : { node: line.pid };
+  const source = { [typeof line.pid === 'number' ? 'node' : COMPANIONS[line.pid]]: line.pid };
   return { ...source, ...(line.fields ?? { text: line.text }) };
 }
 
 export function logLineToText(line: LogLine): string {
-  const prefix = line.pid === 'redis' ? line.pid : `node${line.pid}`;
+  const prefix = typeof line.pid === 'string' ? line.pid : `node${line.pid}`;
   if (line.fields === undefined) return `${prefix} ${printable(line.text)}`;
   const { time, level, event, ...rest } = line.fields;
   const head = [shortTime(time), prefix, word(level).padEnd(5), word(event)];

@@ -33,7 +33,11 @@ export function renderStart(
   output.success({ ...reportToJson(report), ...more() });
 }
 
-export function renderRecover(output: Output, report: RecoverReport): void {
+export function renderRecover(
+  output: Output,
+  report: RecoverReport,
+  more: () => JsonObject = () => ({}),
+): void {
   for (const node of report.nodes) {
     if (node.outcome !== 'recovered') {
       noteUntouched(output, node);
@@ -50,7 +54,7 @@ export function renderRecover(output: Output, report: RecoverReport): void {
   }
   if (report.nodes.length === 0) output.note('no node is down');
   renderCluster(output, report);
-  output.success(reportToJson(report));
+  output.success({ ...reportToJson(report), ...more() });
 }
 
 /** Returns a text such as "842 entries from its disk, 13 from the others". */

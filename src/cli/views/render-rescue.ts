@@ -63,7 +63,7 @@ export function describeProposal(
       'The other survivors retire, and must be added again.',
     isOneMachine &&
       hasArchive &&
-      'Restart the archiver afterwards. It continues below the same location.',
+      'The archive continues below the same location. Restart its archiver afterwards, unless --backup keeps that running.',
     'Users, passwords and certificates stay valid, also those that were revoked later. Never do this after an intrusion.',
     !isOneMachine &&
       'If the missing hosts are only cut off, they may still serve: make sure that they are off, and that nobody runs this there.',

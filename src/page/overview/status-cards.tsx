@@ -53,21 +53,25 @@ export function ZonesCard({ picture: { zones } }: Scene): JSX.Element | null {
 }
 
 const ARCHIVE_PROBLEMS: readonly Scene['findings'][number]['id'][] = [
+  'archiverDown',
   'archiveMissing',
   'archiveBehind',
   'archiveFailing',
   'archiveUnknown',
 ];
 
-export function BackupCard({ atMs, findings, picture: { archive } }: Scene): JSX.Element {
+export function BackupCard({
+  atMs,
+  findings,
+  backupNotes = [],
+  picture: { archive },
+}: Scene): JSX.Element {
   const problem = findings.find(({ id }) => ARCHIVE_PROBLEMS.includes(id));
   const { windowStartMs = null, ageMs = null, gapCount, isStale } = archive ?? {};
   return (
     <section class="card backup">
       <h2>{isStale ? 'Restorable window, as last reported' : 'Restorable window'}</h2>
-      {windowStartMs === null || ageMs === null ? (
-        <p class="empty">No archive is reported. “omnikv backup --follow” keeps one.</p>
-      ) : (
+      {windowStartMs !== null && ageMs !== null && (
         <dl>
           <div>
             <dt>From</dt>
@@ -83,6 +87,11 @@ export function BackupCard({ atMs, findings, picture: { archive } }: Scene): JSX
           </div>
         </dl>
       )}
+      {backupNotes.map((note, at) => (
+        <p key={at}>
+          <UserText text={note.charAt(0).toUpperCase() + note.slice(1)} />
+        </p>
+      ))}
       {problem !== undefined && (
         <strong>
           <UserText text={asSentence(problem.sentence)} />

@@ -161,6 +161,7 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     id: fc.constant('0a1b'),
     places: fc.array(name, { maxLength: 3 }),
   }),
+  fc.record({ kind: kind('archiveDisk'), id: fc.constant('0a1b'), isShared: fc.boolean() }),
   fc.record({ kind: kind('dropArchive'), id: maybe(fc.constant('0a1b')) }),
   fc.record({
     kind: kind('gatewayReport'),

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 
 import { FRAME_KIND } from '../../../src/core/logic/wire/index.js';
 import { readRoot } from '../../style/sources.js';
-import { relay } from './protocol-samples.js';
+import { relay, request } from './protocol-samples.js';
 
 function recorded(name: string): string {
   return new RegExp(`^${name} (.*)$`, 'm').exec(readRoot('test/fixtures/protocol-15.txt'))![1]!;
@@ -17,4 +17,10 @@ it.each([
   const { bytes, decode } = relay(FRAME_KIND.clock, message);
   expect(Buffer.from(bytes).toString('hex')).toBe(recorded(message.kind));
   expect(decode(bytes)).toEqual(message);
+});
+
+it('archiveDisk has the recorded bytes', () => {
+  const { value, bytes, decode } = request({ kind: 'archiveDisk', id: '0a1b', isShared: true });
+  expect(Buffer.from(bytes).toString('hex')).toBe(recorded('archiveDisk'));
+  expect(decode(bytes)).toEqual(value);
 });

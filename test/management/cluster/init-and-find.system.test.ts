@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import {
-  addGateway,
+  extendCluster,
   destroyCluster,
   findCluster,
   initCluster,
@@ -103,16 +103,21 @@ describe('init', () => {
 
   it('adds a Redis gateway to an existing cluster, and keeps its files', async () => {
     const { directory, cluster } = await create();
-    await expect(addGateway({ directory, nodeCount: 5 })).rejects.toMatchObject({
+    await expect(extendCluster({ hasRedis: true, directory, nodeCount: 5 })).rejects.toMatchObject({
       code: 'OMNIKV_CLUSTER_EXISTS',
       suggestions: [expect.not.stringContaining('--force')],
     });
     const { clusterId, layout } = cluster;
-    expect(await addGateway({ directory })).toMatchObject({ clusterId, isAdded: true });
+    expect(await extendCluster({ hasRedis: true, directory })).toMatchObject({
+      clusterId,
+      isAdded: true,
+    });
     writeFileSync(layout.redisConfigFile, '# mine');
-    expect(await addGateway({ directory, nodeCount: 3 })).toMatchObject({ isAdded: false });
+    expect(await extendCluster({ hasRedis: true, directory, nodeCount: 3 })).toMatchObject({
+      isAdded: false,
+    });
     expect(readFileSync(layout.redisConfigFile, 'utf8')).toBe('# mine');
-    expect(await addGateway({ directory: empty().directory })).toBeUndefined();
+    expect(await extendCluster({ hasRedis: true, directory: empty().directory })).toBeUndefined();
   });
 
   it('P10: refuses data without a marker, as an init that was interrupted leaves it', async () => {

@@ -251,6 +251,7 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
       },
     ],
   ],
+  archiveDisk: ['admin', 'data', () => [{ kind: 'archiveDisk', id: 'a', isShared: true }]],
   outdatedPlaces: ['admin', 'data', () => [{ kind: 'outdatedPlaces', id: 'a', places: ['/a'] }]],
   dropArchive: ['admin', 'data', () => [{ kind: 'dropArchive', id: 'a' }]],
   gatewayReport: [

@@ -67,6 +67,7 @@ export interface NodeAction {
 export const PLAIN_ACTIONS = [
   'startNewNode',
   'upgrade',
+  'keepBackup',
   'raiseHeap',
   'raiseLimits',
   'makeWritable',

@@ -86,6 +86,10 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
     ...everyone((): Action => ({ kind: 'start', pids: [] })),
     systemd: (_, audience) => systemctl(audience, 'enable', '--now'),
   },
+  keepBackup: {
+    ...everyone(() => launch(omnikv`start --backup PLACE`)),
+    kubernetes: () => prose("archive.url in the chart's values"),
+  },
   startArchiver: {
     ...everyone(startArchiver),
     // Kubernetes replaces no pod of a StatefulSet while it cannot confirm that the old one has stopped.

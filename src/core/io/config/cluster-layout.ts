@@ -71,6 +71,11 @@ export class ClusterLayout {
   readonly redisLogFile: string;
   /** The base name of the gateway's socket, run files and log. */
   readonly gatewayName: string;
+  /** The settings of the archiver. If this file exists, `start` and `run` keep one running. */
+  readonly backupConfigFile: string;
+  /** Names the archiver's process, and says what it does or how it has ended. */
+  readonly backupRunFile: string;
+  readonly backupLogFile: string;
   readonly #root: string;
   readonly #fileSystem: FileSystem;
 
@@ -98,6 +103,9 @@ export class ClusterLayout {
     this.redisReportFile = join(this.runDirectory, `${this.gatewayName}.report`);
     this.legacyRedisReportFile = `${this.redisReportFile}.json`;
     this.redisLogFile = join(this.logDirectory, `${this.gatewayName}.log`);
+    this.backupConfigFile = join(this.configDirectory, 'backup.toml');
+    this.backupRunFile = join(this.runDirectory, 'backup.state');
+    this.backupLogFile = join(this.logDirectory, 'backup.log');
     this.#fileSystem = options.fileSystem;
   }
 

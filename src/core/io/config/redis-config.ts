@@ -1,14 +1,17 @@
 /** Reads `config/redis.toml`, the settings of the Redis gateway, and the flags that override it. */
 
-import { resolve } from 'node:path';
-
 import { isWildcard, readTcpEndpoint } from '../../base/endpoint.js';
-import { OmnikvError } from '../../base/errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { ClusterLayout } from './cluster-layout.js';
-import { configError, shown, type ConfigProblem } from './config-problem.js';
 import { ALLOWED_HTTP_ADDRESS, parseHttpAddress, type HttpAddress } from './http-address.js';
-import { readTomlDocument } from './toml-document.js';
+import {
+  PATH,
+  readSettingFlags,
+  readSettingsFile,
+  SWITCH,
+  type SettingFlags,
+  type Settings,
+} from './settings-file.js';
 
 export const DEFAULT_REDIS_PORT = 6_379;
 const MAX_NAMES = 64;
@@ -32,27 +35,7 @@ export interface RedisConfig {
   readonly clusterMode?: boolean | undefined;
 }
 
-interface Setting<Value> {
-  readonly key: string;
-  readonly allowed: string;
-  /** Returns undefined if the value is not allowed. A path is relative to `directory`. */
-  read(value: unknown, directory: string): Value | undefined;
-}
-
-const PATH = {
-  allowed: 'a path in quotes, not empty',
-  read(value: unknown, directory: string): string | undefined {
-    const isPath = typeof value === 'string' && /^[^\0]+$/.test(value);
-    return isPath ? resolve(directory, value) : undefined;
-  },
-};
-
-const SWITCH = {
-  allowed: 'true or false',
-  read: (value: unknown) => (typeof value === 'boolean' ? value : undefined),
-};
-
-const SETTINGS: { readonly [Name in keyof RedisConfig]-?: Setting<RedisConfig[Name]> } = {
+const SETTINGS: Settings<RedisConfig> = {
   port: {
     key: 'port',
     allowed: 'a whole number from 1024 to 65535',
@@ -98,45 +81,13 @@ export function readRedisConfig(cluster: {
   readonly fileSystem: FileSystem;
 }): RedisConfig | undefined {
   const { layout, fileSystem } = cluster;
-  const path = layout.redisConfigFile;
-  if (fileSystem.status(path) === undefined) return undefined;
-  const document = readTomlDocument({ fileSystem, path, name: 'config/redis.toml' });
-  const problems: ConfigProblem[] = [];
-  const config: Record<string, unknown> = {};
-  const settings = Object.entries<Setting<unknown>>(SETTINGS);
-  for (const [key, value] of document.root) {
-    const place = document.placeOf([key]);
-    const found = settings.find(([, setting]) => setting.key === key);
-    if (found === undefined) {
-      const keys = settings.map(([, setting]) => setting.key).join(', ');
-      problems.push({ place, message: `unknown key ${shown(key)} (allowed: ${keys})` });
-      continue;
-    }
-    const [name, setting] = found;
-    config[name] = setting.read(value, layout.directory);
-    if (config[name] !== undefined) continue;
-    const raw = shown(document.rawOf([key]) ?? 'invalid');
-    problems.push({ place, message: `${key} is ${raw}; allowed: ${setting.allowed}` });
-  }
-  if (problems.length > 0) throw configError(problems, [`Edit ${document.name}, then try again.`]);
-  return config;
+  const file = { fileSystem, path: layout.redisConfigFile, name: 'config/redis.toml' };
+  return readSettingsFile(SETTINGS, file, layout.directory);
 }
 
-/** For each setting, the name of its flag and the value, which is undefined if it was not given. */
-export type RedisFlags = Partial<Record<keyof RedisConfig, readonly [string, unknown]>>;
-
 /** Returns only the settings that were given. Throws `OMNIKV_USAGE`. */
-export function readRedisFlags(flags: RedisFlags, directory: string): RedisConfig {
-  const config: Record<string, unknown> = {};
-  for (const [name, [flag, value]] of Object.entries(flags)) {
-    if (value === undefined) continue;
-    const setting = SETTINGS[name as keyof RedisConfig];
-    config[name] = setting.read(value, directory);
-    if (config[name] !== undefined) continue;
-    const message = `--${flag} is ${shown(JSON.stringify(value))}; allowed: ${setting.allowed}`;
-    throw new OmnikvError('OMNIKV_USAGE', message);
-  }
-  return config;
+export function readRedisFlags(flags: SettingFlags<RedisConfig>, directory: string): RedisConfig {
+  return readSettingFlags(SETTINGS, flags, directory);
 }
 
 function isPort(value: unknown): value is number {

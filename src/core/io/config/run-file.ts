@@ -61,7 +61,7 @@ const RUN_FILE = z.extend(SPAWN_FILE, {
   restartsInPlace: z.catch(z.optional(z.boolean()), undefined),
 });
 
-const FAILURE_FILE = z.object({
+export const FAILURE_FILE = z.object({
   code: z.custom<ErrorId>((code) => typeof code === 'string' && isErrorId(code)),
   message: TEXT,
   exit: z.catch(z.number(), EXIT.failed),

@@ -95,6 +95,8 @@ export type ClientRequestBody =
     }
   /** Names the archives of earlier clusters, beside the archive `id`, that end before `--keep` begins. */
   | { readonly kind: 'outdatedPlaces'; readonly id: string; readonly places: readonly string[] }
+  /** Says whether the archive `id` is on the same file system as a node of its archiver's host. */
+  | { readonly kind: 'archiveDisk'; readonly id: string; readonly isShared: boolean }
   /** Makes the node forget the reports of one archive, or of all if there is no id. */
   | { readonly kind: 'dropArchive'; readonly id: string | undefined }
   /** Tells the node about a Redis gateway, for its status and metrics. */

@@ -69,6 +69,7 @@ export const RECOVERY_VERSION = 12;
 export const OPERATOR_VERSION = 13;
 export const LOGIN_CLAIM_VERSION = 14;
 export const RESCUE_VERSION = 14;
+export const ARCHIVE_DISK_VERSION = 15;
 export const NAMED_QUERY_VERSION = 15;
 export const KEPT_FLUSHES_VERSION = 15;
 const TABLE_SWAP_VERSION = 15;

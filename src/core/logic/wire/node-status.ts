@@ -84,6 +84,8 @@ export interface NodeStatus {
   readonly undoableFlush?: UndoableFlush | undefined;
   /** Present while the node has heard no leader with a quorum. Absent before protocol 13. */
   readonly withoutQuorum?: WithoutQuorum | undefined;
+  /** The age of the last backup file. Absent if the node knows of none, and before protocol 15. */
+  readonly backupFileAgeMs?: number | undefined;
   /** True if the disk is nearly full, so that new writes are rejected (D19). */
   readonly isDiskFull: boolean;
   /** Present while the node's listen address does not exist. The text is also in `warnings`. */
@@ -360,6 +362,8 @@ export interface ReportedArchive {
   readonly location?: ArchiveLocation | undefined;
   /** The archives of earlier clusters that end before `--keep` begins. Absent like `location`, or if there are none. */
   readonly outdatedPlaces?: readonly string[] | undefined;
+  /** Whether it is on the same file system as a node. Absent for a bucket, and if the archiver cannot tell. */
+  readonly sharesDisk?: boolean | undefined;
   /** The archive has the entry at this index. Nodes before release 0.8.0 omit it. */
   readonly keepFromIdx?: number | undefined;
   /** The ids of its latest histories, which identify a copy. Omitted like `keepFromIdx`. */

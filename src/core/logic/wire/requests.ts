@@ -54,6 +54,7 @@ import { auditOfOperation, detailsOfOffer } from './audit-details.js';
 import { connectionsNotice, trafficNotice } from './client-traffic.js';
 import { assertionNotice, gatewayNotice } from './gateway-notice-codec.js';
 import {
+  ARCHIVE_DISK_VERSION,
   COORDINATION_VERSION,
   DIGEST_VERSION,
   HAND_OVER_VERSION,
@@ -617,6 +618,26 @@ export const REQUESTS = {
       kind: 'outdatedPlaces',
       id: archiveId.read(reader),
       places: archivePlaces.read(reader),
+    }),
+  },
+  archiveDisk: {
+    code: 95,
+    sinceVersion: ARCHIVE_DISK_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'admin',
+    audit: 'hourly',
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => {
+      archiveId.write(writer, body.id);
+      writer.bool(body.isShared);
+    },
+    read: (reader) => ({
+      kind: 'archiveDisk',
+      id: archiveId.read(reader),
+      isShared: reader.bool(),
     }),
   },
   dropArchive: {

@@ -86,3 +86,4 @@ export * as typedNames from './typed-names.js';
 export { logPositionOf, newestSurvivor, type LogPosition } from './diagnosis/newest-survivor.js';
 export { findingsOf, hasRetired, summaryOf } from './findings/findings.js';
 export { archiveLines } from './status/archive-health.js';
+export { backupNotes } from './status/backup-overview.js';

@@ -11,6 +11,12 @@ import { existsSync } from 'node:fs';
 import { omnikv } from '../../base/advice/index.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { stopArchiver } from './archiver/archiver-process.js';
+import {
+  configuredLocation,
+  findArchiver,
+  readArchiverRecord,
+} from './directory/archiver-record.js';
 import { withCliLock } from './directory/cli-lock.js';
 import type { OnStep } from '../admin/nodes/managed-cluster.js';
 import { reading, removeIfEmpty } from './directory/cluster-files.js';
@@ -29,6 +35,8 @@ export interface DestroyReport {
   readonly keptPaths: readonly string[];
   /** Node data that was moved aside, such as by `init --force`, `join` or a membership change. */
   readonly setAsidePaths: readonly string[];
+  /** The archive of `--backup`, which is never removed. `isComplete` is false if it may lack the last writes. */
+  readonly archive?: { readonly location: string; readonly isComplete: boolean };
 }
 
 export async function destroyCluster(
@@ -38,8 +46,13 @@ export async function destroyCluster(
   const { layout, pids } = cluster;
   checkRemoval(await planRemoval(cluster));
   const setAsidePaths = reading(layout.dataDirectory, () => listSetAside(cluster));
+  const location = await configuredLocation(cluster);
   await stopGateway(cluster);
+  // A supervised archiver stops with its node.
+  const archiver = await findArchiver(cluster);
+  if (archiver?.isSupervised === false) await stopArchiver(cluster);
   const stopped = await stopNodes(cluster, { pids, onStep: options.onStep });
+  const isComplete = archiver !== undefined && readArchiverRecord(cluster)?.isComplete === true;
   const keptPaths = await withCliLock(cluster, { ...options, anyUser: true }, async () => {
     // A concurrent destroy has already removed the cluster.
     if (cluster.fileSystem.status(layout.clusterFile) === undefined) return [];
@@ -53,7 +66,8 @@ export async function destroyCluster(
   // `run/` contained the lock until now.
   removeIfEmpty(layout.runDirectory);
   const stoppedCount = stopped.nodes.filter((node) => node.outcome !== 'alreadyDown').length;
-  return { stoppedCount, keptPaths, setAsidePaths };
+  const archive = location !== undefined && { archive: { location, isComplete } };
+  return { stoppedCount, keptPaths, setAsidePaths, ...archive };
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Kills the nodes and the Redis gateway of a throwaway cluster with SIGKILL, and deletes its whole
+ * Kills the nodes and the companions of a throwaway cluster with SIGKILL, and deletes its whole
  * directory.
  *
  * Use this only on a directory that holds nothing but the cluster. It also works on a cluster that
@@ -14,6 +14,7 @@ import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
 import { systemError } from '../../base/system-error.js';
 import { processesStartedIn } from './processes/process-search.js';
+import { findArchiver } from './directory/archiver-record.js';
 import { removeSocketDirectory } from './directory/socket-directory.js';
 import { killProcesses } from './processes/stop-nodes.js';
 import { findGateway } from './redis/gateway-record.js';
@@ -34,8 +35,10 @@ export async function discardCluster(
   files: 'remove' | 'keep' = 'remove',
 ): Promise<void> {
   const cluster = { layout: new ClusterLayout({ directory, fileSystem }), fileSystem };
-  const gateway = await findGateway(cluster);
-  await killProcesses([...(await processesStartedIn(cluster)), ...(gateway ? [gateway] : [])]);
+  const companions = [await findGateway(cluster), await findArchiver(cluster)].flatMap(
+    (each) => each ?? [],
+  );
+  await killProcesses([...(await processesStartedIn(cluster)), ...companions]);
   removeSocketDirectory(cluster);
   if (files === 'keep') return;
   try {

@@ -25,7 +25,13 @@ export { loopbackWarning } from './loopback-name.js';
 export { validateCluster, type ConfigReport } from './directory/validate-cluster.js';
 export { discardCluster } from './discard-cluster.js';
 export { ignoreSuccessor } from './ignore-successor.js';
-export { addGateway, DEFAULT_INIT_NODES, initCluster, initIfEmpty } from './init-cluster.js';
+export {
+  extendCluster,
+  DEFAULT_INIT_NODES,
+  initCluster,
+  initIfEmpty,
+  type GatewayReport,
+} from './init-cluster.js';
 export { foundOrJoin } from './found-or-join.js';
 export { joinCluster, rejoinIfPassedOver, type JoinReport } from './join-cluster.js';
 export { localProvisioner, NO_PROVISIONER } from './local-members.js';
@@ -47,7 +53,6 @@ export {
   requireValidGateway,
   startGateway,
   stopGateway,
-  type GatewayStopOutcome,
   type StartedGateway,
 } from './redis/gateway-process.js';
 export {
@@ -64,3 +69,16 @@ export { fetchRenewedFile, renewCredentials } from './renewal/renew-credentials.
 export { findSuccessor, moveToSuccessor } from './renewal/find-successor.js';
 export { reachesQuorum, withCredential } from './with-credential.js';
 export { dockerWarning } from './directory/ignore-files.js';
+export type { StopOutcome } from './companions/companion-process.js';
+export {
+  awaitArchiver,
+  restartArchiver,
+  startArchiver,
+  stopArchiver,
+  type StartedArchiver,
+} from './archiver/archiver-process.js';
+export {
+  configuredLocation,
+  findArchiver,
+  isBackupConfigured,
+} from './directory/archiver-record.js';

@@ -54,6 +54,7 @@ import { writeIgnoreFiles } from './directory/ignore-files.js';
 import { moveAside } from './directory/move-aside.js';
 import { forgetNode, inspectNode, isLive } from './processes/node-process.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
+import { stopArchiver } from './archiver/archiver-process.js';
 import { stopGateway } from './redis/gateway-process.js';
 import { isGatewayConfigured } from './redis/gateway-record.js';
 
@@ -128,12 +129,12 @@ export interface GatewayReport extends InitReport {
 }
 
 /**
- * Gives the cluster or the guest directory at `directory` a Redis gateway, and changes nothing else.
+ * Gives the cluster or the guest directory at `directory` a Redis gateway if asked, and changes nothing else.
  * Returns undefined if the directory is neither. Throws `OMNIKV_CLUSTER_EXISTS` if the caller also
  * asks for another number of nodes or for a port, which only a new cluster could have.
  */
-export async function addGateway(
-  options: Pick<InitClusterOptions, 'directory' | 'network'> & {
+export async function extendCluster(
+  options: Pick<InitClusterOptions, 'directory' | 'network' | 'hasRedis'> & {
     readonly nodeCount?: number | undefined;
   },
 ): Promise<GatewayReport | undefined> {
@@ -146,12 +147,15 @@ export async function addGateway(
   if (options.network !== undefined || (options.nodeCount ?? pids.length) !== pids.length) {
     const message = `${layout.directory} is already a cluster, whose nodes --nodes and --listen cannot change`;
     const suggestions = [
-      advice`to add only the gateway, and keep the data: ${omnikv`init --redis`}`,
+      options.hasRedis === true
+        ? advice`to add only the gateway, and keep the data: ${omnikv`init --redis`}`
+        : advice`to add only the backup, and keep the data: ${again({ nodes: false, listen: false, advertise: false })}`,
     ];
     throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, { suggestions });
   }
   const cluster = { layout, clusterId, pids, environment: socketSurroundings(), fileSystem };
-  const isAdded = await withCliLock(cluster, {}, () => configureGateway(cluster));
+  const isAdded =
+    options.hasRedis === true && (await withCliLock(cluster, {}, () => configureGateway(cluster)));
   return { directory: layout.directory, clusterId, pids, movedTo: undefined, isAdded };
 }
 
@@ -302,6 +306,7 @@ export async function replaceExisting(cluster: Cluster): Promise<string | undefi
   requireLinkTarget(layout.dataDirectory);
   await requireNoneRunning(cluster);
   await stopGateway(cluster);
+  await stopArchiver(cluster);
   if (findRemains(layout, fileSystem).length === 0) return undefined;
   const names = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
   const isGuest =

@@ -9,6 +9,7 @@
 import { createRequire } from 'node:module';
 
 import { launch, omnikv, stopNodes } from '../../base/advice/index.js';
+import type { BackupConfig } from '../../io/config/backup-config.js';
 import type { PlacementFlags } from '../../io/config/placement.js';
 import type { RedisConfig } from '../../io/config/redis-config.js';
 import { formatEndpoint } from '../../base/endpoint.js';
@@ -16,7 +17,8 @@ import { OmnikvError } from '../../base/errors.js';
 import { packageVariables } from '../../io/platform/programs/own-programs.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 import type { Logger } from '../../io/platform/ports/index.js';
-import type { GatewayCompanion, Restart } from '../../base/gateway-companion.js';
+import type { Companion, Restart } from '../../base/companion.js';
+import { isBackupConfigured } from './directory/archiver-record.js';
 import { ensureDirectory } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { hideFromPackages } from './directory/ignore-files.js';
@@ -41,11 +43,14 @@ export interface RunHereOptions {
   readonly ignoredSuccessor?: string | undefined;
   /** The flags of the gateway, if `--redis` was given. */
   readonly redis?: { readonly flags: RedisConfig; readonly logger: Logger } | undefined;
+  /** `flags` is undefined without `--backup`, and `config/backup.toml` then decides alone. */
+  readonly backup?: { readonly flags: BackupConfig | undefined; readonly logger: Logger };
 }
 
 /** The exports of `server/main.ts`. */
 interface NodeProgram {
-  attachGateway(gateway: GatewayCompanion): void;
+  attachGateway(gateway: Companion): void;
+  attachArchiver(archiver: Companion): void;
   allowRestart(restart: Restart, options: { readonly onDamage: boolean }): void;
 }
 
@@ -73,6 +78,7 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   ignoreSuccessor(cluster, [pid], options.ignoredSuccessor);
   if (founding !== undefined) await requireAddress(cluster, pid, founding.address);
   const gateway = options.redis && (await superviseGateway(cluster, pid, options.redis));
+  const archiver = options.backup && (await superviseArchiver(cluster, options.backup));
   const { directory } = cluster.layout;
   // The node's bundle cannot see how this process was started.
   Object.assign(process.env, packageVariables());
@@ -91,6 +97,7 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   const earlier = NODE_SIGNALS.map((signal) => [signal, process.listeners(signal)] as const);
   const program = createRequire(entry)(entry) as NodeProgram;
   if (gateway !== undefined) program.attachGateway(gateway);
+  if (archiver !== undefined) program.attachArchiver(archiver);
   if (options.restart !== undefined)
     program.allowRestart(options.restart, { onDamage: founding?.restartsOnDamage === true });
   for (const [signal, listeners] of earlier) {
@@ -110,12 +117,19 @@ async function superviseGateway(
   cluster: Cluster,
   pid: number,
   { flags, logger }: NonNullable<RunHereOptions['redis']>,
-): Promise<GatewayCompanion> {
-  const { GatewaySupervisor } = await import('./redis/gateway-supervisor.js');
+): Promise<Companion> {
+  const { startSupervisedGateway } = await import('./redis/gateway-supervisor.js');
   const layout = cluster.layout.withGateway(cluster.pids.length > 1 ? `redis${pid}` : 'redis');
-  const supervisor = new GatewaySupervisor({ ...cluster, layout }, flags, logger);
-  await supervisor.start();
-  return supervisor;
+  return await startSupervisedGateway({ ...cluster, layout }, flags, logger);
+}
+
+async function superviseArchiver(
+  cluster: Cluster,
+  { flags, logger }: NonNullable<RunHereOptions['backup']>,
+): Promise<Companion | undefined> {
+  if (flags === undefined && !isBackupConfigured(cluster)) return undefined;
+  const { startSupervisedArchiver } = await import('./archiver/archiver-supervisor.js');
+  return startSupervisedArchiver(cluster, flags, logger);
 }
 
 function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number {

@@ -55,6 +55,7 @@ export async function* readLogPages(
 interface ReportExtras {
   readonly hasFailedAssertion?: boolean;
   readonly outdatedPlaces?: readonly string[] | undefined;
+  readonly sharesDisk?: boolean | undefined;
 }
 
 /** Never rejects: a node that is down only keeps more of its log, and shows an older report. */
@@ -62,7 +63,7 @@ export async function reportArchive(
   client: Pick<Client, 'send'>,
   health: ArchiveReport,
   name: ArchiveName,
-  { hasFailedAssertion = false, outdatedPlaces }: ReportExtras = {},
+  { hasFailedAssertion = false, outdatedPlaces, sharesDisk }: ReportExtras = {},
 ): Promise<void> {
   const report = {
     ...health,
@@ -89,16 +90,18 @@ export async function reportArchive(
       }
     }
   };
-  const count = async (node: number): Promise<void> => {
-    if (hasFailedAssertion) await client.send({ kind: 'archiveAssertion' }, { deadlineMs, node });
-  };
-  const tellOutdated = async (node: number): Promise<void> => {
-    if (outdatedPlaces === undefined) return;
-    const request = { kind: 'outdatedPlaces', id: name.id, places: outdatedPlaces } as const;
-    await client.send(request, { deadlineMs, node });
-  };
-  const pids = (known?.members ?? []).map(({ pid }) => pid);
-  await Promise.allSettled(pids.flatMap((pid) => [tell(pid), count(pid), tellOutdated(pid)]));
+  const { id } = name;
+  const extras: RequestOf<'archiveAssertion' | 'outdatedPlaces' | 'archiveDisk'>[] = [];
+  if (hasFailedAssertion) extras.push({ kind: 'archiveAssertion' });
+  if (outdatedPlaces !== undefined)
+    extras.push({ kind: 'outdatedPlaces', id, places: outdatedPlaces });
+  if (sharesDisk !== undefined) extras.push({ kind: 'archiveDisk', id, isShared: sharesDisk });
+  await Promise.allSettled(
+    (known?.members ?? []).flatMap(({ pid: node }) => [
+      tell(node),
+      ...extras.map((request) => client.send(request, { deadlineMs, node })),
+    ]),
+  );
 }
 
 function wholeMs(ms: number | undefined): number | undefined {

@@ -78,7 +78,7 @@ export interface ClientServiceOptions {
   readonly newDownload: () => SnapshotDownload;
   readonly reloadFaults: () => void;
   readonly backups?:
-    | Pick<BackupWatch, 'receive' | 'recordAssertion' | 'recordOutdated'>
+    | Pick<BackupWatch, 'receive' | 'recordAssertion' | 'recordOutdated' | 'recordDisk'>
     | undefined;
   readonly gateways?: ReportedGateways | undefined;
   readonly traffic?: TrafficReports | undefined;
@@ -119,6 +119,7 @@ type ReportKind =
   | 'archiveReport'
   | 'namedArchiveReport'
   | 'outdatedPlaces'
+  | 'archiveDisk'
   | 'dropArchive'
   | 'archiveAssertion'
   | 'gatewayReport'
@@ -317,6 +318,7 @@ export class ClientService {
     else if (body.kind === 'gatewayAssertions')
       gateways?.recordAssertions(holderOf(connection.caller), body.notice);
     else if (body.kind === 'archiveAssertion') backups?.recordAssertion();
+    else if (body.kind === 'archiveDisk') backups?.recordDisk(body);
     else if (body.kind === 'outdatedPlaces') backups?.recordOutdated(body);
     else void backups?.receive(body, connection, holderOf(connection.caller));
   }

@@ -21,8 +21,9 @@ import { setLateFlags } from '../../io/platform/memory/start-flags.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
+import { sleep } from '../../io/platform/node/real-time.js';
 import { detectSupervision, nodeAudience } from '../../io/platform/supervisor.js';
-import type { GatewayCompanion, Restart } from '../../base/gateway-companion.js';
+import type { Companion, Restart } from '../../base/companion.js';
 import { parseServerArguments } from './arguments.js';
 import { describeExit, FatalHandler, type ExitingNode } from './fatal.js';
 import { serveHealth } from '../../io/transport/port/health-server.js';
@@ -37,11 +38,15 @@ import { requireOwner } from '../../io/platform/node/ownership.js';
 
 const START_AGAIN = advice`Keep the files, check the disk, and run ${startNodes()}. If the files are damaged, the node then replaces itself.`;
 
+/** How long a stopping node serves its archiver, which may then go on storing what it has. */
+const LAST_FETCH_MS = 1_000;
+
 /** Undefined until the arguments are parsed. */
 let self: ExitingNode | undefined;
 let logger: FileLogger | undefined;
 let runDirectory: RunDirectory | undefined;
-let gateway: GatewayCompanion | undefined;
+let gateway: Companion | undefined;
+let archiver: Companion | undefined;
 /** Whether `--members` names other nodes, which can replace this one. */
 let hasOtherHosts = false;
 let restart: Restart | undefined;
@@ -50,9 +55,24 @@ let restartsOnDamage = false;
 let damage: string | undefined;
 
 /** `omnikv run --redis` calls this as soon as it has loaded the program. */
-export function attachGateway(companion: GatewayCompanion): void {
+export function attachGateway(companion: Companion): void {
   gateway = companion;
   process.on('SIGHUP', () => companion.reload());
+}
+
+/** `omnikv run` calls this if the directory has a backup. */
+export function attachArchiver(companion: Companion): void {
+  archiver = companion;
+}
+
+/** The new program waits for the children to exit, which a slow store must not delay (Y64). */
+function restartAtOnce(reason?: string): void {
+  if (restart === undefined) return;
+  archiver?.kill();
+  restart(
+    reason,
+    [gateway, archiver].flatMap((child) => child?.osPid ?? []),
+  );
 }
 
 /** `omnikv run` calls this if it can start again. With `--members`, it then replaces damaged data. */
@@ -79,7 +99,7 @@ const fatal = new FatalHandler({
   exit(status) {
     try {
       // A new program ends this one as abruptly as an exit does, and releases the data (D17).
-      if (damage !== undefined) restart?.(damage, gateway?.osPid);
+      if (damage !== undefined) restartAtOnce(damage);
     } catch {
       // The next start finds the failure file instead.
     }
@@ -160,7 +180,7 @@ async function run(): Promise<void> {
 
 /** The node has opened its data during a rescue, and has sent nothing yet. */
 function leaveForRescue({ directory }: ClusterLayout): never {
-  restart?.(undefined, gateway?.osPid);
+  restartAtOnce();
   const message = `a rescue of ${directory} is in progress or was interrupted`;
   // A supervisor restarts a node after this status, and `omnikv run` then waits for the rescue.
   throw new OmnikvError('OMNIKV_NOT_RESCUED', message, { suggestions: [startNodes()] });
@@ -236,9 +256,7 @@ function stopInGoodOrder(node: ServerNode, log: FileLogger): void {
       log.flushNow();
       process.exit(EXIT.failed);
     }, SHUTDOWN_GRACE_MS).unref();
-    // The gateway stops first, because it may need this node to answer its last commands.
-    const stopped = gateway === undefined ? node.stop() : gateway.stop().then(() => node.stop());
-    stopped
+    stopWithCompanions(node)
       .then(() => {
         clearTimeout(timer);
         log.info('stopped');
@@ -247,6 +265,15 @@ function stopInGoodOrder(node: ServerNode, log: FileLogger): void {
       })
       .catch(fatal.end);
   };
+}
+
+/** The gateway may need this node for its last commands, and the archiver to fetch their writes. */
+async function stopWithCompanions(node: ServerNode): Promise<void> {
+  if (gateway !== undefined) await gateway.stop();
+  const archived = archiver?.stop();
+  if (archived !== undefined) await Promise.race([archived, sleep(LAST_FETCH_MS)]);
+  await node.stop();
+  await archived;
 }
 
 // Set this before any file is created, so that other users cannot access the data (D1).

@@ -708,6 +708,7 @@ export class ServerNode {
     const conditions = this.#describeConditions(seesAll);
     const replaced = isLoading ? [] : predecessorsOf(this.#stateMachine.store.redis);
     const status: NodeStatus = {
+      backupFileAgeMs: this.#backups.fileAgeMs,
       memoryBytes: residentBytes(),
       memory: isLoading ? undefined : this.#describeMemory(),
       ...describeProtocol(this.#replica.status(), {

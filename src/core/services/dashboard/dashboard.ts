@@ -12,6 +12,7 @@ import type { Server } from 'node:http';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
+import type { Audience } from '../../base/advice/index.js';
 import { openHandle, type Client } from '../../runtime/client/index.js';
 import { packageVariables } from '../../io/platform/programs/own-programs.js';
 import { hasCode } from '../../management/cluster/directory/cluster-files.js';
@@ -73,6 +74,8 @@ export interface DashboardOptions {
   readonly port: number | undefined;
   /** The directory of the built page. */
   readonly pageDirectory: string;
+  /** The reader of the commands that the page shows. */
+  readonly audience?: Audience;
   /** Reads the events that the nodes have logged so far. */
   readonly readPast: () => Past;
   /** Shows the guided tour, and starts two writers. */
@@ -139,7 +142,11 @@ export class Dashboard {
       nowMs: Date.now,
     });
     const timeline = new Timeline();
-    const scenes = new Scenes({ startedAtEpochMs: Date.now(), readPast });
+    const scenes = new Scenes({
+      startedAtEpochMs: Date.now(),
+      readPast,
+      audience: options.audience,
+    });
     let idleAtMs = 0;
     this.watched = watchCluster(cluster, {
       intervalMs: () => (performance.now() < idleAtMs ? POLL_MS : IDLE_POLL_MS),

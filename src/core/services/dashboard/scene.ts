@@ -21,6 +21,8 @@ export interface Scene {
   /** A one-sentence summary of the cluster's state. */
   readonly sentence: string;
   readonly findings: readonly Finding[];
+  /** The notes of `status` about the backup and a recent flush. A command ends its line. */
+  readonly backupNotes?: readonly string[];
   /** The events since the previous scene. */
   readonly events: readonly SceneEvent[];
   readonly writesPerSecond: number;

@@ -6,6 +6,8 @@
  * `omnikv top` and the dashboard both draw scenes, so they cannot disagree.
  */
 
+import { renderAll, type Audience } from '../../base/advice/index.js';
+import { backupNotes } from '../../management/admin/status/backup-overview.js';
 import { decidedPerSecond, eventsBetween } from '../../management/admin/events/cluster-events.js';
 import type { ClusterEvent } from '../../management/admin/events/cluster-events.js';
 import type { ClusterOverview } from '../../management/admin/status/cluster-overview.js';
@@ -26,6 +28,7 @@ export interface ScenesOptions {
   readonly startedAtEpochMs: number;
   /** Reads the events that the nodes have logged so far. */
   readonly readPast: () => Past;
+  readonly audience?: Audience | undefined;
 }
 
 export interface Sample {
@@ -77,6 +80,7 @@ export class Scenes {
       health: healthOf(findings),
       sentence: summaryOf(overview, findings),
       findings,
+      backupNotes: renderAll(backupNotes(status), this.#options.audience),
       events: events.map((event) => ({ ...event, text: describeEvent(event) })),
       writesPerSecond: this.#rateWith({ atMs, decidedIdx: overview.decidedIdx }),
       writers,

@@ -21,13 +21,17 @@ const LOCK_POLL_MS = 50;
 const ignore = (): void => undefined;
 
 /** Throws OMNIKV_USAGE if the path holds something other than an archive. */
-export function directoryLock(directory: string): Lease {
+export function requireArchiveDirectory(directory: string): void {
   withIo(directory, 'listing', () => {
     const status = statSync(directory, { throwIfNoEntry: false });
     if (status?.isDirectory() === false)
       throw unusable(`${directory} is a file, and an archive is a directory`);
     if (status !== undefined) rejectForeign(directory, readdirSync(directory));
   });
+}
+
+export function directoryLock(directory: string): Lease {
+  requireArchiveDirectory(directory);
   // proper-lockfile would make a file that exceeds `ulimit -f` end the process, not only its write.
   process.off('SIGXFSZ', ignore).on('SIGXFSZ', ignore);
   let release: (() => Promise<void>) | undefined;

@@ -26,6 +26,10 @@ export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
   readonly pace?: typeof PACE;
   readonly onClusterError?: RealClusterOptions['onError'];
   readonly outdatedPlaces?: RealClusterOptions['outdatedPlaces'];
+  /** Called once the archiver is the archive's writer. */
+  readonly onOpen?: () => void;
+  /** Called at a stop, if every write that was acknowledged before it can be restored (Y65). */
+  readonly onComplete?: () => void;
   readonly clocks?: Pick<Host, 'wallMs' | 'uptimeMs'>;
 }
 
@@ -90,9 +94,12 @@ export async function runArchiver(
       lastReport ??= runTask(archiver.reportAssertion(assertions.last));
   };
   await runTask(archiver.open()).catch(fail);
+  if (!stopping.aborted) options.onOpen?.();
   const others = archiver.otherLoops().map((loop) => runTask(loop).catch(fail));
   await runTask(archiver.followLog()).catch(fail);
+  const stoppedAtMs = context.host.nowMs();
   if (!failed.signal.aborted) await runTask(archiver.finish()).catch(fail);
+  if (!failed.signal.aborted && archiver.isCompleteAt(stoppedAtMs)) options.onComplete?.();
   const isLate = storeCalls.signal.aborted;
   // A lease that cannot be released only makes the next writer wait.
   await runTask(lease.release()).catch(() => undefined);

@@ -1,5 +1,6 @@
 /** Archives: snapshots and the decided log after them, from which any moment can be restored. */
 
+export { checkBackup, readBackupAccess, setVariables } from './backup-access.js';
 export { continueArchive } from './continue-archive.js';
 export { archiverNameOf, outageIfLockedOut } from './enrolled-archiver.js';
 export { forgetAllArchives, forgetArchive } from './forget-archive.js';

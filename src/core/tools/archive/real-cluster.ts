@@ -17,6 +17,7 @@ import { openNewSnapshot } from '../backup/new-snapshot.js';
 import { readOpenSnapshot } from '../backup/read-snapshot.js';
 import type { ArchivedCluster, LogPage, Task } from './model/ports.js';
 import { awaited } from './real-store.js';
+import { isOnNodesDisk } from './shared-disk.js';
 
 /** The rest of the log up to the end that the leader has confirmed, with several pages in flight. */
 interface Backlog {
@@ -125,7 +126,8 @@ export class RealCluster implements ArchivedCluster {
     histories: readonly string[] = [],
   ): Task {
     const name = { ...this.#archive, histories };
-    const extras = { hasFailedAssertion, outdatedPlaces: this.#outdatedPlaces?.() };
+    const sharesDisk = isOnNodesDisk(this.#location, name.location.path);
+    const extras = { hasFailedAssertion, sharesDisk, outdatedPlaces: this.#outdatedPlaces?.() };
     this.#reporter ??= connectToCluster(this.#location, { signal: this.#signal });
     yield* awaited(
       this.#reporter.then(

@@ -5,4 +5,4 @@ export type { Operator, Proposal, RescueOptions, RescueOutcome, Restored } from 
 export { readRecord, removeRecord, type RescueRecord } from './record.js';
 export { rescueEmpty } from './rescue-empty.js';
 export { SurvivorRescue } from './rescue-survivor.js';
-export { parseSecrets, setVariables, type Secrets } from './secrets.js';
+export { parseSecrets, type Secrets } from './secrets.js';

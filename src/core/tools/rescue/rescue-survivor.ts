@@ -28,6 +28,7 @@ import {
   localProvisioner,
   requireSwappable,
   RescueHold,
+  stopArchiver,
   stopGateway,
   type LocalCluster,
 } from '../../management/cluster/index.js';
@@ -117,7 +118,7 @@ export class SurvivorRescue {
   /** Takes up a command that was killed after its point of no return. */
   async #repeat(record: RescueRecord): Promise<Restored> {
     const isRunning = this.#here('running', 'busy').length > 0;
-    if (!isRunning) await stopGateway(this.#cluster);
+    if (!isRunning) await this.#stopCompanions();
     const isOwn = record.isStartedByCommand && !isSupervised(this.#cluster);
     const restart = isOwn ? 'byCommand' : isRunning ? 'byItself' : 'byOperator';
     return { kind: 'restored', record, report: undefined, restart };
@@ -233,9 +234,15 @@ export class SurvivorRescue {
         await startHere(layout.directory, timeoutMs, { pids: running }).catch(() => undefined);
       throw error;
     });
-    // A gateway that has outlived its node still belongs to the old cluster.
-    await stopGateway(cluster).finally(() => hold.release());
+    await this.#stopCompanions().finally(() => hold.release());
     return restored;
+  }
+
+  /** A gateway or an archiver that has outlived its node still belongs to the old cluster. */
+  async #stopCompanions(): Promise<void> {
+    await stopGateway(this.#cluster);
+    // The new node must start even if a stalled disk keeps the archiver from exiting (Y64).
+    await stopArchiver(this.#cluster).catch(() => undefined);
   }
 
   async #replace(hold: RescueHold, loss: Loss, target: Replacement): Promise<Restored> {

@@ -5,6 +5,7 @@
 
 import { OmnikvError } from '../../base/errors.js';
 import { parseAuthority, type Authority } from '../../io/certificates/index.js';
+import { bucketVariablesIn } from '../../io/config/bucket-variables.js';
 import { parseKey, type EncryptionKey } from '../object-store/index.js';
 
 export interface Secrets {
@@ -14,10 +15,6 @@ export interface Secrets {
   readonly authority?: Authority | undefined;
 }
 
-/** Other variables are ignored, so that the output of `env` or a unit's file can be passed as it is. */
-const VARIABLE =
-  /^(?:export +)?((?:AWS|OMNIKV_S3)_\w+|(?:HTTPS?|NO)_PROXY|(?:https?|no)_proxy)=(.*)$/;
-
 /** No error quotes the text. */
 export async function parseSecrets(text: string, name: string): Promise<Secrets> {
   const lines = text.split('\n').map((line) => line.trim());
@@ -25,30 +22,10 @@ export async function parseSecrets(text: string, name: string): Promise<Secrets>
   // A file without a final newline joins its last line to the first line of the next file.
   if (lines.some((line) => !line.startsWith('#') && line.indexOf('AGE-SECRET-KEY-') > 0))
     throw new OmnikvError('OMNIKV_USAGE', `${name} has a key that does not begin its line`);
-  const variables = lines.flatMap((line) => {
-    const [, variable, value] = VARIABLE.exec(line) ?? [];
-    return variable === undefined ? [] : [[variable, unquoted(value!)] as const];
-  });
   return {
     key: identities.length === 0 ? undefined : await parseKey(name, identities.join('\n')),
-    variables: variables.length === 0 ? undefined : Object.fromEntries(variables),
+    variables: bucketVariablesIn(text),
     authority: text.includes('-----BEGIN ') ? parseAuthority(name, text) : undefined,
-  };
-}
-
-function unquoted(value: string): string {
-  return /^(['"])(.*)\1$/.exec(value)?.[2] ?? value;
-}
-
-/** Sets the variables, and returns a function that takes them back before a node could inherit them. */
-export function setVariables(variables: Readonly<Record<string, string>> = {}): () => void {
-  const before = Object.keys(variables).map((name) => [name, process.env[name]] as const);
-  Object.assign(process.env, variables);
-  return () => {
-    for (const [name, value] of before) {
-      if (value === undefined) Reflect.deleteProperty(process.env, name);
-      else process.env[name] = value;
-    }
   };
 }
 

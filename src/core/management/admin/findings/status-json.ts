@@ -5,6 +5,7 @@ import type { DirectedFault } from '../../../logic/wire/link-fault.js';
 import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
 import type { NodeFailure } from '../nodes/managed-cluster.js';
 import { archiveOf } from '../status/archive-health.js';
+import { backupOf, undoableFlushOf } from '../status/backup-overview.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
 import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.js';
@@ -39,6 +40,8 @@ export function statusToJson(status: ClusterStatus, audience?: Audience): Json {
     diskFaults: (status.diskFaults ?? []).map(diskFaultToJson),
     store: storeToJson(status),
     archive: archiveOf(status) ?? null,
+    backup: backupOf(status),
+    undoableFlush: undoableFlushOf(status) ?? null,
     zones: overview.zones ?? null,
     authority: authorityOf(status),
     gateways: gatewaysOf(status.nodes).map(gatewayToJson),

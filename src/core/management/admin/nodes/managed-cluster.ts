@@ -77,6 +77,22 @@ export interface ClusterNetwork {
   addressOf(pid: number): string | undefined;
 }
 
+/**
+ * A `waiting` archiver reaches no quorum. A `starting` one has not caught up yet, and a `running` one has
+ * done so once. On `standby` another writer has the archive, and a `failing` one tries again after a pause.
+ */
+export const ARCHIVER_STATES = ['waiting', 'starting', 'running', 'standby', 'failing'] as const;
+export type ArchiverState = (typeof ARCHIVER_STATES)[number];
+
+/** The archiver that `--backup` keeps in this host's cluster directory. */
+export interface LocalArchiver {
+  /** Null if its configuration is invalid. */
+  readonly location: string | null;
+  readonly state: ArchiverState | 'down';
+  readonly osPid: number | null;
+  readonly problem: string | null;
+}
+
 export interface ManagedCluster {
   readonly clusterId: string;
   /** The nodes on this host, ascending. The list changes when nodes are added or removed. */
@@ -97,6 +113,8 @@ export interface ManagedCluster {
   /** The advertised address in the file of a node on this host, under the same conditions. */
   readonly configuredAddressOf?: (pid: number) => Promise<string | undefined>;
   readonly detailsOf: (answer: NodeAnswer) => Promise<NodeDetails>;
+  /** Resolves to undefined unless this host's directory has a backup. */
+  readonly localArchiver?: () => Promise<LocalArchiver | undefined>;
   /** The members to assume when no node reports a configuration. */
   readonly storedMembership: () => Promise<Membership>;
   /** The link faults that were injected on this host, including expired ones. */

@@ -21,6 +21,7 @@ import {
 } from '../nodes/current-members.js';
 import { differenceOf, DigestBook, type Difference } from './compare-states.js';
 import type {
+  LocalArchiver,
   ManagedCluster,
   NodeAnswer,
   NodeDetails,
@@ -69,6 +70,8 @@ export interface ClusterStatus {
   readonly nodes: readonly NodeView[];
   /** Set if members have applied the same entries and hold different states (D38). */
   readonly difference?: Difference | undefined;
+  /** Set if this host's directory has a backup. */
+  readonly archiver?: LocalArchiver | undefined;
 }
 
 export async function collectStatus(
@@ -129,6 +132,7 @@ export async function describeAnswers(
     ...faultsIn(cluster),
     nodes,
     difference: differing && differenceOf(differing),
+    archiver: await cluster.localArchiver?.(),
   };
 }
 

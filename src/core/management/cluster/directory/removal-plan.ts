@@ -50,13 +50,13 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
     ...data.flatMap((contents) => contents.files),
     ...keyFiles,
     ...named(dataDirectory, /^node\d+\.members\.json(?:\.tmp)?$/),
-    ...named(configDirectory, /^(?:redis\.toml(?:\.\d+\.tmp)?|gateway\.password)$/),
+    ...named(configDirectory, /^(?:(?:redis|backup)\.toml(?:\.\d+\.tmp)?|gateway\.password)$/),
     ...named(runDirectory, /^redis\d*\.(?:sock|report\.json|json(?:\.\d+\.tmp)?)$/),
-    ...named(logDirectory, /^(?:node\d+|redis\d*)\.log(?:\.1)?$/),
+    ...named(logDirectory, /^(?:node\d+|redis\d*|backup)\.log(?:\.1)?$/),
     ...named(runDirectory, /^node\d+\.(?:sock|(?:spawn\.|failure\.|supervisor\.)?json.*)$/),
     ...named(
       runDirectory,
-      /^(?:links\.json|dashboard\.json|sockets)(?:\.\d+\.tmp)?$|^probe\d+\.sock$/,
+      /^(?:links\.json|dashboard\.json|backup\.state|sockets)(?:\.\d+\.tmp)?$|^probe\d+\.sock$/,
     ),
   ];
   const inNodes = data.flatMap(({ directories }) => directories);

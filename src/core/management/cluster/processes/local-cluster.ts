@@ -8,6 +8,7 @@ import { encodeLinksFile, readLinksFile, type LinksFile } from '../../../io/conf
 import { formatEndpoint } from '../../../base/endpoint.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
+import { describeArchiver } from '../directory/archiver-record.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import { reading, writeFileAtomically } from '../directory/cluster-files.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';
@@ -56,6 +57,7 @@ export function manage(cluster: Cluster): LocalCluster {
       return network && formatEndpoint(network.advertise);
     },
     detailsOf: (answer) => detailsOf(cluster, answer, inspected.get(answer.pid)),
+    localArchiver: () => describeArchiver(cluster),
     storedMembership: async () => knownMembership(cluster) ?? (await membersByFiles(cluster)),
     readLinks,
     // The lock keeps one command from undoing what another has just written (S8).

@@ -2,16 +2,14 @@
 
 import * as z from 'zod/mini';
 
-import { parseJson } from '../../../base/json.js';
 import { PROCESS } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { socketSurroundings } from '../../../io/platform/surroundings.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import { readIfThere, removeIfThere, writeFileAtomically } from '../directory/cluster-files.js';
+import { readRecord, writeRecord, type PlacedCluster } from '../directory/companion-record.js';
+import { removeIfThere } from '../directory/cluster-files.js';
 import { isRemote, type Cluster, type ClusterLocation } from '../directory/find-cluster.js';
-
-export type PlacedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
 
 export interface GatewayAddress {
   /** The absolute path of the Unix socket. */
@@ -33,7 +31,6 @@ export interface GatewayRecord extends GatewayAddress, ProcessIdentity {
 
 const FLAG = z.catch(z.boolean(), false);
 const FILE = z.extend(PROCESS, {
-  place: z.optional(z.string()),
   socket: z.string(),
   port: z.catch(z.optional(z.number()), undefined),
   url: z.catch(z.optional(z.string()), undefined),
@@ -54,20 +51,12 @@ export function gatewayDirectoryOf(location: ClusterLocation): Cluster | undefin
 }
 
 export function writeGatewayRecord(cluster: PlacedCluster, record: GatewayRecord): void {
-  const { layout, fileSystem } = cluster;
-  const text = `${JSON.stringify({ ...record, place: layout.identity }, null, 2)}\n`;
-  writeFileAtomically(fileSystem, layout.redisRunFile, new TextEncoder().encode(text));
+  writeRecord(cluster, cluster.layout.redisRunFile, record);
 }
 
-/** Returns undefined if the file is missing, damaged, or was copied from another directory. */
-export function readGatewayRecord({
-  layout,
-  fileSystem,
-}: PlacedCluster): GatewayRecord | undefined {
-  const file = FILE.safeParse(readIfThere(fileSystem, layout.redisRunFile, parseJson)).data;
-  if (file === undefined) return undefined;
-  const { place, port, url, ...record } = file;
-  return place === layout.identity ? { ...record, port, url } : undefined;
+export function readGatewayRecord(cluster: PlacedCluster): GatewayRecord | undefined {
+  const record = readRecord(cluster, cluster.layout.redisRunFile, FILE);
+  return record && { ...record, port: record.port, url: record.url };
 }
 
 /** Removes the file, unless a newer gateway has replaced it. */

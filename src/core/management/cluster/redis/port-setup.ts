@@ -19,7 +19,8 @@ import { readIfThere, writeFileAtomically } from '../directory/cluster-files.js'
 import type { Cluster } from '../directory/find-cluster.js';
 import { writeIgnoreFiles } from '../directory/ignore-files.js';
 import { gatewayNetwork } from './gateway-network.js';
-import { findGateway, type PlacedCluster } from './gateway-record.js';
+import type { PlacedCluster } from '../directory/companion-record.js';
+import { findGateway } from './gateway-record.js';
 
 const PASSWORD_FILE = 'config/gateway.password';
 

@@ -78,6 +78,7 @@ export class BackupWatch {
   readonly #reporters = new WeakMap<StoredArchive, Reporter>();
   /** By the archive's id. The archiver repeats these with each report, so they are not saved. */
   readonly #outdatedPlaces = new Map<string, readonly string[]>();
+  readonly #sharesDisk = new Map<string, boolean>();
   #assertionFailureCount = 0;
 
   constructor(options: BackupWatchOptions) {
@@ -149,6 +150,14 @@ export class BackupWatch {
     const isKnown = this.#reports.archives.some((each) => each.id === id);
     if (isKnown && valid.length > 0) this.#outdatedPlaces.set(id, valid);
     else this.#outdatedPlaces.delete(id);
+  }
+
+  recordDisk({ id, isShared }: RequestOf<'archiveDisk'>): void {
+    if (this.#reports.archives.some((each) => each.id === id)) this.#sharesDisk.set(id, isShared);
+  }
+
+  get fileAgeMs(): number | undefined {
+    return this.#msSince(this.#reports.file) ?? undefined;
   }
 
   /** The count stays when a restarted archiver reports that all is well again. */
@@ -237,6 +246,7 @@ export class BackupWatch {
       location: each.location,
       keepFromIdx: each.keepFromIdx,
       histories: each.histories,
+      sharesDisk: this.#sharesDisk.get(each.id),
       outdatedPlaces: this.#outdatedPlaces.get(each.id),
     }));
   }
@@ -264,8 +274,8 @@ export class BackupWatch {
     // An archive that has named no index yet may need any entry (Y40).
     const [first, ...others] = archives.map(({ keepFromIdx = 0 }) => keepFromIdx);
     if (first !== undefined) this.#options.kept.keepFrom(first, ...others);
-    for (const id of this.#outdatedPlaces.keys())
-      if (!archives.some((each) => each.id === id)) this.#outdatedPlaces.delete(id);
+    for (const facts of [this.#outdatedPlaces, this.#sharesDisk])
+      for (const id of facts.keys()) if (!archives.some((each) => each.id === id)) facts.delete(id);
     return this.#update({ archives }, isNews);
   }
 

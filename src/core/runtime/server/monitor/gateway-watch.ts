@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import type { GatewayCompanion } from '../../../base/gateway-companion.js';
+import type { Companion } from '../../../base/companion.js';
 import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.js';
 import { MAX_REPORT_AGE_MS, whyGatewayNotReady } from './gateway-health.js';
 
@@ -15,7 +15,7 @@ export class GatewayWatch {
   /** Whether a gateway was configured when the node started, or is supervised by it. */
   isExpected: boolean;
   #layout: ClusterLayout;
-  #companion: GatewayCompanion | undefined;
+  #companion: Companion | undefined;
   /** The last complete report in each file. */
   readonly #last = new Map<string, GatewayReport>();
 
@@ -29,7 +29,7 @@ export class GatewayWatch {
   }
 
   /** From now on, the node is ready only while this gateway is. */
-  attach(companion: GatewayCompanion): void {
+  attach(companion: Companion): void {
     this.#companion = companion;
     this.isExpected = true;
     this.#layout = this.#layout.withGateway(companion.name);

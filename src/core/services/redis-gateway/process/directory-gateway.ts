@@ -7,6 +7,7 @@ import { lstatSync, symlinkSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
+import { requireSameCluster } from '../../../management/cluster/directory/companion-record.js';
 import { withCliLock } from '../../../management/cluster/directory/cli-lock.js';
 import { removeIfThere } from '../../../management/cluster/directory/cluster-files.js';
 import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
@@ -19,7 +20,6 @@ import {
   type GatewayRecord,
 } from '../../../management/cluster/redis/gateway-record.js';
 import { hasMoved } from '../../../management/cluster/with-credential.js';
-import { readClusterConfig } from '../../../io/config/cluster-config.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { RUN_FILE_CHECK_MS } from '../../../base/limits.js';
 import { machine } from '../../../io/platform/machine.js';
@@ -107,10 +107,7 @@ async function watchFiles(options: DirectoryGatewayOptions): Promise<void> {
     // If the disk hangs, this call blocks a pool thread, and the synchronous ones below never start.
     await stat(cluster.layout.clusterFile).catch(() => undefined);
     if (signal.aborted) return;
-    if (isGone(cluster)) {
-      const message = `the cluster in ${cluster.layout.directory} was moved, removed or replaced`;
-      throw new OmnikvError('OMNIKV_NOT_A_CLUSTER', message);
-    }
+    requireSameCluster(cluster);
     try {
       const isRecorded = readGatewayRecord(cluster)?.noPassword === server.noPassword;
       if (!server.hasSocket || !isRecorded) await publish(options);
@@ -120,16 +117,5 @@ async function watchFiles(options: DirectoryGatewayOptions): Promise<void> {
       if (!isFailing) logger.warn('run-files-not-restored', { error });
       isFailing = true;
     }
-  }
-}
-
-function isGone({ layout, fileSystem, clusterId }: Cluster): boolean {
-  const path = layout.clusterFile;
-  try {
-    if (fileSystem.status(path) === undefined) return true;
-    return readClusterConfig({ fileSystem, path }).clusterId !== clusterId;
-  } catch {
-    // A file that cannot be read right now says nothing about the cluster.
-    return false;
   }
 }

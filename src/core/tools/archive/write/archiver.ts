@@ -168,6 +168,11 @@ export class Archiver {
     yield* this.#copier.store();
   }
 
+  /** Whether the store can restore every write that was acknowledged before that monotonic time. */
+  isCompleteAt(atMs: number): boolean {
+    return this.#isRestorable() && (this.#copier.history?.completeAtMs ?? -Infinity) >= atMs;
+  }
+
   /** Tells the nodes why the archiver stops. Its state is in doubt, so the report promises nothing. */
   *reportAssertion({ message }: AssertionError): Task {
     const { cluster } = this.#context;

@@ -53,14 +53,13 @@ export class BucketLease implements Lease {
 
   /** Returns the last number, or undefined if the archiver is stopped first. */
   *#awaitEnd(): Task<number | undefined> {
-    const { host, pace, catalog, onEvent } = this.#context;
+    const { host, pace, catalog, onEvent, onLeaseWait } = this.#context;
     const last = leaseNumbers(catalog.otherNames).at(-1) ?? 0;
     if (((yield* this.#holderOf(last)) ?? RELEASED) === RELEASED) return last;
     const waitMs = STALE_RENEWALS * pace.leaseMs;
-    onEvent({
-      kind: 'problem',
-      message: `waiting up to ${waitMs / 1_000} s for the last writer's lease to end`,
-    });
+    const message = `waiting up to ${waitMs / 1_000} s for the last writer's lease to end`;
+    if (onLeaseWait === undefined) onEvent({ kind: 'problem', message });
+    else onLeaseWait();
     for (const untilMs = host.nowMs() + waitMs; host.nowMs() < untilMs;) {
       yield* host.sleep(pace.leaseMs / 10);
       if (host.isStopping()) return undefined;

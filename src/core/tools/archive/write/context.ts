@@ -38,6 +38,8 @@ export interface ArchiverSettings extends Retention {
   /** Whether a supervisor starts the archiver again, with new variables, after it exits. */
   readonly isSupervised?: boolean | undefined;
   readonly onEvent: (event: ArchiveEvent) => void;
+  /** If set, it is called in place of an event when the archiver waits for another writer's lease. */
+  readonly onLeaseWait?: (() => void) | undefined;
 }
 
 /** The intervals that the simulator shortens. */

@@ -6,10 +6,12 @@ import { archiveProblemOf, isSilent, type ArchiveProblem } from '../../status/ar
 import type { Reading } from './reading.js';
 
 export function problem(kind: ArchiveProblem['kind']): Reading {
-  return ({ overview: { archive } }) => {
+  return ({ status, overview: { archive } }) => {
     const found = archive && archiveProblemOf(archive);
     if (!archive || found?.kind !== kind) return [];
-    return [{ sentence: found.text, actions: kind === 'unknown' ? [] : adviceOnSilence(archive) }];
+    // Until this host's archiver runs, the advice is that of `archiverDown`.
+    const isAdvised = kind !== 'unknown' && (status.archiver?.state ?? 'running') === 'running';
+    return [{ sentence: found.text, actions: isAdvised ? adviceOnSilence(archive) : [] }];
   };
 }
 
@@ -25,6 +27,18 @@ function adviceOnSilence(archive: ArchiveStatus): Advice[] {
     advice`no archiver reports. Start one: ${{ kind: 'startArchiver', location: archive.location ?? undefined }}, or give the archive up with ${omnikv`backup --no-archive`}`,
   ];
 }
+
+/** A stopped cluster needs no archiver. */
+export const archiverDown: Reading = ({ status: { archiver }, leader }) => {
+  if (archiver === undefined || leader === undefined) return [];
+  if (archiver.state === 'down')
+    return [{ sentence: 'the archiver is down', actions: [omnikv`start backup`] }];
+  if (archiver.problem === null) return [];
+  const sentence = 'the archiver cannot work';
+  return [
+    { sentence, details: [`${sentence}: ${archiver.problem}`], actions: [omnikv`logs backup`] },
+  ];
+};
 
 export const assertionFailed: Reading = ({ overview: { archive } }) => {
   const count = archive?.assertionFailureCount ?? 0;

@@ -1,0 +1,183 @@
+/**
+ * The part that the archiver has in start, recover, restart and stop. Its failure never keeps a command
+ * from its nodes, and changes the exit status only if the command names the backup (Y64).
+ */
+
+import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
+import { adviceOf, OmnikvError } from '../../core/base/errors.js';
+import { printable } from '../../core/base/text.js';
+import type { BackupConfig } from '../../core/io/config/backup-config.js';
+import {
+  awaitArchiver,
+  configuredLocation,
+  findArchiver,
+  isBackupConfigured,
+  restartArchiver,
+  startArchiver,
+  stopArchiver,
+  type Cluster,
+  type StartedArchiver,
+} from '../../core/management/cluster/index.js';
+import type { Choice } from '../base/process-choice.js';
+import type { JsonObject, Output } from '../terminal/output.js';
+import { runStep } from '../terminal/progress.js';
+
+export interface ArchiverStart {
+  /** The settings of `--backup`. */
+  readonly flags?: BackupConfig | undefined;
+  /** Whether the word `backup` is among the arguments. */
+  readonly isNamed?: boolean;
+  readonly isRestart?: boolean;
+  readonly isForeground?: boolean;
+  /** Without a leader, there is nothing to wait for. */
+  readonly hasLeader: boolean;
+  readonly timeoutMs: number;
+}
+
+/** Prints what happened, and returns the fields for the command's JSON result. */
+export type RenderArchiver = () => JsonObject;
+
+/** A command that is not about the backup waits only this long for news of it. */
+const BRIEF_WAIT_MS = 2_000;
+
+const STATES: Readonly<Record<StartedArchiver['state'], string>> = {
+  waiting: 'it begins as soon as it reaches a leader',
+  starting: 'it has not caught up yet',
+  running: 'the archive is up to date',
+  standby: "it stands by until another writer's lease ends",
+  failing: 'it keeps trying',
+};
+
+/** Does nothing in a directory without a backup. */
+export async function ensureArchiver(
+  output: Output,
+  cluster: Cluster,
+  start: ArchiverStart,
+): Promise<RenderArchiver> {
+  const { flags, isNamed = false } = start;
+  if (flags === undefined && !isBackupConfigured(cluster)) return () => ({});
+  try {
+    const started = await (flags
+      ? turnOn(output, cluster, flags, start)
+      : launch(output, cluster, start));
+    const location = (await configuredLocation(cluster)) ?? null;
+    return () => render(output, started, location);
+  } catch (error) {
+    if (!(error instanceof OmnikvError) || flags !== undefined || isNamed) throw error;
+    return () => {
+      warn(output, `the backup has a problem: ${error.message}`, adviceOf(error));
+      return { backup: { outcome: 'failed', problem: error.message } };
+    };
+  }
+}
+
+/** Settings with which the archiver fails do not replace the earlier ones. */
+async function turnOn(
+  output: Output,
+  cluster: Cluster,
+  flags: BackupConfig,
+  start: ArchiverStart,
+): Promise<StartedArchiver> {
+  const { prepareBackup } = await import('./backup-settings.js');
+  const old = await configuredLocation(cluster);
+  const change = await prepareBackup(output, cluster, flags);
+  const isChanged = await change.apply();
+  const running = await findArchiver(cluster);
+  const started = await launch(output, cluster, { ...start, isRestart: isChanged }).catch(
+    async (error: unknown) => {
+      if (!isChanged) throw error;
+      change.revert();
+      const isUntouched =
+        running !== undefined && running.osPid === (await findArchiver(cluster))?.osPid;
+      if (!isUntouched)
+        await (old === undefined ? stopArchiver(cluster) : restartArchiver(cluster, start));
+      output.note(
+        old === undefined ? 'the backup stays off' : 'the backup keeps its earlier settings',
+      );
+      throw error;
+    },
+  );
+  if (old !== undefined && old !== flags.location)
+    output.note(
+      advice`the earlier archive stays as it is; to end the warnings about it: ${omnikv`backup ${old} --no-archive`}`,
+    );
+  return started;
+}
+
+async function launch(
+  output: Output,
+  cluster: Cluster,
+  start: ArchiverStart,
+): Promise<StartedArchiver> {
+  const { flags, isNamed = false, isRestart = false, hasLeader, timeoutMs } = start;
+  const running = await findArchiver(cluster);
+  const isFailing = running?.state === 'failing';
+  if (isRestart && running !== undefined && !isFailing) {
+    // A mistake in the settings must leave a working archiver running.
+    const settings = await import('./backup-settings.js');
+    const config = await settings.requireValidBackup(cluster);
+    if (running.hasInheritedSecret && !running.isSupervised)
+      settings.requireInheritedSecret(config);
+  }
+  const waitMs = flags !== undefined || isNamed ? timeoutMs : BRIEF_WAIT_MS;
+  const started = await runStep(output, 'starting the archiver', async () => {
+    // This terminal may have the variables that a failing archiver lacks.
+    const { outcome } = await (isRestart || isFailing ? restartArchiver : startArchiver)(
+      cluster,
+      start,
+    );
+    return { ...(await awaitArchiver(cluster, hasLeader ? waitMs : 0)), outcome };
+  });
+  if (started.state !== 'failing' || started.failure === undefined) return started;
+  const { code, message, suggestions, advice: given = suggestions } = started.failure;
+  throw new OmnikvError(code, message, { suggestions: given });
+}
+
+function render(output: Output, started: StartedArchiver, location: string | null): JsonObject {
+  const { outcome, osPid, state, failure } = started;
+  const details = `(process ${osPid}) for ${printable(location ?? 'config/backup.toml')}`;
+  if (outcome === 'started') output.line(`archiver started ${details}; ${STATES[state]}`);
+  else output.note(`the archiver is already running ${details}`);
+  if (failure !== undefined) warn(output, `the backup has a problem: ${failure.message}`);
+  return { backup: { outcome, osPid, location, state, problem: failure?.message ?? null } };
+}
+
+/** The nodes must still run, so that the archiver can fetch the last writes. */
+export async function stopChosenArchiver(
+  output: Output,
+  cluster: Cluster,
+  choice: Choice,
+  timeoutMs?: number,
+): Promise<JsonObject> {
+  const running = choice === 'no' ? undefined : await findArchiver(cluster);
+  if (choice !== 'named' && running?.isSupervised !== false) return {};
+  if (running?.isSupervised === true) {
+    throw new OmnikvError(
+      'OMNIKV_USAGE',
+      'the archiver belongs to omnikv run, which would start it again',
+      {
+        suggestions: [advice`To turn the backup off: ${omnikv`backup --no-archive`}`],
+      },
+    );
+  }
+  try {
+    const { outcome, isComplete } = await runStep(output, 'archiving the last writes', () =>
+      stopArchiver(cluster, timeoutMs),
+    );
+    if (running === undefined) output.note('the archiver was already down');
+    else output.line(`archiver ${outcome}${isComplete ? '; the archive is up to date' : ''}`);
+    if (running !== undefined && running.state !== 'standby' && !isComplete)
+      warn(output, 'the archive may lack the last writes until the archiver runs again');
+    return { backup: { outcome, isComplete } };
+  } catch (error) {
+    if (!(error instanceof OmnikvError) || choice === 'named') throw error;
+    warn(output, `the archiver has not stopped: ${error.message}`);
+    return { backup: { outcome: 'failed', isComplete: false } };
+  }
+}
+
+/** Under --json, the result has the same facts. */
+function warn(output: Output, text: string, remedies: readonly Advice[] = []): void {
+  if (!output.isJson) output.warn(text);
+  for (const remedy of remedies) output.note(remedy);
+}

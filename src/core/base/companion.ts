@@ -1,0 +1,21 @@
+/** A Redis gateway or an archiver that `omnikv run` keeps beside its node, as the node sees it. */
+export interface Companion {
+  /** The base name of its files. */
+  readonly name: string;
+  readonly restartCount: number;
+  /** The child process, until this process has seen it exit. */
+  readonly osPid: number | undefined;
+  /** Passes SIGHUP on. */
+  reload(): void;
+  /** Resolves when the child has exited, or has not even reacted to SIGKILL. */
+  stop(): Promise<void>;
+  /** Sends SIGKILL, and waits for nothing. */
+  kill(): void;
+}
+
+/**
+ * Starts `omnikv run` again in this process, so that it replaces its damaged node or waits for a
+ * rescue. `childPids` names child processes that have yet to be reaped. Returns only if the program
+ * is no longer installed where it was.
+ */
+export type Restart = (damage?: string, childPids?: readonly number[]) => void;

@@ -1,0 +1,88 @@
+/** Starts and stops the archiver of a cluster directory as a background process. */
+
+import { omnikv } from '../../../base/advice/index.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { isBucketVariable } from '../../../io/config/bucket-variables.js';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
+import {
+  awaitReplacement,
+  startCompanion,
+  stopCompanion,
+  type CompanionKind,
+  type StartCompanionOptions,
+  type Started,
+  type StopOutcome,
+} from '../companions/companion-process.js';
+import type { PlacedCluster } from '../directory/companion-record.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import {
+  findArchiver,
+  readArchiverRecord,
+  type ArchiverRecord,
+} from '../directory/archiver-record.js';
+
+const POLL_MS = 50;
+
+export const ARCHIVER: CompanionKind<ArchiverRecord> = {
+  title: 'the archiver',
+  word: 'backup',
+  event: 'archiver',
+  script: 'dist/esm/archiver.js',
+  logFile: (layout) => layout.backupLogFile,
+  find: findArchiver,
+  inherits: (name) => isBucketVariable(name) || name === 'NODE_EXTRA_CA_CERTS',
+};
+
+export type StartedArchiver = Started<ArchiverRecord>;
+
+export interface StoppedArchiver {
+  readonly outcome: StopOutcome;
+  /** False if the archive may lack writes that were acknowledged before the stop (Y65). */
+  readonly isComplete: boolean;
+}
+
+/** Resolves once the process runs. It reads its settings itself, and reports a mistake in its record. */
+export function startArchiver(
+  cluster: Cluster,
+  options: StartCompanionOptions,
+): Promise<StartedArchiver> {
+  return startCompanion(cluster, ARCHIVER, options);
+}
+
+/** Starts one if none runs. */
+export async function restartArchiver(
+  cluster: Cluster,
+  options: StartCompanionOptions & { readonly timeoutMs: number },
+): Promise<StartedArchiver> {
+  const running = await findArchiver(cluster);
+  await stopArchiver(cluster);
+  if (running?.isSupervised !== true) return await startArchiver(cluster, options);
+  return await awaitReplacement(cluster, ARCHIVER, options.timeoutMs);
+}
+
+/** Waits until the archiver has caught up, stands by or has a problem, or until the time is over. */
+export async function awaitArchiver(
+  cluster: PlacedCluster,
+  timeoutMs: number,
+): Promise<ArchiverRecord> {
+  for (const untilMs = nowMs() + timeoutMs; ;) {
+    const record = await findArchiver(cluster);
+    if (record === undefined)
+      throw new OmnikvError('OMNIKV_IO', 'the archiver has exited', {
+        suggestions: [omnikv`logs backup`],
+      });
+    const isPending = ['waiting', 'starting'].includes(record.state) && !record.failure;
+    if (!isPending || nowMs() >= untilMs) return record;
+    await sleep(POLL_MS);
+  }
+}
+
+export async function stopArchiver(
+  cluster: PlacedCluster,
+  timeoutMs?: number,
+): Promise<StoppedArchiver> {
+  const record = await findArchiver(cluster);
+  if (record === undefined) return { outcome: 'alreadyDown', isComplete: false };
+  const outcome = await stopCompanion(record, timeoutMs);
+  return { outcome, isComplete: readArchiverRecord(cluster)?.isComplete === true };
+}

@@ -1,0 +1,58 @@
+/** Turns the flags of `--backup` into `config/backup.toml`. */
+
+import { isAbsolute, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+
+import {
+  readBackupConfig,
+  renderBackupFile,
+  type BackupConfig,
+} from '../../../io/config/backup-config.js';
+import {
+  PATH_VARIABLES,
+  PLAIN_VARIABLES,
+  type Variables,
+} from '../../../io/config/bucket-variables.js';
+import { requireOwner } from '../../../io/platform/node/ownership.js';
+import { workingDirectory } from '../../../io/platform/surroundings.js';
+import type { PlacedCluster } from '../directory/companion-record.js';
+import { removeIfThere, writeFileAtomically } from '../directory/cluster-files.js';
+
+/** A flag that is omitted keeps its setting, so that no command ends the encryption or shortens `keep` by accident. */
+export function withBackupFlags(cluster: PlacedCluster, flags: BackupConfig): BackupConfig {
+  const { variables: stored, ...old }: Partial<BackupConfig> = readBackupConfig(cluster) ?? {};
+  const config = { ...old, ...flags, origin: cluster.layout.directory };
+  if (isAbsolute(config.location)) return config;
+  const given = plainVariables();
+  const keepsStored = old.location === config.location || Object.keys(given).length === 0;
+  return { ...config, variables: { ...(keepsStored && stored), ...given } };
+}
+
+/** Returns false if the file has these settings already. Undefined turns the backup off. */
+export function storeBackupConfig(
+  cluster: PlacedCluster,
+  config: BackupConfig | undefined,
+): boolean {
+  const { layout, fileSystem } = cluster;
+  if (config !== undefined && isDeepStrictEqual(config, readBackupConfig(cluster))) return false;
+  requireOwner(layout, layout.pids());
+  const path = layout.backupConfigFile;
+  if (config === undefined) removeIfThere(fileSystem, path);
+  else writeFileAtomically(fileSystem, path, Buffer.from(renderBackupFile(cluster, config)));
+  return true;
+}
+
+function plainVariables(): Variables {
+  const pairs = PLAIN_VARIABLES.flatMap((name) => {
+    const value = process.env[name];
+    if (!value) return [];
+    const withoutLogin = value.replace(/(?<=:\/\/).*@/, '');
+    return [
+      [
+        name,
+        PATH_VARIABLES.includes(name) ? resolve(workingDirectory(), value) : withoutLogin,
+      ] as const,
+    ];
+  });
+  return Object.fromEntries(pairs);
+}

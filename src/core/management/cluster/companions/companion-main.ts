@@ -1,0 +1,81 @@
+/** The child's side of `companion-process.ts`: its settings, its signals, its log and its exit. */
+
+import { once } from 'node:events';
+
+import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { failureFileOf } from '../../../io/config/run-file.js';
+import { machine } from '../../../io/platform/machine.js';
+import { FileLogger } from '../../../io/platform/node/file-logger.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
+import type { ReadyMessage, StartMessage } from './companion-process.js';
+
+export interface CompanionContext<Settings = object> {
+  readonly directory: string;
+  readonly settings: Settings & StartMessage;
+  readonly isSupervised: boolean;
+  /** Aborts when the process is to stop. */
+  readonly signal: AbortSignal;
+  /** `source` marks the lines that a supervised process adds to the output of its node. */
+  readonly openLog: (path: string, source: string) => Logger;
+  readonly onReady: (record: ProcessIdentity) => void;
+}
+
+/** Runs `serve` as the whole program, and exits when it settles. */
+export function runCompanion<Settings>(
+  serve: (context: CompanionContext<Settings>) => Promise<void>,
+): void {
+  const stopping = new AbortController();
+  let logger: FileLogger | undefined;
+  let isDetached = false;
+  const run = async (): Promise<never> => {
+    const [settings] = (await once(process, 'message')) as [Settings & StartMessage];
+    const isSupervised = settings.supervisedAs !== undefined;
+    await serve({
+      directory: process.argv[2]!,
+      settings,
+      isSupervised,
+      signal: stopping.signal,
+      openLog(path, source) {
+        const copy = isSupervised && { base: { source }, copyTo: process.stderr };
+        return (logger = new FileLogger({ path, ...copy }));
+      },
+      onReady(record) {
+        isDetached = !settings.isForeground;
+        void report({ record });
+      },
+    });
+    logger?.flushNow();
+    process.exit(EXIT.done);
+  };
+  machine.closeInheritedFiles();
+  process.umask(0o077);
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => stopping.abort());
+  // Without a listener, SIGHUP would end the process, and SIGUSR1 would open a debugger port.
+  for (const signal of ['SIGHUP', 'SIGUSR1'] as const) process.on(signal, () => undefined);
+  process.on('disconnect', () => {
+    if (!isDetached) stopping.abort();
+  });
+  run().catch((error: unknown) => fail(error, logger));
+}
+
+function report(message: ReadyMessage<ProcessIdentity>): Promise<unknown> {
+  return new Promise((resolve) => {
+    if (process.connected) process.send?.(message, resolve);
+    else resolve(undefined);
+  });
+}
+
+async function fail(error: unknown, logger: FileLogger | undefined): Promise<never> {
+  const known =
+    error instanceof OmnikvError ? error : new OmnikvError('OMNIKV_INTERNAL', reasonOf(error));
+  const { code, message, exit } = known;
+  // Writing to the log of a cluster that is being removed would create its files again.
+  if (code === 'OMNIKV_NOT_A_CLUSTER') process.stderr.write(`${code}: ${message}\n`);
+  else {
+    logger?.error('fatal', { code, error });
+    logger?.flushNow();
+  }
+  await report({ failure: failureFileOf(known, adviceOf(known)) });
+  process.exit(exit);
+}

@@ -1,0 +1,184 @@
+/**
+ * Starts and stops a companion: a background process beside the nodes of a cluster directory, which is
+ * either its Redis gateway or its archiver.
+ *
+ * The process gets its settings over an IPC channel, so that a password appears neither in its
+ * command line nor in its environment. It reports over the same channel that it is ready, or why not.
+ */
+
+import { closeSync, openSync } from 'node:fs';
+
+import { omnikv } from '../../../base/advice/index.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { DEFAULT_START_TIMEOUT_MS, SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import type { FailureFile } from '../../../io/config/run-file.js';
+import { requireOwner } from '../../../io/platform/node/ownership.js';
+import { realClock, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
+import { findProgram, type OwnProgram } from '../../../io/platform/programs/own-programs.js';
+import { ensureDirectory, writing } from '../directory/cluster-files.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { signalProcess, waitUntilGone } from '../processes/node-process.js';
+import { loadSpawner, type Detached, type Spawner } from '../processes/spawn-detached.js';
+import { nodeEnvironment } from '../processes/spawn-node.js';
+import { killProcesses } from '../processes/stop-nodes.js';
+import type { PlacedCluster } from '../directory/companion-record.js';
+
+export interface CompanionKind<Found extends ProcessIdentity = ProcessIdentity> {
+  /** How messages call it. */
+  readonly title: string;
+  /** How commands such as `omnikv logs` select it. */
+  readonly word: string;
+  /** How the names of its supervisor's log events begin. */
+  readonly event: string;
+  /** The program, relative to omnikv's package.json. */
+  readonly script: string;
+  readonly logFile: (layout: ClusterLayout) => string;
+  /** Returns the record of the directory's process, if that is alive. */
+  readonly find: (cluster: PlacedCluster) => Promise<Found | undefined>;
+  readonly nodeFlags?: (program: OwnProgram) => readonly string[];
+  /** Whether it gets a variable that a node would not get. */
+  readonly inherits?: (variable: string) => boolean;
+}
+
+export interface StartMessage {
+  /** Makes the process stop when the channel closes. */
+  readonly isForeground: boolean;
+  /** The base name of the process's files, if `omnikv run` supervises it. */
+  readonly supervisedAs?: string;
+}
+
+export type ReadyMessage<Found> = { readonly record: Found } | { readonly failure: FailureFile };
+
+export interface StartCompanionOptions {
+  /** Ties the companion's life to that of this process. */
+  readonly isForeground?: boolean | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+export type Started<Found> = Found & { readonly outcome: 'started' | 'alreadyRunning' };
+export type StopOutcome = 'stopped' | 'killed' | 'alreadyDown';
+
+/** A process needs a moment to exit after its own grace period. */
+const EXIT_MARGIN_MS = 500;
+const POLL_MS = 50;
+
+/** Resolves once the process is ready. The nodes need not be running. */
+export async function startCompanion<Found extends ProcessIdentity>(
+  cluster: Cluster,
+  kind: CompanionKind<Found>,
+  options: StartCompanionOptions,
+  readSettings?: () => Promise<object>,
+): Promise<Started<Found>> {
+  const { isForeground = false, timeoutMs = DEFAULT_START_TIMEOUT_MS } = options;
+  const running = await kind.find(cluster);
+  if (running !== undefined) return { ...running, outcome: 'alreadyRunning' };
+  const settings = await readSettings?.();
+  const [program, spawn] = [await findProgram(kind.script), await loadSpawner()];
+  const spawned = spawnCompanion(cluster, kind, { program, spawn, isSupervised: false });
+  const { child } = spawned;
+  try {
+    const record = await awaitReady(kind, spawned, { ...settings, isForeground }, timeoutMs);
+    return { ...record, outcome: 'started' };
+  } catch (error) {
+    if (child.pid !== undefined) child.kill('SIGKILL');
+    // A concurrent command may have started one first.
+    const other = await kind.find(cluster);
+    if (other === undefined || other.osPid === child.pid) throw error;
+    return { ...other, outcome: 'alreadyRunning' };
+  } finally {
+    if (isForeground) child.channel?.unref();
+    else if (child.connected) child.disconnect();
+    child.unref();
+  }
+}
+
+interface SpawnOptions {
+  readonly program: OwnProgram;
+  readonly spawn: Spawner;
+  /** Makes the child share the standard error of this process, which a supervisor collects. */
+  readonly isSupervised: boolean;
+}
+
+export function spawnCompanion(
+  { layout, fileSystem, pids }: Cluster,
+  kind: CompanionKind,
+  { program, spawn, isSupervised }: SpawnOptions,
+): Detached {
+  requireOwner(layout, pids);
+  ensureDirectory(fileSystem, layout.logDirectory);
+  const logFile = kind.logFile(layout);
+  const output = writing(logFile, () => openSync(logFile, 'a', 0o600));
+  try {
+    const flags = kind.nodeFlags?.(program) ?? [];
+    const inherited = Object.entries(process.env).filter(([name]) => kind.inherits?.(name));
+    return spawn(program.node, [...flags, program.script, layout.directory], {
+      cwd: layout.directory,
+      env: { ...Object.fromEntries(inherited), ...nodeEnvironment() },
+      stdio: ['ignore', output, isSupervised ? 'inherit' : output, 'ipc'],
+    });
+  } finally {
+    closeSync(output);
+  }
+}
+
+export function awaitReady<Found extends ProcessIdentity>(
+  kind: CompanionKind<Found>,
+  { child, ended }: Detached,
+  message: StartMessage,
+  timeoutMs: number,
+): Promise<Found> {
+  return new Promise((resolve, reject) => {
+    const suggestions = [omnikv`logs ${kind.word}`];
+    const timer = realScheduler.after(timeoutMs, () => reject(startTimeout(kind, timeoutMs)));
+    const fail = (how: string): void => {
+      timer.cancel();
+      reject(new OmnikvError('OMNIKV_IO', `${kind.title} did not start: ${how}`, { suggestions }));
+    };
+    // Unlike the exit, this event follows the last message.
+    child.on('close', () => void ended.then(fail));
+    child.on('message', (reply: ReadyMessage<Found>) => {
+      timer.cancel();
+      if ('record' in reply) resolve(reply.record);
+      else {
+        const { code, message, suggestions, advice = suggestions } = reply.failure;
+        reject(new OmnikvError(code, message, { suggestions: advice }));
+      }
+    });
+    if (child.pid === undefined) void ended.then(fail);
+    else child.send(message, () => undefined);
+  });
+}
+
+/** Waits for the process with which `omnikv run` replaces one that has been stopped. */
+export async function awaitReplacement<Found extends ProcessIdentity>(
+  cluster: Cluster,
+  kind: CompanionKind<Found>,
+  timeoutMs: number,
+): Promise<Started<Found>> {
+  const untilMs = realClock.nowMs() + timeoutMs;
+  while (realClock.nowMs() < untilMs) {
+    const record = await kind.find(cluster);
+    if (record !== undefined) return { ...record, outcome: 'started' };
+    await sleep(POLL_MS);
+  }
+  throw startTimeout(kind, timeoutMs);
+}
+
+function startTimeout({ title, word }: CompanionKind, timeoutMs: number): OmnikvError {
+  const message = `${title} did not start within ${timeoutMs} ms`;
+  return new OmnikvError('OMNIKV_START_TIMEOUT', message, { suggestions: [omnikv`logs ${word}`] });
+}
+
+/** Sends SIGTERM, and SIGKILL if the process has not exited after `timeoutMs`. */
+export async function stopCompanion(
+  record: ProcessIdentity,
+  timeoutMs = SHUTDOWN_GRACE_MS + EXIT_MARGIN_MS,
+): Promise<StopOutcome> {
+  await signalProcess(record, 'SIGTERM');
+  await signalProcess(record, 'SIGCONT');
+  const isGone = await waitUntilGone(record, timeoutMs);
+  if (!isGone) await killProcesses([record]);
+  return isGone ? 'stopped' : 'killed';
+}

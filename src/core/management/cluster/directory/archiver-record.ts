@@ -1,0 +1,79 @@
+/** `run/backup.state`, through which commands find the archiver of a cluster directory. */
+
+import * as z from 'zod/mini';
+
+import { OmnikvError } from '../../../base/errors.js';
+import { FAILURE_FILE, PROCESS, type FailureFile } from '../../../io/config/run-file.js';
+import { machine } from '../../../io/platform/machine.js';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
+import {
+  ARCHIVER_STATES,
+  type ArchiverState,
+  type LocalArchiver,
+} from '../../admin/nodes/managed-cluster.js';
+import { readRecord, writeRecord, type PlacedCluster } from './companion-record.js';
+
+export interface ArchiverProgress {
+  readonly state: ArchiverState;
+  /** Why the state is `failing`, or why it is still `starting`. */
+  readonly failure?: FailureFile | undefined;
+  /** Set at an orderly stop, unless this archiver has left acknowledged writes behind. */
+  readonly isComplete?: boolean | undefined;
+}
+
+export interface ArchiverRecord extends ProcessIdentity, ArchiverProgress {
+  /** True if `omnikv run` restarts the archiver whenever it exits. */
+  readonly isSupervised: boolean;
+  /** Whether the environment has given it a bucket's secret, which another terminal may lack. */
+  readonly hasInheritedSecret: boolean;
+}
+
+const FILE = z.extend(PROCESS, {
+  state: z.catch(z.enum(ARCHIVER_STATES), 'starting'),
+  failure: z.catch(z.optional(FAILURE_FILE), undefined),
+  isComplete: z.optional(z.boolean()),
+  isSupervised: z.boolean(),
+  hasInheritedSecret: z.boolean(),
+});
+
+export function writeArchiverRecord(cluster: PlacedCluster, record: ArchiverRecord): void {
+  writeRecord(cluster, cluster.layout.backupRunFile, record);
+}
+
+/** The record outlives its process, and then says how that has ended. */
+export function readArchiverRecord(cluster: PlacedCluster): ArchiverRecord | undefined {
+  return readRecord(cluster, cluster.layout.backupRunFile, FILE);
+}
+
+/** Returns the record of the archiver if its process is alive. */
+export async function findArchiver(cluster: PlacedCluster): Promise<ArchiverRecord | undefined> {
+  const record = readArchiverRecord(cluster);
+  return record && (await machine.processes.inspect(record)) && record;
+}
+
+export function isBackupConfigured({ layout, fileSystem }: PlacedCluster): boolean {
+  return fileSystem.status(layout.backupConfigFile) !== undefined;
+}
+
+/** Resolves to undefined if `config/backup.toml` is missing or invalid. */
+export async function configuredLocation(cluster: PlacedCluster): Promise<string | undefined> {
+  if (!isBackupConfigured(cluster)) return undefined;
+  const { readBackupConfig } = await import('../../../io/config/backup-config.js');
+  try {
+    return readBackupConfig(cluster)?.location;
+  } catch (error) {
+    if (!(error instanceof OmnikvError)) throw error;
+    return undefined;
+  }
+}
+
+export async function describeArchiver(cluster: PlacedCluster): Promise<LocalArchiver | undefined> {
+  if (!isBackupConfigured(cluster)) return undefined;
+  const running = await findArchiver(cluster);
+  return {
+    location: (await configuredLocation(cluster)) ?? null,
+    state: running?.state ?? 'down',
+    osPid: running?.osPid ?? null,
+    problem: running?.failure?.message ?? null,
+  };
+}

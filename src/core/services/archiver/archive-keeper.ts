@@ -1,0 +1,207 @@
+/**
+ * Runs the archiver of `config/backup.toml` in turns. Where `backup --follow` would exit, a turn ends, and the
+ * next one reads the settings and secrets again. So a mistake is corrected without a restart.
+ *
+ * An archiver has a turn only while it reaches a quorum (Y66). Otherwise a host that is cut off would
+ * keep the lease from the archivers that stand by, and a rescue could take its reports for a sign of life.
+ */
+
+import { readFile } from 'node:fs/promises';
+
+import { advice, launch, omnikv } from '../../base/advice/index.js';
+import { adviceOf, OmnikvError } from '../../base/errors.js';
+import { readBackupConfig, retentionOf, type BackupConfig } from '../../io/config/backup-config.js';
+import { failureFileOf } from '../../io/config/run-file.js';
+import { nowMs, sleep } from '../../io/platform/node/real-time.js';
+import type { Logger } from '../../io/platform/ports/index.js';
+import type { NodeStatus } from '../../logic/wire/node-status.js';
+import type { ArchiverProgress } from '../../management/cluster/directory/archiver-record.js';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
+import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
+import { holdsCluster } from '../../management/cluster/discard-cluster.js';
+import { reachesQuorum } from '../../management/cluster/with-credential.js';
+import type { Client } from '../../runtime/client/index.js';
+import { archiveIdOf } from '../../tools/archive/archive-id.js';
+import {
+  checkBackup,
+  continueArchive,
+  setVariables,
+  type ArchiveEvent,
+} from '../../tools/archive/index.js';
+import { placeBelow } from '../../tools/archive/successor-places.js';
+import { isBucketUrl, resolveLocation } from '../../tools/object-store/index.js';
+import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../base/limits.js';
+
+const CHECK_MS = 2_000;
+/** The pause after a failure doubles up to this. */
+const MAX_PAUSE_MS = 30_000;
+/** An archiver gives up its turn after this long without a quorum. */
+const CUT_OFF_MS = 20_000;
+/** A writer reports every few seconds, so one that has been silent this long may be gone. */
+const SILENCE_MS = 10_000;
+/** A stop waits this long for an archiver that has not caught up yet, which needs a snapshot first. */
+const CATCH_UP_MS = 3_000;
+const POLL_MS = 50;
+
+export interface KeeperOptions {
+  readonly cluster: Cluster;
+  readonly logger: Logger;
+  readonly signal: AbortSignal;
+  readonly onProgress: (progress: ArchiverProgress) => void;
+}
+
+/** Resolves to false if the signal aborts. */
+export async function pause(durationMs: number, signal: AbortSignal): Promise<boolean> {
+  if (!signal.aborted) await sleep(durationMs, signal).catch(() => undefined);
+  return !signal.aborted;
+}
+
+export class ArchiveKeeper {
+  readonly #options: KeeperOptions;
+  #progress: ArchiverProgress = { state: 'waiting' };
+  #pauseMs = CHECK_MS;
+  #isComplete = false;
+  #client: Client | undefined;
+
+  constructor(options: KeeperOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects only for a bug, after which this process must not write again. */
+  async run(): Promise<void> {
+    const { cluster, signal } = this.#options;
+    do {
+      try {
+        const config = readBackupConfig(cluster);
+        if (config === undefined) break;
+        await this.#takeTurn(config);
+      } catch (error) {
+        if (!(error instanceof OmnikvError) || error.code === 'OMNIKV_INTERNAL') throw error;
+        this.#report({ state: 'failing', failure: failureFileOf(error, adviceOf(error)) });
+        this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
+      }
+    } while (await pause(this.#pauseMs, signal));
+    this.#client?.close();
+    this.#report({ ...this.#progress, isComplete: this.#isComplete });
+  }
+
+  async #takeTurn(config: BackupConfig): Promise<void> {
+    const { cluster, signal } = this.#options;
+    rejectCopy(cluster, config);
+    const credentials = await credentialsTextOf(config);
+    const { key, variables } = await checkBackup(cluster.layout, config);
+    while (!(await this.#hasQuorum())) {
+      this.#report({ state: 'waiting' });
+      if (!(await pause(10 * POLL_MS, signal))) return;
+    }
+    if (this.#progress.state === 'waiting') this.#report({ state: 'starting' });
+    const location = resolveLocation(config.location);
+    const turn = new AbortController();
+    let isLastTurn = false;
+    const watching = this.#watch(config, credentials, turn.signal).finally(() => {
+      isLastTurn = signal.aborted;
+      turn.abort();
+    });
+    const resetVariables = setVariables(variables);
+    try {
+      await continueArchive(cluster, {
+        ...retentionOf(config),
+        location,
+        key,
+        isSupervised: true,
+        timeoutMs: DEFAULT_SNAPSHOT_TIMEOUT_MS,
+        signal: turn.signal,
+        onEvent: (event) => this.#onEvent(event),
+        onLeaseWait: () => this.#report({ state: 'standby' }),
+        onOpen: () => this.#report({ state: 'starting' }),
+        onComplete: () => (this.#isComplete = isLastTurn),
+      });
+    } catch (error) {
+      if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_DATA_IN_USE') throw error;
+      this.#report({ state: 'standby' });
+      while ((await this.#hasWriter(location)) && (await pause(CHECK_MS, turn.signal)));
+    } finally {
+      turn.abort();
+      resetVariables();
+      await watching;
+    }
+  }
+
+  /** Resolves when the turn is to end. */
+  async #watch(
+    config: BackupConfig,
+    credentials: string | undefined,
+    turn: AbortSignal,
+  ): Promise<void> {
+    const signal = AbortSignal.any([this.#options.signal, turn]);
+    for (let heardAtMs = nowMs(); await pause(CHECK_MS, signal);) {
+      if (await this.#hasQuorum()) heardAtMs = nowMs();
+      if (nowMs() - heardAtMs > CUT_OFF_MS) return;
+      if (((await credentialsTextOf(config)) ?? credentials) !== credentials) return;
+    }
+    const untilMs = nowMs() + CATCH_UP_MS;
+    const isCatchingUp = (): boolean =>
+      this.#progress.state === 'starting' && !this.#progress.failure;
+    while (isCatchingUp() && nowMs() < untilMs && (await pause(POLL_MS, turn)));
+  }
+
+  #onEvent(event: ArchiveEvent): void {
+    const { kind, ...fields } = event;
+    this.#options.logger[kind === 'problem' || kind === 'gap' ? 'warn' : 'info'](kind, fields);
+    if (kind === 'current') this.#report({ state: 'running' });
+    // The nodes show an archiver's problems only once it has read their log.
+    if (event.kind !== 'problem' || this.#progress.state === 'running') return;
+    const failure = failureFileOf({ code: 'OMNIKV_IO', message: event.message }, []);
+    this.#report({ state: 'starting', failure });
+  }
+
+  #report(progress: ArchiverProgress): void {
+    if (progress.state === 'running' || progress.state === 'standby') this.#pauseMs = CHECK_MS;
+    this.#progress = progress;
+    this.#options.onProgress(progress);
+  }
+
+  async #hasQuorum(): Promise<boolean> {
+    const { cluster, signal } = this.#options;
+    this.#client ??= await connectToCluster(cluster, { signal }).catch(() => undefined);
+    if (this.#client !== undefined && (await reachesQuorum(this.#client))) return true;
+    // A new client finds the nodes that were added to the directory meanwhile.
+    this.#client?.close();
+    this.#client = undefined;
+    return false;
+  }
+
+  /** Asks the nodes, because each attempt at the lease lists the bucket, which costs money. */
+  async #hasWriter(location: string): Promise<boolean> {
+    if (!isBucketUrl(location)) return false;
+    const answer = await this.#client?.send({ kind: 'status' }).catch(() => undefined);
+    const reports = answer && (JSON.parse(answer.json) as NodeStatus).archive?.archives;
+    const ids = [location, placeBelow(location, this.#options.cluster.clusterId)].map(archiveIdOf);
+    return (reports ?? []).some(({ id, error, reportAgeMs, ageMs }) => {
+      const silenceMs = error === null ? reportAgeMs : (ageMs ?? Infinity);
+      return ids.includes(id) && silenceMs < SILENCE_MS;
+    });
+  }
+}
+
+async function credentialsTextOf({
+  credentialsFile: path,
+}: BackupConfig): Promise<string | undefined> {
+  return path && (await readFile(path, 'utf8').catch(() => undefined));
+}
+
+/** A copy has the cluster's id, so its log would become the latest history of the original's archive. */
+function rejectCopy(
+  { layout, fileSystem, clusterId }: Cluster,
+  { origin, location }: BackupConfig,
+): void {
+  if (origin === undefined || location.startsWith(`${layout.directory}/`)) return;
+  if (!holdsCluster(origin, clusterId) || fileSystem.status(origin)?.identity === layout.identity)
+    return;
+  const message = `this directory is a copy of ${origin}, whose archive is ${location}`;
+  throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
+    suggestions: [
+      advice`Give the copy an archive of its own: ${launch(omnikv`start --backup PLACE`)}`,
+    ],
+  });
+}

@@ -1,0 +1,99 @@
+/** Makes this process the one archiver of a cluster directory, and keeps `run/backup.state` up to date. */
+
+import { isDeepStrictEqual } from 'node:util';
+
+import { OmnikvError, reasonOf } from '../../base/errors.js';
+import { RUN_FILE_CHECK_MS } from '../../base/limits.js';
+import { machine } from '../../io/platform/machine.js';
+import type { CompanionContext } from '../../management/cluster/companions/companion-main.js';
+import {
+  findArchiver,
+  isBackupConfigured,
+  readArchiverRecord,
+  writeArchiverRecord,
+  type ArchiverProgress,
+  type ArchiverRecord,
+} from '../../management/cluster/directory/archiver-record.js';
+import { withCliLock } from '../../management/cluster/directory/cli-lock.js';
+import { ensureDirectory } from '../../management/cluster/directory/cluster-files.js';
+import { requireSameCluster } from '../../management/cluster/directory/companion-record.js';
+import { findCluster, type Cluster } from '../../management/cluster/directory/find-cluster.js';
+import { ArchiveKeeper, pause } from './archive-keeper.js';
+
+/** Runs until it is stopped, the backup is turned off, or the cluster is gone. */
+export async function serveDirectory(context: CompanionContext): Promise<void> {
+  const cluster = findCluster({ directory: context.directory });
+  const logger = context.openLog(cluster.layout.backupLogFile, 'backup');
+  const own = {
+    ...machine.processes.current(),
+    isSupervised: context.isSupervised,
+    hasInheritedSecret: Boolean(process.env.AWS_SECRET_ACCESS_KEY),
+  };
+  let record: ArchiverRecord = { ...own, state: 'waiting' };
+  if (!(await claim(cluster, record, context))) return;
+  let isSaved = true;
+  const save = (): void => {
+    try {
+      requireSameCluster(cluster);
+      ensureDirectory(cluster.fileSystem, cluster.layout.runDirectory);
+      writeArchiverRecord(cluster, record);
+      isSaved = true;
+    } catch (error) {
+      // The backup must go on while the nodes' disk is full.
+      if (isSaved) logger.warn('state-not-saved', { reason: reasonOf(error) });
+      isSaved = false;
+    }
+  };
+  const onProgress = (progress: ArchiverProgress): void => {
+    if (isDeepStrictEqual(record, { ...own, ...progress })) return;
+    record = { ...own, ...progress };
+    const { state, failure, isComplete } = progress;
+    const event = isComplete === undefined ? state : 'stopped';
+    logger[failure || isComplete === false ? 'warn' : 'info'](event, {
+      reason: failure?.message,
+      isComplete,
+    });
+    save();
+  };
+  const ended = new AbortController();
+  const signal = AbortSignal.any([context.signal, ended.signal]);
+  const watch = async (): Promise<void> => {
+    while (await pause(RUN_FILE_CHECK_MS, signal)) {
+      requireSameCluster(cluster);
+      if (!isBackupConfigured(cluster)) return;
+      if (isSaved && readArchiverRecord(cluster)?.osPid === own.osPid) continue;
+      // If the record was removed, a command may have started another archiver meanwhile.
+      if (((await findArchiver(cluster))?.osPid ?? own.osPid) !== own.osPid) return;
+      save();
+    }
+  };
+  const loops = [watch(), new ArchiveKeeper({ cluster, logger, signal, onProgress }).run()];
+  // The archiver stores what it has fetched even if the cluster has been removed.
+  await Promise.allSettled(loops.map((loop) => loop.finally(() => ended.abort())));
+  await Promise.all(loops);
+}
+
+/**
+ * Resolves to false if the process is stopped first. Each `omnikv run` of a directory has an archiver,
+ * so a supervised one waits for its turn.
+ */
+async function claim(
+  cluster: Cluster,
+  record: ArchiverRecord,
+  { isSupervised, signal, onReady }: CompanionContext,
+): Promise<boolean> {
+  const take = async (): Promise<boolean> => {
+    const isFree = (await findArchiver(cluster)) === undefined;
+    if (isFree) writeArchiverRecord(cluster, record);
+    return isFree;
+  };
+  if (isSupervised) onReady(record);
+  while ((await findArchiver(cluster)) !== undefined || !(await withCliLock(cluster, {}, take))) {
+    if (!isSupervised)
+      throw new OmnikvError('OMNIKV_DATA_IN_USE', 'this directory already has an archiver');
+    if (!(await pause(RUN_FILE_CHECK_MS, signal))) return false;
+    requireSameCluster(cluster);
+  }
+  if (!isSupervised) onReady(record);
+  return true;
+}

@@ -1,0 +1,103 @@
+/** Reads the key and the credentials that `config/backup.toml` names, and checks its location. */
+
+import { readFile } from 'node:fs/promises';
+
+import { OmnikvError, reasonOf } from '../../base/errors.js';
+import type { BackupConfig } from '../../io/config/backup-config.js';
+import {
+  bucketVariablesIn,
+  PLAIN_VARIABLES,
+  type Variables,
+} from '../../io/config/bucket-variables.js';
+import type { ClusterLayout } from '../../io/config/cluster-layout.js';
+import {
+  isBucketUrl,
+  readKeyFile,
+  resolveLocation,
+  type EncryptionKey,
+} from '../object-store/index.js';
+import { requireArchiveDirectory } from './directory-lock.js';
+import { unusable } from './write/archiver.js';
+
+/** Undefined removes a variable. */
+type VariableChanges = Readonly<Record<string, string | undefined>>;
+
+export interface BackupAccess {
+  readonly key: EncryptionKey | undefined;
+  readonly variables: VariableChanges;
+}
+
+const KEY_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'];
+
+/** Throws if an archiver could not start with these settings. It sends no request to a bucket. */
+export async function checkBackup(
+  layout: ClusterLayout,
+  config: BackupConfig,
+): Promise<BackupAccess> {
+  const location = resolveLocation(config.location);
+  const own = [
+    layout.dataDirectory,
+    layout.runDirectory,
+    layout.configDirectory,
+    layout.logDirectory,
+  ];
+  const isWithin = (inner: string, outer: string): boolean => `${inner}/`.startsWith(`${outer}/`);
+  if (own.some((path) => isWithin(location, path) || isWithin(path, location)))
+    throw unusable(`an archive in ${location} would be among the cluster's own files`);
+  if (!isBucketUrl(location)) requireArchiveDirectory(location);
+  return await readBackupAccess(config);
+}
+
+export async function readBackupAccess(config: BackupConfig): Promise<BackupAccess> {
+  const { location, keyFile, credentialsFile, variables: stored } = config;
+  const key = keyFile === undefined ? undefined : await readKeyFile(keyFile);
+  if (!isBucketUrl(location)) return { key, variables: {} };
+  const profile = (stored ?? process.env).AWS_PROFILE ?? 'default';
+  const credentials =
+    credentialsFile === undefined ? undefined : await readCredentials(credentialsFile, profile);
+  // The variables of whichever terminal starts the archiver must not lead it to another bucket or account.
+  const variables = {
+    ...(stored && { ...without(PLAIN_VARIABLES), ...stored }),
+    ...(credentials && without(KEY_VARIABLES)),
+    ...(credentials?.AWS_ACCESS_KEY_ID !== undefined && without(['AWS_PROFILE'])),
+    ...credentials,
+  };
+  return { key, variables };
+}
+
+/** Sets the variables, and returns a function that takes them back before a node could inherit them. */
+export function setVariables(variables: VariableChanges = {}): () => void {
+  const before = Object.fromEntries(
+    Object.keys(variables).map((name) => [name, process.env[name]]),
+  );
+  for (const [name, value] of Object.entries(variables)) {
+    if (value === undefined) Reflect.deleteProperty(process.env, name);
+    else process.env[name] = value;
+  }
+  return () => void setVariables(before);
+}
+
+function without(names: readonly string[]): VariableChanges {
+  return Object.fromEntries(names.map((name) => [name, undefined]));
+}
+
+/** No error quotes the file. */
+async function readCredentials(path: string, profile: string): Promise<Variables> {
+  const text = await readFile(path, 'utf8').catch((error: unknown) => {
+    throw new OmnikvError(
+      'OMNIKV_INVALID_CONFIG',
+      `cannot read the credentials file ${path}: ${reasonOf(error)}`,
+    );
+  });
+  const variables = /^\[.+\]/m.test(text)
+    ? { AWS_SHARED_CREDENTIALS_FILE: path, AWS_PROFILE: profile }
+    : bucketVariablesIn(text);
+  if (variables !== undefined) return variables;
+  throw new OmnikvError(
+    'OMNIKV_INVALID_CONFIG',
+    `the credentials file ${path} has no AWS_ variable`,
+    {
+      suggestions: ['Write one line each for AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=…'],
+    },
+  );
+}

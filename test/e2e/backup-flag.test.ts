@@ -1,0 +1,193 @@
+/** `--backup` keeps an archiver running. The tests of each group build on each other. */
+
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+
+import { ArchiverProcess } from '../support/archiver-process.js';
+import { backupIn, untilArchiver } from '../support/kept-backup.js';
+import { MockBucket } from '../support/mock-bucket.js';
+import { RunProcess } from '../support/run-process.js';
+import { S3_KEYS, useS3Endpoint } from '../support/s3-server.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+function newCluster(): TempCluster {
+  const cluster = new TempCluster('c');
+  onTestFinished(() => cluster.dispose());
+  return cluster;
+}
+
+describe('with start', () => {
+  const cluster = new TempCluster('c');
+  const [archive, key] = [cluster.path('../archive'), cluster.path('../key')];
+  const exported = () => cluster.ok('export', archive, '--key-file', key, '--native-only');
+  afterAll(() => cluster.dispose());
+
+  it('says that there is no backup, and then where it is and that it shares the disk', async () => {
+    await cluster.ok('init', '--nodes', '1');
+    await cluster.ok('start');
+    expect(await cluster.ok('status')).toContain(
+      'backup: none; to keep one: omnikv start --backup PLACE',
+    );
+    await cluster.ok('keygen', key);
+    expect(await cluster.ok('start', '--backup', '../archive', '--backup-key-file', key)).toContain(
+      'the archive is up to date',
+    );
+    await until(async () => (await backupIn(cluster)).archives[0]?.sharesDisk === true, 'a report');
+    expect(await cluster.ok('status')).toContain(
+      `backup: in ${archive}, on the same disk as the nodes`,
+    );
+  });
+
+  it('lets undo read the archive with the configured key', async () => {
+    const { version } = await cluster.json('put', 'mistake', '1');
+    await cluster.ok('undo', archive, '--before', String(Number(version) - 1), '--yes');
+    expect((await cluster.json('get', 'mistake')).ok).toBe(false);
+  });
+
+  it('stores the last write at a stop, and warns if it could not', async () => {
+    await cluster.ok('put', 'last', '1');
+    expect((await cluster.json('stop')).backup).toEqual({ outcome: 'stopped', isComplete: true });
+    expect(await exported()).toContain('"last"');
+    await cluster.ok('start');
+    await untilArchiver(cluster, 'running');
+    await cluster.ok('crash', '1');
+    expect((await cluster.run(['stop'])).stderr).toContain('may lack the last writes');
+  });
+
+  it('starts the node without the key, and the archive once the key is back', async () => {
+    renameSync(key, `${key}.away`);
+    await cluster.ok('start');
+    await untilArchiver(cluster, 'failing');
+    const { status, stdout, stderr } = await cluster.run(['status']);
+    expect(status).toBe(0);
+    expect(stdout).not.toContain('all well');
+    expect(stderr).toContain('cannot read the key file');
+    renameSync(`${key}.away`, key);
+    await untilArchiver(cluster, 'running');
+  });
+
+  it('reports a killed archiver, which recover starts, and restart replaces', async () => {
+    process.kill(await untilArchiver(cluster, 'running'), 'SIGKILL');
+    await untilArchiver(cluster, 'down');
+    expect((await cluster.run(['status'])).stderr).toContain('omnikv start backup');
+    await cluster.ok('recover');
+    const recovered = await untilArchiver(cluster, 'running');
+    await cluster.ok('restart');
+    await untilArchiver(cluster, 'running', recovered);
+  });
+
+  it('keeps the working settings if new ones fail', async () => {
+    const before = readFileSync(cluster.path('config/backup.toml'), 'utf8');
+    await cluster.ok('keygen', '../other');
+    for (const words of [['data/archive'], [key], [archive, '--backup-key-file', '../other']])
+      expect((await cluster.json('start', '--backup', ...words)).ok).toBe(false);
+    expect(readFileSync(cluster.path('config/backup.toml'), 'utf8')).toBe(before);
+    await untilArchiver(cluster, 'running');
+  });
+
+  it("keeps a copy of the directory out of the original's archive", async () => {
+    const copy = newCluster();
+    cpSync(cluster.path('config'), copy.path('config'), { recursive: true });
+    expect((await copy.json('start', 'backup')).error?.message).toContain('is a copy of');
+  });
+
+  it('stands by beside another writer, and takes over from it', async () => {
+    await cluster.ok('stop', 'backup');
+    const other = new ArchiverProcess(archive, ['--dir', cluster.directory, '--key-file', key]);
+    onTestFinished(async () => void (await other.stop()));
+    await other.upToDate();
+    expect(await cluster.ok('start', 'backup')).toContain('stands by');
+    await other.stop('SIGTERM');
+    await untilArchiver(cluster, 'running');
+  });
+
+  it('leaves the archive with every write at destroy, and names it', async () => {
+    await cluster.ok('put', 'final', '1');
+    expect(await cluster.ok('destroy', '--yes')).toContain(`kept its archive: ${archive}`);
+    expect(await exported()).toContain('"final"');
+    expect(['config', 'run', 'logs'].filter((name) => existsSync(cluster.path(name)))).toEqual([]);
+  });
+});
+
+it('run restarts its archiver, stops beside a frozen one, and keeps it until the backup is turned off', async () => {
+  const cluster = newCluster();
+  const first = new RunProcess(['--init', '--backup', '../archive'], { cwd: cluster.directory });
+  await first.logged('started');
+  const killed = await untilArchiver(cluster, 'running');
+  process.kill(killed, 'SIGKILL');
+  process.kill(await untilArchiver(cluster, 'running', killed), 'SIGSTOP');
+  first.child.kill('SIGTERM');
+  expect(await first.ended).toBe(0);
+
+  await new RunProcess([], { cwd: cluster.directory }).logged('started');
+  await untilArchiver(cluster, 'running');
+  await cluster.ok('backup', '--no-archive');
+  expect(await backupIn(cluster)).toMatchObject({ kind: 'none', archiver: null });
+});
+
+it('reaches the same bucket from another terminal, stores no secret, and adopts new credentials', async () => {
+  const [bucket, other] = [new MockBucket({ validKeyId: 'first' }), new MockBucket({})];
+  useS3Endpoint(await bucket.start());
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const cluster = newCluster();
+  const issue = (id: string): void => {
+    bucket.behaviour.validKeyId = id;
+    writeFileSync(
+      cluster.path('../aws'),
+      `AWS_ACCESS_KEY_ID=${id}\nAWS_SECRET_ACCESS_KEY=${S3_KEYS.secretKey}\n`,
+    );
+  };
+  issue('first');
+  await cluster.ok(
+    'init',
+    '--nodes',
+    '1',
+    '--backup',
+    's3://acme-backups/shop',
+    '--backup-credentials-file',
+    '../aws',
+  );
+  useS3Endpoint(await other.start());
+  await cluster.ok('start');
+  await untilArchiver(cluster, 'running');
+  issue('second');
+  await until(
+    () => bucket.calls.some(({ headers }) => headers.authorization?.includes('=second/')),
+    'the new key',
+  );
+  expect(other.calls).toEqual([]);
+  for (const name of ['config/backup.toml', 'run/backup.state', 'logs/backup.log'])
+    expect(readFileSync(cluster.path(name), 'utf8')).not.toContain(S3_KEYS.secretKey);
+});
+
+it.each([
+  ['a missing parent', 'backups/shop', 'dist\n', true],
+  ['a .gitignore with CRLF', 'archive', 'dist\r\n\r\nbuild\r\n', true],
+  ['an ignored directory', 'backups/shop', 'backups/\n', false],
+])('warns only if git would add the archive: %s', async (_, place, ignored, isWarned) => {
+  const cluster = newCluster();
+  execFileSync('git', ['init', '--quiet', cluster.root]);
+  writeFileSync(cluster.path('../.gitignore'), ignored);
+  const { stderr } = await cluster.run(['init', '--nodes', '1', '--backup', `../${place}`]);
+  expect(stderr.includes('git does not ignore')).toBe(isWarned);
+});
+
+it.each([
+  [''],
+  ['https://example.invalid/hunter2'],
+  ['s3://key:hunter2@bucket/path'],
+  ['a', '--backup-key-file', 'AGE-SECRET-KEY-1hunter2'],
+  ['a', '--backup-key-file', '/dev/stdin'],
+  ['a', '--backup-keep', '7'],
+])(
+  'rejects --backup %j (%#) before it creates a cluster, and quotes no secret',
+  async (...words) => {
+    const cluster = newCluster();
+    const { status, stderr } = await cluster.run(['start', '--backup', ...words]);
+    expect(status).toBe(64);
+    expect(stderr).not.toContain('hunter2');
+    expect(existsSync(cluster.path('config'))).toBe(false);
+  },
+);

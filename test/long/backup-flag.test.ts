@@ -1,0 +1,114 @@
+/** The archiver of `--backup` goes on through the loss of hosts and each kind of rescue. */
+
+import { rmSync } from 'node:fs';
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { freePorts } from '../../bench/processes.js';
+import { backupIn, untilArchiver } from '../support/kept-backup.js';
+import { MockBucket } from '../support/mock-bucket.js';
+import { clusterIdOf } from '../support/rescue-hosts.js';
+import { RunProcess } from '../support/run-process.js';
+import { useS3Endpoint } from '../support/s3-server.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+const PLACE = 's3://acme-backups/shop';
+
+vi.setConfig({ testTimeout: 600_000 });
+
+function newDirectory(): TempCluster {
+  const cluster = new TempCluster('c');
+  onTestFinished(() => cluster.dispose());
+  return cluster;
+}
+
+/** Returns the hosts, and first the one whose archiver writes. */
+async function startHosts(count: number) {
+  useS3Endpoint(await new MockBucket({}).start());
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const members = (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
+  const environment = { OMNIKV_TOKEN: await newDirectory().ok('token') };
+  const hosts = members.map((address) => {
+    const cluster = newDirectory();
+    const words = ['--members', members.join(), '--advertise', address, '--backup', PLACE];
+    const node = new RunProcess(words, { cwd: cluster.directory, environment });
+    onTestFinished(() => void node.child.kill('SIGKILL'));
+    const lose = async (): Promise<void> => {
+      const { osPid } = (await backupIn(cluster)).archiver!;
+      process.kill(osPid!, 'SIGKILL');
+      node.child.kill('SIGKILL');
+    };
+    return { cluster, node, lose };
+  });
+  const writer = await until(() => hosts.find(({ node }) => writes(node)), 'a writer', 180_000);
+  const others = hosts.filter((host) => host !== writer);
+  for (const { cluster, node } of others) {
+    await node.logged('started');
+    await untilArchiver(cluster, 'standby');
+  }
+  await until(
+    async () => ((await writer.cluster.json('status')).members as number[]).length === count,
+    'all members',
+  );
+  return [writer, ...others];
+}
+
+function writes(node: RunProcess): boolean {
+  return node.lines.some(({ source, event }) => source === 'backup' && event === 'running');
+}
+
+async function expectArchived(cluster: TempCluster, ...source: readonly string[]): Promise<void> {
+  await untilArchiver(cluster, 'running');
+  await cluster.ok('put', 'after', '1');
+  await cluster.ok('stop');
+  const exported = await cluster.ok(
+    'export',
+    ...source,
+    '--cluster',
+    clusterIdOf(cluster),
+    '--native-only',
+  );
+  expect(exported).toMatch(/"after".*"before"/s);
+}
+
+it('a rescue on one machine reads the archive with the configured key, and continues it', async () => {
+  const cluster = newDirectory();
+  await cluster.ok('keygen', '../key');
+  await cluster.ok('start', '--backup', '../archive', '--backup-key-file', '../key');
+  await cluster.ok('put', 'before', '1');
+  await cluster.ok('restart', 'backup');
+  await cluster.ok('crash', 'all');
+  for (const pid of [1, 2, 3]) rmSync(cluster.path(`data/node${pid}`), { recursive: true });
+  expect(await cluster.json('rescue', '--yes')).toMatchObject({ outcome: 'restored' });
+  await expectArchived(cluster, '../archive', '--key-file', '../key');
+});
+
+it('another host takes the bucket over without a gap, and the last one continues it after a restore', async () => {
+  const [first, ...others] = await startHosts(3);
+  // A node that joined after the archive's last write lacks that entry, and so cannot continue its history.
+  await first!.cluster.ok('put', 'joined', '1');
+  const exported = () => first!.cluster.ok('export', PLACE, '--native-only');
+  await until(async () => (await exported()).includes('joined'), 'a write that all nodes have');
+  await first!.lose();
+  await others[0]!.cluster.ok('put', 'before', '1');
+  const second = await until(
+    () => others.find(({ node }) => writes(node)),
+    'a new writer',
+    180_000,
+  );
+  expect(second.node.lines.filter(({ event }) => event === 'gap')).toEqual([]);
+  await second.lose();
+  const { cluster } = others.find((host) => host !== second)!;
+  expect(await cluster.json('rescue', '--yes')).toMatchObject({ outcome: 'restored' });
+  await expectArchived(cluster, PLACE);
+});
+
+it('a writer without a quorum gives up its turn, and goes on after the others are abandoned', async () => {
+  const [writer, other] = await startHosts(2);
+  const { cluster } = writer!;
+  await cluster.ok('put', 'before', '1');
+  await other!.lose();
+  await untilArchiver(cluster, 'waiting');
+  expect(await cluster.json('rescue', '--yes')).toMatchObject({ outcome: 'abandoned' });
+  await expectArchived(cluster, PLACE);
+});
