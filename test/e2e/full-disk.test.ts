@@ -16,7 +16,8 @@ import {
   writeFileSync,
   writeSync,
 } from 'node:fs';
-import { afterAll, describe, expect, it } from 'vitest';
+import { Redis } from 'ioredis';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { TempCluster } from '../support/temp-cluster.js';
 import { during, until } from '../support/until.js';
 
@@ -139,5 +140,34 @@ describe.skipIf(!isMounted)('a full disk', () => {
     for (const file of [fill, value]) rmSync(file);
     await until(async () => (await cluster.run(['member', 'add'])).status === 0, 'node 2 is in');
     expect(await cluster.json('member', 'list')).toMatchObject({ members: [1, 2] });
+  });
+
+  it('takes the space of a kept flush back without rejecting a write, and undo says so (Y51)', async () => {
+    await cluster.run(['destroy', '--yes']);
+    execFileSync('mount', ['-o', 'remount,size=800m', cluster.directory]);
+    await cluster.ok('init', '--nodes', '1', '--redis');
+    await cluster.ok('start');
+    const redis = new Redis({ path: cluster.path('run', 'redis.sock') });
+    onTestFinished(() => redis.disconnect());
+    const snapshots = () => readdirSync(cluster.path('data', 'node1', 'snap'));
+    for (let i = 0; i < 30; i++) await redis.set(`large:${i}`, Buffer.alloc(MiB, 'x'));
+    await cluster.ok('backup', `${cluster.root}/before-flush`);
+    await redis.flushall();
+    await cluster.ok('backup', `${cluster.root}/after-flush`);
+    await cluster.ok('restart');
+    expect(snapshots()).toHaveLength(2);
+    expect(await cluster.json('undo', '--dry-run')).toMatchObject({ status: 0 });
+    // The free space is now below the reserve, unless the kept snapshot counts as free.
+    const { nodes } = await cluster.json('status');
+    const [{ disk }] = nodes as [{ disk: { reserveBytes: number } }];
+    const { blocks, bavail, bsize } = statfsSync(cluster.directory);
+    const sizeBytes = (blocks - bavail) * bsize + disk.reserveBytes - 4 * MiB;
+    execFileSync('mount', ['-o', `remount,size=${sizeBytes}`, cluster.directory]);
+    await until(async () => {
+      await redis.incr('writes');
+      return snapshots().length === 1;
+    }, 'the removal of the kept snapshot');
+    await cluster.ok('put', 'key', '5');
+    expect((await cluster.run(['undo', '--dry-run'])).stderr).toMatch(/disk/);
   });
 });
