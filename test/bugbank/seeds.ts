@@ -143,4 +143,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [395, 1011n],
   [400, 12001n],
   [401, 12001n],
+  [800, 13004n],
+  [801, 13004n],
 ]);

@@ -97,9 +97,31 @@ it('a thousand flushes displace neither the first one nor the last, and stay wit
   }
   const { changes, known, omittedIdx } = run.flushes.describe();
   expect(changes).toHaveLength(MAX_RECORDED_CHANGES);
-  expect([known, omittedIdx]).toEqual([[{ fromIdx: 10, toIdx: 1_030 }], 1_029]);
+  expect(known).toEqual([{ fromIdx: 10, toIdx: 1_030 }]);
+  const last = changes.filter(({ index }) => index >= omittedIdx - 1);
+  expect(last.map(({ index }) => String(index))).toEqual(numbers(omittedIdx, 1_030));
   expect(keptOf(run)).toEqual(expect.arrayContaining([10, 1_029]));
   expect(run.files.length * 4_096).toBeLessThanOrEqual(20_000 + 2 * 2 * 4_096);
+});
+
+it('a full record omits a large flush without files before a small one with files', async () => {
+  const run = await KeptRun.open({ hasArchive: false });
+  await run.change(0, { sizeBytes: 1 });
+  for (let index = 1; index <= MAX_RECORDED_CHANGES; index++)
+    await run.change(index, { dropped: 'disk' });
+  expect(keptOf(run)).toEqual([0]);
+});
+
+it('a flush needs only the snapshot that was in progress, once that is complete', async () => {
+  const run = await KeptRun.open({ hasArchive: false });
+  await run.decide(0, 6);
+  await run.compact(6);
+  await run.decide(6, 20);
+  await run.change(20);
+  await run.compact(18);
+  expect([run.snapshots, run.files]).toEqual([[18], []]);
+  await run.compact(21);
+  expect((await run.restarted()).flushes.describe().kept).toMatchObject([{ snapshotIdx: 18 }]);
 });
 
 it('a record that has to omit a replacement is no longer complete (Y52)', async () => {

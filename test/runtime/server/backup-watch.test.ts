@@ -52,6 +52,7 @@ it('shows what was reported of backups and the archive, also after a restart', a
     String.raw`archive_error{message="no space\\u001b"} 1`,
   ];
   expect(samplesOf(watch)).toEqual(expected);
+  node.keptFromIdx = 0;
   expect(samplesOf(start())).toEqual(expected);
   expect(node.keptFromIdx).toBe(7);
 });

@@ -163,9 +163,11 @@ function lineageOfMember(directory: string, authority: Authority): Lineage | und
   return undefined;
 }
 
-/** No entry changes the list, so every snapshot of a cluster has the same one. */
+/** No entry changes the list, so every snapshot of a cluster has the same one. Only the newest is scrubbed. */
 function predecessorsOfNode(path: string): readonly Predecessor[] {
-  const file = listDataDirectory(fileSystem, path).files.find((name) => name.endsWith('.snap'));
+  const file = listDataDirectory(fileSystem, path)
+    .files.toSorted()
+    .findLast((name) => name.endsWith('.snap'));
   return file === undefined ? [] : lineageIn(partsOf(file)).predecessors;
 }
 

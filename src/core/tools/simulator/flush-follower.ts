@@ -89,10 +89,17 @@ export class FlushFollower {
     const { index, snapshotIdx, hasLaterLog } = this.#prng.pick(kept);
     const lastIdx = hasLaterLog ? Math.max(index, appliedIdx - 1) : index;
     const fromIdx = this.#prng.pick([snapshotIdx, index, this.#prng.int(snapshotIdx, lastIdx)]);
+    // The node may have moved the flush to a later snapshot since its answer.
+    const failUnlessMoved = (): void =>
+      ask(node, { kind: 'keptFlushes' }, (answer) => {
+        const now = answer.kind === 'keptFlushes' ? answer.record.kept : [];
+        if (now.some((each) => each.index === index && each.snapshotIdx <= fromIdx))
+          fail(`entry ${fromIdx} for flush ${index}`);
+      });
     ask(node, { kind: 'logPage', fromIdx, toIdx: lastIdx + 1 }, (page) => {
       if (page.kind !== 'decidedLog' || fromIdx >= page.decidedIdx) return;
       if (checkPage(this.#world, page, { fromIdx, floorIdx: 0 }) === fromIdx)
-        fail(`entry ${fromIdx} for flush ${index}`);
+        this.#world.queue.after(0, failUnlessMoved);
       else if (fromIdx < node.consensus.getCompactedIdx())
         this.#world.marks.hit('compacted log read for an undo');
     });

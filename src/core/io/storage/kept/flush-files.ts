@@ -46,6 +46,9 @@ export interface FlushOwner {
   readonly wallMs: () => number;
 }
 
+/** Every status asks about the files, so the disk is checked at most this often. */
+const CHECK_INTERVAL_MS = 1_000;
+
 export class FlushFiles {
   readonly #options: FlushFilesOptions;
   readonly #record: FlushRecord;
@@ -61,6 +64,7 @@ export class FlushFiles {
   /** Whether a flush may lack its `lastSeq`. */
   #awaitsSync = true;
   #begunSnapshotIdx = 0;
+  #checkedAtMs = Infinity;
   #isDirty = false;
   #saving: 'idle' | 'busy' | 'again' = 'idle';
   #hasWarned = false;
@@ -70,12 +74,10 @@ export class FlushFiles {
     this.#record = options.record;
     const { snapshotIdx, decidedIdx } = options.state();
     [this.#decidedIdx, this.#decidedSeq] = [decidedIdx, Math.max(...options.live.keys())];
+    this.#useCurrentSnapshot();
     for (const flush of this.#flushes) {
-      const base = flush.base!;
-      // A crash may have lost the log's reference to the snapshot that the record names.
-      if (flush.change.index >= snapshotIdx) flush.base = this.#currentBase(base.lastSeq);
-      else if (base.snapshotIdx > 0 && !this.adoptSnapshot(base.snapshotIdx))
-        this.#drop(flush, 'missing');
+      const idx = flush.base!.snapshotIdx;
+      if (idx > 0 && idx !== snapshotIdx && !this.adoptSnapshot(idx)) this.#drop(flush, 'missing');
     }
     this.synced(this.#decidedIdx, this.#decidedSeq);
   }
@@ -115,6 +117,7 @@ export class FlushFiles {
   /** A restart applies no entry below a snapshot, so the stored record must reach it (Y52). */
   snapshotBegins(snapshotIdx: number): void {
     this.#begunSnapshotIdx = snapshotIdx;
+    this.#useCurrentSnapshot();
     if (!this.#record.isEmpty) this.#save();
   }
 
@@ -136,6 +139,7 @@ export class FlushFiles {
 
   /** Takes over a snapshot that a later one has replaced. Returns false if the caller must remove it. */
   adoptSnapshot(snapshotIdx: number): boolean {
+    this.#useCurrentSnapshot();
     if (!this.#needsSnapshot(snapshotIdx)) return false;
     const sizeBytes = this.#sizeOfSnapshot(snapshotIdx);
     if (sizeBytes !== undefined) this.#snapshots.set(snapshotIdx, sizeBytes);
@@ -146,6 +150,7 @@ export class FlushFiles {
   choose(kept: readonly KeptSegment[]): ReadonlySet<number> {
     if (this.#record.isEmpty && this.#seqs.size + this.#snapshots.size === 0) return this.#seqs;
     const { maxBytes, spareBytes } = this.#options;
+    this.#useCurrentSnapshot();
     const { seqs, dropped } = planFlushFiles(this.#flushes, {
       segments: new Map(kept.map(({ seq, sizeBytes }) => [seq, sizeBytes])),
       firstLiveSeq: this.#firstLiveSeq(),
@@ -186,7 +191,7 @@ export class FlushFiles {
     };
   }
 
-  /** Returns the last kept flush, unless all its databases may have been replaced since. */
+  /** Returns the last kept flush, unless one of its databases may have been replaced since. */
   undoable(): UndoableFlush | undefined {
     if (this.#record.isEmpty) return undefined;
     const { changes, kept } = this.describe();
@@ -196,7 +201,7 @@ export class FlushFiles {
     const replaced = changes
       .filter((each) => each.change === 'replaced' && each.index > index)
       .flatMap((each) => each.databases);
-    if (databases.every((db) => replaced.includes(db))) return undefined;
+    if (databases.some((db) => replaced.includes(db))) return undefined;
     return { index, timeMs, untilMs: last.untilMs, keyCount };
   }
 
@@ -217,6 +222,19 @@ export class FlushFiles {
     return keepMs > 0 && wallMs() < sinceMs + keepMs && change.index >= forgottenIdx();
   }
 
+  /**
+   * A snapshot that was in progress at a flush needs less log than its predecessor. After a crash, the
+   * log may also refer to an older snapshot than the record does.
+   */
+  #useCurrentSnapshot(): void {
+    const { snapshotIdx } = this.#options.state();
+    for (const flush of this.#flushes) {
+      if (flush.change.index < snapshotIdx || flush.base!.snapshotIdx === snapshotIdx) continue;
+      flush.base = this.#currentBase(flush.base!.lastSeq);
+      this.#isDirty = true;
+    }
+  }
+
   #currentBase(lastSeq: number | undefined): FlushBase {
     const { snapshotIdx } = this.#options.state();
     const live = Array.from(this.#options.live.values(), (path) => segmentAt(path)!);
@@ -233,12 +251,20 @@ export class FlushFiles {
 
   #sizeOfSnapshot(snapshotIdx: number): number | undefined {
     const { fileSystem, path } = this.#options;
-    return fileSystem.status(snapshotFile(path, snapshotIdx))?.sizeBytes;
+    try {
+      return fileSystem.status(snapshotFile(path, snapshotIdx))?.sizeBytes;
+    } catch (error) {
+      this.#warn(error);
+      return undefined;
+    }
   }
 
   /** No repair covers these files (D50), so a claim that they exist must be checked. */
   #forgetDeleted(): void {
     const { segments, state } = this.#options;
+    const nowMs = this.#owner.wallMs();
+    if (Math.abs(nowMs - this.#checkedAtMs) < CHECK_INTERVAL_MS) return;
+    this.#checkedAtMs = nowMs;
     try {
       segments.forgetDeleted();
       const indices = new Set(this.#flushes.map(({ base }) => base!.snapshotIdx));

@@ -146,14 +146,16 @@ export class FlushRecord {
   }
 
   /**
-   * Flushes and other changes each have half of the record for certain. The flush that removed least
-   * goes first, and of equal ones the later, so a repeated flush does not displace the first.
+   * Flushes and other changes each have half of the record for certain. Flushes without files go first,
+   * then those that removed least, and of equal ones the later, so a repeat does not displace the first.
    */
   #omitOne(): void {
     const flushes = this.rows.filter(({ change }) => change.change === 'flushed');
+    const dropped = flushes.slice(0, -1).filter(({ base }) => base === undefined);
+    const candidates = dropped.length > 0 ? dropped : flushes.slice(0, -1);
     const omitted =
       2 * flushes.length > this.rows.length
-        ? flushes.slice(0, -1).reduce((a, b) => (a.change.sizeBytes < b.change.sizeBytes ? a : b))
+        ? candidates.reduce((a, b) => (a.change.sizeBytes < b.change.sizeBytes ? a : b))
         : this.rows.find(({ change }) => change.change !== 'flushed')!;
     this.rows = this.rows.filter((row) => row !== omitted);
     const { change, index } = omitted.change;

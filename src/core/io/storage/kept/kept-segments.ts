@@ -12,7 +12,6 @@ import { isOutOfSpace } from '../../../base/system-error.js';
 import type { FileSystem, Logger } from '../../platform/ports/index.js';
 import { parseSegmentFileName } from '../format/segment-header.js';
 import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
-import { parentOf } from '../directory/data-directory.js';
 
 export interface SegmentFile {
   readonly seq: number;
@@ -68,7 +67,6 @@ export class KeptSegments {
   #kept: KeptSegment[];
   /** The size of the files whose removal has begun. */
   #leavingBytes = 0;
-  /** A restart forgets this, which only keeps more until the archiver's next report. */
   #fromIndices = [0];
   #isWanted: () => boolean | undefined = () => undefined;
   #undoSeqs: ReadonlySet<number> = new Set();
@@ -158,10 +156,9 @@ export class KeptSegments {
 
   /** Drops the segments that another program has deleted from the list. */
   forgetDeleted(): void {
-    if (this.#kept.length === 0) return;
-    const directory = parentOf(this.#kept[0]!.path);
-    const names = new Set(this.#options.fileSystem.list(directory));
-    this.#kept = this.#kept.filter(({ path }) => names.has(path.slice(directory.length + 1)));
+    // A listing would wait for a slow removal in the directory, whereas a name is cached (R8).
+    const { fileSystem } = this.#options;
+    this.#kept = this.#kept.filter(({ path }) => fileSystem.status(path) !== undefined);
   }
 
   #notForUndo(segments: readonly KeptSegment[]): KeptSegment[] {

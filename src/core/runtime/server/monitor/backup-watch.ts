@@ -84,6 +84,7 @@ export class BackupWatch {
   constructor(options: BackupWatchOptions) {
     this.#options = options;
     this.#reports = readBackupsFile(nodeFileSystem, options.path);
+    this.#keepFor(this.#reports.archives);
   }
 
   /** Resolves when the file is up to date. Never rejects. */
@@ -270,10 +271,14 @@ export class BackupWatch {
     return archives.filter((each) => each !== quietest);
   }
 
-  #updateArchives(archives: readonly StoredArchive[], isNews: boolean): Promise<void> {
+  #keepFor(archives: readonly StoredArchive[]): void {
     // An archive that has named no index yet may need any entry (Y40).
     const [first, ...others] = archives.map(({ keepFromIdx = 0 }) => keepFromIdx);
     if (first !== undefined) this.#options.kept.keepFrom(first, ...others);
+  }
+
+  #updateArchives(archives: readonly StoredArchive[], isNews: boolean): Promise<void> {
+    this.#keepFor(archives);
     for (const facts of [this.#outdatedPlaces, this.#sharesDisk])
       for (const id of facts.keys()) if (!archives.some((each) => each.id === id)) facts.delete(id);
     return this.#update({ archives }, isNews);
