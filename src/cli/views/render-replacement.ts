@@ -14,6 +14,7 @@ const LONG_PAUSE = 'all clients may wait for more than a second';
 const PAUSE_NOTES = {
   part: `${LONG_PAUSE}, because the keys move one by one unless a whole database is replaced`,
   level: advice`${LONG_PAUSE}, because the strings of database 0 move one by one until the upgrade is finished. To see its state: ${omnikv`upgrade`}`,
+  kinds: `${LONG_PAUSE}, because values such as the string "5", whose bytes suggest another kind, are converted one by one`,
 };
 
 export function describeScope({ databases, prefix, isNativeOnly }: ImportData['scope']): string {

@@ -106,13 +106,14 @@ export async function previewReplacement(
   client: Pick<Client, 'send'>,
   data: ImportData,
   options: SendOptions,
+  notedCount?: number,
 ): Promise<Preview> {
   const cluster = clusterExchange(client, options);
   const { extra: remove, exists } = await compareNames(cluster, data);
   const [add, existing] = [new KeyTally(), new KeyTally()];
   for (const place of data.keys()) (exists?.(place) === true ? existing : add).add(place);
   const libraries = await compareLibraries(cluster, data);
-  const pause = await predictPause(client, data, { add, existing, remove }, options);
+  const pause = await predictPause(client, data, { add, existing, remove }, options, notedCount);
   if (data.undo === undefined)
     return {
       keys: { add, replace: existing, remove },
@@ -162,7 +163,7 @@ async function prepare<Saved>(
   const warning = await data.changeWarning();
   if (warning !== undefined) options.report({ kind: 'sourceChanged', warning });
   const preview = await step('comparing', () =>
-    previewReplacement(replacements.persistentClient(signal), data, {}),
+    previewReplacement(replacements.persistentClient(signal), data, {}, replacements.notedCount),
   );
   if (!(await options.confirm(data, preview))) {
     throw new OmnikvError('OMNIKV_INTERRUPTED', 'the answer was not yes', {

@@ -73,6 +73,8 @@ export function parsePlan(text: string): Plan {
 export class ReplacementClient {
   /** The keys that `stage` has sent so far. */
   stagedCount = 0;
+  /** The staged native values whose kind needs a note. */
+  notedCount = 0;
   readonly #client: Client;
   readonly #deadlineMs: number;
   readonly #scheduler: Scheduler;
@@ -136,8 +138,9 @@ export class ReplacementClient {
       const place = placeOf(item);
       const content = { type: 'string', value: bytesOfValue(value) } as const;
       await writer.write({ ...place, part: 0, isLast: true, ttlMs, expiresAtMs, content });
-      if (value.kind !== valueOfBytes(content.value).kind)
-        await note(place, ['HSET', KINDS_NOTE, place.key, value.kind]);
+      if (value.kind === valueOfBytes(content.value).kind) return;
+      this.notedCount += 1;
+      await note(place, ['HSET', KINDS_NOTE, place.key, value.kind]);
     };
     await storeLibraries(client, data, {}, [stageNotes]);
     for (const place of data.skippedKeys())
