@@ -77,11 +77,11 @@ async function complete(
 }
 
 function startsOrStopsNode({ name, args, flags }: Parsed): boolean {
-  const isGatewayOnly = String(args.nodes) === 'redis';
+  const isCompanionOnly = ['redis', 'backup'].includes(String(args.nodes));
   const isHarmless = flags.help === true || flags.check === true;
   // The reader's own cluster gets its --dir when the advice is rendered. No supervisor runs a second one.
   const isSecondCluster = name === 'start' && flags.dir !== undefined;
-  return PROCESS_COMMANDS.includes(name) && !isGatewayOnly && !isHarmless && !isSecondCluster;
+  return PROCESS_COMMANDS.includes(name) && !isCompanionOnly && !isHarmless && !isSecondCluster;
 }
 
 async function parseWith({ literals }: Template, values: readonly Value[]) {

@@ -41,6 +41,7 @@ describe('with start', () => {
   });
 
   it('lets undo read the archive with the configured key', async () => {
+    await cluster.ok('put', 'kept', '1');
     const { version } = await cluster.json('put', 'mistake', '1');
     await cluster.ok('undo', archive, '--before', String(Number(version) - 1), '--yes');
     expect((await cluster.json('get', 'mistake')).ok).toBe(false);

@@ -99,7 +99,7 @@ async function turnOn(
   );
   if (old !== undefined && old !== flags.location)
     output.note(
-      advice`the earlier archive stays as it is; to end the warnings about it: ${omnikv`backup ${old} --no-archive`}`,
+      advice`the earlier archive stays as it is; if status warns about it: ${omnikv`backup ${old} --no-archive`}`,
     );
   return started;
 }

@@ -12,6 +12,7 @@ import {
   configuredLocation,
   isBackupConfigured,
   stopArchiver,
+  type Cluster,
 } from '../../core/management/cluster/index.js';
 import { checkBackup, readBackupAccess, setVariables } from '../../core/tools/archive/index.js';
 import {
@@ -63,7 +64,7 @@ export function requireInheritedSecret(config: BackupConfig): void {
     'the archiver was not restarted, because this terminal lacks its AWS_SECRET_ACCESS_KEY';
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
     suggestions: [
-      advice`Name a file with the credentials: ${omnikv`start --backup ${config.location} --backup-credentials-file FILE`}`,
+      advice`Name a file with the credentials: ${omnikv`start backup --backup ${config.location} --backup-credentials-file FILE`}`,
     ],
   });
 }
@@ -73,23 +74,25 @@ function usesEnvironment({ location, credentialsFile }: BackupConfig): boolean {
 }
 
 /** Turns the directory's backup off, unless `name` is another archive. Resolves to whether it did. */
-export async function turnBackupOff(
-  cluster: PlacedCluster,
-  name: string | undefined,
-): Promise<boolean> {
+export async function turnBackupOff(cluster: Cluster, name: string | undefined): Promise<boolean> {
   if (!isBackupConfigured(cluster)) return false;
-  if (name !== undefined && !(await isOwnArchive(cluster, name))) return false;
+  if (name !== undefined && !(await isOwnArchive(cluster, name, cluster.clusterId))) return false;
   storeBackupConfig(cluster, undefined);
   await stopArchiver(cluster);
   return true;
 }
 
-/** A restored cluster continues its archive below the configured location. */
-export async function isOwnArchive(cluster: PlacedCluster, name: string): Promise<boolean> {
+/** A restored cluster continues its archive below the configured location. Without an id, any cluster's counts. */
+export async function isOwnArchive(
+  cluster: PlacedCluster,
+  name: string,
+  clusterId?: string,
+): Promise<boolean> {
   const own = await configuredLocation(cluster);
   if (own === undefined) return false;
   const named = resolveLocation(name).replace(/\/$/, '');
-  return own === named || own === named.replace(/\/[\da-f]{32}$/, '');
+  const id = clusterId ?? /[\da-f]{32}$/.exec(named)?.[0];
+  return named === own || (id !== undefined && named === `${own}/${id}`);
 }
 
 export interface BorrowedAccess {

@@ -46,3 +46,8 @@ it('offers an undo only with a leader, and on the word of a node that is up to d
   );
   expect(notesOf(three({ says: { 3: { undoableFlush, leader: null } } }))).not.toContain('undo');
 });
+
+it('does not let an earlier archive hide an archiver that has not caught up', () => {
+  const archiver = { location: 's3://a/b', state: 'starting', osPid: 2, problem: null } as const;
+  expect(notesOf({ ...archived('/old'), archiver })).toContain('archiver for s3://a/b is starting');
+});

@@ -1,6 +1,6 @@
 /**
- * Runs the archiver of `config/backup.toml` in turns. Where `backup --follow` would exit, a turn ends, and the
- * next one reads the settings and secrets again. So a mistake is corrected without a restart.
+ * Runs the archiver of `config/backup.toml` again and again. A turn ends when `backup --follow` would exit, and
+ * the next one reads the settings and secrets again. So a mistake is corrected without a restart.
  *
  * An archiver has a turn only while it reaches a quorum (Y66). Otherwise a host that is cut off would
  * keep the lease from the archivers that stand by, and a rescue could take its reports for a sign of life.

@@ -55,20 +55,22 @@ export function backupNotes(status: ClusterStatus): Advice[] {
 function describeBackup(status: ClusterStatus): Advice[] {
   const { kind, archives, fileAgeMs, archiver } = backupOf(status);
   const isOneHost = status.nodes.every(({ isRemote }) => isRemote !== true);
-  const standby = archiver?.state === 'standby' ? ["this host's archiver stands by"] : [];
-  if (kind === 'archive')
-    return [...archives.map((each) => describePlace(each, isOneHost)), ...standby];
+  if (kind === 'archive') {
+    const own =
+      archiver === null || archiver.state === 'running' ? [] : [describeArchiver(archiver)];
+    return [...archives.map((each) => describePlace(each, isOneHost)), ...own];
+  }
   const file = `only a file from ${formatDuration(fileAgeMs ?? 0)} ago`;
   const found = { unknown: 'unknown', none: 'none', file }[kind];
-  if (archiver !== null) {
-    const place = printableLine(archiver.location ?? 'config/backup.toml');
-    return [
-      `${found}; the archiver for ${place} is ${archiver.state === 'standby' ? 'standing by' : archiver.state}`,
-    ];
-  }
+  if (archiver !== null) return [`${found}; ${describeArchiver(archiver)}`];
   // An archiver that has read the log is still at work, or has a finding with its own advice.
   if (kind === 'unknown' || archiveOf(status)?.isInherited === false) return [found];
   return [advice`${found}; to keep one: ${startBackup(status)}`];
+}
+
+function describeArchiver({ location, state }: LocalArchiver): string {
+  const place = printableLine(location ?? 'config/backup.toml');
+  return `this host's archiver for ${place} is ${state === 'standby' ? 'standing by' : state}`;
 }
 
 /** A host without a node has no `start`. */
