@@ -146,8 +146,8 @@ it('offers a terminal to keep the newer jobs, but not after a swap', async () =>
     redis(db, 'FLUSHDB');
     push(db, 'new');
   }
-  const { stdout } = onTerminal('y\ny\n', ['undo', '--db', '2']);
-  expect(stdout).toMatch(/1 job returns, 1 leaves without running[^]*Keep the jobs[^]*carried 1 /);
+  const { stdout } = onTerminal('\ny\n', ['undo', '--db', '2']);
+  expect(stdout).toMatch(/1 job returns, 1 newer one can be kept[^]*Keep the jobs[^]*carried 1 /);
   expect(redis(2, 'LRANGE', 'queue:mail', '0', '-1')).toMatch(/"new"[^]*"old"/);
   redis(3, 'SWAPDB', '3', '4');
   const { error } = await cluster.json('undo', '--db', '3', '--keep-jobs', '--dry-run');

@@ -2,6 +2,7 @@
 
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import Bull from 'bull';
 import { FlowProducer, Queue, Worker } from 'bullmq';
 import Redis from 'ioredis';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
@@ -144,6 +145,58 @@ it("keeps BullMQ's order, priorities and delays, and saves what it cannot carry"
   ]);
   const others = startWorker('mail', rest);
   await until(() => others.includes('parent'), 'the flow');
+});
+
+it('names the restored jobs that have run since the flush, although they left no key (G96)', async () => {
+  const connection = { path: socket, db: 1 };
+  const queue = openQueue('mail', connection);
+  const bull = new Bull('older', { redis: connection });
+  onTestFinished(() => bull.close());
+  const opts = { removeOnComplete: true };
+  const addAll = async () => {
+    await queue.add('counted', {}, opts);
+    await queue.add('deduplicated', {}, { ...opts, deduplication: { id: 'once' } });
+    await queue.add('chosen', {}, { ...opts, jobId: 'invoice\n  echo' });
+    await queue.upsertJobScheduler('daily', { every: 86_400_000 }, { opts });
+    await bull.add({}, { ...opts, jobId: 4711 });
+  };
+  await addAll();
+  await queue.add('not added again', {}, { jobId: 'receipt' });
+  await flush(1);
+  await addAll();
+  const ran = startWorker('mail', connection);
+  void bull.process(async () => void ran.push('Bull'));
+  const countActive = async () => (await queue.getActiveCount()) + (await bull.getActiveCount());
+  await until(async () => ran.length >= 5 && (await countActive()) === 0, 'the jobs');
+
+  const undo = [...(await proposedUndo(1)), '--keep-jobs'];
+  const { stderr } = await cluster.run([...undo, '--dry-run']);
+  expect(stderr).toMatch(
+    /3 may run again\n[^]*may run twice: 2, "invoice\\n {2}echo", repeat:daily/,
+  );
+  expect(stderr).toMatch(/another job's result.*: 1\n/);
+  const { queues, hasUnknownJobs, jobs } = await cluster.json(...undo);
+  expect(queues).toMatchObject([{ returning: 2, mayRunAgain: 3 }, { repeatingIds: ['4711'] }]);
+  expect([hasUnknownJobs, jobs.mayRunAgain.length]).toEqual([false, 4]);
+});
+
+it("finds Celery's chords behind chains, and the repeats of Celery and RQ", async ({ skip }) => {
+  skip(LACKS_VENV !== false, `${LACKS_VENV} is missing`);
+  const clients = new Clients(`unix://${socket}`, cluster.directory);
+  onTestFinished(() => clients.close());
+  const run = startRounds(clients, [VENV_PYTHON, 'python/undone_jobs.py'], {
+    RUN_LOG: cluster.path('runs'),
+  });
+  await run('before');
+  await flush(0);
+  await run('after');
+  const { jobs, notes } = await cluster.json(...(await proposedUndo(0)), '--keep-jobs');
+  const idsOf = (list) => list.map(({ id }) => id).sort();
+  const inEachFormat = (name) => ['gzip', 'json', 'pickle'].map((format) => `${name}-${format}`);
+  expect(idsOf(jobs.left)).toEqual(inEachFormat('in-chord'));
+  expect(idsOf(jobs.carried)).toEqual(['before-chord', ...inEachFormat('in-chain')]);
+  expect(idsOf(jobs.mayRunAgain)).toEqual(['celery-twice', 'rq-twice']);
+  expect(notes.join('\n')).not.toContain('no known job library');
 });
 
 it('says so if the queues have only finished jobs', async () => {

@@ -10,21 +10,14 @@ import { checkNewFile, isBucketUrl } from '../../core/tools/object-store/index.j
 import {
   cannotCarry,
   carryJobs,
-  intervalOf,
   jobsToCarry,
-  laterSourcesOf,
-  listState,
-  obstacleToCarrying,
-  planCarrying,
+  prepareCarrying,
   readProgress,
-  removeJobs,
-  stateBefore,
-  undoOf,
-  type CarryingPlan,
+  restsOf,
+  type Carrying,
   type Entry,
-  type Job,
   type Past,
-  type SettledJob,
+  type Rest,
   type Undo,
 } from '../../core/tools/undo/index.js';
 import { applyBucketFlags } from '../base/bucket-flags.js';
@@ -33,17 +26,9 @@ import { ask, canAsk } from '../terminal/ask.js';
 import { counted } from '../terminal/counted.js';
 import type { JsonObject } from '../terminal/output.js';
 import { runMeasuredStep, runStep } from '../terminal/progress.js';
-import { noteCarrying, noteUnrecognised, renderCarried } from './render-jobs.js';
+import { describeFailures, noteCarrying, noteUnrecognised, renderCarried } from './render-jobs.js';
 import { fileFor, keyFlagOf, statusOf } from '../operations/save-replaced.js';
 import { openPastAfter, type UndoContext } from './undo-source.js';
-
-interface Work {
-  readonly past: Past;
-  readonly undo: Pick<Undo, 'id' | 'before'>;
-  readonly plan: CarryingPlan;
-  /** The jobs that were running at the flush. */
-  readonly repeating: readonly Job[];
-}
 
 /** Returns a client that outlasts an election, whatever the command's timeout is. */
 export function patientClient({ client, flags, interruption: { signal } }: UndoContext): Client {
@@ -135,34 +120,15 @@ async function reportingFailure(
   }
 }
 
-function prepare(past: Past, undo: Work['undo'], context: UndoContext): Promise<Work> {
-  const { history, index } = undo.before;
-  const replay = async (at: number) => {
-    context.interruption.signal.throwIfAborted();
-    return (await stateBefore(past, { history, index: at })).stateMachine;
-  };
-  return runStep(context.output, 'finding the newer jobs', async () => {
-    const flush = await past.flushAt(index, history);
-    if (flush === undefined)
-      throw cannotCarry('the undo went back to a moment that is not just before a flush', '');
-    const changes = await past.changesAfter(flush);
-    const found = changes.map(undoOf).find((each) => each?.id === undo.id);
-    if (found === undefined) throw cannotCarry('the undo is not recorded', '');
-    const { databases, exchange } = found;
-    const interval = intervalOf(flush, databases, changes, exchange);
-    const obstacle = obstacleToCarrying(interval, past, exchange);
-    if (obstacle !== undefined) throw cannotCarry(obstacle, '');
-    const state = await replay(index);
-    const restored = { ...(await listState(state, databases)), state };
-    const sources = [...laterSourcesOf(interval), { index: exchange.index, databases }];
-    const repeating = restored.jobs.filter(({ store }) => store.state === 'running');
-    return { past, undo, repeating, plan: await planCarrying(restored, sources, replay) };
-  });
+function prepare(past: Past, undo: Carrying['undo'], context: UndoContext): Promise<Carrying> {
+  return runStep(context.output, 'finding the newer jobs', () =>
+    prepareCarrying(past, undo, context.interruption.signal),
+  );
 }
 
-async function carry(work: Work, context: UndoContext): Promise<JsonObject> {
+async function carry(work: Carrying, context: UndoContext): Promise<JsonObject> {
   const { output } = context;
-  const { plan, undo, repeating } = work;
+  const { plan, undo } = work;
   let share = 0;
   const onProgress = (done: number): void => void (share = done);
   const carried = await runMeasuredStep(
@@ -171,26 +137,20 @@ async function carry(work: Work, context: UndoContext): Promise<JsonObject> {
     () => carryJobs(patientClient(context), undo.id, plan, { onProgress }),
     () => share,
   );
-  const answer = renderCarried(output, {
-    ...carried,
-    repeating,
-    indexes: plan.sources.map(({ index }) => index),
-  });
+  const answer = renderCarried(output, carried, work);
+  if (carried.failures.length > 0) throw describeFailures(carried.failures);
   const files: string[] = [];
-  for (const [at, source] of plan.sources.entries()) {
-    const jobs = carried.jobs.filter((job) => job.source === at);
-    if (source.unrecognised.length === 0 && jobs.every(({ fate }) => fate === 'carried')) continue;
-    noteUnrecognised(output, source.unrecognised);
-    files.push(await saveRest(work, source, jobs, context));
+  for (const rest of restsOf(work, carried.jobs)) {
+    noteUnrecognised(output, rest.unrecognised);
+    files.push(await saveRest(work, rest, context));
   }
   return { jobs: { ...answer, files } };
 }
 
 /** Saves the databases of one source without its carried jobs, so that a worker can run the others. */
 async function saveRest(
-  { past, undo }: Work,
-  { index, databases }: CarryingPlan['sources'][number],
-  jobs: readonly SettledJob[],
+  { undo }: Carrying,
+  { index, databases, replay, isOnlyRunning }: Rest,
   { flags, key, output, interruption: { signal } }: UndoContext,
 ): Promise<string> {
   const file = fileFor(undo.id, flags.save).replace(/[^/]*$/, `jobs-${undo.id}-${index}.omnikv`);
@@ -203,16 +163,12 @@ async function saveRest(
       (await backupSource(file, key)).close();
       return;
     }
-    const state = await stateBefore(past, { history: undo.before.history, index });
-    removeJobs(
-      state.stateMachine,
-      jobs.filter(({ fate }) => fate === 'carried'),
-    );
+    const state = await replay();
     await saveBackup(file, (await selectedKeysIn(state, databases)).chunks, { key, signal });
   });
-  output.line(
-    `saved the keys from before index ${index}, without the carried jobs, in ${printable(file)}`,
-  );
+  output.line(`saved the jobs that were not carried in ${printable(file)}`);
+  if (!isBucketUrl(file)) await warnIfGitWouldAdd(output, file, "the cluster's data");
+  if (isOnlyRunning) return file;
   const directory = `jobs-${index}`;
   output.note(
     'to run the jobs in that file, running ones included, point a worker at a second cluster:',
@@ -223,6 +179,5 @@ async function saveRest(
     omnikv`import ${file} ${keyFlagOf(flags)} --dir ${directory}`,
   ])
     output.note(advice`  ${elsewhere(command)}`, { isCommand: true });
-  if (!isBucketUrl(file)) await warnIfGitWouldAdd(output, file, "the cluster's data");
   return file;
 }

@@ -1,14 +1,19 @@
 /** What `omnikv undo` says about jobs, before it asks and after it has carried them. */
 
 import { textOfBytes } from '../../core/base/codec/byte-string.js';
-import { printable } from '../../core/base/text.js';
+import { adviceOf, OmnikvError } from '../../core/base/errors.js';
+import { printableLine } from '../../core/base/text.js';
 import { quoteKey, type KeyPlace } from '../../core/tools/redis-transfer/key-piece.js';
 import type {
+  Carried,
+  Carrying,
   Fate,
-  Forecast,
   Job,
+  JobPreview,
   NewerJob,
   Obstacle,
+  QueueForecast,
+  QueuePlace,
   SettledJob,
 } from '../../core/tools/undo/index.js';
 import { counted } from '../terminal/counted.js';
@@ -23,6 +28,7 @@ const REASONS: Readonly<Record<Obstacle, string>> = {
   rateLimited: 'rate-limited',
   idTaken: 'another job has the id',
   unacked: 'held by a worker, which runs it unless it stops',
+  otherKeys: 'it has state in keys of unknown meaning',
   unknownLayout: 'stored in an unknown way',
 };
 
@@ -41,8 +47,8 @@ function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): I
   return [...groups.values()];
 }
 
-function nameQueue({ db, queue }: Job): string {
-  return printable(
+function nameQueue({ db, queue }: QueuePlace): string {
+  return printableLine(
     `${queue.library} queue ${quoteKey(queue.name)}${db === 0 ? '' : ` (database ${db})`}`,
   );
 }
@@ -51,105 +57,119 @@ function textOf(bytes: string): string {
   return textOfBytes(bytes) ?? bytes;
 }
 
-function nameIds(items: readonly { readonly job: Job }[], maxCount: number): string {
-  const more = items.length > maxCount ? ` and ${items.length - maxCount} more` : '';
-  return printable(
-    items
-      .slice(0, maxCount)
-      .map(({ job }) => textOf(job.id))
-      .join(', ') + more,
-  );
+/** An id is the application's text, so it is quoted if it could pass for other words. */
+function nameIds(ids: readonly string[], maxCount = PREVIEWED_IDS): string {
+  const more = ids.length > maxCount ? ` and ${ids.length - maxCount} more` : '';
+  const named = ids.slice(0, maxCount).map((id) => (/^[\w:.@/-]+$/.test(id) ? id : quoteKey(id)));
+  return printableLine(named.join(', ') + more);
 }
 
-function queueToJson({ db, queue }: Job): JsonObject {
+function idsOf(items: readonly { readonly job: Job }[]): string[] {
+  return items.map(({ job }) => job.id);
+}
+
+function queueToJson({ db, queue }: QueuePlace): JsonObject {
   return { db, library: queue.library, queue: textOf(queue.name) };
 }
 
-interface Row {
-  readonly job: Job;
-  readonly fate: Fate | 'returning' | 'repeating';
+function countsOf({ returning, repeating, newer }: QueueForecast) {
+  const count = (fate: Fate): number => newer.filter((each) => each.fate === fate).length;
+  const running = count('running');
+  return {
+    returning: returning.length,
+    mayRunAgain: repeating.length,
+    newer: newer.length - running,
+    keepable: count('carried'),
+    running,
+  };
 }
 
-function rowsOf({ returning, repeating, newer }: Forecast): Row[][] {
-  return byQueue<Row>([
-    ...returning.map((job) => ({ job, fate: 'returning' as const })),
-    ...repeating.map((job) => ({ job, fate: 'repeating' as const })),
-    ...newer,
-  ]);
+export function forecastToJson({ queues, omission }: JobPreview): JsonObject {
+  return {
+    queues: queues.map((each) => ({
+      ...queueToJson(each),
+      ...countsOf(each),
+      clashingIds: each.clashing.map(({ id }) => textOf(id)),
+      repeatingIds: each.repeating.map(({ id }) => textOf(id)),
+      reusedIds: Array.from(each.reusedIds, textOf),
+      unknown: [...each.unknown],
+    })),
+    hasUnknownJobs: omission !== undefined || queues.some(({ unknown }) => unknown.size > 0),
+  };
 }
 
-function countsOf(rows: readonly Row[]) {
-  const count = (fate: Row['fate']): number => rows.filter((row) => row.fate === fate).length;
-  const [returning, mayRunAgain, running] = [
-    count('returning'),
-    count('repeating'),
-    count('running'),
+/** The newer jobs that can be carried are kept, are the subject of the next question, or leave. */
+type Choice = 'kept' | 'offered' | 'leave';
+
+export function noteForecast(output: Output, preview: JobPreview, choice: Choice): void {
+  const { queues, hasQueues, mayKeepJobs, omission } = preview;
+  for (const queue of queues) {
+    output.note(`${nameQueue(queue)}: ${summaryOf(queue, preview, choice)}`);
+    for (const left of mayKeepJobs ? leftOf(queue.newer) : [])
+      output.note(
+        `  cannot be kept (${REASONS[left[0]!.fate as Obstacle]}): ${nameIds(idsOf(left))}`,
+      );
+    noteRisks(output, queue, preview);
+  }
+  if (omission !== undefined)
+    output.note(`it is unknown which jobs later flushes have removed, because ${omission}`);
+  else if (hasQueues && queues.length === 0)
+    output.note('the job queues have no unfinished job, before or after');
+  noteUnrecognised(output, preview.unrecognised);
+}
+
+function summaryOf(
+  queue: QueueForecast,
+  { isAfterFlush, mayKeepJobs }: JobPreview,
+  choice: Choice,
+): string {
+  const { returning, mayRunAgain, newer, keepable, running } = countsOf(queue);
+  const bounded = (field: 'newer' | 'mayRunAgain', count: number, one: string, many = one) => {
+    if (!queue.unknown.has(field)) return counted(count, one, many);
+    return `an unknown number ${many}${count > 0 ? ` (at least ${count})` : ''}`;
+  };
+  const leaving = choice === 'leave' ? newer : newer - keepable;
+  const parts = [
+    isAfterFlush
+      ? counted(returning, 'job returns', 'jobs return')
+      : counted(returning, 'job stays', 'jobs stay'),
+    choice === 'kept' && counted(keepable, 'newer one is kept', 'newer ones are kept'),
+    choice === 'offered' && `${counted(keepable, 'newer one')} can be kept`,
+    bounded('newer', leaving, 'leaves without running', 'leave without running'),
+    bounded('mayRunAgain', mayRunAgain, 'may run again'),
+    running > 0 &&
+      `${counted(running, 'newer one is', 'newer ones are')} running and cannot be retried`,
   ];
-  const newer = rows.length - returning - mayRunAgain - running;
-  return { returning, mayRunAgain, newer, keepable: count('carried'), running };
+  const isHinted = choice === 'leave' && mayKeepJobs && keepable > 0;
+  return parts.filter(Boolean).join(', ') + (isHinted ? `; --keep-jobs keeps ${keepable}` : '');
 }
 
-export function forecastToJson(forecast: Forecast): JsonObject[] {
-  return rowsOf(forecast).map((rows) => {
-    const clashing = forecast.clashing.filter((job) => nameQueue(job) === nameQueue(rows[0]!.job));
-    return {
-      ...queueToJson(rows[0]!.job),
-      ...countsOf(rows),
-      clashingIds: clashing.map(({ id }) => textOf(id)),
-    };
-  });
-}
-
-interface Circumstances {
-  /** The jobs that can be carried are kept, could be kept, or leave in any case. */
-  readonly newerJobs: 'kept' | 'offered' | 'leave';
-  /** Without a flush, the restored jobs that no worker has started are still in their queue. */
-  readonly isAfterFlush: boolean;
-}
-
-export function noteForecast(
-  output: Output,
-  forecast: Forecast,
-  { newerJobs, isAfterFlush }: Circumstances,
-): void {
-  for (const rows of rowsOf(forecast)) {
-    const { returning, mayRunAgain, newer, keepable, running } = countsOf(rows);
-    const keptCount = newerJobs === 'kept' ? keepable : 0;
-    const parts = [
-      isAfterFlush
-        ? counted(returning, 'job returns', 'jobs return')
-        : counted(returning, 'job stays', 'jobs stay'),
-      ...(newerJobs === 'kept'
-        ? [counted(keptCount, 'newer one is kept', 'newer ones are kept')]
-        : []),
-      counted(newer - keptCount, 'leaves without running', 'leave without running'),
-      `${mayRunAgain} may run again`,
-    ];
-    output.note(`${nameQueue(rows[0]!.job)}: ${parts.join(', ')}`);
-    if (running > 0)
-      output.note(
-        `  ${counted(running, 'newer job has started, and is', 'newer jobs have started, and are')} not retried after the undo`,
-      );
-    if (newerJobs === 'offered' && keepable > 0)
-      output.note(`  --keep-jobs keeps ${keepable} of those that leave`);
-    for (const left of newerJobs === 'leave' ? [] : leftOf(rows))
-      output.note(
-        `  cannot be kept (${REASONS[left[0]!.fate as Obstacle]}): ${nameIds(left, PREVIEWED_IDS)}`,
-      );
-  }
-  const clashing = byQueue(forecast.clashing.map((job) => ({ job })));
-  for (const jobs of clashing) {
-    caution(
-      output,
-      `in the ${nameQueue(jobs[0]!.job)}, running jobs have the ids of restored ones, and could overwrite them: ${nameIds(jobs, NAMED_IDS)}`,
+function noteRisks(output: Output, queue: QueueForecast, { isAfterFlush }: JobPreview): void {
+  const warn = (risk: string, ids: readonly string[], maxCount?: number): void => {
+    if (ids.length > 0)
+      caution(output, `in the ${nameQueue(queue)}, ${risk}: ${nameIds(ids, maxCount)}`);
+  };
+  const repeats = queue.repeating.filter(({ store }) => isAfterFlush && store.state !== 'running');
+  const repeatedIds = new Set(repeats.map(({ id }) => id));
+  warn('jobs that return were added again after the flush, and may run twice', [...repeatedIds]);
+  const risk = "a producer that waits for a newer job can get another job's result";
+  warn(
+    `${risk}, because these ids can be used twice`,
+    [...queue.reusedIds].filter((id) => !repeatedIds.has(id)),
+  );
+  warn(
+    'stop the workers first, because running jobs have the ids of restored ones, and could overwrite them',
+    queue.clashing.map(({ id }) => id),
+    NAMED_IDS,
+  );
+  if (queue.unknown.has('reusedIds') || queue.unknown.has('mayRunAgain'))
+    output.note(
+      '  a part of the log since the flush is gone, so it is unknown which other ids were used again',
     );
-  }
-  if (clashing.length > 0)
-    output.note('pause or stop those workers first, and let their jobs finish');
 }
 
 /** Groups the jobs that cannot be carried by their reason. */
-function leftOf<Item extends Row>(rows: readonly Item[]): Item[][] {
+function leftOf<Item extends NewerJob>(rows: readonly Item[]): Item[][] {
   return groupBy(
     rows.filter(({ fate }) => fate in REASONS),
     ({ fate }) => fate,
@@ -172,52 +192,50 @@ export function noteCarrying(output: Output, pending: readonly NewerJob[]): void
     output.note(`${nameQueue(jobs[0]!.job)}: ${counted(jobs.length, 'job')} to carry`);
 }
 
-interface Outcome {
-  readonly jobs: readonly SettledJob[];
-  readonly earlierCount: number;
-  /** The jobs that were running at the flush. */
-  readonly repeating: readonly Job[];
-  /** For each source of the jobs, the entry that has removed them. */
-  readonly indexes: readonly number[];
+export function describeFailures(failures: Carried['failures']): OmnikvError {
+  const reasons = groupBy(failures, ({ error }) => error.message).map(
+    (each) => `for the ${each.map(nameQueue).join(' and the ')}, ${each[0]!.error.message}`,
+  );
+  const cause = failures[0]!.error;
+  return new OmnikvError('OMNIKV_OPERATIONS_FAILED', reasons.join('; '), {
+    suggestions: adviceOf(cause),
+    cause,
+  });
 }
 
 /** Prints the result of the carrying, and returns it as JSON, which names every job. */
 export function renderCarried(
   output: Output,
-  { jobs, earlierCount, repeating, indexes }: Outcome,
+  { jobs, earlierCount, failures }: Carried,
+  { plan, repeating, hasAllRepeats }: Carrying,
 ): JsonObject {
   const withFate = (fate: Fate): SettledJob[] => jobs.filter((job) => job.fate === fate);
   const [carried, running] = [withFate('carried'), withFate('running')];
-  const earlier = earlierCount > 0 ? ` (${earlierCount} of them in an earlier run)` : '';
-  output.line(
-    carried.length === 0
-      ? 'there was no newer job to carry'
-      : `carried ${counted(carried.length, 'newer job')}${earlier}`,
-  );
+  if (jobs.length + failures.length === 0) output.line('there was no newer job to carry');
   for (const each of byQueue(carried)) {
     const ids = each.filter(({ job }) => job.hasCountedId).map(({ newId }) => newId);
     const range = ids.length > 1 ? `ids ${ids[0]} to ${ids.at(-1)}` : `id ${ids[0]}`;
-    const renamed = ids.length === 0 ? '' : `, with the new ${range} (--json maps them)`;
-    output.line(`  ${nameQueue(each[0]!.job)}: ${counted(each.length, 'job')}${renamed}`);
+    const renamed = ids.length === 0 ? '' : `, with the new ${range}`;
+    output.line(
+      `carried ${counted(each.length, 'newer job')} into the ${nameQueue(each[0]!.job)}${renamed}`,
+    );
   }
-  const name = (title: string, groups: readonly (readonly { job: Job; fate?: Fate }[])[]): void => {
-    if (groups.length > 0) output.line(title);
-    for (const each of groups) {
-      const { job, fate = 'running' } = each[0]!;
-      const reason = fate in REASONS ? ` (${REASONS[fate as Obstacle]})` : '';
-      output.line(`  ${nameQueue(job)}${reason}: ${nameIds(each, NAMED_IDS)}`);
-    }
-  };
-  name('not carried:', byQueue(jobs).flatMap(leftOf));
-  name('not carried, because they were running and may have finished:', byQueue(running));
-  name(
-    'restored as running, so their library retries or fails them:',
-    byQueue(repeating.map((job) => ({ job }))),
-  );
+  if (earlierCount > 0) output.line(`an earlier run had carried ${earlierCount} of them`);
+  const name = (title: string, each: readonly { job: Job }[], reason = ''): void =>
+    output.line(
+      `${title} the ${nameQueue(each[0]!.job)}${reason}: ${nameIds(idsOf(each), NAMED_IDS)}`,
+    );
+  for (const each of byQueue(jobs).flatMap(leftOf))
+    name('not carried into', each, ` (${REASONS[each[0]!.fate as Obstacle]})`);
+  for (const each of byQueue(running))
+    name('not carried into', each, ' (running, and may have finished)');
+  for (const each of byQueue(repeating.map((job) => ({ job })))) name('may run again in', each);
+  if (!hasAllRepeats)
+    output.line('it is unknown which other restored jobs have run since the flush');
   const toJson = ({ job, source }: SettledJob) => ({
     ...queueToJson(job),
     id: textOf(job.id),
-    before: indexes[source]!,
+    before: plan.sources[source]!.index,
   });
   return {
     carried: carried.map((each) => ({ ...toJson(each), newId: textOf(each.newId) })),
@@ -226,5 +244,6 @@ export function renderCarried(
       .map((each) => ({ ...toJson(each), reason: each.fate })),
     running: running.map(toJson),
     mayRunAgain: repeating.map((job) => ({ ...queueToJson(job), id: textOf(job.id) })),
+    unknown: hasAllRepeats ? [] : ['mayRunAgain'],
   };
 }

@@ -26,8 +26,9 @@ export function addBullMq(
   name: string,
   options: object = {},
   list = 'wait',
+  timestamp = '1',
 ): string[][] {
-  const fields = { name, data: '{}', opts: JSON.stringify(options), timestamp: '1', delay: '0' };
+  const fields = { name, data: '{}', opts: JSON.stringify(options), timestamp, delay: '0' };
   return [
     ['INCR', 'bull:mail:id'],
     ['HSET', 'bull:mail:meta', 'opts.maxLenEvents', '10000'],

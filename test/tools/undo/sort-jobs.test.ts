@@ -1,11 +1,9 @@
 import { expect, it } from 'vitest';
 
-import {
-  forecastJobs,
-  listState,
-  removeJobs,
-  type State,
-} from '../../../src/core/tools/undo/index.js';
+import { forecastJobs } from '../../../src/core/tools/undo/forecast.js';
+import type { State } from '../../../src/core/tools/undo/job-keys.js';
+import { listState } from '../../../src/core/tools/undo/plan-carrying.js';
+import { removeJobs } from '../../../src/core/tools/undo/remove-carried.js';
 import { addBullMq, celeryMessage, planOf, restoredOf, sidekiqJob, stateOf } from './job-states.js';
 
 const EMPTY = stateOf([]);
@@ -92,13 +90,28 @@ it('after a time, counts the jobs that have started since as running again', asy
     ...addBullMq('3', '3'),
     ...addBullMq('4', '4'),
   ]);
-  const { returning, repeating, newer, clashing } = forecastJobs(
-    restored,
-    [await listState(now, [0])],
-    false,
-  );
+  const { returning, repeating, newer, clashing } = forecastJobs(restored, [
+    await listState(now, [0]),
+  ])[0]!;
   const ids = [returning, repeating, newer.map(({ job }) => job), clashing].map((jobs) =>
     jobs.map(({ id }) => id),
   );
   expect(ids).toEqual([['3'], ['1', '2'], ['4'], []]);
+});
+
+it('names a job that would lose an unknown key, in either key table (G97)', async () => {
+  const [locked, counted, surviving] = ['a'.repeat(24), 'b'.repeat(24), 'c'.repeat(24)];
+  const newer = stateOf([
+    ['LPUSH', 'queue:mail', ...[locked, counted, surviving, '7'].map((id) => sidekiqJob(id))],
+    ['SET', `lock:${locked}`, '1'],
+    ['HSET', `plugin-${counted}:steps`, 'done', '3'],
+    ['SET', `order:${surviving}`, '1'],
+    ['SET', 'user:7', '1'],
+  ]);
+  expect(await fatesOf(stateOf([['SET', `order:${surviving}`, '1']]), newer)).toEqual([
+    `${locked} otherKeys`,
+    `${counted} otherKeys`,
+    `${surviving} carried`,
+    '7 carried',
+  ]);
 });

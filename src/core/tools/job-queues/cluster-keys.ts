@@ -3,7 +3,7 @@
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
 import { DatabaseReader, RejectionError, type Exchange } from '../redis-transfer/index.js';
-import type { MessageReader } from './key-reader.js';
+import type { MessageReader } from './model/key-reader.js';
 
 const LENGTH_COMMANDS = { list: 'LLEN', zset: 'ZCARD', stream: 'XLEN' } as const;
 const MAX_MEMBERS = 1_000;

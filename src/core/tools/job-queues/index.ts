@@ -8,11 +8,12 @@ export {
   type JobCounts,
   type QueueDetails,
 } from './count-jobs.js';
-export type { Candidate, JobQueue, JobState, JobStore, LibraryName } from './declaration.js';
-export { bytesIn, objectOf, parsePayload, type Payload } from './elements.js';
+export type { Candidate, JobQueue, JobState, JobStore, LibraryName } from './model/declaration.js';
+export { carrierOf, CARRIERS } from './libraries.js';
+export type { Guard, Job, JobKeys, Obstacle, StoredJob, Write } from './model/carrier.js';
 export { commonestFailure, type CommonFailure } from './failure-reasons.js';
-export type { KeyReader, MessageReader } from './key-reader.js';
-export { timeFieldsOfJob } from './bull.js';
+export type { KeyReader, MessageReader } from './model/key-reader.js';
+export { timeFieldsOfJob } from './bull/queues.js';
 export {
   groupByOwner,
   keysOfQueue,

@@ -1,22 +1,10 @@
 /** Finds the queues of the known job libraries among lists, sorted sets and streams. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, Recogniser } from './declaration.js';
-import { remembering, type KeyReader } from './key-reader.js';
-import { recogniseBull } from './bull.js';
-import { recogniseCelery } from './celery.js';
-import { recogniseLaravel } from './laravel.js';
-import { recogniseRq } from './rq.js';
-import { recogniseSidekiq } from './sidekiq.js';
+import type { Candidate, JobQueue, Recogniser } from './model/declaration.js';
+import { remembering, type KeyReader } from './model/key-reader.js';
+import { RECOGNISERS } from './libraries.js';
 
-/** Celery is last, because its lists can have any name, so it has to sample each one. */
-const RECOGNISERS: readonly Recogniser[] = [
-  recogniseBull,
-  recogniseSidekiq,
-  recogniseLaravel,
-  recogniseRq,
-  recogniseCelery,
-];
 /** The samples of this many keys are in memory at once. */
 const KEYS_PER_ROUND = 200;
 

@@ -1,19 +1,17 @@
 /**
  * Writes the jobs of a plan into the cluster, each exactly once (G95).
  *
- * The cluster stores a record of the position in the plan. One transaction writes a batch of jobs and moves
- * the position past them, and the leader discards it unless the record is still the one that the command has
+ * The cluster stores a record of the plan's pending jobs. One transaction writes a batch of jobs and removes
+ * them from the record, and the leader discards it unless the record is still the one that the command has
  * read. So the command may die at any step, a reply may be lost, and two commands may run at once.
  */
 
-import * as z from 'zod/mini';
 import type { ByteString } from '../../base/codec/byte-string.js';
-import { OmnikvError } from '../../base/errors.js';
+import type { OmnikvError } from '../../base/errors.js';
 import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import type { Client } from '../../runtime/client/index.js';
 import {
-  accepted,
   bytesIn,
   clusterExchange,
   errorOfRejection,
@@ -22,90 +20,33 @@ import {
   unitOf,
   type Answer,
 } from '../redis-transfer/index.js';
-import type { Guard } from './libraries/job.js';
-import { carrierOf, hashOf } from './list-jobs.js';
+import { carrierOf, type Guard } from '../job-queues/index.js';
+import {
+  isPending,
+  parseProgress,
+  readProgress,
+  settle,
+  UNRESERVED,
+  type Progress,
+} from './carrying-progress.js';
+import { hashOf, queueIdOf, type QueuePlace } from './list-jobs.js';
 import type { CarryingPlan, PlannedJob } from './plan-carrying.js';
-
-const PROGRESS = z.object({
-  digest: z.string(),
-  /** For each counter of the plan, the first of the ids that are reserved for the carried jobs. */
-  firstIds: z.array(z.int()),
-  /** The jobs of the plan below this position are dealt with. */
-  position: z.int(),
-  /** The positions of the jobs that were left out, because a key that they need was in use. */
-  blocked: z.array(z.tuple([z.int(), z.enum(['idTaken', 'unknownLayout'])])),
-});
-
-type Progress = z.infer<typeof PROGRESS>;
 
 export interface SettledJob extends PlannedJob {
   /** The id that the job has in the restored queue, if it is carried. */
   readonly newId: ByteString;
 }
 
+export interface QueueFailure extends QueuePlace {
+  readonly error: OmnikvError;
+}
+
 export interface Carried {
-  /** The outcome for each job of the plan. */
+  /** The outcome for each job of the plan, except those that a failure has left for a later run. */
   readonly jobs: readonly SettledJob[];
   /** How many of them earlier runs had carried when this one began. */
   readonly earlierCount: number;
-}
-
-const FEATURE = '--keep-jobs';
-const BATCH_JOBS = 200;
-const BATCH_BYTES = 256 * 1_024;
-
-/** Returns the stored record, which is empty at first. Throws OMNIKV_UPGRADE_PENDING if the leader is too old. */
-export async function readProgress(client: Client, id: string): Promise<string> {
-  const [answer] = await clusterExchange(client, {})(0, [HIDDEN.readProgress.encode([id])]);
-  return accepted(HIDDEN.readProgress, answer, FEATURE);
-}
-
-/** Returns the jobs that a record leaves to be carried. */
-export function jobsToCarry(plan: CarryingPlan, record: string): PlannedJob[] {
-  const position = record === '' ? 0 : parseProgress(record, plan).position;
-  return plan.jobs.slice(position).filter(({ fate }) => fate === 'carried');
-}
-
-/** `id` is that of the undo's replacement. */
-export async function carryJobs(
-  client: Client,
-  id: string,
-  plan: CarryingPlan,
-  {
-    batchJobs = BATCH_JOBS,
-    onProgress,
-  }: { batchJobs?: number; onProgress?: (share: number) => void } = {},
-): Promise<Carried> {
-  let record = await readProgress(client, id);
-  const firstPosition = record === '' ? 0 : parseProgress(record, plan).position;
-  /** Continues from whichever record the cluster has afterwards. */
-  const advance = async (next: Progress, { db, guards, commands }: Step): Promise<void> => {
-    const text = JSON.stringify(next);
-    const first = HIDDEN.advanceProgress.encode([id, record, text, ...guards.flat()]);
-    const [answer] = await runWrites(client, [unitOf(db, [first, ...commands], true)], {});
-    const isConflict = answer instanceof RejectionError && answer.code === 'CONFLICT';
-    if (!isConflict) check(answer);
-    record = isConflict ? await readProgress(client, id) : text;
-  };
-  if (record === '') {
-    const firstIds = await reserveIds(client, plan);
-    await advance(
-      { digest: plan.digest, firstIds, position: 0, blocked: [] },
-      { db: 0, guards: [], commands: [] },
-    );
-  }
-  const jobs = withNewIds(plan, parseProgress(record, plan).firstIds);
-  for (;;) {
-    const progress = parseProgress(record, plan);
-    onProgress?.(progress.position / Math.max(1, jobs.length));
-    if (progress.position === jobs.length) {
-      for (const [at, fate] of progress.blocked) jobs[at] = { ...jobs[at]!, fate };
-      const earlier = jobs.slice(0, firstPosition).filter(({ fate }) => fate === 'carried');
-      return { jobs, earlierCount: earlier.length };
-    }
-    const { next, step } = await nextStep(client, jobs, progress, batchJobs);
-    await advance(next, step);
-  }
+  readonly failures: readonly QueueFailure[];
 }
 
 interface Step {
@@ -114,36 +55,110 @@ interface Step {
   readonly commands: readonly Arguments[];
 }
 
-function parseProgress(record: string, { digest }: CarryingPlan): Progress {
-  const progress = PROGRESS.safeParse(JSON.parse(record)).data;
-  if (progress?.digest === digest) return progress;
-  throw new OmnikvError(
-    'OMNIKV_OPERATIONS_FAILED',
-    'an earlier run has found other jobs in the archive',
-    {
-      suggestions: ['Use the release of omnikv that began to carry them.'],
-    },
-  );
+const BATCH_JOBS = 200;
+const BATCH_BYTES = 256 * 1_024;
+/** A step that exceeds the work limit has occupied the leader for long, so few should be tried. */
+const SHRINK_FACTOR = 8;
+
+/** `id` is that of the undo's replacement. A queue whose writes are rejected does not stop the others. */
+export async function carryJobs(
+  client: Client,
+  id: string,
+  plan: CarryingPlan,
+  {
+    batchJobs = BATCH_JOBS,
+    onProgress,
+  }: { batchJobs?: number; onProgress?: ((share: number) => void) | undefined } = {},
+): Promise<Carried> {
+  let record = await readProgress(client, id);
+  const first = parseProgress(record, plan);
+  let progress = first;
+  /** Writes one step with its progress. After a conflict or a rejection, it reloads the progress. */
+  const advance = async (next: Progress, { db, guards, commands }: Step) => {
+    const text = JSON.stringify(next);
+    const head = HIDDEN.advanceProgress.encode([id, record, text, ...guards.flat()]);
+    const [answer] = await runWrites(client, [unitOf(db, [head, ...commands], true)], {});
+    const isDiscarded = answer instanceof RejectionError;
+    record = isDiscarded ? await readProgress(client, id) : text;
+    progress = parseProgress(record, plan);
+    return isDiscarded && answer.code === 'CONFLICT' ? undefined : answer;
+  };
+  const counters = counterPositionsOf(plan);
+  const reserved = await reserveIds(client, plan, counters, first);
+  const isNew = (at: number): boolean =>
+    progress.firstIds[at] === UNRESERVED && typeof reserved.get(at) === 'number';
+  while ([...reserved.keys()].some(isNew)) {
+    const firstIds = progress.firstIds.map((old, at) =>
+      isNew(at) ? Number(reserved.get(at)) : old,
+    );
+    check(await advance({ ...progress, firstIds }, { db: 0, guards: [], commands: [] }));
+  }
+  const failures = new Map<string, QueueFailure>();
+  const fail = ({ db, queue }: QueuePlace, error: OmnikvError): void =>
+    void failures.set(queueIdOf({ db, queue }), { db, queue, error });
+  for (const [at, counter] of counters.entries())
+    if (counter !== undefined && progress.firstIds[counter] === UNRESERVED)
+      fail(plan.jobs[at]!.job, reserved.get(counter) as OmnikvError);
+  const jobs = withNewIds(plan, progress.firstIds);
+  const batchSizes = new Map<string, number>();
+  for (const [at, { job }] of jobs.entries()) {
+    const queueId = queueIdOf(job);
+    // All later jobs of a failed queue wait too, so that they keep their order.
+    while (isPending(progress, at) && !failures.has(queueId)) {
+      onProgress?.(at / jobs.length);
+      const maxCount = batchSizes.get(queueId) ?? batchJobs;
+      const { next, step, count } = await nextStep(client, jobs, progress, { from: at, maxCount });
+      const answer = await advance(next, step);
+      const error = errorIn(answer);
+      if (answer instanceof RejectionError && count > 1)
+        batchSizes.set(queueId, Math.ceil(count / SHRINK_FACTOR));
+      else if (error !== undefined) fail(job, error);
+    }
+  }
+  return { ...outcomeOf(plan, first, progress), failures: [...failures.values()] };
+}
+
+function outcomeOf(plan: CarryingPlan, first: Progress, last: Progress): Omit<Carried, 'failures'> {
+  const jobs = withNewIds(plan, last.firstIds);
+  for (const [at, fate] of last.blocked) jobs[at] = { ...jobs[at]!, fate };
+  return {
+    jobs: jobs.filter(({ fate }, at) => fate !== 'carried' || !isPending(last, at)),
+    earlierCount: jobs.filter(({ fate }, at) => fate === 'carried' && !isPending(first, at)).length,
+  };
 }
 
 /**
- * Raises each counter above its highest earlier value, and by the number of jobs that need an id. A counter
- * only rises, so a command that dies before it has recorded the result merely leaves ids unused.
+ * Raises each counter without reserved ids above its highest earlier value, and by the number of jobs that
+ * need an id. Returns the first id by the counter's position. A counter only rises, so a command that dies
+ * before it has recorded the result merely leaves ids unused.
  */
-async function reserveIds(client: Client, plan: CarryingPlan): Promise<number[]> {
-  const counts = plan.counters.map(() => 0);
-  for (const at of counterPositionsOf(plan)) if (at !== undefined) counts[at]! += 1;
-  const change = async (amounts: readonly number[]): Promise<number[]> => {
-    const units = plan.counters.map(({ db, key }, at) =>
-      unitOf(db, [['INCRBY', key, String(amounts[at])]], true),
+async function reserveIds(
+  client: Client,
+  { counters }: CarryingPlan,
+  counterOfJob: readonly (number | undefined)[],
+  { firstIds }: Progress,
+): Promise<Map<number, number | OmnikvError>> {
+  const counts = counters.map(() => 0);
+  for (const at of counterOfJob) if (at !== undefined) counts[at]! += 1;
+  const results = new Map<number, number | OmnikvError>();
+  const raise = async (amounts: readonly (readonly [at: number, amount: number])[]) => {
+    const units = amounts.map(([at, amount]) =>
+      unitOf(counters[at]!.db, [['INCRBY', counters[at]!.key, String(amount)]], true),
     );
-    return (await runWrites(client, units, {})).map((answer) => Number(check(answer)));
+    return (await runWrites(client, units, {})).flatMap((answer, rank) => {
+      const [at, error] = [amounts[rank]![0], errorIn(answer)];
+      if (error !== undefined) results.set(at, error);
+      return error === undefined ? [{ at, value: Number(answer) }] : [];
+    });
   };
-  const current = await change(plan.counters.map(() => 0));
-  const ends = await change(
-    plan.counters.map(({ value }, at) => Math.max(0, value - current[at]!) + counts[at]!),
+  const current = await raise(
+    firstIds.flatMap((id, at) => (id === UNRESERVED ? [[at, 0] as const] : [])),
   );
-  return ends.map((end, at) => end - counts[at]! + 1);
+  const ends = await raise(
+    current.map(({ at, value }) => [at, Math.max(0, counters[at]!.value - value) + counts[at]!]),
+  );
+  for (const { at, value } of ends) results.set(at, value - counts[at]! + 1);
+  return results;
 }
 
 /** Returns for each job the position of the counter that gives it a new id, if it gets one. */
@@ -172,14 +187,14 @@ async function nextStep(
   client: Client,
   jobs: readonly SettledJob[],
   progress: Progress,
-  batchJobs: number,
-): Promise<{ next: Progress; step: Step }> {
-  const { db, queue } = jobs[progress.position]!.job;
+  { from, maxCount }: { readonly from: number; readonly maxCount: number },
+): Promise<{ next: Progress; step: Step; count: number }> {
+  const { db, queue } = jobs[from]!.job;
   const batch = new Map<number, SettledJob>();
-  let { position } = progress;
-  for (let sizeBytes = 0; position < jobs.length; position++) {
+  let position = from;
+  for (let sizeBytes = 0; isPending(progress, position); position++) {
     const each = jobs[position]!;
-    if (each.job.queue !== queue || batch.size === batchJobs || sizeBytes >= BATCH_BYTES) break;
+    if (each.job.queue !== queue || batch.size === maxCount || sizeBytes >= BATCH_BYTES) break;
     if (each.fate !== 'carried') continue;
     batch.set(position, each);
     sizeBytes += each.job.element.length + bytesIn(each.keys);
@@ -209,7 +224,7 @@ async function nextStep(
     }
   }
   const step = { db, guards: [...guards], commands: commandsOf([...batch.values()]) };
-  return { next: { ...progress, position, blocked }, step };
+  return { next: { ...settle(progress, from, position), blocked }, step, count: batch.size };
 }
 
 function guardsOf({ job, newId }: SettledJob): Guard[] {
@@ -228,10 +243,11 @@ function commandsOf(batch: readonly SettledJob[]): Arguments[] {
   const { queue } = batch[0]!.job;
   const { enqueue, counterOf } = carrierOf(queue);
   const commands: Arguments[] = [];
-  for (const { keys, newId } of batch) {
-    for (const { suffix, command, words, ttlMs } of keys) {
-      const key = hashOf({ queue, id: newId })! + suffix;
-      if (suffix !== '') commands.push(['DEL', key]);
+  for (const { job, keys, newId } of batch) {
+    const [oldHash = '', hash = ''] = [hashOf(job), hashOf({ queue, id: newId })];
+    for (const { key: oldKey, command, words, ttlMs } of keys) {
+      const key = oldKey.startsWith(oldHash) ? hash + oldKey.slice(oldHash.length) : oldKey;
+      if (key !== hash) commands.push(['DEL', key]);
       commands.push([command, key].concat(words));
       if (ttlMs !== undefined) commands.push(['PEXPIRE', key, String(Math.max(1, ttlMs))]);
     }
@@ -241,11 +257,15 @@ function commandsOf(batch: readonly SettledJob[]): Arguments[] {
   return commands.concat(enqueue(batch.map(({ job, newId }) => ({ ...job, id: newId }))));
 }
 
-/** Throws for a rejection, also for one among the replies of a transaction. */
-function check(answer: Answer | undefined): Answer | undefined {
+/** Also finds a rejection among the replies of a transaction. */
+function errorIn(answer: Answer | undefined): OmnikvError | undefined {
   const replies = Array.isArray(answer) ? (answer as readonly Answer[]) : [answer];
   const rejection = replies.find((each) => each instanceof RejectionError);
-  if (rejection !== undefined)
-    throw errorOfRejection('the leader has rejected a write of the jobs', rejection);
+  return rejection && errorOfRejection('the leader has rejected a write of the jobs', rejection);
+}
+
+function check(answer: Answer | undefined): Answer | undefined {
+  const error = errorIn(answer);
+  if (error !== undefined) throw error;
   return answer;
 }

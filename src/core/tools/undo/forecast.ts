@@ -1,47 +1,119 @@
 /** Says what an undo would do to the jobs of each queue. The workers may change that until the exchange. */
 
-import type { Job } from './libraries/job.js';
+import { carrierOf, type Job } from '../job-queues/index.js';
 import { hasKey } from './job-keys.js';
-import { hashOf, type Listing } from './list-jobs.js';
+import { hashOf, queueIdOf, type Listing, type QueuePlace } from './list-jobs.js';
 import { identityOf, sortJobs, type NewerJob, type Restored } from './sort-jobs.js';
+import { workOf, type JobId, type UsedIds } from './used-ids.js';
 
-export interface Forecast {
-  /** The jobs of the restored state that no worker has started since. */
-  readonly returning: readonly Job[];
-  /** The other jobs of the restored state. */
-  readonly repeating: readonly Job[];
+export interface QueueForecast extends QueuePlace {
+  /** The restored jobs of which no start is known. */
+  readonly returning: Job[];
+  /** The restored jobs that a worker has started, or whose work another job has taken over. */
+  readonly repeating: Job[];
   /** The jobs that the restored state lacks. */
-  readonly newer: readonly NewerJob[];
+  readonly newer: NewerJob[];
   /** The running jobs whose id another job has in the restored state. Their workers may write to its hash. */
-  readonly clashing: readonly Job[];
+  readonly clashing: Job[];
+  /** The ids that producers were given since, and that name a restored or a future job after the undo. */
+  readonly reusedIds: Set<JobId['id']>;
+  /** The results for which evidence is missing, so that they are only lower bounds (G96). */
+  readonly unknown: Set<'mayRunAgain' | 'newer' | 'reusedIds'>;
 }
 
-/**
- * `newer` ends with the cluster's current jobs. `isAfterFlush` says that a flush has removed the restored
- * jobs, so that none of them can have started since.
- */
+/** What is known about the time since a flush, which has removed the restored jobs. */
+export interface SinceFlush {
+  readonly used: UsedIds;
+  /** Whether it is certain that no undo or import has brought the restored jobs back meanwhile. */
+  readonly hasAllChanges: boolean;
+}
+
+/** `newer` ends with the cluster's current jobs. Omits the queues about which there is nothing to say. */
 export function forecastJobs(
   restored: Restored,
   newer: readonly Listing[],
-  isAfterFlush: boolean,
-): Forecast {
-  const current = newer.at(-1)!.jobs;
-  const isRunning = ({ store }: Job): boolean => store.state === 'running';
-  const restoredJobs = new Set(restored.jobs.map(identityOf));
-  const unstarted = new Set(current.filter((job) => !isRunning(job)).map(identityOf));
-  const mayRepeat = (job: Job): boolean =>
-    isAfterFlush ? isRunning(job) : isRunning(job) || !unstarted.has(identityOf(job));
-  const isNewer = (job: Job): boolean => !restoredJobs.has(identityOf(job));
-  const clashes = (job: Job): boolean => {
-    const hash = hashOf(job);
-    return (
-      hash !== undefined && isRunning(job) && isNewer(job) && hasKey(restored.state, job.db, hash)
-    );
+  since?: SinceFlush,
+): QueueForecast[] {
+  const forecasts = new Map<string, QueueForecast>();
+  const forecastOf = (place: QueuePlace): QueueForecast => {
+    const id = queueIdOf(place);
+    if (!forecasts.has(id)) forecasts.set(id, emptyForecast(place));
+    return forecasts.get(id)!;
   };
+  const current = newer.at(-1)!.jobs;
+  // Without a flush, the current jobs include restored ones.
+  const older = new Set(since ? [] : restored.jobs.map(identityOf));
+  const sorted = sortJobs(restored, newer).filter(({ job }) => !older.has(identityOf(job)));
+  const mayRepeat = since
+    ? repeatsAfterFlush(since.used, newer, sorted)
+    : repeatsAfterTime(current);
+  for (const job of restored.jobs) {
+    const { returning, repeating, unknown } = forecastOf(job);
+    if (mayRepeat(job)) {
+      repeating.push(job);
+      continue;
+    }
+    returning.push(job);
+    if (since && (!since.hasAllChanges || (!since.used.isComplete && job.work !== undefined)))
+      unknown.add('mayRunAgain');
+  }
+  for (const each of since?.used.reused.values() ?? []) forecastOf(each).reusedIds.add(each.id);
+  const counters = new Map(restored.counters.map(({ db, key, value }) => [`${db} ${key}`, value]));
+  for (const each of sorted) {
+    const { job, source } = each;
+    const forecast = forecastOf(job);
+    forecast.newer.push(each);
+    const hash = hashOf(job);
+    const isTaken = hash !== undefined && hasKey(restored.state, job.db, hash);
+    if (isTaken && isRunning(job) && source === newer.length - 1) forecast.clashing.push(job);
+    // The undo sets the counter back, so the next jobs get these ids again.
+    const lastId = counters.get(`${job.db} ${carrierOf(job.queue).counterOf?.(job.queue)}`) ?? 0;
+    if (isTaken || (job.hasCountedId === true && Number(job.id) > lastId))
+      forecast.reusedIds.add(job.id);
+  }
+  for (const place of since?.used.isComplete === false ? restored.queues : [])
+    if (place.queue.jobKeyPrefix !== undefined) forecastOf(place).unknown.add('reusedIds');
+  return [...forecasts.values()];
+}
+
+/** Returns the test of whether a restored job may run for a second time. */
+export function repeatsAfterFlush(
+  used: UsedIds,
+  newer: readonly Listing[],
+  sorted: readonly NewerJob[],
+): (job: Job) => boolean {
+  const jobs = newer.flatMap((listing) => listing.jobs);
+  const waiting = new Set(jobs.filter((job) => !isRunning(job)).map(workOf));
+  // Celery accepts two messages with one id, so the carried one runs beside the restored one.
+  const carried = sorted.filter(({ fate }) => fate === 'carried').map(({ job }) => job);
+  const doubled = new Set(jobs.filter(isRunning).concat(carried).map(workOf));
+  return (job) => {
+    if (isRunning(job)) return true;
+    const [work, use] = [workOf(job), used.useOf(job)];
+    if (work === undefined) return false;
+    return use === 'started' || doubled.has(work) || (use === 'added' && !waiting.has(work));
+  };
+}
+
+/** Without a flush, a job that no worker has started is still in its queue. */
+function repeatsAfterTime(current: readonly Job[]): (job: Job) => boolean {
+  const unstarted = new Set(current.filter((job) => !isRunning(job)).map(identityOf));
+  return (job) => isRunning(job) || !unstarted.has(identityOf(job));
+}
+
+function isRunning({ store }: Job): boolean {
+  return store.state === 'running';
+}
+
+function emptyForecast({ db, queue }: QueuePlace): QueueForecast {
   return {
-    returning: restored.jobs.filter((job) => !mayRepeat(job)),
-    repeating: restored.jobs.filter(mayRepeat),
-    newer: sortJobs(restored, newer).filter(({ job }) => isAfterFlush || isNewer(job)),
-    clashing: current.filter(clashes),
+    db,
+    queue,
+    returning: [],
+    repeating: [],
+    newer: [],
+    clashing: [],
+    reusedIds: new Set(),
+    unknown: new Set(),
   };
 }

@@ -1,12 +1,13 @@
 /** Which flush an undo takes back and from where, what it does to jobs, and how it carries the newer ones. */
 
-export { carryJobs, jobsToCarry, readProgress, type SettledJob } from './carry-jobs.js';
-export { forecastJobs, type Forecast } from './forecast.js';
-export type { Job, Obstacle } from './libraries/job.js';
-export { keysOfCluster, type State } from './job-keys.js';
-export { listJobs, type Listing } from './list-jobs.js';
-export { listState, planCarrying, type CarryingPlan } from './plan-carrying.js';
-export { removeJobs } from './remove-carried.js';
+export type { Job, Obstacle } from '../job-queues/index.js';
+export { carryJobs, type Carried, type SettledJob } from './carry-jobs.js';
+export { jobsToCarry, readProgress } from './carrying-progress.js';
+export type { QueueForecast } from './forecast.js';
+export type { State } from './job-keys.js';
+export type { QueuePlace } from './list-jobs.js';
+export { prepareCarrying, restsOf, type Carrying, type Rest } from './prepare-carrying.js';
+export { previewJobs, type JobPreview } from './preview-jobs.js';
 export type { Fate, NewerJob } from './sort-jobs.js';
 export { ArchivePast, type Need } from './past/archive-past.js';
 export { forgetFlushes, type NodeAccess } from './past/ask-nodes.js';
@@ -22,13 +23,7 @@ export {
   type UndoTarget,
 } from './past/choose-flush.js';
 export { archiveOr, choosePast, type FoundArchive, type Sources } from './past/choose-past.js';
-export {
-  cannotCarry,
-  intervalOf,
-  laterSourcesOf,
-  obstacleToCarrying,
-  type Interval,
-} from './past/interval.js';
+export { cannotCarry, intervalOf, obstacleToCarrying } from './past/interval.js';
 export { NodesPast } from './past/nodes-past.js';
 export { stateBefore, type Entry, type Past } from './past/past.js';
 export {

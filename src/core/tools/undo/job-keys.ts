@@ -1,14 +1,15 @@
 /** Reads the keys of job queues from a replayed state, or from the cluster. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
+import { setImmediate } from 'node:timers/promises';
+
+import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
 import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
 import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
 import type { CollectionOf, CollectionType } from '../../logic/kv/redis/model/effect.js';
 import { isCollection, isString } from '../../logic/kv/redis/model/values.js';
 import { bytesOfValue, nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
-import { clusterKeys, type Candidate } from '../job-queues/index.js';
+import { clusterKeys, type Candidate, type JobKeys } from '../job-queues/index.js';
 import { DatabaseReader, firstRedisCursor, type Exchange } from '../redis-transfer/index.js';
-import type { JobKeys } from './libraries/job.js';
 
 export type State = Pick<KvStateMachine, 'store' | 'nowMs'>;
 
@@ -38,11 +39,6 @@ export function keysOfState(state: State, db: number): JobKeys {
     names.get(value.type)!.push(key);
   }
   const namesOf = (type: CollectionType): ByteString[] => names.get(type) ?? [];
-  // RQ registers the key of each queue. A queue whose only job a worker has just popped has no other trace.
-  const emptied = namesOf('set')
-    .filter((key) => key.endsWith(':queues'))
-    .flatMap((key) => [...find(key, 'set')!.members()])
-    .filter((key) => key.includes(':queue:') && !hasKey(state, db, key));
   const stringOf = (key: ByteString): ByteString | undefined => {
     const [value, name] = [database.get(key)?.value, nativeKeyOf(db, key)];
     if (isString(value)) return value.slice();
@@ -63,12 +59,12 @@ export function keysOfState(state: State, db: number): JobKeys {
   };
   return {
     db,
-    candidates: promising(() => [
-      ...QUEUE_TYPES.flatMap((type) => namesOf(type).map((key) => ({ key, type }))),
-      ...emptied.map((key) => ({ key, type: 'list' as const })),
-    ]),
+    candidates: promising(() =>
+      QUEUE_TYPES.flatMap((type) => namesOf(type).map((key) => ({ key, type }))),
+    ),
     has: promising((...keys) => keys.some((key) => hasKey(state, db, key))),
-    hashesUnder: (prefix) => namesOf('hash').filter((key) => key.startsWith(prefix)),
+    namesOf,
+    scan: () => scanState(state, db),
     length: promising((key, type) => find(key, type)?.size ?? 0),
     range: promising(range),
     countUpTo: promising(
@@ -86,6 +82,18 @@ export function keysOfState(state: State, db: number): JobKeys {
   };
 }
 
+async function* scanState({ store }: State, db: number): AsyncGenerator<readonly ByteString[]> {
+  yield store.redis.database(db).page(0, Infinity).items;
+  if (db !== 0) return;
+  let fromRow = 0;
+  do {
+    await setImmediate();
+    const { keys, nextRow } = store.listRows({ fromRow, limit: PAGE_KEYS, prefix: '' });
+    yield keys.map((key) => bytesOfText(key));
+    fromRow = nextRow;
+  } while (fromRow !== 0);
+}
+
 function promising<Args extends readonly unknown[], Result>(read: (...args: Args) => Result) {
   return (...args: Args): Promise<Result> => Promise.resolve(read(...args));
 }
@@ -93,24 +101,29 @@ function promising<Args extends readonly unknown[], Result>(read: (...args: Args
 /** The reads are not one atomic step, so a job that moves meanwhile may be missed or seen twice. */
 export function keysOfCluster(cluster: Exchange, db: number): JobKeys {
   const reader = new DatabaseReader(cluster, db);
-  const scan = async (type: Candidate['type']): Promise<Candidate[]> => {
-    const found = new Set<ByteString>();
-    let cursor = String(firstRedisCursor(db));
+  async function* scan(from: number, ...filter: string[]): AsyncGenerator<ByteString[]> {
+    let cursor = String(from);
     do {
-      const words = ['SCAN', cursor, 'COUNT', String(PAGE_KEYS), 'TYPE', type];
+      const words = ['SCAN', cursor, 'COUNT', String(PAGE_KEYS), ...filter];
       const [next, keys] = await reader.call<[string, ByteString[]]>(...words);
-      for (const key of keys) found.add(key);
+      yield keys;
       cursor = next;
     } while (cursor !== '0');
+  }
+  const candidatesOf = async (type: Candidate['type']): Promise<Candidate[]> => {
+    const found = new Set<ByteString>();
+    for await (const keys of scan(firstRedisCursor(db), 'TYPE', type))
+      for (const key of keys) found.add(key);
     return Array.from(found, (key) => ({ key, type }));
   };
   return {
     ...clusterKeys(cluster, db),
     db,
-    candidates: async () => (await Promise.all(QUEUE_TYPES.map(scan))).flat(),
+    candidates: async () => (await Promise.all(QUEUE_TYPES.map(candidatesOf))).flat(),
     has: async (...keys) =>
       keys.every(({ length }) => length <= MAX_REDIS_KEY_BYTES) &&
       (await reader.call<number>('EXISTS', ...keys)) > 0,
-    hashesUnder: () => [],
+    namesOf: () => [],
+    scan: () => scan(0),
   };
 }

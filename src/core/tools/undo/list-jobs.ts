@@ -4,28 +4,17 @@ import { setImmediate } from 'node:timers/promises';
 
 import type { ByteString } from '../../base/codec/byte-string.js';
 import {
+  carrierOf,
+  CARRIERS,
   recogniseQueues,
+  type Job,
+  type JobKeys,
   type JobQueue,
   type JobState,
   type JobStore,
-  type LibraryName,
+  type StoredJob,
 } from '../job-queues/index.js';
 import type { KeyPlace } from '../redis-transfer/index.js';
-import type { Carrier, Job, JobKeys, StoredJob } from './libraries/job.js';
-import { BULL } from './libraries/bull.js';
-import { CELERY } from './libraries/celery.js';
-import { LARAVEL } from './libraries/laravel.js';
-import { RQ } from './libraries/rq.js';
-import { SIDEKIQ } from './libraries/sidekiq.js';
-
-const CARRIERS: Readonly<Record<LibraryName, Carrier>> = {
-  BullMQ: BULL,
-  Bull: BULL,
-  Celery: CELERY,
-  Sidekiq: SIDEKIQ,
-  RQ,
-  Laravel: LARAVEL,
-};
 
 const UNFINISHED: readonly JobState[] = ['waiting', 'delayed', 'blocked', 'running'];
 const PAGE_JOBS = 500;
@@ -34,7 +23,11 @@ export interface Counter extends KeyPlace {
   readonly value: number;
 }
 
+export type QueuePlace = Pick<Job, 'db' | 'queue'>;
+
 export interface Listing {
+  /** Includes the queues whose jobs have all ended. */
+  readonly queues: readonly QueuePlace[];
   readonly jobs: readonly Job[];
   /** The counters of the ids, also of queues without jobs. */
   readonly counters: readonly Counter[];
@@ -42,8 +35,9 @@ export interface Listing {
   readonly unrecognised: readonly KeyPlace[];
 }
 
-export function carrierOf({ library }: JobQueue): Carrier {
-  return CARRIERS[library];
+/** Equal for the same queue in two states. */
+export function queueIdOf({ db, queue }: QueuePlace): string {
+  return `${db} ${queue.library} ${queue.name}`;
 }
 
 /** Returns the name of the job's hash, or undefined if its element is the whole job. */
@@ -53,18 +47,23 @@ export function hashOf({ queue, id }: Pick<Job, 'queue' | 'id'>): ByteString | u
 
 export async function listJobs(databases: readonly JobKeys[]): Promise<Listing> {
   const [jobs, counters, others]: [Job[], Counter[], KeyPlace[]] = [[], [], []];
+  const places: QueuePlace[] = [];
   for (const keys of databases) {
     const { db } = keys;
-    const candidates = (await keys.candidates()).toSorted((a, b) => (a.key < b.key ? -1 : 1));
+    const candidates = [...(await keys.candidates())];
+    for (const { findEmptied } of Object.values(CARRIERS))
+      for (const key of (await findEmptied?.(keys)) ?? []) candidates.push({ key, type: 'list' });
+    candidates.sort((a, b) => (a.key < b.key ? -1 : 1));
     const { queues, unrecognised } = await recogniseQueues(candidates, keys);
     for (const { key } of unrecognised) others.push({ db, key });
     for (const queue of queues) {
+      places.push({ db, queue });
       for (const job of await jobsOf(queue, keys)) jobs.push(job);
       const key = carrierOf(queue).counterOf?.(queue);
       if (key !== undefined) counters.push({ db, key, value: Number(await keys.string(key)) || 0 });
     }
   }
-  return { jobs, counters, unrecognised: others };
+  return { queues: places, jobs, counters, unrecognised: others };
 }
 
 async function jobsOf(queue: JobQueue, keys: JobKeys): Promise<Job[]> {
@@ -93,7 +92,8 @@ async function jobsIn(queue: JobQueue, store: JobStore, keys: JobKeys): Promise<
         score,
         id: id ?? `element ${from + at}`,
       };
-      if (id !== undefined) return { ...job, ...(await inspect(job, keys)) };
+      // A spread would give each job a hidden class of its own, which is costly in a large backlog.
+      if (id !== undefined) return Object.assign(job, await inspect(job, keys));
       return queue.hasMarkers === true
         ? undefined
         : { ...job, identity: element, obstacle: 'unknownLayout' };

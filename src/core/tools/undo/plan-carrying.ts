@@ -1,5 +1,5 @@
 /**
- * Derives from the archive alone which jobs an undo carries, and in which order. Every run of the command
+ * Derives from the log alone which jobs an undo carries, and in which order. Every run of the command
  * therefore has the same plan, and a position in it can record the progress (G95).
  */
 
@@ -8,9 +8,10 @@ import { createHash } from 'node:crypto';
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { timeLeftMs } from '../../logic/kv/model/expiry.js';
 import { isCollection } from '../../logic/kv/redis/model/values.js';
-import type { Job } from './libraries/job.js';
+import type { Job } from '../job-queues/index.js';
 import { keysOfState, type State } from './job-keys.js';
-import { carrierOf, hashOf, listJobs, type Counter, type Listing } from './list-jobs.js';
+import { listJobs, type Counter, type Listing } from './list-jobs.js';
+import { findOwnKeys } from './own-keys.js';
 import { sortJobs, type NewerJob, type Restored } from './sort-jobs.js';
 
 /** Some databases as they were before an entry, which is a flush or the exchange. */
@@ -21,8 +22,7 @@ export interface Source {
 
 /** A key that belongs to one job. */
 export interface OwnKey {
-  /** What follows the name of the job's hash. */
-  readonly suffix: ByteString;
+  readonly key: ByteString;
   readonly command: 'HSET' | 'RPUSH';
   readonly words: readonly ByteString[];
   readonly ttlMs: number | undefined;
@@ -34,7 +34,7 @@ export interface PlannedJob extends NewerJob {
 
 export interface CarryingPlan {
   /** Oldest first. */
-  readonly sources: readonly (Source & Pick<Listing, 'unrecognised'>)[];
+  readonly sources: readonly (Source & Listing)[];
   /** All newer jobs, also those that are not carried. */
   readonly jobs: readonly PlannedJob[];
   /** The highest value that each counter of ids has had in a source. */
@@ -58,9 +58,11 @@ export async function planCarrying(
   const counters = new Map<string, Counter>();
   for (const { index, databases } of sources) {
     const state = await replay(index);
-    const listing = await listState(state, databases);
-    listings.push(listing);
-    for (const job of listing.jobs) ownKeys.set(job, ownKeysOf(job, state));
+    const keys = databases.map((db) => keysOfState(state, db));
+    const listing = await listJobs(keys);
+    const owners = await findOwnKeys(listing.jobs, keys, restored.state);
+    listings.push({ ...listing, jobs: [...owners.keys()] });
+    for (const [job, names] of owners) ownKeys.set(job, readKeys(job.db, names, state));
     for (const counter of listing.counters) {
       const id = `${counter.db} ${counter.key}`;
       if (counter.value >= (counters.get(id)?.value ?? 0)) counters.set(id, counter);
@@ -74,25 +76,23 @@ export async function planCarrying(
   for (const { job, source, fate } of jobs)
     digest.update(JSON.stringify([source, job.db, job.store.key, job.id, fate]));
   return {
-    sources: sources.map((source, at) => ({ ...source, unrecognised: listings[at]!.unrecognised })),
+    sources: sources.map((source, at) => ({ ...source, ...listings[at]! })),
     jobs,
     counters: [...counters.values()],
     digest: digest.digest('hex'),
   };
 }
 
-function ownKeysOf(job: Job, { store, nowMs }: State): OwnKey[] {
-  const hash = hashOf(job);
-  if (hash === undefined) return [];
-  return ['', ...(carrierOf(job.queue).suffixes ?? [])].flatMap((suffix): OwnKey[] => {
-    const entry = store.redis.database(job.db).get(hash + suffix);
+function readKeys(db: number, names: readonly ByteString[], { store, nowMs }: State): OwnKey[] {
+  return names.flatMap((key): OwnKey[] => {
+    const entry = store.redis.database(db).get(key);
     const value = entry?.value;
     if (!isCollection(value)) return [];
     const ttlMs = timeLeftMs(entry!.expiry, nowMs);
     if (value.type === 'hash')
-      return [{ suffix, command: 'HSET', words: [...value.entries()].flat(), ttlMs }];
+      return [{ key, command: 'HSET', words: [...value.entries()].flat(), ttlMs }];
     return value.type === 'list'
-      ? [{ suffix, command: 'RPUSH', words: [...value.range(0, value.size)], ttlMs }]
+      ? [{ key, command: 'RPUSH', words: [...value.range(0, value.size)], ttlMs }]
       : [];
   });
 }

@@ -3,7 +3,6 @@
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { isCollection } from '../../logic/kv/redis/model/values.js';
 import type { State } from './job-keys.js';
-import { hashOf } from './list-jobs.js';
 import type { PlannedJob } from './plan-carrying.js';
 
 export function removeJobs({ store: { redis } }: State, jobs: readonly PlannedJob[]): void {
@@ -11,7 +10,7 @@ export function removeJobs({ store: { redis } }: State, jobs: readonly PlannedJo
   for (const { job, keys } of jobs) {
     const { db, store, element, queue } = job;
     const database = redis.writable(db);
-    for (const { suffix } of keys) database.remove(hashOf(job)! + suffix);
+    for (const { key } of keys) database.remove(key);
     // Bull also has an index of the priorities.
     for (const { key, type } of [
       store,

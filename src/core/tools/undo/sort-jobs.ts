@@ -1,6 +1,6 @@
 /** Decides what becomes of each job that is newer than the state to which an undo goes back. */
 
-import type { Job, Obstacle } from './libraries/job.js';
+import type { Job, Obstacle } from '../job-queues/index.js';
 import { hasKey, type State } from './job-keys.js';
 import { hashOf, type Listing } from './list-jobs.js';
 
@@ -28,9 +28,14 @@ export function identityOf({ db, queue, identity }: Job): string {
  * has each of their jobs once, unless the restored state has it too (G95).
  */
 export function sortJobs(restored: Restored, newer: readonly Listing[]): NewerJob[] {
-  const restoredJobs = new Set(restored.jobs.map(identityOf));
+  const restoredJobs = new Set(
+    restored.jobs.filter((job) => job.hasCountedId !== true).map(identityOf),
+  );
+  // The jobs of a queue are adjacent, so its first one stands for all.
   const libraries = new Map(
-    restored.jobs.map(({ db, queue }) => [`${db} ${queue.name}`, queue.library]),
+    restored.jobs
+      .filter(({ queue }, at, jobs) => queue !== jobs[at - 1]?.queue)
+      .map(({ db, queue }) => [`${db} ${queue.name}`, queue.library]),
   );
   // A worker can write a job again after a flush, to retry it or to give it back. The last state counts.
   const lastSources = new Map<string, number>();

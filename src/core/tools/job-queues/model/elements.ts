@@ -1,6 +1,6 @@
 /** Samples and parses the elements of a queue's keys. Any application can have written them. */
 
-import { bytesOfText, textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
+import { bytesOfText, textOfBytes, type ByteString } from '../../../base/codec/byte-string.js';
 import type { Candidate } from './declaration.js';
 import type { KeyReader } from './key-reader.js';
 

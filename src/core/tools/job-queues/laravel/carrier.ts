@@ -1,10 +1,17 @@
 /** Carries Laravel's jobs. A payload is the whole job, and batches are stored in the application's database. */
 
-import { putBack, type Carrier } from './job.js';
+import { putBack, type Carrier } from '../model/carrier.js';
+import { idOf } from './queues.js';
 
 export const LARAVEL: Carrier = {
   takesFrom: 'head',
-  inspect: ({ id }) => ({ identity: id }),
+  inspect: ({ id }) => ({ identity: id, work: id }),
+  useIn({ key, type, value }) {
+    const work = type === 'zset' && key.endsWith(':reserved') ? idOf(value) : undefined;
+    return work === undefined ? undefined : { work, hasStarted: true };
+  },
+  // Horizon keeps the status of each job in a hash.
+  roleOf: (key, { id }) => (key.endsWith(`horizon:${id}`) ? 'carried' : 'unknown'),
   guardsOf: ({ store, queue }) => [
     [store.key, store.type],
     [`${queue.name}:notify`, 'list'],

@@ -5,10 +5,10 @@
 
 import { inflateSync } from 'node:zlib';
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, JobStore } from './declaration.js';
-import { countExpired, endsOf } from './elements.js';
-import type { KeyReader, MessageReader } from './key-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
+import { countExpired, endsOf } from '../model/elements.js';
+import type { KeyReader, MessageReader } from '../model/key-reader.js';
 
 const EXPIRY = { of: 'expiry', scorePerMs: 0.001 } as const;
 const REGISTRIES: readonly Omit<JobStore, 'key' | 'type'>[] = [
@@ -26,6 +26,11 @@ const MIDDLE_WORDS = {
 };
 /** A worker moves a job into this list before it starts the job. */
 const INTERMEDIATE = ':intermediate';
+/** The results and executions of a job, and the registries of `rq cron`. The groups are the prefix and the id. */
+const RECORDS = {
+  stream: /^(.+):results:([^:]+)$/s,
+  zset: /^(.+):(?:executions:([^:]+)|cron_schedulers|cron_jobs|cron_job:.+:jobs)$/s,
+};
 const MAX_READINGS = 4;
 const MAX_EXAMINED_FAILURES = 100;
 const MAX_TRACEBACK_BYTES = 256 * 1_024;
@@ -33,8 +38,9 @@ const MAX_TRACEBACK_BYTES = 256 * 1_024;
 export async function recogniseRq(
   found: Candidate,
   keys: KeyReader,
-): Promise<JobQueue | undefined> {
+): Promise<JobQueue | 'bookkeeping' | undefined> {
   const { key, type } = found;
+  if (await isRecord(found, keys)) return 'bookkeeping';
   if (type === 'stream') return undefined;
   const readings = [...key.matchAll(MIDDLE_WORDS[type])].slice(0, MAX_READINGS);
   for (const { index, 0: word } of readings) {
@@ -44,6 +50,16 @@ export async function recogniseRq(
       if (await isQueue(prefix, name, found, keys)) return rqQueue(prefix, name);
   }
   return undefined;
+}
+
+/** A result can outlive its job, so any queue with its prefix is evidence too. */
+async function isRecord({ key, type }: Candidate, keys: KeyReader): Promise<boolean> {
+  const [, prefix, id] = (type === 'list' ? null : RECORDS[type].exec(key)) ?? [];
+  if (prefix === undefined) return false;
+  const queues = await keys.members(`${prefix}:queues`);
+  if (queues.some((queue) => queue.startsWith(`${prefix}:queue:`))) return true;
+  if (id === undefined) return false;
+  return !(await keys.fields(`${prefix}:job:${id}`, ['origin', 'created_at'])).includes(undefined);
 }
 
 /** Enqueueing a job registers its queue. A worker does not, but each job names its queue. */

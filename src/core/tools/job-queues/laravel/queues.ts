@@ -3,10 +3,10 @@
  * sorted sets below it. Laravel keeps failed jobs and pauses outside these keys.
  */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Candidate, JobQueue } from './declaration.js';
-import { bytesIn, countExpired, endsOf, numberIn, parsePayload } from './elements.js';
-import type { KeyReader } from './key-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Candidate, JobQueue } from '../model/declaration.js';
+import { bytesIn, countExpired, endsOf, numberIn, parsePayload } from '../model/elements.js';
+import type { KeyReader } from '../model/key-reader.js';
 
 const NOTIFY = ':notify';
 
@@ -24,7 +24,7 @@ export async function recogniseLaravel(
   return isNotify ? laravelQueue(key.slice(0, -NOTIFY.length)) : undefined;
 }
 
-function idOf(element: ByteString): ByteString | undefined {
+export function idOf(element: ByteString): ByteString | undefined {
   const { job, attempts, id, uuid } = parsePayload(element);
   return typeof job === 'string' && typeof attempts === 'number' ? bytesIn(uuid ?? id) : undefined;
 }

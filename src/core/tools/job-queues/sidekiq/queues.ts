@@ -3,10 +3,10 @@
  * sets `schedule`, `retry` and `dead` hold jobs of all queues, so each counts as a queue of its own.
  */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Candidate, Failure, JobQueue, JobStore } from './declaration.js';
-import { bytesIn, endsOf, numberIn, parsePayload } from './elements.js';
-import type { KeyReader } from './key-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Candidate, Failure, JobQueue, JobStore } from '../model/declaration.js';
+import { bytesIn, endsOf, numberIn, parsePayload } from '../model/elements.js';
+import type { KeyReader } from '../model/key-reader.js';
 
 const SHARED_SETS: readonly Omit<JobStore, 'key' | 'type'>[] = [
   { name: 'schedule', state: 'delayed', time: { of: 'due', scorePerMs: 0.001 } },
@@ -68,7 +68,7 @@ function jobOf(element: ByteString): { id: ByteString; queue: ByteString } | und
   return isJob && id !== undefined && queue !== undefined ? { id, queue } : undefined;
 }
 
-function idOf(element: ByteString): ByteString | undefined {
+export function idOf(element: ByteString): ByteString | undefined {
   return jobOf(element)?.id;
 }
 

@@ -1,6 +1,6 @@
-/** How a job library declares its keys. `recognise.ts` lists the declarations. */
+/** How a job library declares its keys. `libraries.ts` lists the declarations. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { KeyReader, MessageReader } from './key-reader.js';
 
 export type LibraryName = 'BullMQ' | 'Bull' | 'Celery' | 'Sidekiq' | 'RQ' | 'Laravel';

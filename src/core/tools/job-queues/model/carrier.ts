@@ -2,7 +2,8 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import type { Candidate, JobQueue, JobStore, KeyReader } from '../../job-queues/index.js';
+import type { Candidate, JobQueue, JobStore } from './declaration.js';
+import type { KeyReader } from './key-reader.js';
 
 /** Why a job is not carried. */
 export type Obstacle =
@@ -12,6 +13,7 @@ export type Obstacle =
   | 'rateLimited'
   | 'idTaken'
   | 'unacked'
+  | 'otherKeys'
   | 'unknownLayout';
 
 /** An element of one of a queue's keys. */
@@ -28,6 +30,11 @@ export interface StoredJob {
 export interface JobFacts {
   /** Equal for the same job in two states of a database, whichever key holds it. */
   readonly identity: string;
+  /**
+   * Equal for two jobs that stand for the same work, such as those with one chosen id, or of one scheduler.
+   * Undefined if nothing would link a second job to this one.
+   */
+  readonly work?: string | undefined;
   readonly obstacle?: Obstacle | undefined;
   /** Whether the id comes from the queue's counter, which a flush resets. */
   readonly hasCountedId?: boolean;
@@ -38,14 +45,30 @@ export interface JobFacts {
 /** A job that has not ended. */
 export interface Job extends StoredJob, JobFacts {}
 
-/** The keys of one database, either in the cluster or in a state of its archive. */
+/** The keys of one database, either in the cluster or in an earlier state. */
 export interface JobKeys extends KeyReader {
   readonly db: number;
   readonly candidates: () => Promise<readonly Candidate[]>;
   /** Whether any of the keys exists. */
   readonly has: (...keys: readonly ByteString[]) => Promise<boolean>;
-  /** Returns the hashes with this prefix. The cluster's reader omits them, because a scan takes long. */
-  readonly hashesUnder: (prefix: ByteString) => readonly ByteString[];
+  /** Returns the keys of a type. The cluster's reader omits them, because a scan takes long. */
+  readonly namesOf: (type: 'hash' | 'set') => readonly ByteString[];
+  /** Yields the names of all keys in pages. */
+  readonly scan: () => AsyncIterable<readonly ByteString[]>;
+}
+
+/** A string, a field or an element that an entry of the log has stored. */
+export interface Write {
+  readonly key: ByteString;
+  readonly type: 'string' | 'hash' | 'list' | 'zset';
+  readonly field?: ByteString;
+  readonly value: ByteString;
+}
+
+/** The evidence that a producer has added a job for some work, or that a worker has taken one. */
+export interface Use {
+  readonly work: string;
+  readonly hasStarted: boolean;
 }
 
 /** A key that must be missing or have this type when a job is written. */
@@ -55,6 +78,17 @@ export interface Carrier {
   /** The end of a list from which the workers take jobs. */
   readonly takesFrom: 'head' | 'tail';
   readonly inspect: (job: StoredJob, keys: JobKeys) => JobFacts | Promise<JobFacts>;
+  /** Sees every write since the flush, so it should dismiss those of other programs cheaply. */
+  readonly useIn: (write: Write) => Use | undefined;
+  /** The field of a job's hash that says when it was added, which tells two jobs with one id apart. */
+  readonly addedAtField?: ByteString;
+  /** Whether the hash with these fields is a job of the queue. Absent if the hash's name tells that. */
+  readonly isOwner?: (
+    queue: JobQueue,
+    fieldOf: (name: string) => ByteString | undefined,
+  ) => boolean;
+  /** Finds the lists of queues that are empty, and therefore no keys. */
+  readonly findEmptied?: (keys: JobKeys) => Promise<ByteString[]>;
   /** Finds the jobs that a worker has taken, and that are in no key of the queue yet. */
   readonly findTaken?: (
     queue: JobQueue,
@@ -63,8 +97,13 @@ export interface Carrier {
   ) => Promise<StoredJob[]>;
   /** The string that counts the ids. */
   readonly counterOf?: (queue: JobQueue) => ByteString;
-  /** What follows the name of a job's hash in the names of its other keys. */
-  readonly suffixes?: readonly ByteString[];
+  /** The hashes and lists that are carried with a job, besides its own hash. They need not exist. */
+  readonly sideKeysOf?: (job: Job) => readonly ByteString[];
+  /**
+   * Classifies a further key whose name contains a job's random id. A `carried` key is a hash that goes
+   * with the job, and the job runs correctly without a `record`. Absent if the library has no random ids.
+   */
+  readonly roleOf?: (key: ByteString, job: Job) => 'carried' | 'record' | 'unknown';
   /** The keys that `enqueue` writes. */
   readonly guardsOf: (job: Job) => readonly Guard[];
   /** Returns the commands that put jobs of one queue behind the waiting ones. Their hashes exist by then. */

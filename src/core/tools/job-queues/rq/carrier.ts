@@ -1,6 +1,6 @@
 /** Carries RQ's jobs. An id is random unless the application has chosen it, so a job keeps its id. */
 
-import type { JobQueue } from '../../job-queues/index.js';
+import type { JobQueue } from '../model/declaration.js';
 import {
   putBack,
   type Carrier,
@@ -8,14 +8,23 @@ import {
   type JobFacts,
   type JobKeys,
   type StoredJob,
-} from './job.js';
+} from '../model/carrier.js';
 
 const FIELDS = ['created_at', 'dependency_id', 'group_id', 'rate_limit_key'];
+/** The keys about the earlier attempts of a job begin with these words. */
+const RECORDS = ['results:', 'execution:', 'executions:', 'queue:'];
 
 export const RQ: Carrier = {
   takesFrom: 'head',
   inspect,
+  useIn: ({ key, field, value }) =>
+    field === 'started_at' && value !== '' ? { work: key, hasStarted: true } : undefined,
+  addedAtField: 'created_at',
+  isOwner: (queue, fieldOf) => queue.name === `${prefixOf(queue)}queue:${fieldOf('origin')}`,
+  findEmptied,
   findTaken,
+  roleOf: (key, { queue }) =>
+    RECORDS.some((word) => key.startsWith(prefixOf(queue) + word)) ? 'record' : 'unknown',
   guardsOf: ({ store, queue }) => [
     [store.key, store.type],
     [`${prefixOf(queue)}queues`, 'set'],
@@ -39,12 +48,21 @@ async function inspect({ queue, store, id }: StoredJob, keys: JobKeys): Promise<
     keys.fields(key, FIELDS),
     keys.has(`${key}:dependents`),
   ]);
-  const identity = `${key} ${createdAt}`;
-  if (createdAt === undefined) return { identity, obstacle: 'unknownLayout' };
-  if (rateLimit) return { identity, obstacle: 'rateLimited' };
+  const facts = { identity: `${key} ${createdAt}`, work: key };
+  if (createdAt === undefined) return { ...facts, obstacle: 'unknownLayout' };
+  if (rateLimit) return { ...facts, obstacle: 'rateLimited' };
   const isInFlow =
     Boolean(dependency) || Boolean(group) || hasDependents || store.state === 'blocked';
-  return { identity, obstacle: isInFlow ? 'flow' : undefined };
+  return { ...facts, obstacle: isInFlow ? 'flow' : undefined };
+}
+
+/** RQ registers the key of each queue. A queue whose only job a worker has just popped has no other trace. */
+async function findEmptied(keys: JobKeys): Promise<string[]> {
+  const emptied: string[] = [];
+  for (const set of keys.namesOf('set').filter((key) => key.endsWith(':queues')))
+    for (const key of await keys.members(set))
+      if (key.includes(':queue:') && !(await keys.has(key))) emptied.push(key);
+  return emptied;
 }
 
 /** A worker of several queues pops an id, and registers the job only later. It drops a job whose hash has gone. */
@@ -57,9 +75,9 @@ async function findTaken(
   const store = queue.stores.find(({ state }) => state === 'running')!;
   const knownIds = new Set(known.map(({ id }) => id));
   const taken: StoredJob[] = [];
-  for (const key of keys.hashesUnder(prefix)) {
+  for (const key of keys.namesOf('hash')) {
     const id = key.slice(prefix.length);
-    if (knownIds.has(id)) continue;
+    if (!key.startsWith(prefix) || knownIds.has(id)) continue;
     const [status, origin] = await keys.fields(key, ['status', 'origin']);
     if (status === 'queued' && queue.name === `${prefixOf(queue)}queue:${origin}`)
       taken.push({ db: keys.db, queue, store, element: id, score: undefined, id });

@@ -4,10 +4,10 @@
  * fetched from any queue are in the one hash `unacked`. Celery records no times, failures or pauses here.
  */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, JobStore } from './declaration.js';
-import { bytesIn, endsOf, objectOf, parsePayload, type Payload } from './elements.js';
-import type { KeyReader } from './key-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
+import { bytesIn, endsOf, objectOf, parsePayload, type Payload } from '../model/elements.js';
+import type { KeyReader } from '../model/key-reader.js';
 
 const DEFAULT_SEPARATOR = '\x06\x16';
 const STEPS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
@@ -94,7 +94,7 @@ async function unackedAt(index: Candidate, keys: KeyReader): Promise<JobQueue | 
   return { library: 'Celery', name, stores: [store], bookkeeping: [], idOf };
 }
 
-function messageOf(payload: Payload): Message | undefined {
+export function messageOf(payload: Payload): Message | undefined {
   const properties = objectOf(payload.properties);
   const delivery = objectOf(properties.delivery_info);
   const tag = bytesIn(properties.delivery_tag);

@@ -1,7 +1,8 @@
 /** Carries Sidekiq's jobs. A payload is the whole job, and its `jid` is random. */
 
-import { bytesIn, parsePayload } from '../../job-queues/index.js';
-import { putBack, type Carrier, type Job } from './job.js';
+import { bytesIn, parsePayload } from '../model/elements.js';
+import { putBack, type Carrier, type Job } from '../model/carrier.js';
+import { idOf } from './queues.js';
 
 /** Sidekiq Enterprise and sidekiq-unique-jobs keep the locks of such jobs in other keys. */
 const LOCK_FIELDS = ['unique_for', 'lock_digest', 'unique_digest'];
@@ -11,10 +12,18 @@ export const SIDEKIQ: Carrier = {
   inspect({ id, element }) {
     const payload = parsePayload(element);
     // The batch of Sidekiq Pro counts its jobs.
-    if (payload.bid) return { identity: id, obstacle: 'flow' };
+    if (payload.bid) return { identity: id, work: id, obstacle: 'flow' };
     const isLocked = LOCK_FIELDS.some((field) => payload[field]);
-    return { identity: id, obstacle: isLocked ? 'deduplicated' : undefined };
+    return { identity: id, work: id, obstacle: isLocked ? 'deduplicated' : undefined };
   },
+  // A worker only pops a job, so nothing records its start.
+  useIn({ key, type, value }) {
+    const work = type === 'list' && key.includes('queue:') ? idOf(value) : undefined;
+    return work === undefined ? undefined : { work, hasStarted: false };
+  },
+  // An iterable job keeps its cursor in this hash.
+  sideKeysOf: ({ id }) => [`it-${id}`],
+  roleOf: (key, { id }) => (key.endsWith(`sidekiq:status:${id}`) ? 'carried' : 'unknown'),
   guardsOf: (job) => [
     [job.store.key, job.store.type],
     ...registrationOf(job).map(([, key]) => [key, 'set'] as const),

@@ -3,10 +3,10 @@
  * hold ids, and each job is the hash `PREFIX:NAME:ID`.
  */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, JobStore } from './declaration.js';
-import { endsOf, numberIn, parsePayload } from './elements.js';
-import type { KeyReader } from './key-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
+import { endsOf, numberIn, parsePayload } from '../model/elements.js';
+import type { KeyReader } from '../model/key-reader.js';
 
 /** The low 12 bits of a delayed job's score order the jobs of one millisecond. */
 const DUE = { of: 'due', scorePerMs: 0x1000 } as const;

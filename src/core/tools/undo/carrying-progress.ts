@@ -1,0 +1,68 @@
+/** The cluster's record of which jobs of a plan are still to be carried (G95). */
+
+import * as z from 'zod/mini';
+import { OmnikvError } from '../../base/errors.js';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
+import type { Client } from '../../runtime/client/index.js';
+import { accepted, clusterExchange } from '../redis-transfer/index.js';
+import type { CarryingPlan, PlannedJob } from './plan-carrying.js';
+
+export const UNRESERVED = 0;
+
+const PROGRESS = z.object({
+  digest: z.string(),
+  /** For each counter of the plan, the first of the ids for the carried jobs, or `UNRESERVED`. */
+  firstIds: z.array(z.int()),
+  /** The ranges of the plan's positions that are still to be dealt with. Their ends are exclusive. */
+  pending: z.array(z.tuple([z.int(), z.int()])),
+  /** The positions of the jobs that were left out, because a key that they need was in use. */
+  blocked: z.array(z.tuple([z.int(), z.enum(['idTaken', 'unknownLayout'])])),
+});
+
+export type Progress = z.infer<typeof PROGRESS>;
+
+/** Returns the stored record, which is empty at first. Throws OMNIKV_UPGRADE_PENDING if the leader is too old. */
+export async function readProgress(client: Client, id: string): Promise<string> {
+  const [answer] = await clusterExchange(client, {})(0, [HIDDEN.readProgress.encode([id])]);
+  return accepted(HIDDEN.readProgress, answer, '--keep-jobs');
+}
+
+export function parseProgress(record: string, { digest, jobs, counters }: CarryingPlan): Progress {
+  if (record === '') {
+    const firstIds = counters.map(() => UNRESERVED);
+    return { digest, firstIds, pending: [[0, jobs.length]], blocked: [] };
+  }
+  // Release 0.7.0 stores only the first pending position, and refuses a record that lacks it.
+  const stored = JSON.parse(record) as { readonly position?: unknown };
+  const progress = PROGRESS.safeParse({
+    pending: [[stored.position, jobs.length]],
+    ...stored,
+  }).data;
+  if (progress?.digest === digest) return progress;
+  throw new OmnikvError(
+    'OMNIKV_OPERATIONS_FAILED',
+    'an earlier run has found other jobs to carry',
+    {
+      suggestions: ['Use the release of omnikv that began to carry them.'],
+    },
+  );
+}
+
+export function isPending({ pending }: Progress, position: number): boolean {
+  return pending.some(([from, to]) => from <= position && position < to);
+}
+
+/** Removes a range of positions from the pending ones. */
+export function settle(progress: Progress, from: number, to: number): Progress {
+  const rest = progress.pending.flatMap(([start, end]): Progress['pending'] => [
+    [start, Math.min(end, from)],
+    [Math.max(start, to), end],
+  ]);
+  return { ...progress, pending: rest.filter(([start, end]) => start < end) };
+}
+
+/** Returns the jobs that a record leaves to be carried. */
+export function jobsToCarry(plan: CarryingPlan, record: string): PlannedJob[] {
+  const progress = parseProgress(record, plan);
+  return plan.jobs.filter(({ fate }, at) => fate === 'carried' && isPending(progress, at));
+}

@@ -1,0 +1,82 @@
+/** Finds the newer jobs of an undo that has exchanged the keys, and what must be saved beside them. */
+
+import type { ArchiveSource } from '../archive/index.js';
+import type { Job } from '../job-queues/index.js';
+import type { SettledJob } from './carry-jobs.js';
+import { repeatsAfterFlush } from './forecast.js';
+import { cannotCarry, intervalOf, laterSourcesOf, obstacleToCarrying } from './past/interval.js';
+import { stateBefore, type Past } from './past/past.js';
+import { undoOf, type Undo } from './past/undone-flushes.js';
+import { listState, planCarrying, type CarryingPlan } from './plan-carrying.js';
+import { removeJobs } from './remove-carried.js';
+import { UsedIds } from './used-ids.js';
+
+export interface Carrying {
+  readonly past: Past;
+  readonly undo: Pick<Undo, 'id' | 'before'>;
+  readonly plan: CarryingPlan;
+  /** The restored jobs that may run for a second time. */
+  readonly repeating: readonly Job[];
+  /** False if a part of the log was missing, so that other restored jobs may have run too. */
+  readonly hasAllRepeats: boolean;
+}
+
+/** A source that may hold jobs which were not carried. */
+export type Rest = CarryingPlan['sources'][number] & {
+  /** Whether workers have all these jobs, so that running them from a file would usually repeat them. */
+  readonly isOnlyRunning: boolean;
+  /** Rebuilds the source's state without the carried jobs. */
+  readonly replay: () => Promise<ArchiveSource>;
+};
+
+export async function prepareCarrying(
+  past: Past,
+  undo: Carrying['undo'],
+  signal: AbortSignal,
+): Promise<Carrying> {
+  const { history, index } = undo.before;
+  const replay = async (at: number) => {
+    signal.throwIfAborted();
+    return (await stateBefore(past, { history, index: at })).stateMachine;
+  };
+  const flush = await past.flushAt(index, history);
+  if (flush === undefined)
+    throw cannotCarry('the undo went back to a moment that is not just before a flush', '');
+  const changes = await past.changesAfter(flush);
+  const found = changes.map(undoOf).find((each) => each?.id === undo.id);
+  if (found === undefined) throw cannotCarry('the undo is not recorded', '');
+  const { databases, exchange } = found;
+  const interval = intervalOf(flush, databases, changes, exchange);
+  const obstacle = obstacleToCarrying(interval, past, exchange);
+  if (obstacle !== undefined) throw cannotCarry(obstacle, '');
+  const state = await replay(index);
+  const restored = { ...(await listState(state, databases)), state };
+  const sources = [...laterSourcesOf(interval), { index: exchange.index, databases }];
+  const plan = await planCarrying(restored, sources, replay);
+  const used = new UsedIds(restored, index + 1, exchange.index);
+  const needsLog = restored.jobs.some(({ work }) => work !== undefined);
+  if (needsLog)
+    await past.readEntries({ ...flush, index: index + 1 }, exchange.index, (entry, at) =>
+      used.read(entry, at),
+    );
+  const repeating = restored.jobs.filter(repeatsAfterFlush(used, plan.sources, plan.jobs));
+  return { past, undo, plan, repeating, hasAllRepeats: !needsLog || used.isComplete };
+}
+
+/** `settled` must have every job of the plan, or a file of a rest could hold one that a later run carries (G95). */
+export function restsOf({ past, undo, plan }: Carrying, settled: readonly SettledJob[]): Rest[] {
+  return plan.sources.flatMap((source, at) => {
+    const jobs = settled.filter((job) => job.source === at);
+    const carried = jobs.filter(({ fate }) => fate === 'carried');
+    if (source.unrecognised.length === 0 && carried.length === jobs.length) return [];
+    const replay = async (): Promise<ArchiveSource> => {
+      const state = await stateBefore(past, { ...undo.before, index: source.index });
+      removeJobs(state.stateMachine, carried);
+      return state;
+    };
+    const isOnlyRunning =
+      source.unrecognised.length === 0 &&
+      jobs.every(({ fate }) => fate === 'carried' || fate === 'running');
+    return [{ ...source, isOnlyRunning, replay }];
+  });
+}

@@ -1,0 +1,140 @@
+/**
+ * Finds in the log which ids of the restored jobs have been used again since the flush (G96). The current
+ * keys cannot tell that, because a job that has ended may leave no trace in them.
+ */
+
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { CommandParts } from '../../logic/kv/command-parts.js';
+import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
+import { readEffects } from '../../logic/kv/redis/effect-codec.js';
+import type { Collection, KeyEffect } from '../../logic/kv/redis/model/effect.js';
+import {
+  applyEdit,
+  collectionOfContent,
+  createCollection,
+  isCollection,
+  typeOfEdit,
+} from '../../logic/kv/redis/model/values.js';
+import { carrierOf, type Job, type Write } from '../job-queues/index.js';
+import type { QueuePlace } from './list-jobs.js';
+import type { Restored } from './sort-jobs.js';
+
+export type JobId = Pick<Job, 'db' | 'queue' | 'id'>;
+
+export function workOf({ db, work }: Pick<Job, 'db' | 'work'>): string | undefined {
+  return work === undefined ? undefined : `${db} ${work}`;
+}
+
+/** Keeps only what concerns the restored state, so its memory does not grow with the log. */
+export class UsedIds {
+  /** The ids of restored jobs, ended ones included, under which another job has been added. */
+  readonly reused = new Map<string, JobId>();
+  readonly #uses = new Map<string | undefined, 'none' | 'added' | 'started'>();
+  readonly #restored: Restored;
+  readonly #carriers: ReadonlySet<ReturnType<typeof carrierOf>>;
+  /** The queues by their database and the prefix of their jobs' hashes. */
+  readonly #owners = new Map<string, QueuePlace[]>();
+  readonly #databases: ReadonlySet<number>;
+  readonly #parts = new CommandParts();
+  readonly #toIdx: number;
+  #nextIdx: number;
+
+  /** The entries from `fromIdx` up to, but not including, `toIdx` are the evidence. */
+  constructor(restored: Restored, fromIdx: number, toIdx: number) {
+    this.#restored = restored;
+    this.#carriers = new Set(restored.queues.map(({ queue }) => carrierOf(queue)));
+    this.#databases = new Set(restored.queues.map(({ db }) => db));
+    for (const job of restored.jobs) this.#uses.set(workOf(job), 'none');
+    for (const place of restored.queues) {
+      if (place.queue.jobKeyPrefix === undefined) continue;
+      const prefix = `${place.db} ${place.queue.jobKeyPrefix}`;
+      if (!this.#owners.get(prefix)?.push(place)) this.#owners.set(prefix, [place]);
+    }
+    this.#nextIdx = this.#carriers.size === 0 ? toIdx : fromIdx;
+    this.#toIdx = toIdx;
+  }
+
+  /** The first entry that has not been read. */
+  get nextIdx(): number {
+    return this.#nextIdx;
+  }
+
+  get isComplete(): boolean {
+    return this.#nextIdx >= this.#toIdx;
+  }
+
+  /** Returns what has been seen of other jobs for the work of a restored one. */
+  useOf(job: Job): 'none' | 'added' | 'started' {
+    return this.#uses.get(workOf(job)) ?? 'none';
+  }
+
+  /** Ignores every entry but the next one, so a gap leaves the evidence incomplete. */
+  read(entry: Uint8Array, index: number): void {
+    if (index !== this.#nextIdx) return;
+    const decoded = decodeCommand(entry);
+    if (!decoded.ok) return;
+    this.#nextIdx += 1;
+    const command = decoded.value;
+    const isEffective = command.kind === 'effects' && command.index === index;
+    const effects = isEffective ? this.#parts.effectsOf(command) : undefined;
+    if (command.kind === 'part') this.#parts.add(index, command);
+    else this.#parts.discard();
+    for (const effect of effects === undefined ? [] : readEffects(effects)) {
+      if (effect.kind !== 'set' && effect.kind !== 'edit' && effect.kind !== 'content') continue;
+      if (!this.#databases.has(effect.db)) continue;
+      for (const write of writesOf(effect)) this.#note(effect.db, write);
+    }
+  }
+
+  #note(db: number, write: Write): void {
+    for (const { useIn, addedAtField } of this.#carriers) {
+      if (write.type === 'hash' && write.field === addedAtField) this.#noteAdded(db, write);
+      const use = useIn(write);
+      if (use === undefined) continue;
+      const work = workOf({ db, work: use.work });
+      const known = this.#uses.get(work);
+      if (known === 'none' || known === 'added')
+        this.#uses.set(work, use.hasStarted ? 'started' : 'added');
+    }
+  }
+
+  #noteAdded(db: number, { key, field, value }: Write): void {
+    const old = this.#restored.state.store.redis.database(db).get(key)?.value;
+    // A worker may write back the job that it was running at the flush.
+    if (!isCollection(old) || old.type !== 'hash' || (old.get(field!) ?? value) === value) return;
+    // Both the name of a queue and an id can contain colons.
+    for (let at = key.length; (at = key.lastIndexOf(':', at - 1)) > 0;) {
+      const place = this.#owners
+        .get(`${db} ${key.slice(0, at + 1)}`)
+        ?.find(({ queue }) => carrierOf(queue).isOwner?.(queue, (name) => old.get(name)) ?? true);
+      if (place === undefined) continue;
+      this.reused.set(`${db} ${key}`, { ...place, id: key.slice(at + 1) });
+      return;
+    }
+  }
+}
+
+function writesOf(effect: Extract<KeyEffect, { kind: 'set' | 'edit' | 'content' }>): Write[] {
+  const { key } = effect;
+  if (effect.kind === 'set') return [{ key, type: 'string', value: effect.value }];
+  if (effect.kind === 'content')
+    return elementsOf(key, collectionOfContent(effect.type, effect.content));
+  const { edit } = effect;
+  if (edit.kind === 'hashPut') return [{ key, type: 'hash', field: edit.field, value: edit.value }];
+  if (edit.kind === 'listInsert') return [{ key, type: 'list', value: edit.value }];
+  if (edit.kind === 'zsetPut') return [{ key, type: 'zset', value: edit.member }];
+  if (edit.kind !== 'hashPutAll' && edit.kind !== 'listAppend') return [];
+  const added = createCollection(typeOfEdit(edit));
+  applyEdit(added, edit);
+  return elementsOf(key, added);
+}
+
+function elementsOf(key: ByteString, collection: Collection): Write[] {
+  const { type, size } = collection;
+  if (type === 'hash')
+    return Array.from(collection.entries(), ([field, value]) => ({ key, type, field, value }));
+  if (type === 'list')
+    return Array.from(collection.range(0, size), (value) => ({ key, type, value }));
+  if (type !== 'zset') return [];
+  return Array.from(collection.range(0, size), ({ member }) => ({ key, type, value: member }));
+}

@@ -1,0 +1,120 @@
+import { expect, it } from 'vitest';
+
+import { noteForecast } from '../../../src/cli/undo/render-jobs.js';
+import type { Output } from '../../../src/cli/terminal/output.js';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import { previewJobs, type JobPreview, type Past } from '../../../src/core/tools/undo/index.js';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
+import { addBullMq, celeryMessage, sidekiqJob, stateOf } from './job-states.js';
+import { clientOf } from './local-cluster.js';
+
+/** The flush is entry 0. The past has the next entry, and the nodes have all but `lostIdx`. */
+function previewOf(
+  restored: string[][],
+  since: string[][],
+  { lostIdx = 0, laterFlushCount = 0 } = {},
+) {
+  const redis = new LocalRedis();
+  const log: Uint8Array[] = [];
+  for (const command of since) {
+    const { index } = redis;
+    redis.run(...command);
+    const entry = {
+      index,
+      sessionId: 1,
+      sequence: 1,
+      effects: redis.entries[0]!,
+      results: new Uint8Array(),
+    };
+    if (index !== lostIdx) log[index] = encodeCommand({ kind: 'effects', ...entry });
+  }
+  const past: Partial<Past> = {
+    location: 'archive',
+    gapAfter: () => undefined,
+    catchUp: () => Promise.resolve(),
+    readEntries: (_from, _toIdx, onEntry) => Promise.resolve(onEntry(log[1]!, 1)),
+  };
+  const flush = { history: 1, index: 0, timeMs: 0, databases: [0] };
+  const changes = Array.from({ length: laterFlushCount }, (_, at) => ({
+    ...flush,
+    index: at + 1,
+    db: 0,
+    change: 'flushed' as const,
+  }));
+  return previewJobs({
+    past: past as Past,
+    client: clientOf(redis, log),
+    signal: new AbortController().signal,
+    state: stateOf(restored),
+    scope: { databases: [0], prefix: '' },
+    interval: { flush, databases: [0], changes },
+    keepsJobs: false,
+  });
+}
+
+function textOf(preview: JobPreview): string {
+  const lines: string[] = [];
+  const note = (line: string) => lines.push(line);
+  noteForecast({ note, warn: note } as unknown as Output, preview, 'leave');
+  return lines.join('\n');
+}
+
+const repeatsOf = ({ queues }: JobPreview) =>
+  queues.flatMap(({ repeating }) => repeating.map(({ id }) => id));
+const chosen = (id: string, timestamp: string) =>
+  addBullMq(id, id, { jobId: id }, 'wait', timestamp);
+const complete = (id: string) => [
+  ['LREM', 'bull:mail:wait', '1', id],
+  ['HSET', `bull:mail:${id}`, 'processedOn', '3'],
+  ['DEL', `bull:mail:${id}`],
+];
+const RESTORED = ['ran', 'waits', 'alone'].flatMap((id) => chosen(id, '1'));
+const SINCE = [...chosen('ran', '2'), ...complete('ran'), ...chosen('waits', '2')];
+
+it('counts a job that was added again as a repeat only if it has started (G96)', async () => {
+  const preview = await previewOf(RESTORED, SINCE);
+  expect(repeatsOf(preview)).toEqual(['ran']);
+  expect(textOf(preview)).not.toContain('unknown');
+});
+
+it('says "unknown" instead of 0 if an entry is gone (G96)', async () => {
+  const preview = await previewOf(RESTORED, SINCE, { lostIdx: 2 });
+  expect([...preview.queues[0]!.unknown]).toEqual(['mayRunAgain', 'reusedIds']);
+  expect(textOf(preview)).toContain('an unknown number may run again');
+});
+
+it('says "unknown" instead of 0 if it has skipped later flushes (G96)', async () => {
+  const preview = await previewOf(RESTORED, [], { laterFlushCount: 11 });
+  expect(textOf(preview)).toContain('an unknown number leave without running');
+});
+
+it('names each id that a restored or a future job shares with a newer one', async () => {
+  const newer = ['1', '2', '3'].flatMap((id) => addBullMq(id, 'new', {}, 'wait', '2'));
+  const restored = [...addBullMq('1', 'old'), ['INCR', 'bull:mail:id']];
+  const preview = await previewOf(restored, [...newer, ...complete('1')]);
+  expect(repeatsOf(preview)).toEqual([]);
+  expect(textOf(preview)).toMatch(/another job's result.*: 1, 3$/);
+});
+
+it('finds the repeats of the libraries whose elements are whole jobs', async () => {
+  const laravel = JSON.stringify({ uuid: 'reserved', job: 'Mail', attempts: 0 });
+  const pushes = [
+    ['LPUSH', 'queue:mail', sidekiqJob('popped'), sidekiqJob('waits')],
+    ['LPUSH', 'celery', celeryMessage('given back')],
+  ];
+  const preview = await previewOf(
+    [
+      ...pushes,
+      ['LPUSH', 'celery', celeryMessage('doubled')],
+      ['RPUSH', 'queues:default', laravel],
+    ],
+    [
+      ...pushes,
+      ['RPOP', 'queue:mail'],
+      ['LPUSH', 'celery', celeryMessage('doubled').replace('tag doubled', 'another tag')],
+      ['ZADD', 'queues:default:reserved', '1', laravel],
+      ['ZREM', 'queues:default:reserved', laravel],
+    ],
+  );
+  expect(repeatsOf(preview)).toEqual(['doubled', 'popped', 'reserved']);
+});
