@@ -232,7 +232,7 @@ export class PersistentStorage<T> implements Storage<T> {
       snapshotIdx: log.state.snapshotIdx,
       segments: log.paths,
       removing: (firstSeq) => this.#reader.forgetBefore(firstSeq),
-      keep: (path) => this.keptLog.segments.adopt(path, this.keptLog.flushes.hasFlush),
+      keep: (path) => this.keptLog.segments.adopt(path),
       flushes: this.keptLog.flushes,
       // Only the current segment needs this, as older ones are always synced (D16). The sync uses
       // its own handle, because the writer may close this segment and start the next meanwhile.

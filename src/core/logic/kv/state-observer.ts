@@ -27,7 +27,7 @@ export interface StateObserver {
    * native delete removes, is reported as a `drop`.
    */
   onEffect?(index: number, effect: Effect): void;
-  /** A Redis effect is about to empty a database that has this much. */
+  /** A Redis effect is about to empty a database with this many keys and bytes. */
   onClearing?(db: number, keyCount: number, sizeBytes: number): void;
   /** A clock entry has ended this many fields of a hash. */
   onFieldsExpired?(db: number, count: number): void;

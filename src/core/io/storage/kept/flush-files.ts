@@ -28,7 +28,10 @@ import {
 } from './kept-segments.js';
 import { planFlushFiles } from './plan-flush-files.js';
 
-export interface FlushFilesOptions extends Omit<KeptSegmentsOptions, 'found' | 'chooseForUndo'> {
+export interface FlushFilesOptions extends Omit<
+  KeptSegmentsOptions,
+  'found' | 'hasFlush' | 'chooseForUndo'
+> {
   readonly asyncFiles: AsyncFiles | undefined;
   /** The data directory. */
   readonly path: string;
@@ -82,13 +85,9 @@ export class FlushFiles {
     this.synced(this.#decidedIdx, this.#decidedSeq);
   }
 
-  /** The disk space of the kept snapshots, which counts as free because they give way (D46). */
+  /** The disk space of the kept snapshots, which counts as free because a full disk removes them (D46). */
   get sizeBytes(): number {
     return [...this.#snapshots.values()].reduce((sum, each) => sum + each, this.#leavingBytes);
-  }
-
-  get hasFlush(): boolean {
-    return !this.#record.isEmpty;
   }
 
   get #flushes(): RecordRow[] {

@@ -146,8 +146,9 @@ export class FlushRecord {
   }
 
   /**
-   * Flushes and other changes each have half of the record for certain. Flushes without files go first,
-   * then those that removed least, and of equal ones the later, so a repeat does not displace the first.
+   * Omits a flush if most rows are flushes, and otherwise the oldest other change.
+   * Flushes without files go first, then those that removed least, and of equal ones the later,
+   * so that a repeat does not displace the first.
    */
   #omitOne(): void {
     const flushes = this.rows.filter(({ change }) => change.change === 'flushed');

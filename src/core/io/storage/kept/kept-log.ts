@@ -21,7 +21,7 @@ export interface KeptLog {
 export function openKeptLog(
   options: Omit<
     KeptSegmentsOptions & KeptReaderOptions & FlushFilesOptions,
-    'calls' | 'segments' | 'chooseForUndo'
+    'calls' | 'segments' | 'hasFlush' | 'chooseForUndo'
   >,
   scheduler: Scheduler,
 ): KeptLog {
@@ -29,6 +29,7 @@ export function openKeptLog(
   const segments = new KeptSegments({
     ...options,
     calls,
+    hasFlush: () => !options.record.isEmpty,
     chooseForUndo: (kept) => flushes.choose(kept),
   });
   const flushes: FlushFiles = new FlushFiles({ ...options, calls, segments });

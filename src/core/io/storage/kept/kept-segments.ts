@@ -34,6 +34,7 @@ export interface KeptSegmentsOptions {
   readonly maxBytes: number;
   /** The space above the disk's reserve, including that of the kept segments. */
   readonly spareBytes: () => number | undefined;
+  readonly hasFlush: () => boolean;
   /** Returns the numbers of the segments that stay for the undo of a flush. */
   readonly chooseForUndo: (kept: readonly KeptSegment[]) => ReadonlySet<number>;
   /** Called with a disk error, which must stop the storage (D17). */
@@ -111,7 +112,8 @@ export class KeptSegments {
   }
 
   /** Takes over a segment that has just left the log. Returns false if the caller must remove it. */
-  adopt(path: string, hasFlush: boolean): boolean {
+  adopt(path: string): boolean {
+    const hasFlush = this.#options.hasFlush();
     const { fileSystem } = this.#options;
     const segment = segmentAt(path)!;
     const isForArchive = this.#isWanted() === true && segment.seq >= this.#firstNeededSeq();
