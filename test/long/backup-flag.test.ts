@@ -31,7 +31,10 @@ async function startHosts(count: number) {
   const hosts = members.map((address) => {
     const cluster = newDirectory();
     const words = ['--members', members.join(), '--advertise', address, '--backup', PLACE];
-    const node = new RunProcess(words, { cwd: cluster.directory, environment });
+    const run = (): RunProcess => new RunProcess(words, { cwd: cluster.directory, environment });
+    const node = run();
+    // Before Node.js 22.15, a node exits for a rescue, and its supervisor starts it again.
+    void node.ended.then((status) => status === 69 && run());
     onTestFinished(() => void node.child.kill('SIGKILL'));
     const lose = async (): Promise<void> => {
       const { osPid } = (await backupIn(cluster)).archiver!;
