@@ -15,9 +15,9 @@ url = os.environ.get("REDIS_URL") or f"redis+socket://{os.path.abspath('run/redi
 app = Celery("invoices", broker=url)
 
 # These settings keep Celery from sending a task twice, and let Linux notice a lost host.
+# There is no socket_timeout, because a worker that times out can lose the task that it is fetching.
 app.conf.task_publish_retry = False
 app.conf.broker_transport_options = {
-    "socket_timeout": 30,
     "socket_connect_timeout": 5,
     "socket_keepalive": True,
     "socket_keepalive_options": {socket.TCP_KEEPIDLE: 10, socket.TCP_KEEPINTVL: 5, socket.TCP_USER_TIMEOUT: 30_000},

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 
 import { codeBlocks } from '../support/console-examples.js';
-import { sourceFiles } from './sources.js';
+import { readRoot, sourceFiles } from './sources.js';
 
 const PAGES = ['README.md', ...sourceFiles(['docs'], ['.md']).map(({ path }) => path)];
 const PROGRAMS = [
@@ -21,4 +21,8 @@ it.each([
   const programs = PROGRAMS.filter(({ text }) => connection.test(text));
   expect(programs).not.toEqual([]);
   expect(programs.filter(({ text }) => !setting.test(text))).toEqual([]);
+});
+
+it('the Celery example has no timeout at which its worker would drop a fetched task', () => {
+  expect(readRoot('examples/celery/invoices.py')).not.toContain('"socket_timeout"');
 });
