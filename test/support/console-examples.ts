@@ -32,7 +32,7 @@ export function consoleExamples(page: string): ConsoleExample[] {
 }
 
 /** One omnikv command without pipes or other shell syntax, apart from single quotes. */
-const PLAIN_COMMAND = /^omnikv (?:'[^']*'|[^'|&;<>$"])*$/;
+const PLAIN_COMMAND = /^omnikv (?:'[^']*'|[^'|&;<>$"#])*$/;
 
 /** Runs the example in the cluster's directory, and expects exit status 0 and the documented output. */
 export async function expectExample(

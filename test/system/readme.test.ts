@@ -1,6 +1,6 @@
 /**
  * The README's commands run in order in an empty directory, and print what the README shows.
- * test/redis-clients/readme.test.js runs its program.
+ * test/redis-clients/readme.test.js runs its program and its undo.
  */
 
 import { afterAll, describe, expect, it } from 'vitest';
