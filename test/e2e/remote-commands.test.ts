@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
 import { COMMAND_PLACES } from '../../src/core/base/advice/command-places.js';
@@ -11,6 +11,9 @@ import { connect } from '../../src/core/entry-points/api/connect.js';
 import type { ActionRecord, ScenesAnswer } from '../../src/core/services/dashboard/scene.js';
 import { packagePath } from '../../src/core/base/package-path.js';
 import { cliEnvironment, envelopeOf, outputOf, RUN_JS } from '../support/cli.js';
+import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.js';
+import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.js';
+import { printedIn } from '../support/printed-command.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { PATIENT } from '../support/patient-timeout.js';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -148,6 +151,22 @@ describe('in a guest directory', () => {
     const { stderr } = await nowhere.run([...args, '--dir', 'will'], { input });
     expect(stderr).toMatch(/OMNIKV_NOT_ALLOWED .* needs the role admin/);
     await one.ok('access', 'revoke', 'will');
+  });
+
+  it('undo reads the nodes from another host, and only for an admin', async () => {
+    const writer = new TempCluster();
+    onTestFinished(() => writer.dispose());
+    await join(writer, ['writer', 'flusher']);
+    await guest.ok('put', 'flushed', '1');
+    await guest.ok('backup', 'before-flush.omnikv');
+    const client = await connectToCluster(findCluster({ directory: one.directory }));
+    await runWrites(client, [unitOf(0, [['FLUSHALL']])], { deadlineMs: 90_000 }).finally(() =>
+      client.close(),
+    );
+    for (const flags of [['--dry-run'], ['--forget', '--yes']])
+      expect((await writer.json('undo', ...flags)).error?.code).toBe('OMNIKV_NOT_ALLOWED');
+    await nowhere.ok(...printedIn(await nowhere.run(['undo', '--url', url]), /--yes/));
+    expect(await guest.ok('get', 'flushed')).toBe('1');
   });
 
   it('undo works on an archive that this host writes', async () => {

@@ -152,6 +152,13 @@ describe('with only the nodes, the advice restores only the selection', () => {
     await confirm(printedIn(await refused('undo', '--db', '1', '--yes'), /still missing/));
   });
 
+  it('a flush arrives while --forget asks', async () => {
+    const refusal = await onTerminal(cluster, 'y\n', ['undo', '--forget'], flush);
+    await cluster.ok(...(await proposal('undo', '--db', '1')));
+    const { stdout } = await onTerminal(cluster, 'y\n', printedIn(refusal, /omnikv undo/));
+    expect(stdout).toContain('forgot 1 flush');
+  });
+
   it('a person has chosen no flush', async () => {
     await flush();
     await one.set('flushed', 'again');
@@ -309,6 +316,7 @@ describe('with only an archive, the advice restores only the selection', () => {
 
   it('the state has a function library that this release cannot load', async () => {
     await two.set('later', round);
+    await two.del('filler');
     await one.function('LOAD', "#!lua name=shop\nredis.register_function('f', function() end)");
     await cluster.ok('backup', 'intact');
     await cluster.ok('stop');

@@ -7,18 +7,30 @@ import { commandLine } from '../../src/core/base/text.js';
 import { cliEnvironment, RUN_JS } from './cli.js';
 import { patiently } from './patient-timeout.js';
 import type { TempCluster } from './temp-cluster.js';
+import { until } from './until.js';
 
-/** Runs a command on a terminal, where both of its streams arrive as `stdout`. */
-export async function onTerminal(cluster: TempCluster, input: string, words: readonly string[]) {
+/**
+ * Runs a command on a terminal, where both of its streams arrive as `stdout`. `meanwhile` runs while
+ * its first question is open.
+ */
+export async function onTerminal(
+  cluster: TempCluster,
+  input: string,
+  words: readonly string[],
+  meanwhile?: () => Promise<unknown>,
+) {
   const command = commandLine([process.execPath, RUN_JS, ...patiently(words)]);
-  const options = {
-    cwd: cluster.directory,
-    env: { ...cliEnvironment(), TERM: 'xterm' },
-    extendEnv: false,
-    input,
-    reject: false,
-  };
-  const { stdout, exitCode } = await execa('script', ['-qec', command, '/dev/null'], options);
+  const env = { ...cliEnvironment(), TERM: 'xterm' };
+  const options = { cwd: cluster.directory, env, extendEnv: false, reject: false };
+  const child = execa('script', ['-qec', command, '/dev/null'], options);
+  if (meanwhile !== undefined) {
+    let shown = '';
+    child.stdout.on('data', (chunk) => (shown += String(chunk)));
+    await until(() => shown.includes('[y/N]'), 'the question');
+    await meanwhile();
+  }
+  child.stdin.end(input);
+  const { stdout, exitCode } = await child;
   return { stdout, stderr: '', status: exitCode };
 }
 

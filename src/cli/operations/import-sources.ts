@@ -17,6 +17,7 @@ import {
   dataOfText,
   StateKeys,
   withSavedSelection,
+  type Flushed,
   type ImportData,
 } from '../../core/tools/import/index.js';
 import { isBucketUrl, openInput, type EncryptionKey } from '../../core/tools/object-store/index.js';
@@ -163,10 +164,10 @@ async function openRdb(input: Input, context: SourceContext): Promise<ImportData
   return await openStore(new RdbSource(await openSeekable(input), name), 'rdb', context);
 }
 
-/** `flushMs` is the time of the flush that has ended the state, if it is opened to undo that. */
+/** `flushed` is set if the state is opened to undo the flush that has ended it. */
 export async function openState(
   format: string,
-  context: StoreContext & { readonly flushMs?: number | undefined },
+  context: StoreContext & { readonly flushed?: Flushed | undefined },
   open: () => Promise<StateSource>,
 ): Promise<ImportData> {
   const { flags, output } = context;
@@ -174,10 +175,10 @@ export async function openState(
   const keys = new StateKeys(
     await open(),
     flags['keep-deadlines'] === true ? undefined : Date.now(),
-    context.flushMs,
+    context.flushed,
   );
   const data = await openStore(keys, format, context);
-  if (context.flushMs === undefined) noteAgeing(output, keys, 'will not be imported');
+  if (context.flushed === undefined) noteAgeing(output, keys, 'will not be imported');
   else noteExpired(output, keys);
   return withSavedSelection(data, keys.notes);
 }

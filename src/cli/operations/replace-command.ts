@@ -213,7 +213,7 @@ async function confirm(
 ): Promise<boolean> {
   if (flags.yes === true) return true;
   for (const line of wording.cautions(preview, file)) output.note(line);
-  if (!(await ask(`${wording.question()} [y/N] `, signal))) return false;
+  if (!(await ask(`${wording.question(preview)} [y/N] `, signal))) return false;
   // The question may have been open for long.
   await checkNewFile(file, signal);
   return true;

@@ -39,7 +39,7 @@ export async function runForget(context: UndoContext): Promise<JsonObject> {
   return { forgotten: flushes.length, pendingNodes, dryRun: false };
 }
 
-async function confirm(nodes: NodesPast, { output }: UndoContext): Promise<void> {
+async function confirm(nodes: NodesPast, { output, interruption }: UndoContext): Promise<void> {
   if (!canAsk(output)) {
     throw new OmnikvError(
       'OMNIKV_USAGE',
@@ -49,7 +49,9 @@ async function confirm(nodes: NodesPast, { output }: UndoContext): Promise<void>
       },
     );
   }
-  if (!(await ask('Forget all flushes so far? Only an archive can undo them afterwards. [y/N] ')))
+  const question = 'Forget all flushes so far? Only an archive can undo them afterwards. [y/N] ';
+  interruption.begin();
+  if (!(await ask(question, interruption.signal).finally(() => interruption.end())))
     throw new OmnikvError('OMNIKV_INTERRUPTED', 'nothing was forgotten: the answer was not yes');
   // The question may have been open for long.
   const { appliedIdx } = nodes.records;

@@ -57,7 +57,7 @@ export async function runUndo(context: UndoContext): Promise<JsonObject> {
     return source.data;
   };
   const review = async (): Promise<void> => {
-    jobs = await reviewJobs(source!.target, source!, context);
+    jobs = await reviewJobs(target!, source!, context);
   };
   const followUp: Parameters<typeof runReplacement>[0]['followUp'] = async ({ id, undo }) => {
     if (flags['keep-jobs'] === true || jobs?.keepsJobs === true)

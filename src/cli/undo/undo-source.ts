@@ -1,12 +1,11 @@
 /** Opens the state to which `omnikv undo` goes back, and shows the progress of that. */
 
 import { advice, again } from '../../core/base/advice/index.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../core/base/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
-import { importInstead, type ArchiveSource } from '../../core/tools/archive/index.js';
+import { importInstead } from '../../core/tools/archive/index.js';
 import { narrow, type ImportData } from '../../core/tools/import/index.js';
 import {
-  archiveOr,
   choosePast,
   NodesPast,
   originOf,
@@ -24,15 +23,13 @@ import type { JsonObject } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
 import { noteMoment } from '../views/render-archive.js';
 import { chooseRecent } from './ask-flush.js';
-import { caution, flushToJson, noteTarget } from './render-flushes.js';
+import { flushToJson, noteTarget } from './render-flushes.js';
 import { openOwnArchive } from './undo-archive.js';
 import { accessOf, needOf, type UndoContext } from './undo-context.js';
 
 export type { UndoContext, UndoTarget };
 
 export interface UndoSource {
-  /** The chosen target, or the same flush in the archive if no node could send its keys. */
-  readonly target: UndoTarget;
   readonly data: ImportData;
   readonly state: State;
   /** The fields that the command adds to its JSON result. */
@@ -68,7 +65,7 @@ export async function awaitAllChanges(past: Past, { output }: UndoContext): Prom
 }
 
 export async function openUndoSource(
-  chosen: UndoTarget,
+  target: UndoTarget,
   context: UndoContext,
 ): Promise<UndoSource> {
   const {
@@ -76,15 +73,18 @@ export async function openUndoSource(
     output,
     interruption: { signal },
   } = context;
-  noteTarget(output, chosen);
-  const { target, source } = await replay(chosen, context);
+  noteTarget(output, target);
   const { past, flush, databases } = target;
+  const source = await runStep(output, 'reading the earlier keys', () =>
+    flush === undefined ? past.stateAt(context.moment) : stateBefore(past, flush),
+  );
+  const flushed = flush && { timeMs: flush.timeMs, databases };
   const answer = {
     source: past.location === undefined ? 'nodes' : 'archive',
     flush: flush === undefined ? null : flushToJson(flush, past),
     ...noteMoment(output, source, { isKnown: flush !== undefined }),
   };
-  const state = await openState('archive', { flags, output, signal, flushMs: flush?.timeMs }, () =>
+  const state = await openState('archive', { flags, output, signal, flushed }, () =>
     Promise.resolve(source),
   );
   // Only a function library can be an obstacle here, and only the undo of everything replaces those.
@@ -101,35 +101,10 @@ export async function openUndoSource(
   }
   const data = selectFrom(flush === undefined ? state : narrowTo(databases, state), flags, output);
   return {
-    target,
     data: { ...data, obstacleCount: 0, undo: originOf(source, past) },
     state: source.stateMachine,
     answer: { ...answer, databases: data.scope.databases },
   };
-}
-
-async function replay(
-  target: UndoTarget,
-  context: UndoContext,
-): Promise<{ target: UndoTarget; source: ArchiveSource }> {
-  const { output } = context;
-  const { past, flush, databases } = target;
-  try {
-    const source = await runStep(output, 'reading the earlier keys', () =>
-      flush === undefined ? past.stateAt(context.moment) : stateBefore(past, flush),
-    );
-    return { target, source };
-  } catch (error) {
-    const isNodesFault = past.location === undefined && errorIdOf(error) === 'OMNIKV_DATA_MISSING';
-    if (!isNodesFault || flush === undefined) throw error;
-    const moment = { kind: 'before', idx: flush.index, history: flush.history } as const;
-    const need = { ...needOf(context), moment };
-    const archive = await archiveOr(error, need, sourcesOf(context));
-    caution(output, `${reasonOf(error)}, so the undo reads the archive`);
-    const same = await targetAt(archive, need, (text) => output.warn(text));
-    if (same.flush === undefined) throw error;
-    return await replay({ ...same, databases }, context);
-  }
 }
 
 /** A flush leaves the other databases and all function libraries alone, and so does its undo. */

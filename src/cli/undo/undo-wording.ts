@@ -13,15 +13,14 @@ export function undoWording(isOfFlush: () => boolean): Wording {
       remove: '  to remove',
       unchanged: '  unchanged',
     },
-    cautions: (preview) => {
+    cautions: () => [],
+    question: (preview) => {
       const lostCount = lostCountOf(preview);
+      const question = isOfFlush() ? 'Undo the flush?' : 'Go back to that moment?';
       return lostCount === 0
-        ? []
-        : [
-            `the newer writes to ${counted(lostCount, 'key')} leave the cluster, and are saved in a file`,
-          ];
+        ? question
+        : `The newer writes to ${counted(lostCount, 'key')} move into a file. ${question}`;
     },
-    question: () => (isOfFlush() ? 'Undo the flush?' : 'Go back to that moment?'),
     source: ({ keyCount }) =>
       `the ${counted(keyCount, 'key')} ${isOfFlush() ? 'from before the flush' : 'of that moment'}`,
   };

@@ -29,7 +29,7 @@ export interface Wording {
   readonly labels: Readonly<Record<keyof Preview['keys'] | 'unchanged', string>>;
   /** The lines before the question. `file` gets the replaced keys. */
   readonly cautions: (preview: Preview, file: string) => readonly string[];
-  readonly question: () => string;
+  readonly question: (preview: Preview) => string;
   readonly source: (data: ImportData) => string;
 }
 

@@ -29,10 +29,11 @@ it('counts a TTL that had not started from the time of the flush', async () => {
   }));
   const state: StateSource = {
     snapshotIdx: 1,
-    parts: () => [{ kind: 'redisKeys', db: 1, pieces }],
+    parts: () => [1, 2].map((db) => ({ kind: 'redisKeys', db, pieces })),
     close: () => undefined,
   };
   const items = [];
-  for await (const run of new StateKeys(state, 55_000, 50_000).read()) items.push(...run);
+  for await (const run of new StateKeys(state, 55_000, { timeMs: 50_000, databases: [1] }).read())
+    items.push(...run);
   expect(items).toMatchObject([{ key: 'ttl 9000', expiresAtMs: 59_000 }]);
 });

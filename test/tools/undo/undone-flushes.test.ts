@@ -6,11 +6,15 @@ import { markFlush } from '../../../src/core/tools/undo/index.js';
 const PLACE = { history: 1, timeMs: 0 };
 
 /** Without `before`, the replacement is an import. */
-function replaced(index: number, before?: number, { db = 0, prefix = '' } = {}): DatabaseChange {
+function replaced(
+  index: number,
+  before?: number,
+  { db = 0, prefix = '', empty = [] as number[] } = {},
+): DatabaseChange {
   const undo = before === undefined ? undefined : { history: 1, index: before };
   const plan = JSON.stringify({
     command: '',
-    selection: { databases: [db], prefix, isNativeOnly: false },
+    selection: { databases: [db, ...empty], prefix, isNativeOnly: false },
     undo,
   });
   return { ...PLACE, index, db, change: 'replaced', replacement: { id: String(index), plan } };
@@ -22,6 +26,11 @@ it.each<[string, DatabaseChange[], string[]]>([
   ['the undo of a later flush', [replaced(20, 15)], []],
   ['the undo of another of its databases', [replaced(20, 10, { db: 1 })], ['1 by 20']],
   ['the undo of only a prefix', [replaced(20, 10, { prefix: 'a' })], []],
+  [
+    'its undo, when all keys of one database had expired',
+    [replaced(20, 10, { empty: [1] })],
+    ['0 by 20', '1 by 20'],
+  ],
   ['an import', [replaced(20)], []],
   ['its undo, and the import that takes it back', [replaced(20, 10), replaced(30)], []],
   [

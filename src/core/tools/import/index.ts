@@ -28,4 +28,4 @@ export {
   type Replacement,
 } from './replacement-client.js';
 export { narrow } from './selection.js';
-export { StateKeys } from './state-keys.js';
+export { StateKeys, type Flushed } from './state-keys.js';

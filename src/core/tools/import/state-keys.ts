@@ -27,6 +27,14 @@ import type { ImportItem } from './import-data.js';
 
 type Run = (ImportItem | OwnedLibrary)[];
 
+/** The flush that has ended a state. */
+export interface Flushed {
+  /** The TTLs that had not started yet count from this Unix time, instead of keeping their full length. */
+  readonly timeMs: number;
+  /** Only these are read. */
+  readonly databases: readonly number[];
+}
+
 const NO_TIMES: Times = { ttlMs: undefined };
 
 export class StateKeys implements ImportSource {
@@ -42,16 +50,15 @@ export class StateKeys implements ImportSource {
   readonly notes = new RedisData();
   readonly #state: StateSource;
   readonly #wallMs: number | undefined;
-  readonly #stateMs: number | undefined;
+  readonly #flushed: Flushed | undefined;
   readonly #scratch = fastViewOf(new Uint8Array(MAX_SLOT_VALUE_BYTES));
 
   /**
    * Keys that expired before `wallMs` are left out. Without it, each key gets the time that it had
-   * left in the state. `stateMs` is the Unix time of the state, from which the TTLs count that had not
-   * started yet. Without it, they keep their full length. Closing the source closes the state.
+   * left in the state. Closing the source closes the state.
    */
-  constructor(state: StateSource, wallMs: number | undefined, stateMs?: number) {
-    this.#stateMs = stateMs;
+  constructor(state: StateSource, wallMs: number | undefined, flushed?: Flushed) {
+    this.#flushed = flushed;
     this.#state = state;
     this.#wallMs = wallMs;
   }
@@ -69,6 +76,8 @@ export class StateKeys implements ImportSource {
     });
     for (const part of this.#state.parts()) {
       if (part.kind === 'head') this.ageing = ageingOf(part.coordination, this.#wallMs);
+      if (this.#flushed?.databases.includes(part.kind === 'redisKeys' ? part.db : 0) === false)
+        continue;
       if (part.kind === 'redisKeys') {
         if (part.db < REDIS_DATABASES) this.#addKeys(part, pieces, run);
         this.fields.add(part, clock.isOverdue);
@@ -135,8 +144,8 @@ export class StateKeys implements ImportSource {
 
   #dated(lifetime: Lifetime): Lifetime {
     const { expiry, unixMs } = lifetime;
-    if (expiry >= 0 || unixMs !== undefined || this.#stateMs === undefined) return lifetime;
-    return { expiry, unixMs: this.#stateMs - expiry };
+    if (expiry >= 0 || unixMs !== undefined || this.#flushed === undefined) return lifetime;
+    return { expiry, unixMs: this.#flushed.timeMs - expiry };
   }
 
   #count(lifetime: Lifetime): void {

@@ -22,7 +22,7 @@ export {
   targetOf,
   type UndoTarget,
 } from './past/choose-flush.js';
-export { archiveOr, choosePast, type FoundArchive, type Sources } from './past/choose-past.js';
+export { choosePast, type FoundArchive, type Sources } from './past/choose-past.js';
 export { cannotCarry, intervalOf, obstacleToCarrying } from './past/interval.js';
 export { NodesPast } from './past/nodes-past.js';
 export { stateBefore, type Entry, type Past } from './past/past.js';

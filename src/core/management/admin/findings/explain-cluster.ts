@@ -12,6 +12,7 @@ import {
   type ClusterOverview,
 } from '../status/cluster-overview.js';
 import type { UndoableFlush } from '../../../logic/wire/node-status.js';
+import { undoableFlushOf } from '../status/backup-overview.js';
 import { collectStatus, type ClusterStatus } from '../status/cluster-status.js';
 import type { SickNode } from '../status/symptoms.js';
 import {
@@ -111,5 +112,6 @@ export function explainStatus(
     newestPid: newestRunningMember(status.nodes),
     members: overview.nodes,
     archive: overview.archive ?? (isArchiveKnown ? null : undefined),
+    undoableFlush: undoableFlushOf(status),
   };
 }

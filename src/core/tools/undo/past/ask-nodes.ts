@@ -22,7 +22,7 @@ const ANSWER_MS = 10_000;
 const GRACE_MS = 500;
 const POLL_MS = 100;
 
-/** Throws OMNIKV_FORBIDDEN unless the caller is an admin. */
+/** Throws OMNIKV_NOT_ALLOWED unless the caller is an admin. */
 export async function askNodes(
   { client, nodeClient, deadlineMs, signal }: NodeAccess,
   isSufficient: (records: NodeRecords) => boolean,
@@ -46,7 +46,7 @@ export async function askNodes(
     } catch (error) {
       if (options.signal.aborted) return;
       const code = errorIdOf(error);
-      if (code === undefined || code === 'OMNIKV_FORBIDDEN') throw error;
+      if (code === undefined || code === 'OMNIKV_NOT_ALLOWED') throw error;
       if (code === 'OMNIKV_UPGRADE_PENDING') answers.set(node, 'older');
     }
   };

@@ -3,8 +3,8 @@
  * behind, and need no key and no access to a bucket.
  */
 
-import { errorIdOf } from '../../../base/errors.js';
-import type { Flush } from '../../archive/index.js';
+import { errorIdOf, type OmnikvError } from '../../../base/errors.js';
+import type { ArchiveSource, Flush } from '../../archive/index.js';
 import type { ArchivePast, Need } from './archive-past.js';
 import { withoutArchive, type NodesPast } from './nodes-past.js';
 import { LIVE_HISTORY, type Past } from './past.js';
@@ -40,9 +40,10 @@ export async function choosePast(need: Need, sources: Sources): Promise<Past> {
     await step('asking the nodes', () => nodes.catchUp());
   } catch (error) {
     // A dry run from an archive needs no admin.
-    if (errorIdOf(error) !== 'OMNIKV_FORBIDDEN') throw error;
+    if (errorIdOf(error) !== 'OMNIKV_NOT_ALLOWED') throw error;
     return await archiveOr(error, need, sources);
   }
+  nodes.fallBack = (index, error) => archivedState(index, error, sources);
   const wanted = await candidatesIn(nodes, need);
   const kept = wanted.filter((flush) => nodes.lossOf(flush) === undefined);
   if (kept.length === 0) {
@@ -63,10 +64,27 @@ export async function choosePast(need: Need, sources: Sources): Promise<Past> {
 }
 
 /** Throws the error if the cluster has no archive. */
-export async function archiveOr(error: unknown, need: Need, sources: Sources): Promise<Past> {
+async function archiveOr(error: unknown, need: Need, sources: Sources): Promise<Past> {
   const archive = await reachArchive(need, sources);
   if (archive === undefined) throw error;
   return archive;
+}
+
+/** Stands in for the nodes' state before an entry. Throws their error if the archive lacks it too. */
+async function archivedState(
+  index: number,
+  error: OmnikvError,
+  sources: Sources,
+): Promise<ArchiveSource> {
+  const history = LIVE_HISTORY;
+  const moment = { kind: 'before', idx: index, history } as const;
+  const archive = await reachArchive({ moment, keepsJobs: false, hasBegun: true }, sources);
+  if (archive?.has({ history, index }) !== true) throw error;
+  // If the cluster runs on an older copy of its disks, the archive may have another entry there.
+  const isFlush = sources.nodes.records.flushes.some((each) => each.index === index);
+  if (isFlush && (await archive.flushAt(index, history)) === undefined) throw error;
+  sources.note(`${error.message}, so the undo reads the archive`);
+  return await archive.stateAt(moment);
 }
 
 /** The flushes that the user may mean. */

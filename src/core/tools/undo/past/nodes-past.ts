@@ -1,6 +1,6 @@
 /** The past of a cluster as its nodes have kept it around recent flushes. Reading it appends nothing to the log (Y11). */
 
-import { advice, again } from '../../../base/advice/index.js';
+import { advice, again, type Advice } from '../../../base/advice/index.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { SNAPSHOT_DOWNLOAD_IDLE_MS } from '../../../base/limits.js';
 import { unsupportedFormat } from '../../../io/storage/format/storage-errors.js';
@@ -23,9 +23,14 @@ import { LIVE_HISTORY, type Entry, type FlushSearch, type OnEntry, type Past } f
 
 type Snapshot = ReturnType<NodeRecords['snapshotsBefore']>[number];
 
+const START_NODES = advice`If a node is down, start it. Then: ${again()}`;
+
 export class NodesPast implements Past {
   readonly location = undefined;
   readonly histories = [LIVE_HISTORY];
+  /** Gets a state elsewhere if no node can send it, or throws the error. */
+  fallBack: (index: number, error: OmnikvError) => Promise<ArchiveSource> = (_, error) =>
+    Promise.reject(error);
   readonly #access: NodeAccess;
   readonly #clusterId: string;
   #records = new NodeRecords(new Map(), 0);
@@ -101,16 +106,10 @@ export class NodesPast implements Past {
       }
     }
     const reasons = [...new Set(problems.values()), ...this.#records.describeSilence()];
-    throw new OmnikvError(
-      'OMNIKV_DATA_MISSING',
-      `no node could send the earlier keys (${reasons.join('; ') || 'their files are gone'})`,
-      {
-        suggestions: [
-          advice`If a node is down, start it. Then: ${again()}`,
-          advice`To go back to a backup file: ${importBackup('FILE')}`,
-        ],
-      },
-    );
+    const message = `no node could send the earlier keys (${reasons.join('; ') || 'their files are gone'})`;
+    const suggestions = [START_NODES, advice`To go back to a backup file: ${importBackup('FILE')}`];
+    const error = new OmnikvError('OMNIKV_DATA_MISSING', message, { suggestions });
+    return { ...(await this.fallBack(moment.idx, error)), history: LIVE_HISTORY };
   }
 
   /** Decided entries are the same on all nodes, so any node can continue where another one ends. */
@@ -132,6 +131,7 @@ export class NodesPast implements Past {
   #lacks(which: string): OmnikvError {
     return withoutArchive(
       `the nodes have no flush${which} (${this.#records.describeBounds().join('; ')})`,
+      this.#records.describeSilence().length > 0 ? [START_NODES] : [],
     );
   }
 
@@ -199,12 +199,12 @@ export class NodesPast implements Past {
   }
 }
 
-export function withoutArchive(problem: string): OmnikvError {
+export function withoutArchive(problem: string, first: readonly Advice[] = []): OmnikvError {
   return new OmnikvError(
     'OMNIKV_USAGE',
     `the cluster has no archive, and ${problem}; nothing was replaced`,
     {
-      suggestions: [advice`To go back to a backup file: ${importBackup('FILE')}`],
+      suggestions: [...first, advice`To go back to a backup file: ${importBackup('FILE')}`],
     },
   );
 }

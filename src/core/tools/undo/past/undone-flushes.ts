@@ -56,7 +56,7 @@ function findUndo(flush: Entry, db: number, changes: readonly DatabaseChange[]):
   /** A later undo has taken back everything from this entry on. */
   let discardedFrom: Origin | undefined;
   for (const change of changes.toReversed()) {
-    if (change.db !== db || change.change !== 'replaced' || !isBefore(flush, change)) continue;
+    if (!hasReplaced(change, db) || !isBefore(flush, change)) continue;
     if (discardedFrom !== undefined && !isBefore(change, discardedFrom)) continue;
     const undo = undoOf(change);
     if (undo !== undefined && !isBefore(flush, undo.before)) return undo;
@@ -65,6 +65,13 @@ function findUndo(flush: Entry, db: number, changes: readonly DatabaseChange[]):
     discardedFrom = undo?.before ?? discardedFrom;
   }
   return undefined;
+}
+
+/** The log has no exchange for a database that was empty on both sides, but the plan names it. */
+function hasReplaced({ change, db: changed, replacement }: DatabaseChange, db: number): boolean {
+  if (change !== 'replaced') return false;
+  const planned = replacement && parsePlan(replacement.plan).selection.databases;
+  return (planned ?? [changed]).includes(db);
 }
 
 function isOfWholeDatabase({ replacement }: DatabaseChange): boolean {

@@ -1,0 +1,208 @@
+/** `omnikv undo` takes a flush back from the files of the nodes, on a cluster that has prepared nothing. */
+
+import { existsSync, rmSync, truncateSync } from 'node:fs';
+import { stripVTControlCharacters } from 'node:util';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+
+import { ArchiverProcess } from '../support/archiver-process.js';
+import { printedIn } from '../support/printed-command.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import {
+  keepFlushesFor,
+  loseLeadersDisk,
+  onTerminal,
+  snapshotsOf,
+  takeSnapshots,
+} from '../support/undo-cluster.js';
+import { until, wallClockMs } from '../support/until.js';
+
+let cluster: TempCluster;
+let redis: Redis;
+
+function useCluster(nodeCount: number): void {
+  beforeAll(async () => {
+    cluster = new TempCluster();
+    await cluster.ok('init', '--nodes', String(nodeCount), '--redis');
+    await cluster.ok('start');
+    redis = new Redis({ path: cluster.path('run', 'redis.sock'), maxRetriesPerRequest: null });
+    redis.on('error', () => undefined);
+  });
+  afterAll(async () => {
+    redis.disconnect();
+    await cluster.dispose();
+  });
+}
+
+const proposal = async (...words: string[]) =>
+  printedIn(await cluster.run(['undo', ...words]), /--yes/);
+const refusal = async (...words: string[]) =>
+  (await cluster.run(['undo', '--dry-run', ...words])).stderr;
+const jobOf = (jid: string) => JSON.stringify({ class: 'Mail', args: [], queue: 'mail', jid });
+
+describe('on three nodes', () => {
+  const pids = [1, 2, 3];
+  useCluster(3);
+
+  it('needs about ten lines, keeps the newer jobs, and leaves the cluster without an archive', async () => {
+    await redis.multi().set('session', 'ada').lpush('queue:mail', jobOf('old')).exec();
+    await redis.flushall();
+    await redis.multi().set('newer', '1').lpush('queue:mail', jobOf('new')).exec();
+    const words = printedIn(await cluster.run(['why']), /omnikv.* undo/);
+    const { stdout, status } = await onTerminal(cluster, 'y\ny\n', words);
+    expect(status, stdout).toBe(0);
+    expect(await redis.mget('session', 'newer')).toEqual(['ada', null]);
+    expect(await redis.lrange('queue:mail', 0, -1)).toEqual([jobOf('new'), jobOf('old')]);
+    expect(stripVTControlCharacters(stdout).split('\n').length, stdout).toBeLessThanOrEqual(12);
+    expect(stdout).not.toMatch(/selection|index/);
+    expect(await refusal()).toContain('was undone at');
+    expect(await refusal('--at', '1s ago')).toContain('the cluster has no archive');
+    expect(await cluster.ok('why')).not.toMatch(/omnikv.* undo/);
+    await redis.del('queue:mail', 'queues');
+  });
+
+  it('goes on with another node if one hangs and one has a damaged file', async () => {
+    await takeSnapshots(cluster, pids);
+    await cluster.ok('undo', '--forget', '--yes');
+    // The snapshot that is nearest to the flush is tried first.
+    const nearest = snapshotsOf(cluster, 3).at(-1)!;
+    await redis.flushall();
+    await takeSnapshots(cluster, pids);
+    truncateSync(nearest, 40);
+    await cluster.ok('pause', '1');
+    onTestFinished(async () => void (await cluster.ok('resume', '1')));
+    await cluster.ok(...(await proposal()));
+    expect(await redis.get('session')).toBe('ada');
+  });
+
+  it('--forget also reaches a node that is down', async () => {
+    await takeSnapshots(cluster, pids);
+    const kept = pids.map((pid) => snapshotsOf(cluster, pid).at(-1)!);
+    await redis.flushall();
+    await takeSnapshots(cluster, pids);
+    await cluster.ok('stop', '1');
+    expect((await cluster.json('undo', '--forget', '--db', '1', '--yes')).status).toBe(64);
+    expect((await onTerminal(cluster, '\n', ['undo', '--forget'])).stdout).toContain(
+      'nothing was forgotten',
+    );
+    await cluster.ok('undo', '--forget', '--dry-run');
+    const words = await proposal('--forget');
+    expect(kept.filter(existsSync)).toEqual(kept);
+    expect(await cluster.json(...words)).toMatchObject({ forgotten: 2, pendingNodes: [1] });
+    await cluster.ok('start', '1');
+    expect(await refusal()).toContain('an admin has made them forget');
+    await until(() => !kept.some(existsSync), 'the removal of the kept snapshots');
+    expect(await cluster.ok('why')).not.toMatch(/omnikv.* undo/);
+  });
+
+  it("works after further snapshots, a restart of all nodes and the loss of the leader's disk", async () => {
+    await redis
+      .multi()
+      .set('session', 'bob', 'EX', 9_000)
+      .lpush('queue:mail', jobOf('older'))
+      .exec();
+    await redis.flushall();
+    await redis.lpush('queue:mail', jobOf('newer'));
+    await takeSnapshots(cluster, pids);
+    await cluster.ok('stop');
+    await cluster.ok('start');
+    await loseLeadersDisk(cluster);
+    expect(await redis.get('session')).toBeNull();
+    expect(await cluster.json(...(await proposal('--keep-jobs')))).toMatchObject({
+      ok: true,
+      source: 'nodes',
+    });
+    expect([await redis.get('session'), await redis.llen('queue:mail')]).toEqual(['bob', 2]);
+    expect(await redis.ttl('session')).toBeGreaterThan(0);
+  });
+});
+
+describe('on one node', () => {
+  useCluster(1);
+
+  it('brings back no session that has expired since, also if its TTL had not started', async () => {
+    await redis.set('started', '1', 'PX', 3_000);
+    await redis
+      .pipeline()
+      .set('lasting', '1', 'EX', 9_000)
+      .set('unstarted', '1', 'PX', 3_000)
+      .flushall()
+      .exec();
+    const expiredMs = wallClockMs() + 3_100;
+    await until(() => wallClockMs() > expiredMs, 'the end of the TTLs');
+    const words = await proposal();
+    const { keys } = await cluster.json(...words, '--keep-deadlines', '--dry-run');
+    expect(keys).toBeGreaterThan(1);
+    expect(await cluster.json(...words)).toMatchObject({ keys: 1 });
+    expect(await redis.keys('*')).toEqual(['lasting']);
+    expect(await redis.ttl('lasting')).toBeLessThan(8_998);
+  });
+
+  it('still offers the first flush after hundreds of small ones, but not its newer jobs', async () => {
+    await redis.mset('a', '1', 'b', '2');
+    for (let count = 0; count < 220; count++)
+      await redis.pipeline().set('c', '3').flushall().exec();
+    const words = await proposal();
+    expect((await cluster.run([...words, '--keep-jobs'])).stderr).toContain(
+      'the newer jobs cannot be kept',
+    );
+    await cluster.ok(...words);
+    expect(await redis.mget('a', 'b')).toEqual(['1', '2']);
+    await cluster.ok('undo', '--forget', '--yes');
+  });
+
+  it('uses whichever of the nodes and the archive has the flush, and each knows the undo of the other (Y57)', async () => {
+    const start = () =>
+      new ArchiverProcess(cluster.path('archive'), [
+        '--dir',
+        cluster.directory,
+        '--interval',
+        '100ms',
+      ]);
+    const undo = async (...words: string[]): Promise<string> => {
+      const { stderr } = await cluster.run(await proposal(...words));
+      expect(await redis.get('a'), stderr).toBe('1');
+      return stderr;
+    };
+    await redis.flushall();
+    let archiver = start();
+    onTestFinished(async () => void (await archiver.stop()));
+    await archiver.upToDate();
+    expect(await undo('archive')).toContain('so the undo reads the nodes');
+
+    await archiver.stop('SIGTERM');
+    await redis.flushall();
+    expect(await undo()).not.toContain('archive');
+    archiver = start();
+    await cluster.ok('undo', '--forget', '--yes');
+    expect(await refusal()).toMatch(/the archive is [^]*was undone at/);
+
+    await takeSnapshots(cluster, [1]);
+    const snapshot = snapshotsOf(cluster, 1).at(-1)!;
+    await redis.flushall();
+    await takeSnapshots(cluster, [1]);
+    truncateSync(snapshot, 40);
+    await redis.lpush('queue:mail', jobOf('new'));
+    expect(await undo('--keep-jobs')).toContain('so the undo reads the archive');
+    expect(await redis.llen('queue:mail')).toBe(1);
+
+    await redis.flushall();
+    expect(await cluster.json(...(await proposal()), '--history', '1')).toMatchObject({
+      source: 'archive',
+    });
+    expect(await refusal()).toMatch(/^(?![^]*the archive is)[^]*was undone at/);
+    await archiver.stop('SIGTERM');
+    await cluster.ok('backup', '--no-archive');
+    rmSync(cluster.path('archive'), { recursive: true });
+  });
+
+  it.each([
+    [1, 'a flush expires after 1 ms'],
+    [0, 'keep_for_undo_ms is 0'],
+  ])('says why it has no flush with keep_for_undo_ms = %i', async (keepMs, reason) => {
+    await redis.pipeline().set('a', '1').flushall().exec();
+    keepFlushesFor(cluster, keepMs);
+    await cluster.ok('restart');
+    expect(await refusal()).toContain(reason);
+  });
+});
