@@ -51,10 +51,14 @@ function probeOnce(
       });
       return own;
     };
+    let hasAddress = false;
     let hasConnected = false;
     let timer = giveUpAfter(LOOKUP_MS);
     const onAddress = (_: string, isConnected: boolean): void => {
-      hasConnected ||= isConnected;
+      // A host that drops packets gets a new attempt four times a second, and all share one timeout.
+      if (hasAddress && !isConnected) return;
+      hasAddress = true;
+      hasConnected = isConnected;
       timer.cancel();
       timer = giveUpAfter(hasConnected ? HANDSHAKE_MS : connectTimeoutMs);
     };
