@@ -7,6 +7,8 @@ import { cpSync, existsSync, readdirSync, readFileSync, renameSync } from 'node:
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
 
+import { findCluster, manage } from '../../src/core/management/cluster/index.js';
+import { MemberWatch } from '../../src/core/tools/rescue/member-watch.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { clusterIdOf, rescueQuickly, startHosts } from '../support/rescue-hosts.js';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -44,13 +46,29 @@ it('changes nothing beside a quorum', async () => {
   await until(isKnown, 'node 3 to know of the archive');
 });
 
-it('never goes on without an archive that it cannot read', async () => {
+it('counts only the silence that it has watched', async () => {
   await db3.ok('stop');
   await db1.ok('put', 'late', '2');
   const exported = () => safe.ok('export', archive, '--key-file', keyFile, '--native-only');
   await until(async () => (await exported()).includes('"late"'), 'the last write');
   await archiver!.stop();
   for (const host of [db1, db2]) await host.ok('crash', 'all');
+
+  let nowMs = 0;
+  const watch = new MemberWatch(manage(findCluster({ directory: db3.directory })), () => nowMs);
+  const silenceAfter = async ({ beforePollMs = 0, duringPollMs = 0 }) => {
+    nowMs += beforePollMs;
+    const seen = watch.poll();
+    nowMs += duringPollMs;
+    return (await seen).nodes.find((node) => node.state === 'silent')?.silentMs;
+  };
+  expect(await silenceAfter({})).toBe(0);
+  expect(await silenceAfter({ beforePollMs: 3_000, duringPollMs: 2_000 })).toBe(5_000);
+  expect(await silenceAfter({ beforePollMs: 60_000 })).toBe(9_000);
+  expect(await silenceAfter({ duringPollMs: 60_000 })).toBe(13_000);
+});
+
+it('never goes on without an archive that it cannot read', async () => {
   await db3.ok('start', '--no-wait');
   const advice = async () => (await db3.run(['why', '--timeout', '3s'])).stdout;
   await until(async () => (await advice()).includes('\n  omnikv rescue\n'), 'the advice');

@@ -36,6 +36,12 @@ export function useS3Endpoint(endpoint: string): void {
   for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
 }
 
+async function requireWeed(): Promise<void> {
+  await execa('weed', ['version']).catch((cause: unknown) => {
+    throw new Error("this test needs SeaweedFS's program weed on the PATH", { cause });
+  });
+}
+
 function writeIdentities(directory: string): void {
   const identities = [{ name: 'test', credentials: [S3_KEYS], actions: ['Admin'] }];
   writeFileSync(join(directory, 's3.json'), JSON.stringify({ identities }));
@@ -70,6 +76,7 @@ client.send(new s3.CreateBucketCommand({ Bucket })).catch(() => undefined)
 
 /** Starts a server on a test host. Until the test ends, the programs of all hosts use it. */
 export async function startS3OnHost(host: Host): Promise<void> {
+  await requireWeed();
   const ports = PORT_FLAGS.map((_, at) => 8_333 + at);
   useS3Endpoint(`http://${host.address}:${ports[0]}`);
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -77,7 +84,12 @@ export async function startS3OnHost(host: Host): Promise<void> {
   const { child } = host.spawn(['weed', ...weedArguments(host.address, ports, host.directory)]);
   for (const stream of [child.stdout, child.stderr]) stream?.resume();
   const command = [process.execPath, '-e', CREATE_BUCKET, import.meta.filename];
-  await until(async () => (await host.exec(command)).status === 0, 'SeaweedFS to start', 180_000);
+  const isReady = async () => {
+    const end = child.exitCode ?? child.signalCode;
+    if (end !== null) throw new Error(`weed has exited (${end})`);
+    return (await host.exec(command)).status === 0;
+  };
+  await until(isReady, 'SeaweedFS to start', 180_000);
 }
 
 export class S3Server {
@@ -97,7 +109,7 @@ export class S3Server {
   }
 
   static async create(): Promise<S3Server> {
-    await execa('weed', ['version']);
+    await requireWeed();
     return new S3Server(await freePorts(PORT_FLAGS.length));
   }
 

@@ -37,6 +37,9 @@ export function describeProposal(
     loss &&
       loss.refusing.length > 0 &&
       `Connections to ${name(loss.refusing)} are refused, which may mean a stopped node or a firewall instead of a lost host. If enough nodes can run and meet again, nothing is lost.`,
+    loss &&
+      loss.accepting.length > 0 &&
+      `Connections to ${name(loss.accepting)} are accepted but not answered, which may mean a frozen or overloaded node, or a proxy. If enough nodes recover, nothing is lost.`,
     ...ends.map(({ path: source, endIdx, timeMs }) => {
       const time = timeMs === undefined ? '' : `, at ${formatTime(timeMs)}`;
       return `${source} ends at index ${endIdx}${time}${source === path ? ', and is used' : ''}.`;

@@ -1,6 +1,12 @@
 import { expect, it } from 'vitest';
 
-import { planRescue, type RescuePlan, type Survey } from '../../../src/core/tools/rescue/plan.js';
+import { describeProposal } from '../../../src/cli/views/render-rescue.js';
+import {
+  planRescue,
+  type Loss,
+  type RescuePlan,
+  type Survey,
+} from '../../../src/core/tools/rescue/plan.js';
 import { SILENCE_MS, surveyOf, withArchive } from './surveys.js';
 
 const ALONE = '*running silent silent';
@@ -59,4 +65,14 @@ it('exactly one of three survivors restores, whatever their logs', () => {
     const named = plans.flatMap((plan) => (plan.kind === 'elsewhere' ? plan.pid : []));
     expect(named, trio.join(' ')).toEqual([rescuer, rescuer]);
   }
+});
+
+it('the question tells a refused connection from one that a frozen node has accepted', () => {
+  const survey = surveyOf(ALONE);
+  const connections = [undefined, 'refused', 'accepted'] as const;
+  const nodes = survey.nodes.map((node, at) => ({ ...node, connection: connections[at] }));
+  const loss = planRescue({ ...survey, nodes }, SILENCE_MS) as Loss;
+  const sources = { ends: [], path: 'backup', hasArchive: false, copied: [], skipped: [] };
+  const { facts } = describeProposal({ kind: 'restore', loss, sources, nodeCount: 1 }, new Map());
+  expect(facts.join()).toMatch(/node 2 are refused.*node 3 are accepted but not answered/);
 });

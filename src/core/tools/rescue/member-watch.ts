@@ -15,8 +15,9 @@ import type { NodeFacts, Survey } from './plan.js';
 /** A dead host costs this much in each poll. A slower node that another one hears counts as busy. */
 export const PROBE_TIMEOUT_MS = 2_000;
 const PATIENT_TIMEOUT_MS = 10_000;
-/** At most this much of the time between two polls counts as silence. */
+/** At most this much of the time between two polls, or of a suspension, counts as silence. */
 const MAX_GAP_MS = 4_000;
+const TICK_MS = 1_000;
 
 export interface MembersSeen extends Pick<Survey, 'membership' | 'hasLeader' | 'nodes'> {
   readonly status: ClusterStatus;
@@ -28,19 +29,34 @@ export class MemberWatch {
   readonly #cluster: LocalCluster;
   /** Since when each member has been silent, as far as this command or a survivor has seen. */
   readonly #silentSinceMs = new Map<number, number>();
-  #polledAtMs = Infinity;
+  /** A member that has answered this command may still be too slow for the survivors' links. */
+  readonly #heard = new Set<number>();
+  readonly #nowMs: () => number;
+  #watchedAtMs = Infinity;
 
-  constructor(cluster: LocalCluster) {
+  constructor(cluster: LocalCluster, clock = nowMs) {
+    this.#nowMs = clock;
     this.#cluster = cluster;
   }
 
   async poll(): Promise<MembersSeen> {
-    const cluster = this.#cluster;
-    this.damage.clear();
-    // A member may have answered while this command asked a question or read its sources.
-    const unwatchedMs = Math.max(0, nowMs() - this.#polledAtMs - MAX_GAP_MS);
+    this.#skipUnwatchedTime();
+    const ticks = setInterval(() => this.#skipUnwatchedTime(), TICK_MS);
+    return await this.#poll().finally(() => clearInterval(ticks));
+  }
+
+  /** A member may have answered while this command asked a question, read its sources or was suspended. */
+  #skipUnwatchedTime(): void {
+    const atMs = this.#nowMs();
+    const unwatchedMs = Math.max(0, atMs - this.#watchedAtMs - MAX_GAP_MS);
+    this.#watchedAtMs = atMs;
     for (const [pid, sinceMs] of this.#silentSinceMs)
       this.#silentSinceMs.set(pid, sinceMs + unwatchedMs);
+  }
+
+  async #poll(): Promise<MembersSeen> {
+    const cluster = this.#cluster;
+    this.damage.clear();
     const probes = new Map(cluster.network.remotePids.map((pid) => [pid, this.#probe(pid)]));
     let status = await this.#collect(PROBE_TIMEOUT_MS);
     const missed = status.nodes.filter(({ state }) => state === 'unreachable');
@@ -57,11 +73,13 @@ export class MemberWatch {
       pids.map(async (pid) => {
         const view = status.nodes.find((node) => node.pid === pid);
         const facts = await this.#factsOf(pid, view);
-        if (facts !== undefined) this.#silentSinceMs.delete(pid);
+        if (facts !== undefined) {
+          this.#heard.add(pid);
+          this.#silentSinceMs.delete(pid);
+        }
         return facts ?? this.#silenceOf(pid, status, await (probes.get(pid) ?? this.#probe(pid)));
       }),
     );
-    this.#polledAtMs = nowMs();
     return { status, membership, nodes, hasLeader: status.leader !== undefined };
   }
 
@@ -107,11 +125,14 @@ export class MemberWatch {
       return { pid, isHere: false, state: 'answering' };
     // The survivors have watched for longer than this command, and more closely.
     const absences = links.flatMap(({ absentForMs }) => absentForMs ?? []);
-    const sinceMs =
-      absences.length > 0 ? nowMs() - Math.min(...absences) : this.#silentSinceMs.get(pid);
-    this.#silentSinceMs.set(pid, sinceMs ?? nowMs());
-    const silentMs = nowMs() - (sinceMs ?? nowMs());
-    return { pid, isHere: false, state: 'silent', silentMs, isRefused: probe === 'refused' };
+    this.#skipUnwatchedTime();
+    const atMs = this.#watchedAtMs;
+    if (absences.length === 0 || this.#heard.has(pid))
+      absences.push(atMs - (this.#silentSinceMs.get(pid) ?? atMs));
+    const silentMs = Math.min(...absences);
+    this.#silentSinceMs.set(pid, atMs - silentMs);
+    const connection = probe === 'nothing' ? undefined : probe;
+    return { pid, isHere: false, state: 'silent', silentMs, connection };
   }
 
   async #probe(pid: number): Promise<ProbeResult> {

@@ -16,7 +16,11 @@ export type NodeFacts = { readonly pid: number; readonly isHere: boolean } & (
   | { readonly state: 'busy' }
   /** An omnikv certificate was presented at the node's address, but not by a running member. */
   | { readonly state: 'answering' }
-  | { readonly state: 'silent'; readonly silentMs: number; readonly isRefused?: boolean }
+  | {
+      readonly state: 'silent';
+      readonly silentMs: number;
+      readonly connection?: 'refused' | 'accepted' | undefined;
+    }
 );
 
 /** What an archive itself shows, or what its archiver reports. */
@@ -66,6 +70,8 @@ export interface Loss {
   readonly silentMs: number | undefined;
   /** The lost nodes whose addresses refuse connections, so that their hosts may be up. */
   readonly refusing: readonly number[];
+  /** The lost nodes whose addresses accept connections, and then give no answer. */
+  readonly accepting: readonly number[];
   /** Only a running survivor gets the archivers' reports. */
   readonly isAnyRunning: boolean;
 }
@@ -106,16 +112,18 @@ export function planRescue(survey: Survey, silenceMs: number): RescuePlan {
   if (waitMs > 0) return { kind: 'wait', waitMs, hasEveryWrite };
   const lost = membership.members.filter((pid) => !survivors.includes(pid));
   const silentMs = silences.length === 0 ? undefined : Math.min(...silences);
-  const refusing = nodes.flatMap((node) =>
-    node.state === 'silent' && node.isRefused ? node.pid : [],
-  );
+  const withConnection = (connection: 'refused' | 'accepted'): readonly number[] =>
+    nodes.flatMap((node) =>
+      node.state === 'silent' && node.connection === connection ? node.pid : [],
+    );
   const isAnyRunning = nodes.some(({ state }) => state === 'running');
   return {
     kind: hasEveryWrite ? 'abandon' : 'restore',
     lost,
     survivors,
     silentMs,
-    refusing,
+    refusing: withConnection('refused'),
+    accepting: withConnection('accepted'),
     isAnyRunning,
   };
 }

@@ -1,5 +1,7 @@
 import type { TcpEndpoint } from '../../../base/endpoint.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import type { HostResolver } from '../tls/host-resolver.js';
+import type { TcpConnectOptions } from '../tls/tcp-connect.js';
 import { connectTls } from '../tls/tls-connect.js';
 import { authenticate } from '../tls/tls-context.js';
 
@@ -10,9 +12,14 @@ const LOOKUP_MS = 10_000;
 /** A live node drops a handshake that was too slow or found its queue full. So does a proxy without a backend. */
 const ATTEMPTS = 3;
 const RETRY_MS = 100;
+/** A timeout passes in steps, so that a suspension of this process uses up only one of them. */
+const STEP_MS = 250;
 
-/** `refused` means that a host or a firewall has rejected the connection. */
-export type ProbeResult = 'certificate' | 'refused' | 'nothing';
+/**
+ * `refused` means that a host or a firewall has rejected the connection. `accepted` means that no
+ * handshake has followed it, as with a frozen node or a proxy without a backend.
+ */
+export type ProbeResult = 'certificate' | 'refused' | 'accepted' | 'nothing';
 
 /**
  * Finds out whether the other end presents an omnikv certificate, of any cluster and any
@@ -22,20 +29,21 @@ export async function probeAddress(
   endpoint: TcpEndpoint,
   scheduler: Scheduler,
   connectTimeoutMs: number,
+  resolver?: HostResolver,
 ): Promise<ProbeResult> {
   for (let attempt = 1; ; attempt++) {
-    const result = await probeOnce(endpoint, scheduler, connectTimeoutMs);
+    const result = await probeOnce({ endpoint, scheduler, resolver }, connectTimeoutMs);
     if (result !== 'dropped') return result;
-    if (attempt === ATTEMPTS) return 'nothing';
+    if (attempt === ATTEMPTS) return 'accepted';
     await new Promise<void>((resolve) => scheduler.after(RETRY_MS, resolve));
   }
 }
 
 function probeOnce(
-  endpoint: TcpEndpoint,
-  scheduler: Scheduler,
+  target: TcpConnectOptions,
   connectTimeoutMs: number,
 ): Promise<ProbeResult | 'dropped'> {
+  const { scheduler } = target;
   return new Promise((resolve) => {
     const finish = (result: ProbeResult | 'dropped'): void => {
       resolve(result);
@@ -43,10 +51,14 @@ function probeOnce(
       abort();
     };
     const giveUpAfter = (delayMs: number): Timer => {
-      const own = scheduler.after(delayMs, () => {
+      const own = scheduler.after(Math.min(delayMs, STEP_MS), () => {
+        if (delayMs > STEP_MS) {
+          timer = giveUpAfter(delayMs - STEP_MS);
+          return;
+        }
         // A busy process runs its timers before it sees that the next stage has begun.
         scheduler.defer(() => {
-          if (timer === own) finish('nothing');
+          if (timer === own) finish(hasConnected ? 'accepted' : 'nothing');
         });
       });
       return own;
@@ -63,7 +75,7 @@ function probeOnce(
       timer = giveUpAfter(hasConnected ? HANDSHAKE_MS : connectTimeoutMs);
     };
     const abort = connectTls(
-      { endpoint, scheduler, onAddress },
+      { ...target, onAddress },
       {},
       {
         onFailed: ({ code }) => {
