@@ -1,9 +1,11 @@
 /** A replaced node keeps its ports and its zone, on which firewalls, probes and placement depend. */
 
-import { appendFileSync, readFileSync, rmSync } from 'node:fs';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { changeMembers } from '../../src/core/management/admin/index.js';
+import { findCluster, localProvisioner, manage } from '../../src/core/management/cluster/index.js';
 import { filledIn, printedIn } from '../support/printed-command.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -89,4 +91,41 @@ it('in every join that is printed for a host without data', async () => {
   await cluster.ok(...filledIn(printedIn(own, /join/), { INVITATION }));
   await cluster.ok('start', ...DB3);
   await expectOnThirdHost(6);
+});
+
+/** Replaces a running node, and ends as a killed command would, around the change of the ports. */
+async function replaceHalfway(directory: string, old: number, when: string): Promise<void> {
+  const managed = manage(findCluster({ directory }));
+  const provisioner = localProvisioner(managed);
+  const takePorts = async (pid: number, from: number) => {
+    if (when === 'after') await provisioner.takePorts(pid, from);
+    throw new Error('killed');
+  };
+  const change = { addedCount: 1, removed: [old], timeoutMs: 90_000 };
+  await expect(changeMembers(managed, { ...provisioner, takePorts }, change)).rejects.toThrow(
+    'killed',
+  );
+}
+
+it.each([
+  ['before', 6],
+  ['after', 7],
+])('if member replace is repeated after a kill %s it stopped the new node', async (when, old) => {
+  await replaceHalfway(cluster.path('db3'), old, when);
+  await cluster.ok('member', 'replace', String(old), ...DB3);
+  await expectOnThirdHost(old + 1);
+  expect(existsSync(cluster.path('db3', 'data', `node${old + 1}`, 'replaces'))).toBe(false);
+});
+
+it('if the stopped new node is the only member', async () => {
+  const single = new TempCluster();
+  onTestFinished(() => single.dispose());
+  const address = `127.0.0.95:${ports[0]}`;
+  await single.ok('init', '--nodes', '1', '--listen', address);
+  await single.ok('start');
+  await single.ok('put', 'kept', 'yes');
+  await replaceHalfway(single.directory, 1, 'after');
+  await single.ok('member', 'replace', '1');
+  await until(async () => (await single.ok('member', 'list')).includes(address), 'the old port');
+  expect(await single.ok('get', 'kept')).toBe('yes');
 });

@@ -163,6 +163,11 @@ export class ClusterLayout {
     return join(this.nodeDataDirectory(pid), 'rescuer');
   }
 
+  /** Holds the id of the node whose ports this one takes once that node has stopped. */
+  replacesFile(pid: number): string {
+    return join(this.nodeDataDirectory(pid), 'replaces');
+  }
+
   /** `omnikv rescue` locks this directory, and creates the new cluster in it. */
   get rescueDirectory(): string {
     return join(this.dataDirectory, 'rescue');

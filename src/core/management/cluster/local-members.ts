@@ -5,6 +5,7 @@
  * The data of a removed node is moved aside and never deleted (P10).
  */
 
+import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 
 import { encodeAddressesFile, readAddressesFile } from '../../io/config/addresses-file.js';
@@ -15,7 +16,13 @@ import { renderNodeFile } from '../../io/config/templates.js';
 import { membershipOf, type Configuration } from '../../base/membership.js';
 import { nodeRandom } from '../../io/platform/node/node-random.js';
 import { createJoiningDirectory, readMembershipFile } from '../../io/storage/index.js';
-import { listIfThere, writeFileAtomically, writing } from './directory/cluster-files.js';
+import {
+  listIfThere,
+  readIfThere,
+  removeIfThere,
+  writeFileAtomically,
+  writing,
+} from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { moveAside } from './directory/move-aside.js';
 import { forgetNode, inspectNode } from './processes/node-process.js';
@@ -34,7 +41,8 @@ export const NO_PROVISIONER: NodeProvisioner = {
   lock: () => Promise.resolve({ release: () => undefined }),
   joiningPids: () => [],
   create: () => Promise.resolve(),
-  takePorts: () => Promise.resolve(false),
+  portTakerOf: () => undefined,
+  takePorts: () => Promise.resolve(),
   start: () => Promise.resolve([]),
   stop: () => Promise.resolve(),
   retire: () => Promise.resolve([]),
@@ -61,9 +69,20 @@ export function localProvisioner(
             placement: old ? placementOf(old) : placement,
             ports,
           });
+          noteReplaced(cluster, pid, replaced[at]);
         }
       }),
-    takePorts: (pid, from) => withCliLock(cluster, { onStep }, () => takePorts(cluster, pid, from)),
+    portTakerOf: (old) => portTakerOf(cluster, old),
+    async takePorts(pid, from) {
+      const text = withPortsOf(cluster, pid, from);
+      if (text === undefined) return;
+      // The node stops first, so a file with the old ports proves that it no longer uses the others.
+      await stopNodes(cluster, { pids: [pid], onStep });
+      await withCliLock(cluster, { onStep }, () => {
+        const path = cluster.layout.nodeConfigFile(pid);
+        writeFileAtomically(cluster.fileSystem, path, new TextEncoder().encode(text));
+      });
+    },
     async start(pids) {
       const nodes = await launchNodes(cluster, { pids, purpose: 'start', channel: 'none', onStep });
       return nodes.map((node) => {
@@ -148,24 +167,38 @@ export function createNode(cluster: Cluster, { pid, members, placement, ports }:
   writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
 }
 
-function takePorts(cluster: Cluster, pid: number, from: number): boolean {
-  const { fileSystem, layout } = cluster;
+/** Returns the node's file with the ports of the node `from`, or undefined if it has them already. */
+function withPortsOf(cluster: Cluster, pid: number, from: number | undefined): string | undefined {
   const [own, old] = [configOfNode(cluster, pid), configOfNode(cluster, from)];
-  if (own === undefined || old === undefined) return false;
+  if (own === undefined || old === undefined) return undefined;
   const { network = own.network, http = own.http } = old;
-  if (isDeepStrictEqual([network, http], [own.network, own.http])) return false;
-  const pids = own.omniPaxos.membership.members;
-  const text = renderNodeFile({
-    fileSystem,
+  if (isDeepStrictEqual([network, http], [own.network, own.http])) return undefined;
+  return renderNodeFile({
+    fileSystem: cluster.fileSystem,
     pid,
-    pids,
+    pids: own.omniPaxos.membership.members,
     like: own,
     network,
     http,
     placement: placementOf(own),
   });
-  writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
-  return true;
+}
+
+/** The members do not say which node has replaced which, and a repeated command must know that. */
+function noteReplaced(cluster: Cluster, pid: number, old: number | undefined): void {
+  const { fileSystem, layout } = cluster;
+  const path = layout.replacesFile(pid);
+  if (withPortsOf(cluster, pid, old) === undefined) removeIfThere(fileSystem, path);
+  else writeFileAtomically(fileSystem, path, new TextEncoder().encode(`${old}\n`));
+}
+
+function portTakerOf({ fileSystem, layout, pids }: Cluster, old: number): number | undefined {
+  const parse = (bytes: Uint8Array): number => Number(new TextDecoder().decode(bytes));
+  return pids.findLast((pid) => {
+    const path = layout.replacesFile(pid);
+    // Unlike a read, this check does not throw for the broken disk of a node that is to be replaced.
+    return existsSync(path) && readIfThere(fileSystem, path, parse) === old;
+  });
 }
 
 /** A new node needs the addresses of the nodes on other hosts before it has a log. */
@@ -182,6 +215,8 @@ function copyAddresses({ fileSystem, layout }: Cluster, pid: number): void {
 export function retireNode(cluster: Cluster, pid: number): string {
   const { fileSystem, layout } = cluster;
   forgetNode(cluster, pid);
+  const taker = portTakerOf(cluster, pid);
+  if (taker !== undefined) removeIfThere(fileSystem, layout.replacesFile(taker));
   const isOwn = (name: string): boolean => name === `node${pid}` || name.startsWith(`node${pid}.`);
   const configNames = listIfThere(fileSystem, layout.configDirectory).filter(isOwn);
   return moveAside(cluster, configNames, { isData: isOwn });

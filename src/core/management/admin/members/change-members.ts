@@ -72,8 +72,10 @@ export interface NodeProvisioner {
     members: readonly number[],
     replaced: readonly number[],
   ): Promise<void>;
-  /** Writes the ports of the stopped node `from` into a node's file. False if nothing had to change. */
-  takePorts(pid: number, from: number): Promise<boolean>;
+  /** The node that was created on other ports to replace `old`. It is known until `old` is retired. */
+  portTakerOf(old: number): number | undefined;
+  /** Stops a node and writes the ports of the stopped node `from` into its file, unless it has them. */
+  takePorts(pid: number, from: number): Promise<void>;
   start(pids: readonly number[]): Promise<readonly JoiningNode[]>;
   stop(pids: readonly number[]): Promise<unknown>;
   /** Moves the data of stopped nodes aside. */
@@ -120,6 +122,9 @@ export async function changeMembers(
 ): Promise<MemberReport> {
   const guard = await provisioner.lock();
   try {
+    // An interrupted command may have stopped a new member that the quorum needs.
+    const takers = portTakersOf(provisioner, change);
+    if (takers.length > 0) await provisioner.start(takers);
     const { inForce, answers, leader } = await queryMembers(cluster, change);
     validateChange(cluster, inForce, change);
     const elsewhere = change.removed.filter((pid) => !cluster.pids.includes(pid));
@@ -196,20 +201,30 @@ async function takeStep(
   const configuration = await new Change({ cluster, provisioner }, step, added).run();
   const pids = step.removed.filter((pid) => cluster.pids.includes(pid));
   if (pids.length > 0) await provisioner.stop(pids);
-  const [[pid], [old]] = [added, pids];
-  if (pid !== undefined && old !== undefined && (await provisioner.takePorts(pid, old)))
+  const [pid] = portTakersOf(provisioner, step);
+  if (pid !== undefined && configuration.members.includes(pid))
     await restartOnOldPorts({ cluster, provisioner }, pid, step);
   return { configuration, added };
+}
+
+function portTakersOf(
+  provisioner: NodeProvisioner,
+  { addedCount, removed }: MemberChange,
+): readonly number[] {
+  const takers =
+    addedCount === 0 ? [] : removed.flatMap((old) => provisioner.portTakerOf(old) ?? []);
+  return takers.filter((pid) => !removed.includes(pid));
 }
 
 /** Firewalls and clients know only the old node's ports, which were not free while it ran. */
 async function restartOnOldPorts(
   { cluster, provisioner }: { cluster: ManagedCluster; provisioner: NodeProvisioner },
   pid: number,
-  { timeoutMs, onStep, signal }: Step,
+  step: Step,
 ): Promise<void> {
+  const { removed, timeoutMs, onStep, signal } = step;
   onStep?.(`restarting node ${pid} on the ports of the old node`);
-  await provisioner.stop([pid]);
+  await provisioner.takePorts(pid, removed[0]!);
   const [node] = await provisioner.start([pid]);
   await askUntil(cluster, timeoutMs, async (answers, isOver) => {
     const failure = await node?.failure();
@@ -217,7 +232,9 @@ async function restartOnOldPorts(
     if (answerOf(answers, pid) !== undefined && servingLeader(answers) !== undefined) return true;
     if (!isOver && signal?.aborted !== true) return undefined;
     const message = `node ${pid} is a member, but is still restarting on the ports of the old node`;
-    throw new OmnikvError(isOver ? 'OMNIKV_WAIT_TIMEOUT' : 'OMNIKV_INTERRUPTED', message);
+    throw new OmnikvError(isOver ? 'OMNIKV_WAIT_TIMEOUT' : 'OMNIKV_INTERRUPTED', message, {
+      suggestions: [resumeHint(step)],
+    });
   });
 }
 
