@@ -46,4 +46,19 @@ export const DELETED_FILE_MUTANTS: readonly Mutant[] = [
     edits: [{ file: REPAIR, find: 'replaced(file.path);', replace: '' }],
     kill: cutPower,
   },
+  {
+    ...SHARED,
+    id: 510,
+    title: 'a crash before a deleted last segment is missed opens as a shorter log',
+    edits: [
+      {
+        file: 'src/core/io/storage/persistent-storage.ts',
+        find: 'this.repair.noteTail();',
+        replace: '',
+      },
+    ],
+    async kill(load) {
+      await (await load<typeof Files>('test/io/storage/deleted-files.ts')).checkUnnoticedDeletion();
+    },
+  },
 ];

@@ -1,9 +1,18 @@
 /** D50: a running log writes its deleted files again. */
 
 import { describe, expect, it } from 'vitest';
+import { verifyLog } from '../../../src/core/io/storage/inspection.js';
+import { crashStates } from '../../support/crash-states.js';
 import { StorageBench } from '../../support/storage-bench.js';
 import { ended, writeSnapshot } from '../../support/write-snapshot.js';
-import { assertWhole, checkPowerCuts, CHOICES, settle, watchedLog } from './deleted-files.js';
+import {
+  assertWhole,
+  checkPowerCuts,
+  checkUnnoticedDeletion,
+  CHOICES,
+  settle,
+  watchedLog,
+} from './deleted-files.js';
 
 const ALL = CHOICES['both directories'];
 const LAST = CHOICES['the last segment'];
@@ -20,6 +29,43 @@ describe.each(Object.entries(CHOICES))('after a deletion of %s', (_, choose) => 
     await append(count);
     await log.close();
     await assertWhole(await bench.open(), 10 + count);
+  });
+});
+
+describe('the note of the last segment', () => {
+  it('rejects a log whose node was killed before it missed that segment', async () => {
+    await expect(checkUnnoticedDeletion()).resolves.toBeUndefined();
+  });
+
+  it('outlasts a restart, a shutdown and a rejected start, and is all that shows the loss', async () => {
+    const { bench, disk, log, remove } = await watchedLog();
+    await log.close();
+    const restarted = await bench.open();
+    restarted.repair.watch(100);
+    await restarted.close();
+    remove(LAST);
+    await expect(bench.open()).rejects.toMatchObject({ code: 'OMNIKV_CORRUPT_DATA' });
+    expect(verifyLog({ fileSystem: disk, path: '/data' }).verdict).toBe('corrupt');
+    disk.remove('/data/LOCK');
+    expect((await bench.open()).state().acceptedIdx).toBeLessThan(10);
+  });
+
+  it('rejects no intact log after a power cut', async () => {
+    const { disk, append } = await watchedLog();
+    const [from, before] = [disk.changes.length, disk.bytesOf('/data/LOCK').slice()];
+    await append(5);
+    expect(disk.bytesOf('/data/LOCK')).not.toEqual(before);
+    for (const state of crashStates(disk, { seed: 'note', pairs: 0, mixtures: 2, from }))
+      await assertWhole(await StorageBench.after(state.fileSystem).open(), 10);
+  });
+
+  it('is ignored if it is damaged', async () => {
+    const { disk } = await watchedLog();
+    for (const [at, byte] of disk.bytesOf('/data/LOCK').entries()) {
+      const fileSystem = disk.copy();
+      fileSystem.bytesOf('/data/LOCK')[at] = byte ^ 4;
+      expect(verifyLog({ fileSystem, path: '/data' }).verdict).toBe('clean');
+    }
   });
 });
 

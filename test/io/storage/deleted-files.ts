@@ -88,3 +88,10 @@ export async function checkPowerCuts(choose: Choice): Promise<number> {
   }
   return openedCount;
 }
+
+/** The process dies before any check has missed the last segment. */
+export async function checkUnnoticedDeletion(): Promise<void> {
+  const { disk, remove } = await watchedLog();
+  remove(CHOICES['the last segment']);
+  await assert.rejects(StorageBench.after(disk.copy()).open(), /the last segment, .* is missing/);
+}

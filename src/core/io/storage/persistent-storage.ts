@@ -169,6 +169,7 @@ export class PersistentStorage<T> implements Storage<T> {
       synced: (state) => this.#handleSynced(state),
       switched: () => {
         log.paths.set(this.#writer.seq, this.#writer.path);
+        this.repair.noteTail();
         this.#preparer.start();
       },
     });
@@ -188,6 +189,7 @@ export class PersistentStorage<T> implements Storage<T> {
       logger: ports.logger,
       path,
       tailPath: () => this.#writer.path,
+      tailSeq: () => this.#writer.seq,
       suspendLog: (task) => this.#queue.suspend(task),
       replaced: (file) => {
         this.#reader.close();

@@ -52,6 +52,7 @@ const NETWORK_FILES = [
   'founder',
   'successors.json',
   'rescuer',
+  'replaces',
 ];
 const KNOWN_NAMES: ReadonlySet<string> = new Set([
   ...NETWORK_FILES,
@@ -325,7 +326,7 @@ function isKnownName(name: string, isInRoot: boolean): boolean {
   return KNOWN_NAMES.has(name) || GUARD_FILE.test(name);
 }
 
-/** Writes the LOCK file. Only people read it, so it is not synced (D30). */
+/** Writes the LOCK file. A log opens without it, so it is not synced (D30). */
 export function writeLockText(fileSystem: FileSystem, path: string, text: string): void {
   const file = `${path}/${LOCK_FILE}`;
   withIo(file, 'writing', () => {

@@ -7,9 +7,11 @@
  * disk (D18).
  */
 
+import { OmnikvError } from '../../../base/errors.js';
 import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
-import type { FileSystem, Logger } from '../../platform/ports/index.js';
+import type { FileSystem, FileSystemError, Logger } from '../../platform/ports/index.js';
 import { logPathOf } from '../directory/data-directory.js';
+import { readTailNote } from '../directory/tail-note.js';
 import { EntryIndex } from '../log/entry-index.js';
 import { recordSeed, type DirectoryIdentity } from '../format/identity.js';
 import { recoverKept, type KeptSegment } from '../kept/kept-segments.js';
@@ -51,19 +53,29 @@ export interface RecoveredLog {
 
 /**
  * Lists the segments in order. The oldest ones may have been trimmed (removed after a snapshot),
- * but the rest must have no gap (D6). Throws OMNIKV_DATA_MISSING or OMNIKV_CORRUPT_DATA.
+ * but the rest must have no gap (D6), and must reach the noted last segment (D50). Throws
+ * OMNIKV_DATA_MISSING or OMNIKV_CORRUPT_DATA.
  */
 export function listSegments(fileSystem: FileSystem, path: string): readonly SegmentName[] {
-  return segmentsAmong(listLog(fileSystem, path), path);
+  // The note is read first, because a running node may begin another segment at any time.
+  const notedSeq = readTailNote(fileSystem, path);
+  return segmentsAmong(listLog(fileSystem, path), path, notedSeq);
 }
 
 function listLog(fileSystem: FileSystem, path: string): readonly string[] {
-  const logPath = logPathOf(path);
-  if (fileSystem.status(logPath)?.kind !== 'directory') throw dataMissing(path, 'log/ is gone');
-  return fileSystem.list(logPath);
+  try {
+    return fileSystem.list(logPathOf(path));
+  } catch (error) {
+    const { code } = error as FileSystemError;
+    throw code === 'ENOENT' || code === 'ENOTDIR' ? dataMissing(path, 'log/ is gone') : error;
+  }
 }
 
-function segmentsAmong(files: readonly string[], path: string): readonly SegmentName[] {
+function segmentsAmong(
+  files: readonly string[],
+  path: string,
+  notedSeq: number,
+): readonly SegmentName[] {
   const logPath = logPathOf(path);
   const segments = files
     .map(parseSegmentFileName)
@@ -75,6 +87,10 @@ function segmentsAmong(files: readonly string[], path: string): readonly Segment
     if (segment.seq === seq) return;
     throw corruptData(`${logPath}/${segment.file}`, 0, `segment ${seq} is missing or duplicated`);
   });
+  if (segments.at(-1)!.seq < notedSeq) {
+    const message = `${logPath}: the last segment, number ${notedSeq}, is missing`;
+    throw new OmnikvError('OMNIKV_CORRUPT_DATA', message);
+  }
   return segments;
 }
 
@@ -102,7 +118,7 @@ export function recoverLog(options: RecoveryOptions): RecoveredLog {
   const { fileSystem, path, identity } = options;
   const logPath = logPathOf(path);
   const files = withIo(logPath, 'listing', () => listLog(fileSystem, path));
-  const names = segmentsAmong(files, path);
+  const names = segmentsAmong(files, path, readTailNote(fileSystem, path));
   const walk = new LogWalk(identity);
   const index = new EntryIndex();
   const paths = new Map<number, string>();

@@ -12,6 +12,7 @@ import type { FileHandle, FileSystem, Logger, Scheduler } from '../../platform/p
 import { dataMissing } from '../format/storage-errors.js';
 import { BackgroundCalls, removing, type DiskCall } from '../directory/background-calls.js';
 import { logPathOf, parentOf, snapshotPathOf } from '../directory/data-directory.js';
+import { TailNote } from '../directory/tail-note.js';
 import { watchOwnership, type Ownership } from './ownership.js';
 
 export interface FileRepairOptions {
@@ -22,6 +23,7 @@ export interface FileRepairOptions {
   readonly path: string;
   /** The segment that the log is writing. */
   readonly tailPath: () => string;
+  readonly tailSeq: () => number;
   /** Runs `task` once no write is in flight. The log writes and confirms nothing until `resume`. */
   readonly suspendLog: (task: (resume: () => void) => void) => void;
   /** Called when a copy has the name of the deleted file, whose handles are then obsolete. */
@@ -47,6 +49,7 @@ export class FileRepair {
   readonly #files = new Map<string, NeededFile>();
   /** Undefined unless the files are watched. */
   #ownership: (() => Ownership) | undefined;
+  #tailNote: TailNote | undefined;
   #freeHandles = 0;
   /** The file whose handle a copy is reading, so that it must not be closed. */
   #source: NeededFile | undefined;
@@ -74,6 +77,14 @@ export class FileRepair {
     this.#ownership = watchOwnership(this.#options.fileSystem, this.#options.path);
     this.#freeHandles = maxHandles;
     for (const file of this.#files.values()) this.#open(file);
+    const { fileSystem, path } = this.#options;
+    this.#try(() => (this.#tailNote = new TailNote(fileSystem, path)));
+    this.noteTail();
+  }
+
+  /** Lets recovery miss the last segment even if no check has. The segment's name must be durable. */
+  noteTail(): void {
+    this.#try(() => this.#tailNote?.write(this.#options.tailSeq()));
   }
 
   /** Notes that the next start may need the file that now has this name. */
@@ -141,6 +152,17 @@ export class FileRepair {
 
   close(): void {
     for (const path of this.#files.keys()) this.release(path);
+    this.#try(() => this.#tailNote?.close());
+    this.#tailNote = undefined;
+  }
+
+  /** Runs a step that the log can do without. A real disk error still stops the storage (D17). */
+  #try(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      if (!isTemporary(error)) this.#options.failed(error as Error);
+    }
   }
 
   #open(file: NeededFile): void {
@@ -150,12 +172,10 @@ export class FileRepair {
       if (oldest === undefined) return;
       this.#close(oldest);
     }
-    try {
+    this.#try(() => {
       file.handle = this.#options.fileSystem.open(file.path, 'read');
       this.#freeHandles -= 1;
-    } catch (error) {
-      if (!isTemporary(error)) this.#options.failed(error as Error);
-    }
+    });
   }
 
   #close(file: NeededFile): void {
@@ -195,7 +215,7 @@ export class FileRepair {
       fileSystem.makeDirectory(directory);
       fileSystem.syncDirectory(path);
     }
-    // Recovery notices every missing file except the last segment, without which the log only
+    // A power cut can lose the note of the last segment, and without that segment the log then only
     // looks shorter. An empty file in its place makes recovery reject the log until it is copied.
     if (!paths.has(tailPath())) {
       if (this.handleOf(tailPath()) === undefined) throw dataMissing(tailPath(), 'it was deleted');
