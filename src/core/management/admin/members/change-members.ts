@@ -123,8 +123,8 @@ export async function changeMembers(
   const guard = await provisioner.lock();
   try {
     // An interrupted command may have stopped a new member that the quorum needs.
-    const takers = portTakersOf(provisioner, change);
-    if (takers.length > 0) await provisioner.start(takers);
+    for (const pid of portTakersOf(provisioner, change))
+      await startAndAwait({ cluster, provisioner }, pid, { ...change, leaving: change.removed });
     const { inForce, answers, leader } = await queryMembers(cluster, change);
     validateChange(cluster, inForce, change);
     const elsewhere = change.removed.filter((pid) => !cluster.pids.includes(pid));
@@ -202,8 +202,13 @@ async function takeStep(
   const pids = step.removed.filter((pid) => cluster.pids.includes(pid));
   if (pids.length > 0) await provisioner.stop(pids);
   const [pid] = portTakersOf(provisioner, step);
-  if (pid !== undefined && configuration.members.includes(pid))
-    await restartOnOldPorts({ cluster, provisioner }, pid, step);
+  if (pid !== undefined && configuration.members.includes(pid)) {
+    // Firewalls and clients know only the old node's ports, which were not free while it ran.
+    step.onStep?.(`restarting node ${pid} on the ports of the old node`);
+    await provisioner.takePorts(pid, step.removed[0]!);
+    await startAndAwait({ cluster, provisioner }, pid, step);
+    await queryMembers(cluster, step);
+  }
   return { configuration, added };
 }
 
@@ -216,22 +221,20 @@ function portTakersOf(
   return takers.filter((pid) => !removed.includes(pid));
 }
 
-/** Firewalls and clients know only the old node's ports, which were not free while it ran. */
-async function restartOnOldPorts(
+/** Starts a node unless it runs, and resolves when it answers. */
+async function startAndAwait(
   { cluster, provisioner }: { cluster: ManagedCluster; provisioner: NodeProvisioner },
   pid: number,
   step: Step,
 ): Promise<void> {
-  const { removed, timeoutMs, onStep, signal } = step;
-  onStep?.(`restarting node ${pid} on the ports of the old node`);
-  await provisioner.takePorts(pid, removed[0]!);
+  const { timeoutMs, signal } = step;
   const [node] = await provisioner.start([pid]);
   await askUntil(cluster, timeoutMs, async (answers, isOver) => {
     const failure = await node?.failure();
     if (failure !== undefined) throw failure;
-    if (answerOf(answers, pid) !== undefined && servingLeader(answers) !== undefined) return true;
+    if (answerOf(answers, pid) !== undefined) return true;
     if (!isOver && signal?.aborted !== true) return undefined;
-    const message = `node ${pid} is a member, but is still restarting on the ports of the old node`;
+    const message = `the new node ${pid} is still starting`;
     throw new OmnikvError(isOver ? 'OMNIKV_WAIT_TIMEOUT' : 'OMNIKV_INTERRUPTED', message, {
       suggestions: [resumeHint(step)],
     });
