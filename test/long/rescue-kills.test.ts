@@ -105,7 +105,7 @@ it('a killed node waits for the command, and a member that returns ends the resc
   await db3.ok('crash', 'all');
 });
 
-it('after the marker, every repetition goes on, and the next start completes it', async () => {
+it('a committed rescue completes although it is killed at each rename', async () => {
   await db2.ok('start', '--no-wait');
   await until(() => isRunning(db2, 2), 'node 2');
   const first = await rescueUntil(db1, 'rename 1');

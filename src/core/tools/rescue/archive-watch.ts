@@ -109,7 +109,7 @@ export class ArchiveWatch {
     return [...damaged, ...this.#known.flatMap((each) => this.#lackOf(each) ?? [])];
   }
 
-  /** The known archives that cannot be read at their own location, and for which a named one stands in. */
+  /** The known archives that cannot be read at their own location, and are read from a named copy. */
   get copied(): readonly string[] {
     return this.#known.flatMap((known) => {
       const found = this.#found.get(known.id)!;

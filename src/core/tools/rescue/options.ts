@@ -48,7 +48,7 @@ export interface Sources {
   readonly path: string;
   /** Whether an archive was compared. */
   readonly hasArchive: boolean;
-  /** The archives for which a named one stands in. */
+  /** The archives that are read from a named copy. */
   readonly copied: readonly string[];
   readonly skipped: readonly UnreadableSource[];
 }

@@ -37,7 +37,7 @@ export interface ArchiveFacts {
 export interface Survey {
   readonly membership: Omit<Membership, 'configurationId'>;
   readonly hasLeader: boolean;
-  /** The members, and the node of this host even if it is none. */
+  /** The members, and the node of this host even if it is not a member. */
   readonly nodes: readonly NodeFacts[];
   /** The survivor whose rescue this host's node has agreed to. */
   readonly agreedTo: number | undefined;

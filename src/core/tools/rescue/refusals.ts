@@ -65,7 +65,11 @@ export function refusalOf(plan: RescuePlan, situation: Situation): OmnikvError {
         ...rescueSuccessor(plan, situation),
       );
     case 'start':
-      return notRescued(`no write is lost if ${name(...plan.pids)} runs`, startNodes(), again());
+      return notRescued(
+        `no write is lost if ${name(...plan.pids)} runs`,
+        startNodes(...plan.pids),
+        again(),
+      );
     case 'busy':
       return notRescued(`${name(plan.pid)} runs, but gives no status`, omnikv`why`);
     case 'elsewhere':
