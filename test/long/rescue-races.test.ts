@@ -97,7 +97,7 @@ it('keeps the cluster if it has a leader again when the question is answered', a
 });
 
 it('keeps a saved disk on the way past a running node of 0.6.0', async () => {
-  const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
+  const script = pathToFileURL(join(ROOT, 'scripts/support/built-commit.js')).href;
   const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
   const program = `"$node" '${join(builtCommit(RELEASE_0_6), 'bin/run.js')}'`;
   const cluster = await withStaleNode(3, program);
