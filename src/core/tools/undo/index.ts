@@ -30,7 +30,6 @@ export {
   isBefore,
   markFlush,
   originOf,
-  undoOf,
   type MarkedFlush,
   type Undo,
 } from './past/undone-flushes.js';
