@@ -47,6 +47,8 @@ export async function askForLine(
   input: Readable = process.stdin,
 ): Promise<string> {
   process.stderr.write(question);
+  // An input that ended at an earlier question emits no further event.
+  if (input.readableEnded) return '';
   const lines = createInterface({ input, terminal: false, signal });
   const answer = await new Promise<string>((resolve) => {
     lines.once('line', resolve).once('close', () => resolve(''));

@@ -31,6 +31,7 @@ function previewOf(
   const past: Partial<Past> = {
     location: 'archive',
     gapAfter: () => undefined,
+    stateAt: () => Promise.resolve({ stateMachine: stateOf(RESTORED) } as never),
     catchUp: () => Promise.resolve(),
     readEntries: (_from, _toIdx, onEntry) => Promise.resolve(onEntry(log[1]!, 1)),
   };
@@ -116,5 +117,23 @@ it('finds the repeats of the libraries whose elements are whole jobs', async () 
       ['ZREM', 'queues:default:reserved', laravel],
     ],
   );
-  expect(repeatsOf(preview)).toEqual(['doubled', 'popped', 'reserved']);
+  expect(repeatsOf(preview)).toEqual(['popped', 'reserved']);
+  expect(textOf(preview)).toContain('(another job has the id): doubled');
+});
+
+it('counts a job that a second flush has removed, and that has run since (G96)', async () => {
+  expect(repeatsOf(await previewOf([], SINCE, { laterFlushCount: 1 }))).toEqual(['ran']);
+});
+
+it('sees a run although another copy of the job is waiting (G96)', async () => {
+  const added = [
+    ...addBullMq('1', 'a'),
+    ['HSET', 'bull:mail:1', 'deid', 'D'],
+    ['SET', 'bull:mail:de:D', '1'],
+  ];
+  const preview = await previewOf(
+    [...added, ['LPUSH', 'queue:mail', sidekiqJob('failed')]],
+    [...added, ...complete('1'), ...added, ['ZADD', 'retry', '1', sidekiqJob('failed')]],
+  );
+  expect(repeatsOf(preview)).toEqual(['1', 'failed']);
 });

@@ -96,6 +96,9 @@ export async function carryJobs(
   const failures = new Map<string, QueueFailure>();
   const fail = ({ db, queue }: QueuePlace, error: OmnikvError): void =>
     void failures.set(queueIdOf({ db, queue }), { db, queue, error });
+  for (const [at, counter] of plan.counters.entries())
+    if (progress.firstIds[at] === UNRESERVED) fail(counter, reserved.get(at) as OmnikvError);
+  // A queue can belong to Bull in one source and to BullMQ in another, with the same counter.
   for (const [at, counter] of counters.entries())
     if (counter !== undefined && progress.firstIds[counter] === UNRESERVED)
       fail(plan.jobs[at]!.job, reserved.get(counter) as OmnikvError);

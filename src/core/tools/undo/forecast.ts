@@ -9,7 +9,7 @@ import { workOf, type JobId, type UsedIds } from './used-ids.js';
 export interface QueueForecast extends QueuePlace {
   /** The restored jobs of which no start is known. */
   readonly returning: Job[];
-  /** The restored jobs that a worker has started, or whose work another job has taken over. */
+  /** The jobs that return although a worker has started them, or whose work another job has taken over. */
   readonly repeating: Job[];
   /** The jobs that the restored state lacks. */
   readonly newer: NewerJob[];
@@ -44,9 +44,7 @@ export function forecastJobs(
   // Without a flush, the current jobs include restored ones.
   const older = new Set(since ? [] : restored.jobs.map(identityOf));
   const sorted = sortJobs(restored, newer).filter(({ job }) => !older.has(identityOf(job)));
-  const mayRepeat = since
-    ? repeatsAfterFlush(since.used, newer, sorted)
-    : repeatsAfterTime(current);
+  const mayRepeat = since ? repeatsAfterFlush(since.used, newer) : repeatsAfterTime(current);
   for (const job of restored.jobs) {
     const { returning, repeating, unknown } = forecastOf(job);
     if (mayRepeat(job)) {
@@ -63,6 +61,11 @@ export function forecastJobs(
     const { job, source } = each;
     const forecast = forecastOf(job);
     forecast.newer.push(each);
+    // The application may also have added a job again that a later flush has removed.
+    if (since && each.fate === 'carried' && source < newer.length - 1 && job.work !== undefined) {
+      if (since.used.useOf(job) === 'started') forecast.repeating.push(job);
+      else if (!since.used.isComplete) forecast.unknown.add('mayRunAgain');
+    }
     const hash = hashOf(job);
     const isTaken = hash !== undefined && hasKey(restored.state, job.db, hash);
     if (isTaken && isRunning(job) && source === newer.length - 1) forecast.clashing.push(job);
@@ -77,21 +80,15 @@ export function forecastJobs(
 }
 
 /** Returns the test of whether a restored job may run for a second time. */
-export function repeatsAfterFlush(
-  used: UsedIds,
-  newer: readonly Listing[],
-  sorted: readonly NewerJob[],
-): (job: Job) => boolean {
+export function repeatsAfterFlush(used: UsedIds, newer: readonly Listing[]): (job: Job) => boolean {
   const jobs = newer.flatMap((listing) => listing.jobs);
   const waiting = new Set(jobs.filter((job) => !isRunning(job)).map(workOf));
-  // Celery accepts two messages with one id, so the carried one runs beside the restored one.
-  const carried = sorted.filter(({ fate }) => fate === 'carried').map(({ job }) => job);
-  const doubled = new Set(jobs.filter(isRunning).concat(carried).map(workOf));
+  const running = new Set(jobs.filter(isRunning).map(workOf));
   return (job) => {
     if (isRunning(job)) return true;
     const [work, use] = [workOf(job), used.useOf(job)];
     if (work === undefined) return false;
-    return use === 'started' || doubled.has(work) || (use === 'added' && !waiting.has(work));
+    return use === 'started' || running.has(work) || (use === 'added' && !waiting.has(work));
   };
 }
 

@@ -19,7 +19,7 @@ import type { KeyPlace } from '../redis-transfer/index.js';
 const UNFINISHED: readonly JobState[] = ['waiting', 'delayed', 'blocked', 'running'];
 const PAGE_JOBS = 500;
 
-export interface Counter extends KeyPlace {
+export interface Counter extends KeyPlace, QueuePlace {
   readonly value: number;
 }
 
@@ -60,7 +60,8 @@ export async function listJobs(databases: readonly JobKeys[]): Promise<Listing> 
       places.push({ db, queue });
       for (const job of await jobsOf(queue, keys)) jobs.push(job);
       const key = carrierOf(queue).counterOf?.(queue);
-      if (key !== undefined) counters.push({ db, key, value: Number(await keys.string(key)) || 0 });
+      if (key !== undefined)
+        counters.push({ db, queue, key, value: Number(await keys.string(key)) || 0 });
     }
   }
   return { queues: places, jobs, counters, unrecognised: others };

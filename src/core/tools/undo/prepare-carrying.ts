@@ -1,5 +1,6 @@
 /** Finds the newer jobs of an undo that has exchanged the keys, and what must be saved beside them. */
 
+import { OmnikvError } from '../../base/errors.js';
 import type { ArchiveSource } from '../archive/index.js';
 import type { Job } from '../job-queues/index.js';
 import type { SettledJob } from './carry-jobs.js';
@@ -56,10 +57,15 @@ export async function prepareCarrying(
   const used = new UsedIds(restored, index + 1, exchange.index);
   const needsLog = restored.jobs.some(({ work }) => work !== undefined);
   if (needsLog)
-    await past.readEntries({ ...flush, index: index + 1 }, exchange.index, (entry, at) =>
-      used.read(entry, at),
-    );
-  const repeating = restored.jobs.filter(repeatsAfterFlush(used, plan.sources, plan.jobs));
+    await past
+      .readEntries({ ...flush, index: index + 1 }, exchange.index, (entry, at) =>
+        used.read(entry, at),
+      )
+      .catch((error: unknown) => {
+        // The plan is complete without these entries, so a damaged one only leaves the repeats unknown.
+        if (signal.aborted || !(error instanceof OmnikvError)) throw error;
+      });
+  const repeating = restored.jobs.filter(repeatsAfterFlush(used, plan.sources));
   return { past, undo, plan, repeating, hasAllRepeats: !needsLog || used.isComplete };
 }
 

@@ -74,8 +74,14 @@ export async function previewJobs(request: PreviewRequest): Promise<JobPreview> 
   const restored = { ...select(await listState(state, scope.databases), scope.prefix), state };
   const cluster = clusterExchange(client, {});
   newer.push(await listNewer(scope.databases.map((db) => keysOfCluster(cluster, db))));
+  const flushed = [restored, ...newer.slice(0, -1)];
+  const returning = {
+    ...restored,
+    queues: flushed.flatMap((each) => each.queues),
+    jobs: flushed.flatMap((each) => each.jobs),
+  };
   const since = isAfterFlush
-    ? { used: await readUsedIds(restored, interval.flush, request), hasAllChanges }
+    ? { used: await readUsedIds(returning, interval.flush, request), hasAllChanges }
     : undefined;
   const queues = forecastJobs(restored, newer, since);
   if (omission !== undefined) for (const { unknown } of queues) unknown.add('newer');

@@ -41,6 +41,12 @@ export function sortJobs(restored: Restored, newer: readonly Listing[]): NewerJo
   const lastSources = new Map<string, number>();
   for (const [source, { jobs }] of newer.entries())
     for (const job of jobs) lastSources.set(identityOf(job), source);
+  // Celery accepts two messages with one id, and would run both.
+  const waitingIds = new Set(
+    restored.jobs
+      .filter((job) => hashOf(job) === undefined && job.store.state !== 'running')
+      .map(idOf),
+  );
   const carriedHashes = new Set<string>();
   const fateOf = (job: Job): Fate => {
     const { db, queue, store, obstacle } = job;
@@ -48,6 +54,7 @@ export function sortJobs(restored: Restored, newer: readonly Listing[]): NewerJo
     if (obstacle !== undefined) return obstacle;
     if ((libraries.get(`${db} ${queue.name}`) ?? queue.library) !== queue.library)
       return 'unknownLayout';
+    if (waitingIds.has(idOf(job))) return 'idTaken';
     const hash = hashOf(job);
     if (hash === undefined || job.hasCountedId === true) return 'carried';
     if (hasKey(restored.state, db, hash) || carriedHashes.has(`${db} ${hash}`)) return 'idTaken';
@@ -63,4 +70,8 @@ export function sortJobs(restored: Restored, newer: readonly Listing[]): NewerJo
       .filter((job) => isOnlyCopy(job, source))
       .map((job) => ({ job, source, fate: fateOf(job) })),
   );
+}
+
+function idOf({ db, queue, id }: Job): string {
+  return `${db} ${queue.library} ${id}`;
 }

@@ -93,8 +93,10 @@ export class UsedIds {
       if (use === undefined) continue;
       const work = workOf({ db, work: use.work });
       const known = this.#uses.get(work);
+      // A key that deduplicates jobs is set again once the first of them has ended.
+      const hasStarted = use.hasStarted || (known === 'added' && write.type === 'string');
       if (known === 'none' || known === 'added')
-        this.#uses.set(work, use.hasStarted ? 'started' : 'added');
+        this.#uses.set(work, hasStarted ? 'started' : 'added');
     }
   }
 

@@ -16,10 +16,12 @@ export const SIDEKIQ: Carrier = {
     const isLocked = LOCK_FIELDS.some((field) => payload[field]);
     return { identity: id, work: id, obstacle: isLocked ? 'deduplicated' : undefined };
   },
-  // A worker only pops a job, so nothing records its start.
+  // A worker only pops a job, so only a failure records its start.
   useIn({ key, type, value }) {
-    const work = type === 'list' && key.includes('queue:') ? idOf(value) : undefined;
-    return work === undefined ? undefined : { work, hasStarted: false };
+    const hasStarted = type === 'zset' && key.endsWith('retry');
+    const work =
+      hasStarted || (type === 'list' && key.includes('queue:')) ? idOf(value) : undefined;
+    return work === undefined ? undefined : { work, hasStarted };
   },
   // An iterable job keeps its cursor in this hash.
   sideKeysOf: ({ id }) => [`it-${id}`],
