@@ -29,7 +29,7 @@ export default class Stop extends ClusterCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Stop);
     const choice = this.chooseProcesses(this.namedProcesses(args.nodes, flags), flags);
-    const stopCompanions = async () => {
+    const stopCompanions = async (stopsAllNodes = false) => {
       const directory = this.findGatewayDirectory(flags);
       const gateway = renderGatewayStop(
         this.output,
@@ -38,7 +38,7 @@ export default class Stop extends ClusterCommand {
       const archiver = await stopChosenArchiver(
         this.output,
         directory,
-        choice.archiver,
+        stopsAllNodes && choice.archiver === 'no' ? 'implied' : choice.archiver,
         flags.timeout,
       );
       return { ...gateway, ...archiver };
@@ -50,7 +50,7 @@ export default class Stop extends ClusterCommand {
     const cluster = this.findCluster(flags);
     const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'all' });
     // The gateway needs the nodes for the commands in progress, and the archiver for their writes.
-    const companions = await stopCompanions();
+    const companions = await stopCompanions(pids.length === allPids(cluster).length);
     const report = await this.step(`stopping ${nameNodes(pids)}`, async (onStep) => {
       return await stopNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });

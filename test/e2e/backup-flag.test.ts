@@ -49,7 +49,10 @@ describe('with start', () => {
 
   it('stores the last write at a stop, and warns if it could not', async () => {
     await cluster.ok('put', 'last', '1');
-    expect((await cluster.json('stop')).backup).toEqual({ outcome: 'stopped', isComplete: true });
+    expect((await cluster.json('stop', '1')).backup).toEqual({
+      outcome: 'stopped',
+      isComplete: true,
+    });
     expect(await exported()).toContain('"last"');
     await cluster.ok('start');
     await untilArchiver(cluster, 'running');
@@ -91,7 +94,9 @@ describe('with start', () => {
   it("keeps a copy of the directory out of the original's archive", async () => {
     const copy = newCluster();
     cpSync(cluster.path('config'), copy.path('config'), { recursive: true });
-    expect((await copy.json('start', 'backup')).error?.message).toContain('is a copy of');
+    expect((await copy.json('start', 'backup', '--backup', archive)).error?.message).toContain(
+      'is a copy of',
+    );
   });
 
   it('stands by beside another writer, and takes over from it', async () => {

@@ -91,6 +91,11 @@ async function turnOn(
         running !== undefined && running.osPid === (await findArchiver(cluster))?.osPid;
       if (!isUntouched)
         await (old === undefined ? stopArchiver(cluster) : restartArchiver(cluster, start));
+      const isBorrowed = running?.hasInheritedSecret === true && !running.isSupervised;
+      if (!isUntouched && isBorrowed && !process.env.AWS_SECRET_ACCESS_KEY)
+        output.warn(
+          'the archiver no longer has its AWS_SECRET_ACCESS_KEY, and may fail without it',
+        );
       output.note(
         old === undefined ? 'the backup stays off' : 'the backup keeps its earlier settings',
       );

@@ -20,6 +20,7 @@ function archived(path: string, fields: Partial<ReportedArchive> = {}): ClusterS
 it.each([
   ['none; to keep one: omnikv start --backup PLACE', allSay({ archive: null })],
   ['unknown', { ...allSay({ archive: null }), leader: undefined }],
+  ['unknown', archived('/a', { windowStartMs: null, error: 'it has no state to restore yet' })],
   ['none', archived('/a', { ageMs: null })],
   ['in /a, on the same disk as the nodes', archived('/a', { sharesDisk: true })],
   ['in /a, on another file system than the nodes', archived('/a', { sharesDisk: false })],

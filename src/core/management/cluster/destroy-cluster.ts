@@ -50,7 +50,7 @@ export async function destroyCluster(
   await stopGateway(cluster);
   // A supervised archiver stops with its node.
   const archiver = await findArchiver(cluster);
-  if (archiver?.isSupervised === false) await stopArchiver(cluster);
+  if (archiver?.isSupervised === false) await stopArchiver(cluster).catch(() => undefined);
   const stopped = await stopNodes(cluster, { pids, onStep: options.onStep });
   const isComplete = archiver !== undefined && readArchiverRecord(cluster)?.isComplete === true;
   const keptPaths = await withCliLock(cluster, { ...options, anyUser: true }, async () => {

@@ -306,7 +306,8 @@ export async function replaceExisting(cluster: Cluster): Promise<string | undefi
   requireLinkTarget(layout.dataDirectory);
   await requireNoneRunning(cluster);
   await stopGateway(cluster);
-  await stopArchiver(cluster);
+  // An archiver that hangs on its disk must not prevent a restore (Y64).
+  await stopArchiver(cluster).catch(() => undefined);
   if (findRemains(layout, fileSystem).length === 0) return undefined;
   const names = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
   const isGuest =

@@ -20,7 +20,7 @@ interface BackupPlace {
 export interface BackupOverview {
   /** The best kind of backup that has been reported. Without a leader, the nodes may not know of one. */
   readonly kind: 'archive' | 'file' | 'none' | 'unknown';
-  /** The archives that have had a state to restore. */
+  /** The archives that have a state to restore. */
   readonly archives: readonly BackupPlace[];
   readonly fileAgeMs: number | null;
   readonly archiver: LocalArchiver | null;
@@ -29,8 +29,10 @@ export interface BackupOverview {
 export function backupOf(status: ClusterStatus): BackupOverview {
   const archive = archiveOf(status);
   const unnamed = archive ? [{ ...archive, sharesDisk: undefined }] : [];
-  const archives = (archive?.archives ?? unnamed)
-    .filter(({ ageMs }) => ageMs !== null)
+  const reported = (archive?.archives ?? unnamed).filter(({ ageMs }) => ageMs !== null);
+  // The nodes keep the age of an archive whose archiver no longer finds anything to restore.
+  const archives = reported
+    .filter(({ windowStartMs, error }) => windowStartMs !== null || error === null)
     .map(({ location, sharesDisk = null }) => ({
       location: location?.path ?? null,
       host: location?.host ?? null,
@@ -41,7 +43,8 @@ export function backupOf(status: ClusterStatus): BackupOverview {
   const isKnown =
     status.leader !== undefined && status.nodes.some((node) => node.status?.archive !== undefined);
   const lesser = fileAgeMs === null ? 'none' : 'file';
-  const kind = archives.length > 0 ? 'archive' : isKnown ? lesser : 'unknown';
+  const kind =
+    archives.length > 0 ? 'archive' : isKnown && reported.length === 0 ? lesser : 'unknown';
   return { kind, archives, fileAgeMs, archiver: status.archiver ?? null };
 }
 

@@ -1,6 +1,7 @@
 /** Turns the flags of `--backup` into `config/backup.toml`. */
 
-import { isAbsolute, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { isAbsolute, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
 import {
@@ -21,11 +22,14 @@ import { removeIfThere, writeFileAtomically } from '../directory/cluster-files.j
 /** A flag that is omitted keeps its setting, so that no command ends the encryption or shortens `keep` by accident. */
 export function withBackupFlags(cluster: PlacedCluster, flags: BackupConfig): BackupConfig {
   const { variables: stored, ...old }: Partial<BackupConfig> = readBackupConfig(cluster) ?? {};
-  const config = { ...old, ...flags, origin: cluster.layout.directory };
+  const { directory } = cluster.layout;
+  const { origin = directory } = old;
+  // A copy that repeats the flags of its original must not become the owner of that archive.
+  const keepsOrigin = old.location === flags.location && existsSync(join(origin, 'config'));
+  const config = { ...old, ...flags, origin: keepsOrigin ? origin : directory };
   if (isAbsolute(config.location)) return config;
-  const given = plainVariables();
-  const keepsStored = old.location === config.location || Object.keys(given).length === 0;
-  return { ...config, variables: { ...(keepsStored && stored), ...given } };
+  const variables = { ...stored, ...plainVariables() };
+  return Object.keys(variables).length === 0 ? config : { ...config, variables };
 }
 
 /** Returns false if the file has these settings already. Undefined turns the backup off. */
