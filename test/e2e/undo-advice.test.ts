@@ -20,7 +20,7 @@ import { holdAt } from '../support/held-command.js';
 import { filledIn, printedIn } from '../support/printed-command.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { keepFlushesFor, onTerminal, snapshotsOf, takeSnapshots } from '../support/undo-cluster.js';
-import { wallClockMs } from '../support/until.js';
+import { until, wallClockMs } from '../support/until.js';
 
 const cluster = new TempCluster();
 const archive = cluster.path("ada's archive #1");
@@ -131,8 +131,11 @@ describe('with only the nodes, the advice restores only the selection', () => {
     const snapshot = await flushAfterBackup();
     const words = await proposal('undo', '--db', '1');
     await lose(snapshot);
-    const refusal = await refused(...words);
-    expect(refusal.stderr).toContain(reason);
+    // A node checks only now and then whether its kept files exist.
+    const refusal = await until(async () => {
+      const result = await refused(...words);
+      return result.stderr.includes(reason) && result;
+    }, reason);
     await confirm(filledIn(printedIn(refusal, /backup file/), { FILE: round }));
   });
 
