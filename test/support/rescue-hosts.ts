@@ -65,7 +65,11 @@ export async function rescueUntil(host: TempCluster, step: string, options = {})
     () => rescue.isOver || rescue.output.endsWith('reached\n'),
     () => `the step ${step}:\n${rescue.output}`,
     100_000,
-  );
+  ).catch(async (error: unknown) => {
+    // A process that went on would hold the directory, and fail every later test too.
+    await rescue.kill();
+    throw error;
+  });
   return rescue;
 }
 
