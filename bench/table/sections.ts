@@ -96,7 +96,7 @@ export const SECTIONS: readonly Section[] = [
   },
   {
     name: 'tools',
-    title: 'Archive, import, undo and dashboard',
+    title: 'Archive, import and dashboard',
     repeatedLoads: /^BullMQ jobs/,
     measure: async ({ repetitions, durationSeconds }) => [
       ...(await figuresOf<Row[]>(
@@ -104,12 +104,16 @@ export const SECTIONS: readonly Section[] = [
         `--pairs ${PAIRS_PER_REPETITION * repetitions}`,
       )),
       ...(await figuresOf<Row[]>('import/main.js', `--repetitions ${repetitions}`)),
-      ...(await figuresOf<Row[]>('undo/main.js', '--keys 300000')),
       ...(await figuresOf<Row[]>(
         'dashboard/main.js',
         `--pairs ${PAIRS_PER_REPETITION * repetitions} --seconds ${durationSeconds}`,
       )),
     ],
+  },
+  {
+    name: 'undo',
+    title: 'Undo from an archive',
+    measure: () => figuresOf('undo/main.js', '--keys 300000'),
   },
   {
     name: 'sessions',
