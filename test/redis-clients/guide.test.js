@@ -50,19 +50,16 @@ describe.skipIf(!HAS_REDIS_CLI || !PYTHON)('guides (need redis-tools and python3
     .flatMap((page) => codeBlocks(page, 'js|python'))
     .filter((source) => !source.includes('sentinels'));
 
-  it.each(programs)(
-    'program %# prints what its comments say',
-    async (source) => {
-      const isPython = /^import redis$/m.test(source);
-      const [program, ...flags] = isPython
-        ? [PYTHON, '-c']
-        : [process.execPath, '--input-type=module', '-e'];
-      const options = { cwd: cluster.directory, env: cliEnvironment(), extendEnv: false };
-      const { stdout } = await execa(program, [...flags, source], options);
-      const comments = [...source.matchAll(/(?:log|print)\(.* (?:\/\/|#) (.*)$/gm)];
-      expect(stdout).toBe(comments.map(([, line]) => line).join('\n'));
-    },
-  );
+  it.each(programs)('program %# prints what its comments say', async (source) => {
+    const isPython = /^import redis$/m.test(source);
+    const [program, ...flags] = isPython
+      ? [PYTHON, '-c']
+      : [process.execPath, '--input-type=module', '-e'];
+    const options = { cwd: cluster.directory, env: cliEnvironment(), extendEnv: false };
+    const { stdout } = await execa(program, [...flags, source], options);
+    const comments = [...source.matchAll(/(?:log|print)\(.* (?:\/\/|#) (.*)$/gm)];
+    expect(stdout).toBe(comments.map(([, line]) => line).join('\n'));
+  });
 
   it('lists exactly the commands that the gateway has', async () => {
     const section = /^## Commands$[^]*?^\|---[^]*?\n\n/m
