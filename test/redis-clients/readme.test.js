@@ -3,7 +3,8 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import Redis from 'ioredis';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { codeBlocks, expectExample } from '../support/console-examples.js';
@@ -40,9 +41,15 @@ it.skipIf(!HAS_REDIS_CLI)("the README's undo brings the key back without a backu
 
   await expectExample(cluster, { command: flush, output: 'OK' });
   expect((await cluster.run(['get', 'key'])).status).toBe(4);
-  // The command asks whether to keep newer jobs, and then whether to undo.
-  const { status, stdout } = await onTerminal(cluster, 'y\ny\n', undo.split(' ').slice(1));
+  const redis = new Redis({ path: cluster.path('run', 'redis.sock') });
+  onTestFinished(() => redis.disconnect());
+  // No job waits, so the command has only one question. A job that arrives meanwhile is kept.
+  const job = JSON.stringify({ class: 'Mail', args: [], queue: 'late', jid: 'late' });
+  const { status, stdout } = await onTerminal(cluster, 'y\n', undo.split(' ').slice(1), () =>
+    redis.lpush('queue:late', job),
+  );
   expect(status, stdout).toBe(0);
+  expect(await redis.lrange('queue:late', 0, -1)).toEqual([job]);
 
   await expectExample(cluster, { command: get, output });
 });

@@ -22,6 +22,7 @@ import {
 } from '../../core/tools/undo/index.js';
 import { applyBucketFlags } from '../base/bucket-flags.js';
 import { warnIfGitWouldAdd } from '../base/git-warning.js';
+import { AnsweredError } from '../terminal/answered-error.js';
 import { ask, canAsk } from '../terminal/ask.js';
 import { counted } from '../terminal/counted.js';
 import type { JsonObject } from '../terminal/output.js';
@@ -106,17 +107,18 @@ async function reportingFailure(
 ): Promise<JsonObject> {
   try {
     return await work();
-  } catch (cause) {
+  } catch (thrown) {
+    const cause = thrown instanceof AnsweredError ? thrown.error : thrown;
     const message = 'the flush is undone, but the carrying of the newer jobs is not finished';
     const repeat = advice`This finishes it, and carries no job twice: ${keepJobsCommand(before)}`;
     const suggestions = [...(cause instanceof OmnikvError ? adviceOf(cause) : []), repeat];
-    throw (
+    const error =
       context.interruption.error(message, [repeat]) ??
       new OmnikvError('OMNIKV_PARTLY_DONE', `${message}: ${reasonOf(cause)}`, {
         suggestions,
         cause,
-      })
-    );
+      });
+    throw thrown instanceof AnsweredError ? new AnsweredError(error, thrown.answer) : error;
   }
 }
 
@@ -138,22 +140,26 @@ async function carry(work: Carrying, context: UndoContext): Promise<JsonObject> 
     () => share,
   );
   const answer = renderCarried(output, carried, work);
-  if (carried.failures.length > 0) throw describeFailures(carried.failures);
   const files: string[] = [];
   for (const rest of restsOf(work, carried.jobs)) {
     noteUnrecognised(output, rest.unrecognised);
     files.push(await saveRest(work, rest, context));
   }
-  return { jobs: { ...answer, files } };
+  const result = { jobs: { ...answer, files } };
+  if (carried.failures.length > 0)
+    throw new AnsweredError(describeFailures(carried.failures), result);
+  return result;
 }
 
 /** Saves the databases of one source without its carried jobs, so that a worker can run the others. */
 async function saveRest(
   { undo }: Carrying,
-  { index, databases, replay, isOnlyRunning }: Rest,
+  { index, databases, replay, isOnlyRunning, pendingCount }: Rest,
   { flags, key, output, interruption: { signal } }: UndoContext,
 ): Promise<string> {
-  const file = fileFor(undo.id, flags.save).replace(/[^/]*$/, `jobs-${undo.id}-${index}.omnikv`);
+  // The pending jobs only become fewer, so their number identifies them.
+  const name = `jobs-${undo.id}-${index}${pendingCount > 0 ? `-pending-${pendingCount}` : ''}.omnikv`;
+  const file = fileFor(undo.id, flags.save).replace(/[^/]*$/, name);
   await runStep(output, 'saving the other jobs', async () => {
     try {
       await checkNewFile(file, signal);
@@ -168,7 +174,11 @@ async function saveRest(
   });
   output.line(`saved the jobs that were not carried in ${printable(file)}`);
   if (!isBucketUrl(file)) await warnIfGitWouldAdd(output, file, "the cluster's data");
-  if (isOnlyRunning) return file;
+  if (pendingCount > 0)
+    output.note(
+      `that file includes ${counted(pendingCount, 'job')} that a later run would carry, so use it only if the carrying cannot be finished`,
+    );
+  if (isOnlyRunning || pendingCount > 0) return file;
   const directory = `jobs-${index}`;
   output.note(
     'to run the jobs in that file, running ones included, point a worker at a second cluster:',

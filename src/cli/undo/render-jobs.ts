@@ -32,6 +32,7 @@ const REASONS: Readonly<Record<Obstacle, string>> = {
   unknownLayout: 'stored in an unknown way',
 };
 
+const WRONG_RESULT = "a producer that waits for a newer job can get another job's result";
 const PREVIEWED_IDS = 10;
 const NAMED_IDS = 1_000;
 
@@ -92,6 +93,7 @@ export function forecastToJson({ queues, omission }: JobPreview): JsonObject {
       clashingIds: each.clashing.map(({ id }) => textOf(id)),
       repeatingIds: each.repeating.map(({ id }) => textOf(id)),
       reusedIds: Array.from(each.reusedIds, textOf),
+      reissuedIds: each.reissuedIds ?? null,
       unknown: [...each.unknown],
     })),
     hasUnknownJobs: omission !== undefined || queues.some(({ unknown }) => unknown.size > 0),
@@ -110,6 +112,7 @@ export function noteForecast(output: Output, preview: JobPreview, choice: Choice
         `  cannot be kept (${REASONS[left[0]!.fate as Obstacle]}): ${nameIds(idsOf(left))}`,
       );
     noteRisks(output, queue, preview);
+    noteReissued(output, queue, choice);
   }
   if (omission !== undefined)
     output.note(`it is unknown which jobs later flushes have removed, because ${omission}`);
@@ -152,9 +155,8 @@ function noteRisks(output: Output, queue: QueueForecast, { isAfterFlush }: JobPr
   const repeats = queue.repeating.filter(({ store }) => isAfterFlush && store.state !== 'running');
   const repeatedIds = new Set(repeats.map(({ id }) => id));
   warn('jobs that return were added again after the flush, and may run twice', [...repeatedIds]);
-  const risk = "a producer that waits for a newer job can get another job's result";
   warn(
-    `${risk}, because these ids can be used twice`,
+    `${WRONG_RESULT}, because these ids can be used twice`,
     [...queue.reusedIds].filter((id) => !repeatedIds.has(id)),
   );
   warn(
@@ -164,8 +166,20 @@ function noteRisks(output: Output, queue: QueueForecast, { isAfterFlush }: JobPr
   );
   if (queue.unknown.has('reusedIds') || queue.unknown.has('mayRunAgain'))
     output.note(
-      '  a part of the log since the flush is gone, so it is unknown which other ids were used again',
+      '  the log does not show every job since the flush, so it is unknown which other ids were used again',
     );
+}
+
+/** The carrying raises the counter, but only some seconds after the undo has set it back. */
+function noteReissued(output: Output, queue: QueueForecast, choice: Choice): void {
+  if (queue.reissuedIds === undefined) return;
+  const { first, last } = queue.reissuedIds;
+  const cause = `the next jobs get the ${first === last ? `id ${first}` : `ids ${first} to ${last}`} again`;
+  if (choice === 'kept') output.note(`  until this command has ended, ${cause}`);
+  else {
+    const condition = choice === 'offered' ? ' until the newer ones are carried' : '';
+    caution(output, `in the ${nameQueue(queue)}, ${WRONG_RESULT}, because ${cause}${condition}`);
+  }
 }
 
 /** Groups the jobs that cannot be carried by their reason. */

@@ -57,11 +57,14 @@ export async function reviewJobs(
   });
   if (preview === undefined)
     return { mayKeepJobs: false, keepsJobs: false, answer: { hasUnknownJobs: true } };
-  const { mayKeepJobs } = preview;
+  const { mayKeepJobs, hasNoneToKeep } = preview;
   const hasPerson = canAsk(output) && flags.yes !== true && flags['dry-run'] !== true;
-  const isOffered = mayKeepJobs && !isAsked && hasPerson && (await canLeaderCarry(context));
-  noteForecast(output, preview, isAsked ? 'kept' : isOffered ? 'offered' : 'leave');
-  const keepsJobs = isAsked || (isOffered && (await offer(target, context)));
+  const isOpen = mayKeepJobs && !isAsked && hasPerson && (await canLeaderCarry(context));
+  // A question about no job would be puzzling, but jobs can still arrive until the exchange.
+  const isKept = isAsked || (isOpen && hasNoneToKeep && (await canStillCarry(target, context)));
+  const isOffered = isOpen && !hasNoneToKeep;
+  noteForecast(output, preview, isKept ? 'kept' : isOffered ? 'offered' : 'leave');
+  const keepsJobs = isKept || (isOffered && (await offer(target, context)));
   return { mayKeepJobs, keepsJobs, answer: forecastToJson(preview) };
 }
 
@@ -71,6 +74,18 @@ async function checkAgain(target: UndoTarget, context: UndoContext): Promise<Und
   const latest = { ...target, changes: await target.past.changesAfter(target.flush!) };
   checkCarrying(latest, '');
   return latest;
+}
+
+/** The user has not asked for the carrying, so an obstacle to it must not prevent the undo. */
+async function canStillCarry(target: UndoTarget, context: UndoContext): Promise<boolean> {
+  try {
+    await checkAgain(target, context);
+    return true;
+  } catch (error) {
+    if (!(error instanceof OmnikvError) || context.interruption.isInterrupted) throw error;
+    context.output.warn(`jobs that arrive before the undo leave without running: ${error.message}`);
+    return false;
+  }
 }
 
 async function canLeaderCarry(context: UndoContext): Promise<boolean> {

@@ -89,6 +89,14 @@ it('carries the other queues while the counter of one is unusable', async () => 
   expect(queues.map(({ queue }) => queue.library)).toEqual(['BullMQ', 'Sidekiq']);
 });
 
+it('reports an unusable counter although its queue has no job to carry', async () => {
+  const { carry } = await undone(
+    [['SET', 'bull:mail:id', 'text']],
+    addBullMq('1', 'a', {}, 'active'),
+  );
+  expect((await carry()).failures).toMatchObject([{ queue: { name: 'bull:mail' } }]);
+});
+
 it("carries an iterable job's cursor over the restored one, and Horizon's hash (G97)", async () => {
   const uuid = '3f2b8c1e-7a4d-4e6f-9b0a-5c1d2e3f4a5b';
   const { redis, carry } = await undone(

@@ -11,14 +11,15 @@ import { clientOf } from './local-cluster.js';
 /** The flush is entry 0. The past has the next entry, and the nodes have all but `lostIdx`. */
 function previewOf(
   restored: string[][],
-  since: string[][],
+  since: (string[] | { together: string[][] })[],
   { lostIdx = 0, laterFlushCount = 0 } = {},
 ) {
   const redis = new LocalRedis();
   const log: Uint8Array[] = [];
   for (const command of since) {
     const { index } = redis;
-    redis.run(...command);
+    if ('together' in command) redis.exec(...command.together);
+    else redis.run(...command);
     const entry = {
       index,
       sessionId: 1,
@@ -53,10 +54,10 @@ function previewOf(
   });
 }
 
-function textOf(preview: JobPreview): string {
+function textOf(preview: JobPreview, choice: 'leave' | 'kept' = 'leave'): string {
   const lines: string[] = [];
   const note = (line: string) => lines.push(line);
-  noteForecast({ note, warn: note } as unknown as Output, preview, 'leave');
+  noteForecast({ note, warn: note } as unknown as Output, preview, choice);
   return lines.join('\n');
 }
 
@@ -94,7 +95,7 @@ it('names each id that a restored or a future job shares with a newer one', asyn
   const restored = [...addBullMq('1', 'old'), ['INCR', 'bull:mail:id']];
   const preview = await previewOf(restored, [...newer, ...complete('1')]);
   expect(repeatsOf(preview)).toEqual([]);
-  expect(textOf(preview)).toMatch(/another job's result.*: 1, 3$/);
+  expect(textOf(preview)).toMatch(/another job's result.*: 1\n.*the id 3 again$/);
 });
 
 it('finds the repeats of the libraries whose elements are whole jobs', async () => {
@@ -136,4 +137,55 @@ it('sees a run although another copy of the job is waiting (G96)', async () => {
     [...added, ...complete('1'), ...added, ['ZADD', 'retry', '1', sidekiqJob('failed')]],
   );
   expect(repeatsOf(preview)).toEqual(['1', 'failed']);
+});
+
+it('matches a job with a chosen id by its deduplication id too (G96)', async () => {
+  const add = (id: string) => [
+    ...chosen(id, '1'),
+    ['HSET', `bull:mail:${id}`, 'deid', 'D'],
+    ['SET', 'bull:mail:de:D', id],
+  ];
+  expect(repeatsOf(await previewOf(add('old'), add('new')))).toEqual([]);
+  expect(repeatsOf(await previewOf(add('old'), [...add('new'), ...complete('new')]))).toEqual([
+    'old',
+  ]);
+});
+
+it('names a newer Celery task for whose id an earlier result returns', async () => {
+  const { queues } = await previewOf(
+    ['celery-task-meta-report', 'shop:celery-task-meta-bill', 'celery-task-meta-other'].map(
+      (key) => ['SET', key, '{}'],
+    ),
+    [['LPUSH', 'celery', ...['report', 'bill', 'fresh'].map((id) => celeryMessage(id))]],
+  );
+  expect(queues[0]!.reusedIds).toEqual(new Set(['report', 'bill']));
+});
+
+it('names the ids of ended jobs that the counter gives out again', async () => {
+  const endedUpTo = (id: string) => [
+    ...addBullMq(id, 'ended'),
+    ['RPOP', 'bull:mail:wait'],
+    ['ZADD', 'bull:mail:completed', '1', id],
+    ['SET', 'bull:mail:id', id],
+  ];
+  const preview = await previewOf(endedUpTo('3'), endedUpTo('100'));
+  expect(textOf(preview)).toMatch(/another job's result.* ids 4 to 100 again$/);
+  expect(textOf(preview, 'kept')).not.toContain("another job's result");
+  expect((await previewOf(endedUpTo('3'), endedUpTo('2'))).queues).toEqual([]);
+});
+
+it('says "unknown" if one entry may have pushed and popped a job of Sidekiq (G96)', async () => {
+  const push = ['LPUSH', 'queue:mail', sidekiqJob('hidden')];
+  const unknownAfter = async (...together: string[][]) =>
+    (await previewOf([...RESTORED, push], [{ together }])).queues.map(({ unknown }) => [
+      ...unknown,
+    ]);
+  expect(await unknownAfter(push, ['RPOP', 'queue:mail'])).toEqual([[], ['mayRunAgain']]);
+  expect(await unknownAfter(push, push)).toEqual([[], []]);
+});
+
+it('says that there is no job to keep only if it has examined every state', async () => {
+  expect(await previewOf(RESTORED, [])).toMatchObject({ mayKeepJobs: true, hasNoneToKeep: true });
+  expect((await previewOf(RESTORED, chosen('new', '2'))).hasNoneToKeep).toBe(false);
+  expect((await previewOf(RESTORED, [], { laterFlushCount: 11 })).hasNoneToKeep).toBe(false);
 });

@@ -1,10 +1,10 @@
 /** Says what an undo would do to the jobs of each queue. The workers may change that until the exchange. */
 
-import { carrierOf, type Job } from '../job-queues/index.js';
+import type { Job } from '../job-queues/index.js';
 import { hasKey } from './job-keys.js';
 import { hashOf, queueIdOf, type Listing, type QueuePlace } from './list-jobs.js';
 import { identityOf, sortJobs, type NewerJob, type Restored } from './sort-jobs.js';
-import { workOf, type JobId, type UsedIds } from './used-ids.js';
+import { worksOf, type JobId, type UsedIds } from './used-ids.js';
 
 export interface QueueForecast extends QueuePlace {
   /** The restored jobs of which no start is known. */
@@ -15,8 +15,10 @@ export interface QueueForecast extends QueuePlace {
   readonly newer: NewerJob[];
   /** The running jobs whose id another job has in the restored state. Their workers may write to its hash. */
   readonly clashing: Job[];
-  /** The ids that producers were given since, and that name a restored or a future job after the undo. */
+  /** The ids that producers were given since, and that name a restored job or its result after the undo. */
   readonly reusedIds: Set<JobId['id']>;
+  /** The ids that the queue's counter has given out since, and gives out again until a carrying raises it. */
+  reissuedIds?: { readonly first: number; readonly last: number };
   /** The results for which evidence is missing, so that they are only lower bounds (G96). */
   readonly unknown: Set<'mayRunAgain' | 'newer' | 'reusedIds'>;
 }
@@ -52,27 +54,29 @@ export function forecastJobs(
       continue;
     }
     returning.push(job);
-    if (since && (!since.hasAllChanges || (!since.used.isComplete && job.work !== undefined)))
-      unknown.add('mayRunAgain');
+    if (since && (!since.hasAllChanges || !since.used.hasAllUses(job))) unknown.add('mayRunAgain');
   }
   for (const each of since?.used.reused.values() ?? []) forecastOf(each).reusedIds.add(each.id);
-  const counters = new Map(restored.counters.map(({ db, key, value }) => [`${db} ${key}`, value]));
   for (const each of sorted) {
     const { job, source } = each;
     const forecast = forecastOf(job);
     forecast.newer.push(each);
     // The application may also have added a job again that a later flush has removed.
-    if (since && each.fate === 'carried' && source < newer.length - 1 && job.work !== undefined) {
-      if (since.used.useOf(job) === 'started') forecast.repeating.push(job);
-      else if (!since.used.isComplete) forecast.unknown.add('mayRunAgain');
+    if (since && each.fate === 'carried' && source < newer.length - 1) {
+      if (worksOf(job).some((work) => since.used.useOf(work) === 'started'))
+        forecast.repeating.push(job);
+      else if (!since.used.hasAllUses(job)) forecast.unknown.add('mayRunAgain');
     }
     const hash = hashOf(job);
     const isTaken = hash !== undefined && hasKey(restored.state, job.db, hash);
     if (isTaken && isRunning(job) && source === newer.length - 1) forecast.clashing.push(job);
-    // The undo sets the counter back, so the next jobs get these ids again.
-    const lastId = counters.get(`${job.db} ${carrierOf(job.queue).counterOf?.(job.queue)}`) ?? 0;
-    if (isTaken || (job.hasCountedId === true && Number(job.id) > lastId))
-      forecast.reusedIds.add(job.id);
+    if (isTaken) forecast.reusedIds.add(job.id);
+  }
+  const counters = new Map(restored.counters.map(({ db, key, value }) => [`${db} ${key}`, value]));
+  // The highest value of each counter comes last.
+  for (const counter of newer.flatMap((each) => each.counters).sort((a, b) => a.value - b.value)) {
+    const first = (counters.get(`${counter.db} ${counter.key}`) ?? 0) + 1;
+    if (counter.value >= first) forecastOf(counter).reissuedIds = { first, last: counter.value };
   }
   for (const place of since?.used.isComplete === false ? restored.queues : [])
     if (place.queue.jobKeyPrefix !== undefined) forecastOf(place).unknown.add('reusedIds');
@@ -82,14 +86,13 @@ export function forecastJobs(
 /** Returns the test of whether a restored job may run for a second time. */
 export function repeatsAfterFlush(used: UsedIds, newer: readonly Listing[]): (job: Job) => boolean {
   const jobs = newer.flatMap((listing) => listing.jobs);
-  const waiting = new Set(jobs.filter((job) => !isRunning(job)).map(workOf));
-  const running = new Set(jobs.filter(isRunning).map(workOf));
-  return (job) => {
-    if (isRunning(job)) return true;
-    const [work, use] = [workOf(job), used.useOf(job)];
-    if (work === undefined) return false;
+  const waiting = new Set(jobs.filter((job) => !isRunning(job)).flatMap(worksOf));
+  const running = new Set(jobs.filter(isRunning).flatMap(worksOf));
+  const hasRun = (work: string): boolean => {
+    const use = used.useOf(work);
     return use === 'started' || running.has(work) || (use === 'added' && !waiting.has(work));
   };
+  return (job) => isRunning(job) || worksOf(job).some(hasRun);
 }
 
 /** Without a flush, a job that no worker has started is still in its queue. */

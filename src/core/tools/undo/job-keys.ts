@@ -82,7 +82,10 @@ export function keysOfState(state: State, db: number): JobKeys {
   };
 }
 
-async function* scanState({ store }: State, db: number): AsyncGenerator<readonly ByteString[]> {
+export async function* scanState(
+  { store }: State,
+  db: number,
+): AsyncGenerator<readonly ByteString[]> {
   yield store.redis.database(db).page(0, Infinity).items;
   if (db !== 0) return;
   let fromRow = 0;

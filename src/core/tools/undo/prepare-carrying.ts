@@ -10,7 +10,7 @@ import { stateBefore, type Past } from './past/past.js';
 import { undoOf, type Undo } from './past/undone-flushes.js';
 import { listState, planCarrying, type CarryingPlan } from './plan-carrying.js';
 import { removeJobs } from './remove-carried.js';
-import { UsedIds } from './used-ids.js';
+import { UsedIds, worksOf } from './used-ids.js';
 
 export interface Carrying {
   readonly past: Past;
@@ -18,7 +18,7 @@ export interface Carrying {
   readonly plan: CarryingPlan;
   /** The restored jobs that may run for a second time. */
   readonly repeating: readonly Job[];
-  /** False if a part of the log was missing, so that other restored jobs may have run too. */
+  /** False if the log does not show every job, so that other restored jobs may have run too. */
   readonly hasAllRepeats: boolean;
 }
 
@@ -26,6 +26,8 @@ export interface Carrying {
 export type Rest = CarryingPlan['sources'][number] & {
   /** Whether workers have all these jobs, so that running them from a file would usually repeat them. */
   readonly isOnlyRunning: boolean;
+  /** How many of these jobs a failure has left for a later run to carry (G95). */
+  readonly pendingCount: number;
   /** Rebuilds the source's state without the carried jobs. */
   readonly replay: () => Promise<ArchiveSource>;
 };
@@ -55,8 +57,7 @@ export async function prepareCarrying(
   const sources = [...laterSourcesOf(interval), { index: exchange.index, databases }];
   const plan = await planCarrying(restored, sources, replay);
   const used = new UsedIds(restored, index + 1, exchange.index);
-  const needsLog = restored.jobs.some(({ work }) => work !== undefined);
-  if (needsLog)
+  if (restored.jobs.some((job) => worksOf(job).length > 0))
     await past
       .readEntries({ ...flush, index: index + 1 }, exchange.index, (entry, at) =>
         used.read(entry, at),
@@ -66,23 +67,26 @@ export async function prepareCarrying(
         if (signal.aborted || !(error instanceof OmnikvError)) throw error;
       });
   const repeating = restored.jobs.filter(repeatsAfterFlush(used, plan.sources));
-  return { past, undo, plan, repeating, hasAllRepeats: !needsLog || used.isComplete };
+  const hasAllRepeats = restored.jobs.every((job) => used.hasAllUses(job));
+  return { past, undo, plan, repeating, hasAllRepeats };
 }
 
-/** `settled` must have every job of the plan, or a file of a rest could hold one that a later run carries (G95). */
 export function restsOf({ past, undo, plan }: Carrying, settled: readonly SettledJob[]): Rest[] {
   return plan.sources.flatMap((source, at) => {
     const jobs = settled.filter((job) => job.source === at);
     const carried = jobs.filter(({ fate }) => fate === 'carried');
-    if (source.unrecognised.length === 0 && carried.length === jobs.length) return [];
+    const plannedCount = plan.jobs.filter((job) => job.source === at).length;
+    const pendingCount = plannedCount - jobs.length;
+    if (source.unrecognised.length === 0 && carried.length === plannedCount) return [];
     const replay = async (): Promise<ArchiveSource> => {
       const state = await stateBefore(past, { ...undo.before, index: source.index });
       removeJobs(state.stateMachine, carried);
       return state;
     };
     const isOnlyRunning =
+      pendingCount === 0 &&
       source.unrecognised.length === 0 &&
       jobs.every(({ fate }) => fate === 'carried' || fate === 'running');
-    return [{ ...source, isOnlyRunning, replay }];
+    return [{ ...source, isOnlyRunning, pendingCount, replay }];
   });
 }

@@ -3,10 +3,10 @@
 import { OmnikvError } from '../../base/errors.js';
 import { readLogPages } from '../../runtime/client/archive-calls.js';
 import type { Client } from '../../runtime/client/index.js';
-import type { JobKeys } from '../job-queues/index.js';
+import { carrierOf, type JobKeys } from '../job-queues/index.js';
 import { clusterExchange, readAppliedIdx } from '../redis-transfer/index.js';
 import { forecastJobs, type QueueForecast } from './forecast.js';
-import { keysOfCluster, keysOfState, type State } from './job-keys.js';
+import { keysOfCluster, keysOfState, scanState, type State } from './job-keys.js';
 import { listJobs, type Listing } from './list-jobs.js';
 import { findOwnKeys } from './own-keys.js';
 import { laterSourcesOf, obstacleToCarrying, type Interval } from './past/interval.js';
@@ -36,6 +36,8 @@ export interface JobPreview {
   /** Whether a flush has removed the restored jobs, and only clients have written since. */
   readonly isAfterFlush: boolean;
   readonly mayKeepJobs: boolean;
+  /** Whether it is certain that no job could be carried so far. */
+  readonly hasNoneToKeep: boolean;
   /** Why newer jobs may be missing from the counts, or undefined if none is. */
   readonly omission: string | undefined;
 }
@@ -84,6 +86,7 @@ export async function previewJobs(request: PreviewRequest): Promise<JobPreview> 
     ? { used: await readUsedIds(returning, interval.flush, request), hasAllChanges }
     : undefined;
   const queues = forecastJobs(restored, newer, since);
+  await addOldResults(queues, restored, scope);
   if (omission !== undefined) for (const { unknown } of queues) unknown.add('newer');
   const hasQueues = [restored, ...newer].some((listing) => listing.queues.length > 0);
   return {
@@ -93,6 +96,9 @@ export async function previewJobs(request: PreviewRequest): Promise<JobPreview> 
     isAfterFlush,
     // The producers may add jobs until the exchange, so a queue without newer ones counts too.
     mayKeepJobs: hasQueues && canCarry,
+    hasNoneToKeep:
+      omission === undefined &&
+      queues.every((each) => each.newer.every(({ fate }) => fate !== 'carried')),
     omission,
   };
 }
@@ -102,9 +108,35 @@ function select({ queues, jobs, counters, unrecognised }: Listing, prefix: strin
   return {
     queues: queues.filter(({ queue }) => queue.stores.some(isSelected)),
     jobs: jobs.filter(({ store }) => isSelected(store)),
-    counters,
+    counters: counters.filter(isSelected),
     unrecognised: unrecognised.filter(isSelected),
   };
+}
+
+/** Adds to `reusedIds` the newer jobs for whose id the undo restores the result of an earlier job. */
+async function addOldResults(
+  queues: readonly QueueForecast[],
+  { state, jobs }: Restored,
+  { databases, prefix }: PreviewRequest['scope'],
+): Promise<void> {
+  const prefixOf = ({ queue }: QueueForecast) => carrierOf(queue).resultPrefix;
+  for (const resultPrefix of new Set(queues.flatMap((each) => prefixOf(each) ?? []))) {
+    const owners = new Map(
+      queues
+        .filter((each) => prefixOf(each) === resultPrefix)
+        .flatMap((each) => each.newer.map(({ job }) => [job.id, each] as const)),
+    );
+    // An unfinished job stores its status there, and its retry has the same id.
+    for (const { id } of jobs) owners.delete(id);
+    const note = (key: string): void => {
+      const at = key.indexOf(resultPrefix);
+      if (at < 0 || !key.startsWith(prefix)) return;
+      const id = key.slice(at + resultPrefix.length);
+      owners.get(id)?.reusedIds.add(id);
+    };
+    for (const db of owners.size === 0 ? [] : databases)
+      for await (const page of scanState(state, db)) page.forEach(note);
+  }
 }
 
 /** The undo needs none of these entries, so a failure only leaves the evidence incomplete. */

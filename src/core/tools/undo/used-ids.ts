@@ -21,20 +21,25 @@ import type { Restored } from './sort-jobs.js';
 
 export type JobId = Pick<Job, 'db' | 'queue' | 'id'>;
 
-export function workOf({ db, work }: Pick<Job, 'db' | 'work'>): string | undefined {
-  return work === undefined ? undefined : `${db} ${work}`;
+/** Two jobs stand for the same work if they share any of these names. */
+export function worksOf({ db, work, deduplicationKey }: Job): string[] {
+  return [work, deduplicationKey]
+    .filter((name) => name !== undefined)
+    .map((name) => `${db} ${name}`);
 }
 
 /** Keeps only what concerns the restored state, so its memory does not grow with the log. */
 export class UsedIds {
   /** The ids of restored jobs, ended ones included, under which another job has been added. */
   readonly reused = new Map<string, JobId>();
-  readonly #uses = new Map<string | undefined, 'none' | 'added' | 'started'>();
+  readonly #uses = new Map<string, 'none' | 'added' | 'started'>();
   readonly #restored: Restored;
   readonly #carriers: ReadonlySet<ReturnType<typeof carrierOf>>;
   /** The queues by their database and the prefix of their jobs' hashes. */
   readonly #owners = new Map<string, QueuePlace[]>();
   readonly #databases: ReadonlySet<number>;
+  /** The databases in which a job may have run without appearing in the log. */
+  readonly #withHiddenJobs = new Set<number>();
   readonly #parts = new CommandParts();
   readonly #toIdx: number;
   #nextIdx: number;
@@ -44,7 +49,7 @@ export class UsedIds {
     this.#restored = restored;
     this.#carriers = new Set(restored.queues.map(({ queue }) => carrierOf(queue)));
     this.#databases = new Set(restored.queues.map(({ db }) => db));
-    for (const job of restored.jobs) this.#uses.set(workOf(job), 'none');
+    for (const job of restored.jobs) for (const work of worksOf(job)) this.#uses.set(work, 'none');
     for (const place of restored.queues) {
       if (place.queue.jobKeyPrefix === undefined) continue;
       const prefix = `${place.db} ${place.queue.jobKeyPrefix}`;
@@ -63,9 +68,15 @@ export class UsedIds {
     return this.#nextIdx >= this.#toIdx;
   }
 
+  /** Whether every other job for the work of a restored one must have been seen. */
+  hasAllUses(job: Job): boolean {
+    if (!this.isComplete) return worksOf(job).length === 0;
+    return !this.#withHiddenJobs.has(job.db) || carrierOf(job.queue).isOnlyTrace === undefined;
+  }
+
   /** Returns what has been seen of other jobs for the work of a restored one. */
-  useOf(job: Job): 'none' | 'added' | 'started' {
-    return this.#uses.get(workOf(job)) ?? 'none';
+  useOf(work: string): 'none' | 'added' | 'started' {
+    return this.#uses.get(work) ?? 'none';
   }
 
   /** Ignores every entry but the next one, so a gap leaves the evidence incomplete. */
@@ -83,7 +94,15 @@ export class UsedIds {
       if (effect.kind !== 'set' && effect.kind !== 'edit' && effect.kind !== 'content') continue;
       if (!this.#databases.has(effect.db)) continue;
       for (const write of writesOf(effect)) this.#note(effect.db, write);
+      if (this.#mayHideJob(effect)) this.#withHiddenJobs.add(effect.db);
     }
+  }
+
+  /** The net result of a list omits an element that the same entry has pushed and popped (G53). */
+  #mayHideJob(effect: KeyEffect): boolean {
+    if (effect.kind !== 'content' || effect.type !== 'list' || effect.takenCount === 0)
+      return false;
+    return [...this.#carriers].some(({ isOnlyTrace }) => isOnlyTrace?.(effect.key));
   }
 
   #note(db: number, write: Write): void {
@@ -91,7 +110,7 @@ export class UsedIds {
       if (write.type === 'hash' && write.field === addedAtField) this.#noteAdded(db, write);
       const use = useIn(write);
       if (use === undefined) continue;
-      const work = workOf({ db, work: use.work });
+      const work = `${db} ${use.work}`;
       const known = this.#uses.get(work);
       // A key that deduplicates jobs is set again once the first of them has ended.
       const hasStarted = use.hasStarted || (known === 'added' && write.type === 'string');

@@ -141,13 +141,13 @@ async function inspect({ queue, store, id }: StoredJob, keys: JobKeys): Promise<
   const isRanked =
     Number(priority) > 0 && (store.type === 'zset' || (await keys.has(`${queue.name}:priority`)));
   const hasCountedId = !options.jobId && /^\d+$/.test(id);
-  const deduplicationKey = deduplicationId && `${queue.name}:de:${deduplicationId}`;
   return {
     identity: createHash('sha1')
       .update(JSON.stringify([key, timestamp, name, data]))
       .digest('base64'),
     obstacle,
-    work: hasCountedId ? deduplicationKey : workOf(key),
+    work: hasCountedId ? undefined : workOf(key),
+    deduplicationKey: deduplicationId && `${queue.name}:de:${deduplicationId}`,
     hasCountedId,
     priority: isRanked ? Number(priority) : 0,
   };

@@ -7,6 +7,7 @@ import { putBack, type Carrier, type Obstacle } from '../model/carrier.js';
 import { messageOf } from './queues.js';
 
 const MAX_BODY_BYTES = 64 * 1_024 * 1_024;
+const RESULT_PREFIX = 'celery-task-meta-';
 
 export const CELERY: Carrier = {
   takesFrom: 'tail',
@@ -24,7 +25,8 @@ export const CELERY: Carrier = {
     const message = messageOf(hasStarted ? objectOf(payload[0]) : payload);
     return message && { work: message.id, hasStarted };
   },
-  roleOf: (key, { id }) => (key.endsWith(`celery-task-meta-${id}`) ? 'record' : 'unknown'),
+  resultPrefix: RESULT_PREFIX,
+  roleOf: (key, { id }) => (key.endsWith(RESULT_PREFIX + id) ? 'record' : 'unknown'),
   guardsOf: ({ store }) => [[store.key, 'list']],
   enqueue: (jobs) => jobs.map((job) => putBack(job, 'tail')),
 };

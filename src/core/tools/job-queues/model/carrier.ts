@@ -32,9 +32,11 @@ export interface JobFacts {
   readonly identity: string;
   /**
    * Equal for two jobs that stand for the same work, such as those with one chosen id, or of one scheduler.
-   * Undefined if nothing would link a second job to this one.
+   * Undefined if the id links no second job to this one.
    */
   readonly work?: string | undefined;
+  /** Links jobs as `work` does, whatever their ids are. */
+  readonly deduplicationKey?: string | undefined;
   readonly obstacle?: Obstacle | undefined;
   /** Whether the id comes from the queue's counter, which a flush resets. */
   readonly hasCountedId?: boolean;
@@ -80,6 +82,10 @@ export interface Carrier {
   readonly inspect: (job: StoredJob, keys: JobKeys) => JobFacts | Promise<JobFacts>;
   /** Sees every write since the flush, so it should dismiss those of other programs cheaply. */
   readonly useIn: (write: Write) => Use | undefined;
+  /** Whether a job can pass through this list, and run, without being written to any other key. */
+  readonly isOnlyTrace?: (list: ByteString) => boolean;
+  /** What precedes a job's id in the name of its result, if that is a key of its own in any database. */
+  readonly resultPrefix?: ByteString;
   /** The field of a job's hash that says when it was added, which tells two jobs with one id apart. */
   readonly addedAtField?: ByteString;
   /** Whether the hash with these fields is a job of the queue. Absent if the hash's name tells that. */

@@ -19,10 +19,10 @@ export const SIDEKIQ: Carrier = {
   // A worker only pops a job, so only a failure records its start.
   useIn({ key, type, value }) {
     const hasStarted = type === 'zset' && key.endsWith('retry');
-    const work =
-      hasStarted || (type === 'list' && key.includes('queue:')) ? idOf(value) : undefined;
+    const work = hasStarted || (type === 'list' && isQueue(key)) ? idOf(value) : undefined;
     return work === undefined ? undefined : { work, hasStarted };
   },
+  isOnlyTrace: isQueue,
   // An iterable job keeps its cursor in this hash.
   sideKeysOf: ({ id }) => [`it-${id}`],
   roleOf: (key, { id }) => (key.endsWith(`sidekiq:status:${id}`) ? 'carried' : 'unknown'),
@@ -32,6 +32,10 @@ export const SIDEKIQ: Carrier = {
   ],
   enqueue: (jobs) => jobs.flatMap((job) => [...registrationOf(job), putBack(job, 'tail')]),
 };
+
+function isQueue(list: string): boolean {
+  return list.includes('queue:');
+}
 
 /** Sidekiq's API and its web interface know only the queues that are in this set. */
 function registrationOf({ store, element }: Job): [command: string, key: string, name: string][] {
