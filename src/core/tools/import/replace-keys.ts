@@ -77,7 +77,10 @@ export interface ReplaceOptions<Saved> extends SaveOptions<Saved> {
 }
 
 const REPEAT = 'Run the same command again.';
-const NO_SPACE_ADVICE = ['Replace a smaller selection at a time, with --db N or --only PREFIX.'];
+const NO_SPACE_ADVICE = [
+  'Replace a smaller selection at a time, with --db N or --only PREFIX.',
+  'If the keys would fill the nodes by themselves, first give the nodes more memory or disk space.',
+];
 
 /** Returns the result of `save`. */
 export async function replaceKeys<Saved>(options: ReplaceOptions<Saved>): Promise<Saved> {
