@@ -1,20 +1,33 @@
 /**
- * `rescue` meets nodes that are busy, of an older release, or back in the middle of it. An operator
- * pastes the command of each refusal, and gets the write that node 1 has missed.
+ * `rescue` meets nodes that are busy or of an older release, and nodes and archives that come or go in
+ * the middle of it. An operator pastes the command of each refusal, and loses no write.
  */
 
-import { renameSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
+import { BACKUPS_FILE } from '../../src/core/io/config/backups-file.js';
 import { ROOT } from '../style/sources.js';
+import { ArchiverProcess } from '../support/archiver-process.js';
 import { holdAt } from '../support/held-command.js';
 import { printedIn } from '../support/printed-command.js';
-import { advised, clusterIdOf, paste } from '../support/rescue-hosts.js';
+import { advised, clusterIdOf, paste, startHosts } from '../support/rescue-hosts.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { pace, until, wallClockMs } from '../support/until.js';
 
 const RELEASE_0_6 = '22742a1d';
+
+/** With this preload, a node never notices a rescue, because its `stat` hangs as on a stalled disk. */
+const STALLED_STAT = `
+  import files from 'node:fs/promises';
+  import { syncBuiltinESMExports } from 'node:module';
+  const { stat } = files;
+  files.stat = (path, ...rest) =>
+    stat(path, ...rest).then((status) =>
+      String(path).endsWith('data/rescue') ? new Promise(() => {}) : status);
+  syncBuiltinESMExports();`;
 
 // A rescue waits 30 s for an election, and the old release must be built once.
 vi.setConfig({ testTimeout: 1_200_000 });
@@ -37,6 +50,26 @@ function unmount(cluster: TempCluster, ...pids: readonly number[]): void {
 
 function mount(cluster: TempCluster, pid: number): void {
   renameSync(cluster.path(`disk${pid}`), cluster.path('data', `node${pid}`));
+}
+
+/** Returns the first two hosts of a cluster whose other hosts are lost. Both have the key `early`. */
+async function withTwoHostsLeft(hostCount: 3 | 5, ip: string): Promise<[TempCluster, TempCluster]> {
+  const hosts = Array.from({ length: hostCount }, () => new TempCluster());
+  onTestFinished(async () => void (await Promise.all(hosts.map((host) => host.dispose()))));
+  const [db1, db2] = hosts as [TempCluster, TempCluster];
+  await startHosts(hosts, ip);
+  await db1.ok('leader', 'move', '1');
+  await db1.ok('put', 'early', '1');
+  await db1.ok('verify');
+  for (const host of hosts.slice(2)) await host.ok('crash', 'all');
+  return [db1, db2];
+}
+
+async function untilLeaderless(host: TempCluster): Promise<void> {
+  await until(async () => {
+    await pace();
+    return (await host.run(['status'])).status === 69;
+  }, 'the loss of the leader');
 }
 
 it.each([
@@ -94,6 +127,88 @@ it('keeps the cluster if it has a leader again when the question is answered', a
     'leader',
   );
   expect([await cluster.ok('get', 'latest'), clusterIdOf(cluster)]).toEqual(['1', oldId]);
+});
+
+it('keeps the write of a short return after "has just given a sign of life"', async () => {
+  const [db1, db2] = await withTwoHostsLeft(3, '127.0.0.96');
+  await db2.ok('crash', 'all');
+  await untilLeaderless(db1);
+  const rescue = await holdAt(db1, 'All locks are lost', ['rescue', '--yes']);
+  await db2.ok('start');
+  await db2.ok('put', 'late', '1');
+  await db2.ok('crash', 'all');
+  await untilLeaderless(db1);
+  const refusal = await rescue.finish();
+  expect(refusal.stderr).toContain('has just given a sign of life');
+  await paste(db1, advised(refusal, 'rescue'));
+  expect([await db1.ok('get', 'early'), await db1.ok('get', 'late')]).toEqual(['1', '1']);
+});
+
+it('does not give up an archive that "can no longer be read"', async () => {
+  const cluster = new TempCluster();
+  onTestFinished(() => cluster.dispose());
+  const [archive, away] = [cluster.path('archive'), cluster.path('away')];
+  await cluster.ok('start');
+  const archiver = new ArchiverProcess(archive, ['--dir', cluster.directory]);
+  onTestFinished(async () => void (await archiver.stop()));
+  await archiver.upToDate();
+  const reports = cluster.path('data', 'node1', BACKUPS_FILE);
+  await until(
+    () => existsSync(reports) && readFileSync(reports, 'utf8').includes(archive),
+    'a report to node 1',
+  );
+  await cluster.ok('stop', '1');
+  await cluster.ok('put', 'late', '1');
+  await archiver.passed(wallClockMs());
+  await archiver.stop();
+  await cluster.ok('stop');
+  unmount(cluster, 2, 3);
+  const rescue = await holdAt(cluster, 'writing the new cluster', [
+    'rescue',
+    '--skip-unreadable',
+    '--yes',
+  ]);
+  renameSync(archive, away);
+  const refusal = await rescue.finish();
+  expect(refusal.stderr).toContain('can no longer be read');
+  const retry = advised(refusal, 'rescue');
+  expect((await paste(cluster, retry, 69)).stderr).toContain('may have later writes');
+  renameSync(away, archive);
+  await paste(cluster, retry);
+  expect(await cluster.ok('get', 'late')).toBe('1');
+});
+
+it('goes on when a survivor that "has not agreed" answers again', async () => {
+  const [db1, db2] = await withTwoHostsLeft(5, '127.0.0.97');
+  const oldId = clusterIdOf(db1);
+  await untilLeaderless(db1);
+  const rescue = await holdAt(db1, 'stopping node 1', ['rescue', '--yes']);
+  await db2.ok('pause', '2');
+  const refusal = await rescue.finish();
+  await db2.ok('resume', '2');
+  expect(refusal.stderr).toContain('has not agreed');
+  expect(clusterIdOf(db1)).toBe(oldId);
+  await paste(db1, advised(refusal, 'rescue'));
+  expect(await db1.ok('get', 'early')).toBe('1');
+});
+
+it('keeps a saved disk on the way past a node that "has not stopped"', async () => {
+  const cluster = await withStaleNode(3);
+  const oldId = clusterIdOf(cluster);
+  const preload = `--import=data:text/javascript,${encodeURIComponent(STALLED_STAT)}`;
+  await paste(cluster, `export OMNIKV_NODE_OPTIONS="${preload}"; omnikv start 1 --no-wait`);
+  await until(async () => {
+    await pace();
+    return (await cluster.run(['metrics', '1', '--timeout', '3s'])).status === 0;
+  }, 'node 1');
+  unmount(cluster, 2, 3);
+  const refusal = await paste(cluster, 'omnikv rescue --from disk2 --yes', 69);
+  expect(refusal.stderr).toContain('node 1 has not stopped');
+  const why = await cluster.runAsTyped(printedIn(refusal, /omnikv why/));
+  expect([why.status, clusterIdOf(cluster)]).toEqual([69, oldId]);
+  await paste(cluster, advised(refusal, 'stop'));
+  await paste(cluster, advised(refusal, 'rescue'));
+  expect(await cluster.ok('get', 'late')).toBe('1');
 });
 
 it('keeps a saved disk on the way past a running node of 0.6.0', async () => {

@@ -65,6 +65,8 @@ export async function awaitStop(
       throw notRescued(
         `node ${pid} has not stopped`,
         advice`To see what it is doing: ${omnikv`why`}`,
+        advice`If it still has no quorum, stop it: ${stopNodes()}`,
+        advice`Then run: ${again()}`,
       );
     }
     await sleep(POLL_MS);

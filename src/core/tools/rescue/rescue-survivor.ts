@@ -296,8 +296,10 @@ export class SurvivorRescue {
         (each) => each.name === name && (isPartial === true || each.isPartial !== true),
       );
     const lost = this.#unreadable.find((source) => !isWaived(source));
-    if (lost !== undefined)
-      throw notRescued(`${lost.name} can no longer be read: ${lost.problem}`, again());
+    if (lost === undefined) return;
+    // With this flag and `--yes`, the repeated command would give up that source without asking.
+    const retry = again({ 'skip-unreadable': false });
+    throw notRescued(`${lost.name} can no longer be read: ${lost.problem}`, retry);
   }
 
   async #choose(): Promise<Choice> {
