@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { boolean } from '@oclif/core/flags';
 import { advice, launch, omnikv, START_NEW_NODE, startNodes } from '../core/base/advice/index.js';
 import { backupFlags, backupOfFlags } from '../cli/backup/backup-flags.js';
+import { warnOfOldArchive } from '../cli/backup/old-archive.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
@@ -12,6 +13,7 @@ import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { newPlacementOf, placementFlags } from '../cli/base/placement-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import {
+  configuredLocation,
   extendCluster,
   DEFAULT_INIT_NODES,
   findArchiver,
@@ -107,7 +109,11 @@ export default class Init extends BaseCommand {
     });
     const count = counted(report.pids.length, 'node');
     this.output.line(`a cluster of ${count} in ${report.directory}`);
+    const placed = { layout: new ClusterLayout({ directory, fileSystem }), fileSystem };
+    const oldLocation = await configuredLocation(placed);
     const backup = await addBackup?.();
+    if (report.movedTo !== undefined && oldLocation === (await configuredLocation(placed)))
+      warnOfOldArchive(this.output, oldLocation);
     if (network !== undefined) {
       for (const pid of report.pids) {
         const { advertise } = withPortOffset(network, pid - 1);

@@ -109,6 +109,8 @@ export default class Rescue extends ClusterCommand {
 
   /** Each takes back variables that were read from standard input or from a file. */
   readonly #undo: (() => void)[] = [];
+  /** The variables from standard input, which the directory's next archiver needs too. */
+  #pasted: Secrets['variables'];
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Rescue);
@@ -157,6 +159,8 @@ export default class Rescue extends ClusterCommand {
       this.interruption.end();
       for (const undo of this.#undo.toReversed()) undo();
     });
+    // The variables of another bucket must not redirect the directory's archiver.
+    if (stored === undefined) this.#pasted = undefined;
     await this.#conclude(outcome, { layout, hosts, timeoutMs: flags.timeout });
   }
 
@@ -183,6 +187,7 @@ export default class Rescue extends ClusterCommand {
     });
     const secrets = await parseSecrets(text, 'standard input');
     this.#undo.push(setVariables(secrets.variables));
+    this.#pasted = { ...this.#pasted, ...secrets.variables };
     return secrets;
   }
 
@@ -232,7 +237,9 @@ export default class Rescue extends ClusterCommand {
   async #resumeBackup({ directory }: ClusterLayout, timeoutMs: number): Promise<object> {
     const cluster = findCluster({ directory });
     if (supervisedAudienceOf(cluster) !== undefined) return {};
-    const render = await ensureArchiver(this.output, cluster, { hasLeader: true, timeoutMs });
+    const resetVariables = setVariables(this.#pasted);
+    const start = { hasLeader: true, timeoutMs };
+    const render = await ensureArchiver(this.output, cluster, start).finally(resetVariables);
     return render();
   }
 

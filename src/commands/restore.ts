@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.js';
+import { warnOfOldArchive } from '../cli/backup/old-archive.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
@@ -26,6 +27,7 @@ import type { JsonObject } from '../cli/terminal/output.js';
 import { readSavedAuthority, restoreCluster } from '../core/tools/backup/index.js';
 import type { NodeSource, RestoreReport } from '../core/tools/backup/index.js';
 import {
+  configuredLocation,
   DEFAULT_INIT_NODES,
   findCluster,
   supervisedAudienceOf,
@@ -141,11 +143,18 @@ export default class Restore extends BaseCommand {
     const data = layout.dataDirectory;
     if (args.file === undefined)
       warnOfOmittedArchive(this.output, report.node!, from!, { data, movedTo });
+    await this.#warnOfOldArchive(report.made, layout);
     const access = { ...kept, ...report.holders, authorityMatch, droppedNext };
     const fields = report.archived && noteMoment(this.output, report.archived);
     const shown = this.#show(report.made, report.node, access, isAwaited);
     warnIfDockerWouldCopy(this.output, report.made.directory);
     this.output.success({ ...shown, ...fields, sources: report.ends.map(sourceEndToJson) });
+  }
+
+  /** A successor needs no warning, because it continues the archive of the cluster that it replaces. */
+  async #warnOfOldArchive(report: RestoreReport, layout: ClusterLayout): Promise<void> {
+    if (report.movedTo === undefined || report.predecessors.length > 0) return;
+    warnOfOldArchive(this.output, await configuredLocation({ layout, fileSystem: nodeFileSystem }));
   }
 
   #show(

@@ -19,3 +19,10 @@ it('reaps a child that exits after the restart, and then runs the program with i
   const { stdout } = await promisify(execFile)('/bin/sh', ['-c', first, 'sh', ...words]);
   expect(JSON.parse(stdout)).toEqual([false, unusual]);
 });
+
+it('gives up on a child that does not exit after the given number of polls', async () => {
+  const [shell, ...words] = afterReaping(process.pid, ['echo', 'started'], 2);
+  const { stdout, stderr } = await promisify(execFile)(shell!, ['-x', ...words]);
+  expect(stdout).toBe('started\n');
+  expect(stderr.match(/sleep/g)).toHaveLength(2);
+});

@@ -168,6 +168,43 @@ it('reaches the same bucket from another terminal, stores no secret, and adopts 
     expect(readFileSync(cluster.path(name), 'utf8')).not.toContain(S3_KEYS.secretKey);
 });
 
+it('keeps an inherited secret through wrong settings, and takes a pasted one from a rescue', async () => {
+  useS3Endpoint(await new MockBucket({ validKeyId: S3_KEYS.accessKey }).start());
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const cluster = newCluster();
+  const turnOn = ['start', 'backup', '--backup', 's3://acme-backups/shop'];
+  const linesOf = (id: string) =>
+    `AWS_ACCESS_KEY_ID=${id}\nAWS_SECRET_ACCESS_KEY=${S3_KEYS.secretKey}\n`;
+  await cluster.ok('init', '--nodes', '1');
+  await cluster.ok('start');
+  await cluster.ok(...turnOn);
+  const osPid = await untilArchiver(cluster, 'running');
+
+  for (const name of ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY']) vi.stubEnv(name, undefined);
+  writeFileSync(cluster.path('../aws'), linesOf('wrong'));
+  expect((await cluster.json(...turnOn, '--backup-credentials-file', '../aws')).ok).toBe(false);
+  expect((await backupIn(cluster)).archiver).toMatchObject({ state: 'running', osPid });
+
+  await cluster.ok('stop');
+  const input = linesOf(S3_KEYS.accessKey);
+  expect(await cluster.run(['rescue', '--yes', '--stdin'], { input })).toMatchObject({ status: 0 });
+  await untilArchiver(cluster, 'running');
+});
+
+it("warns that a cluster from --force cannot use the old archive, and does not call it that cluster's", async () => {
+  const cluster = newCluster();
+  await cluster.ok('init', '--nodes', '1');
+  await cluster.ok('start', '--backup', '../archive');
+  await cluster.ok('stop');
+  for (const words of [['restore', '../archive'], ['init']]) {
+    const { stderr } = await cluster.run([...words, '--force', '--nodes', '1']);
+    expect(stderr).toContain('the new cluster has no backup');
+  }
+  await cluster.ok('start');
+  await untilArchiver(cluster, 'failing');
+  expect(await cluster.ok('destroy', '--yes')).not.toContain('its archive');
+});
+
 it.each([
   ['a missing parent', 'backups/shop', 'dist\n', true],
   ['a .gitignore with CRLF', 'archive', 'dist\r\n\r\nbuild\r\n', true],

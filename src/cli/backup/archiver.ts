@@ -117,14 +117,12 @@ async function launch(
   const { flags, isNamed = false, isRestart = false, hasLeader, timeoutMs } = start;
   const running = await findArchiver(cluster);
   const isFailing = running?.state === 'failing';
+  const namesBackup = flags !== undefined || isNamed;
   if (isRestart && running !== undefined && !isFailing) {
-    // A mistake in the settings must leave a working archiver running.
-    const settings = await import('./backup-settings.js');
-    const config = await settings.requireValidBackup(cluster);
-    if (running.hasInheritedSecret && !running.isSupervised)
-      settings.requireInheritedSecret(config);
+    const { requireReplaceable } = await import('./backup-settings.js');
+    await requireReplaceable(cluster, running, namesBackup);
   }
-  const waitMs = flags !== undefined || isNamed ? timeoutMs : BRIEF_WAIT_MS;
+  const waitMs = namesBackup ? timeoutMs : BRIEF_WAIT_MS;
   const started = await runStep(output, 'starting the archiver', async () => {
     // This terminal may have the variables that a failing archiver lacks.
     const { outcome } = await (isRestart || isFailing ? restartArchiver : startArchiver)(

@@ -7,6 +7,7 @@ import {
   storeBackupConfig,
   withBackupFlags,
 } from '../../core/management/cluster/archiver/backup-setup.js';
+import type { ArchiverRecord } from '../../core/management/cluster/directory/archiver-record.js';
 import type { PlacedCluster } from '../../core/management/cluster/directory/companion-record.js';
 import {
   configuredLocation,
@@ -14,7 +15,12 @@ import {
   stopArchiver,
   type Cluster,
 } from '../../core/management/cluster/index.js';
-import { checkBackup, readBackupAccess, setVariables } from '../../core/tools/archive/index.js';
+import {
+  checkBackup,
+  readBackupAccess,
+  setVariables,
+  tryBackup,
+} from '../../core/tools/archive/index.js';
 import {
   isBucketUrl,
   resolveLocation,
@@ -57,8 +63,25 @@ export async function requireValidBackup(cluster: PlacedCluster): Promise<Backup
   return config;
 }
 
+/**
+ * Throws if a mistake in the settings would end a working backup. Only a command that names the backup
+ * reads the store, because a dead mount would block it (Y64).
+ */
+export async function requireReplaceable(
+  cluster: Cluster,
+  running: Pick<ArchiverRecord, 'isSupervised' | 'hasInheritedSecret'>,
+  namesBackup: boolean,
+): Promise<void> {
+  const config = readBackupConfig(cluster)!;
+  await checkBackup(cluster.layout, config, { readsDirectory: namesBackup });
+  // The next archiver of `omnikv run` gets the variables of that process, which this one cannot try.
+  if (running.isSupervised) return;
+  if (running.hasInheritedSecret) requireInheritedSecret(config);
+  if (namesBackup) await tryBackup(config, cluster.clusterId);
+}
+
 /** Throws if a new archiver would lack the secret that the running one has got from its terminal. */
-export function requireInheritedSecret(config: BackupConfig): void {
+function requireInheritedSecret(config: BackupConfig): void {
   if (!usesEnvironment(config) || process.env.AWS_SECRET_ACCESS_KEY) return;
   const message =
     'the archiver was not restarted, because this terminal lacks its AWS_SECRET_ACCESS_KEY';

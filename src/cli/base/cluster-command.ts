@@ -149,9 +149,12 @@ export abstract class ClusterCommand extends BaseCommand {
 
   protected chooseProcesses(
     nodes: readonly string[] | undefined,
-    flags: DirectoryFlags,
+    flags: DirectoryFlags & { readonly backup?: string | undefined },
   ): ProcessChoice {
-    return chooseProcesses(nodes ?? [], () => isBackupConfigured(this.findGatewayDirectory(flags)));
+    return chooseProcesses(
+      nodes ?? [],
+      () => flags.backup !== undefined || isBackupConfigured(this.findGatewayDirectory(flags)),
+    );
   }
 
   /**

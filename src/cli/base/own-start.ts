@@ -24,6 +24,8 @@ type Execve = (file: string, words: readonly string[], environment: NodeJS.Proce
 const DAMAGE_VARIABLE = 'OMNIKV_INTERNAL_DAMAGE';
 
 const SHELL = '/bin/sh';
+/** A killed child that outlives these tenths of a second must not delay the node any longer (Y64). */
+const KILLED_POLLS = 5;
 
 /** Returns only if this process lacks nothing, or cannot start again. */
 export function restartWithFlags(program: Program, argv: readonly string[]): void {
@@ -50,12 +52,13 @@ export function prepareRestart(): Restart | undefined {
   // A secret on standard input cannot be read twice.
   if (execve === undefined || argv.some((word) => word.endsWith('/dev/stdin'))) return undefined;
   const [environment, directory] = [{ ...process.env }, workingDirectory()];
-  return (damage, childPids = []) => {
+  return (damage, children) => {
     // A failed `execve` aborts the process, whereas a supervisor finds the new installation.
     if (![process.execPath, argv[0]!, directory].every((path) => existsSync(path))) return;
     process.chdir(directory);
     let words = [process.execPath, ...process.execArgv, ...argv];
-    for (const childPid of childPids) words = afterReaping(childPid, words);
+    if (children?.killed !== undefined) words = afterReaping(children.killed, words, KILLED_POLLS);
+    if (children?.exiting !== undefined) words = afterReaping(children.exiting, words);
     execve(words[0]!, words, {
       ...environment,
       ...(damage === undefined ? {} : { [DAMAGE_VARIABLE]: damage }),
@@ -69,13 +72,12 @@ export function prepareRestart(): Restart | undefined {
  * The gateway exits when `execve` closes its channel. It would then stay a zombie, because Node.js
  * reaps only the children that the present program has spawned. Nor can the failed node wait for it
  * first, since its event loop must not run again (D17). A shell reaps any child while it waits for
- * `sleep`. It gives up after 15 s, and the new program then reports a gateway that still runs.
+ * `sleep`. By default it gives up after 15 s, and the new program reports a gateway that still runs.
  */
-export function afterReaping(childPid: number, words: readonly string[]): string[] {
+export function afterReaping(childPid: number, words: readonly string[], maxPolls = 150): string[] {
   // A failed `execve` aborts the process, which is worse than a zombie.
   if (!existsSync(SHELL)) return [...words];
-  const script =
-    'polls=0; while kill -0 "$0" 2>/dev/null && [ $((polls += 1)) -le 150 ]; do sleep 0.1; done; exec "$@"';
+  const script = `polls=0; while kill -0 "$0" 2>/dev/null && [ $((polls += 1)) -le ${maxPolls} ]; do sleep 0.1; done; exec "$@"`;
   return [SHELL, '-c', script, String(childPid), ...words];
 }
 

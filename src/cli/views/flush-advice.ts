@@ -1,9 +1,8 @@
-/** What `omnikv why` advises after a flush. It proposes an undo only if the nodes or an archive have that flush. */
+/** What `omnikv why` advises after a flush. It promises an undo only if the nodes or an archive report that flush. */
 
 import { hostname } from 'node:os';
 
 import { advice, omnikv, renderLines, type Action } from '../../core/base/advice/index.js';
-import { ARCHIVE_WARNING_MS } from '../../core/base/limits.js';
 import { printable } from '../../core/base/text.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
 import type { Output } from '../terminal/output.js';
@@ -34,7 +33,7 @@ export function adviseOnFlush(
     const sentence = isReplacedSince
       ? 'If keys are still missing, check whether that flush has been undone'
       : found.isBehind
-        ? 'If that flush was a mistake, get the archiver to catch up, and then take it back'
+        ? 'The archive does not report that flush yet, and may have a gap there. If the flush was a mistake, wait for the archiver to catch up, and then try'
         : TAKE_BACK;
     propose(output, sentence, {
       kind: 'undo',
@@ -55,7 +54,7 @@ export function adviseOnFlush(
   }
 }
 
-/** Returns the most current archive that began before the flush. */
+/** Returns the most current archive whose last span without a gap began before the flush. */
 function archiveWith({ atEpochMs }: LoggedFlush, archive: Sources['archive']) {
   if (archive === null || archive === undefined || archive.isInherited) return undefined;
   const [best] = (archive.archives ?? [archive])
@@ -66,9 +65,7 @@ function archiveWith({ atEpochMs }: LoggedFlush, archive: Sources['archive']) {
     }))
     .filter(({ startMs }) => startMs <= atEpochMs)
     .sort((a, b) => a.ageMs - b.ageMs);
-  return (
-    best && { ...best, isBehind: best.ageMs > Math.max(ARCHIVE_WARNING_MS, Date.now() - atEpochMs) }
-  );
+  return best && { ...best, isBehind: best.ageMs > Date.now() - atEpochMs };
 }
 
 function propose(output: Output, sentence: string, action: Action): void {

@@ -15,7 +15,13 @@ export interface Companion {
 
 /**
  * Starts `omnikv run` again in this process, so that it replaces its damaged node or waits for a
- * rescue. `childPids` names child processes that have yet to be reaped. Returns only if the program
+ * rescue. `children` names child processes that have yet to be reaped. Returns only if the program
  * is no longer installed where it was.
  */
-export type Restart = (damage?: string, childPids?: readonly number[]) => void;
+export type Restart = (damage?: string, children?: ChildPids) => void;
+
+interface ChildPids {
+  readonly exiting: number | undefined;
+  /** This child has got SIGKILL, so it is either gone at once or stuck on a disk. */
+  readonly killed: number | undefined;
+}

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { Output } from '../../../src/cli/terminal/output.js';
 import { adviseOnFlush } from '../../../src/cli/views/flush-advice.js';
@@ -42,4 +42,17 @@ it.each([
     sources,
   );
   expect(text.trim()).toMatch(expected);
+});
+
+it('why promises no undo of a flush that follows the end of the archive by a moment', () => {
+  vi.setSystemTime(FLUSH.atEpochMs + 1_000);
+  onTestFinished(() => void vi.useRealTimers());
+  let text = '';
+  adviseOnFlush(
+    new Output({ isJson: false, stdout: { write: (chunk) => (text += String(chunk)) } }),
+    FLUSH,
+    { archive: { ...ARCHIVE, ageMs: 2_000, gapCount: 1 } },
+  );
+  expect(text).toContain('may have a gap');
+  expect(text).not.toContain('take it back');
 });

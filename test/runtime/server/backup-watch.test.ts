@@ -164,3 +164,17 @@ it("counts an archiver's failed assertion beyond the next healthy report", async
 });
 
 it.each(Object.entries(ARCHIVE_STORIES))('%s', (_, story) => story());
+
+it.each([
+  ['a standby beside the writer', false, 0, null],
+  ['a standby beside a silent writer', false, 15_000, 'no store'],
+  ['the writer itself', true, 0, 'no store'],
+])("lets no standby overwrite the writer's health: %s", async (_, isWriter, silenceMs, error) => {
+  const { node, watch } = setUp();
+  const writer = { version: 15, isClosed: false };
+  await watch.recordArchive(HEALTHY, { reporter: writer });
+  node.nowMs += silenceMs;
+  const reporter = isWriter ? writer : { ...writer };
+  await watch.recordArchive({ gapCount: 0, error: 'no store' }, { reporter });
+  expect(watch.archive).toMatchObject({ error, windowStartMs: error === null ? 5_000 : null });
+});

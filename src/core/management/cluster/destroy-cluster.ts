@@ -46,7 +46,8 @@ export async function destroyCluster(
   const { layout, pids } = cluster;
   checkRemoval(await planRemoval(cluster));
   const setAsidePaths = reading(layout.dataDirectory, () => listSetAside(cluster));
-  const location = await configuredLocation(cluster);
+  const isForeign = readArchiverRecord(cluster)?.failure?.code === 'OMNIKV_IDENTITY_MISMATCH';
+  const location = isForeign ? undefined : await configuredLocation(cluster);
   await stopGateway(cluster);
   // A supervised archiver stops with its node.
   const archiver = await findArchiver(cluster);

@@ -69,10 +69,7 @@ export function attachArchiver(companion: Companion): void {
 function restartAtOnce(reason?: string): void {
   if (restart === undefined) return;
   archiver?.kill();
-  restart(
-    reason,
-    [gateway, archiver].flatMap((child) => child?.osPid ?? []),
-  );
+  restart(reason, { exiting: gateway?.osPid, killed: archiver?.osPid });
 }
 
 /** `omnikv run` calls this if it can start again. With `--members`, it then replaces damaged data. */

@@ -33,6 +33,7 @@ const KEY_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSIO
 export async function checkBackup(
   layout: ClusterLayout,
   config: BackupConfig,
+  { readsDirectory = true } = {},
 ): Promise<BackupAccess> {
   const location = resolveLocation(config.location);
   const own = [
@@ -44,7 +45,7 @@ export async function checkBackup(
   const isWithin = (inner: string, outer: string): boolean => `${inner}/`.startsWith(`${outer}/`);
   if (own.some((path) => isWithin(location, path) || isWithin(path, location)))
     throw unusable(`an archive in ${location} would be among the cluster's own files`);
-  if (!isBucketUrl(location)) requireArchiveDirectory(location);
+  if (readsDirectory && !isBucketUrl(location)) requireArchiveDirectory(location);
   return await readBackupAccess(config);
 }
 
@@ -55,14 +56,24 @@ export async function readBackupAccess(config: BackupConfig): Promise<BackupAcce
   const profile = (stored ?? process.env).AWS_PROFILE ?? 'default';
   const credentials =
     credentialsFile === undefined ? undefined : await readCredentials(credentialsFile, profile);
-  // The variables of whichever terminal starts the archiver must not lead it to another bucket or account.
-  const variables = {
-    ...(stored && { ...without(PLAIN_VARIABLES), ...stored }),
+  return { key, variables: variableChanges(stored, credentials) };
+}
+
+/**
+ * A configured endpoint hides the environment's settings, so that no terminal leads the archiver to
+ * another bucket. Without one, hiding them would send the requests for another provider to Amazon.
+ */
+export function variableChanges(stored?: Variables, credentials?: Variables): VariableChanges {
+  const configured = { ...stored, ...credentials };
+  const hasEndpoint = 'AWS_ENDPOINT_URL' in configured || 'AWS_ENDPOINT_URL_S3' in configured;
+  return {
+    ...(stored && hasEndpoint && without(PLAIN_VARIABLES)),
+    ...('AWS_DEFAULT_REGION' in configured && without(['AWS_REGION'])),
+    ...stored,
     ...(credentials && without(KEY_VARIABLES)),
     ...(credentials?.AWS_ACCESS_KEY_ID !== undefined && without(['AWS_PROFILE'])),
     ...credentials,
   };
-  return { key, variables };
 }
 
 /** Sets the variables, and returns a function that takes them back before a node could inherit them. */

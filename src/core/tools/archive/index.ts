@@ -37,4 +37,5 @@ export {
   type RecentFlushes,
 } from './recent-flushes.js';
 export { findContinuation } from './successor-places.js';
+export { tryBackup } from './try-backup.js';
 export type { ArchiveEvent, GapCause } from './write/context.js';

@@ -72,6 +72,11 @@ export class CompanionSupervisor implements Companion {
     if (this.#isReady) this.#signal('SIGHUP');
   }
 
+  /** Asks the child to exit, after which a new one starts. */
+  replace(): void {
+    this.#signal('SIGTERM');
+  }
+
   kill(): void {
     this.#signal('SIGKILL');
   }

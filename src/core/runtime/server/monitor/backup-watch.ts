@@ -117,6 +117,7 @@ export class BackupWatch {
     const id = name?.id ?? UNNAMED_ARCHIVE;
     const { archives } = this.#reports;
     const known = archives.find((each) => each.id === id);
+    if (known !== undefined && this.#isFromStandby(report, reporter, known)) return this.#saving;
     const protocol = reporter?.version ?? PROTOCOL_VERSIONS.highest;
     const isTooOld = protocol < versionOfLevel(this.#options.stateMachine.level);
     const { ageMs, windowStartMs, gapCount, keepFromIdx = known?.keepFromIdx } = report;
@@ -255,6 +256,17 @@ export class BackupWatch {
   #worstOf(archives: readonly StoredArchive[]): StoredArchive | undefined {
     const worst = worstFirst(this.#describe(archives)).at(0);
     return archives.find(({ id }) => id === worst?.id);
+  }
+
+  /** An archiver that cannot open the store knows nothing about an archive whose writer still reports. */
+  #isFromStandby(
+    report: Partial<ArchiveReport>,
+    reporter: Reporter | undefined,
+    known: StoredArchive,
+  ): boolean {
+    if ((report.keepFromIdx ?? report.ageMs ?? report.windowStartMs) !== undefined) return false;
+    const hasWriter = known.windowStartMs !== undefined && this.#isReporting(known);
+    return hasWriter && this.#reporters.get(known) !== reporter;
   }
 
   #isReporting(archive: StoredArchive): boolean {

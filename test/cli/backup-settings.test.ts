@@ -1,0 +1,52 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { requireReplaceable } from '../../src/cli/backup/backup-settings.js';
+import { readBackupConfig } from '../../src/core/io/config/backup-config.js';
+import { ClusterLayout } from '../../src/core/io/config/cluster-layout.js';
+import { nodeFileSystem as fileSystem } from '../../src/core/io/platform/node/node-file-system.js';
+import { storeFlags } from '../../src/core/management/cluster/archiver/archiver-supervisor.js';
+import type { Cluster } from '../../src/core/management/cluster/index.js';
+import { variableChanges } from '../../src/core/tools/archive/backup-access.js';
+
+function directoryWith(settings: string): Cluster {
+  const directory = mkdtempSync(join(tmpdir(), 'omnikv-settings-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const layout = new ClusterLayout({ directory, fileSystem });
+  mkdirSync(layout.configDirectory);
+  writeFileSync(layout.backupConfigFile, settings);
+  return { fileSystem, layout } as Cluster;
+}
+
+it.each([
+  [{ AWS_REGION: 'stored' }, { AWS_REGION: 'stored', AWS_ENDPOINT_URL_S3: 'shell' }],
+  [
+    { AWS_DEFAULT_REGION: 'stored' },
+    { AWS_DEFAULT_REGION: 'stored', AWS_ENDPOINT_URL_S3: 'shell' },
+  ],
+  [{ AWS_ENDPOINT_URL: 'stored' }, { AWS_ENDPOINT_URL: 'stored' }],
+])("only a stored endpoint hides the environment's: %j", (stored, expected) => {
+  const environment = { AWS_REGION: 'shell', AWS_ENDPOINT_URL_S3: 'shell' };
+  expect({ ...environment, ...variableChanges(stored) }).toEqual(expected);
+});
+
+it("a restart reads the archive's directory only if it names the backup", async () => {
+  const cluster = directoryWith('location = "file"');
+  writeFileSync(join(cluster.layout.directory, 'file'), '');
+  const running = { isSupervised: false, hasInheritedSecret: false };
+  await requireReplaceable(cluster, running, false);
+  await expect(requireReplaceable(cluster, running, true)).rejects.toThrow('is a file');
+});
+
+it('run stores its flags as soon as it can', async () => {
+  const cluster = directoryWith('not toml');
+  const [location, logger] = [join(cluster.layout.directory, 'archive'), { error: vi.fn() }];
+  await new Promise<void>((resolve) => {
+    storeFlags(cluster, { location }, { logger, onLate: resolve, retryMs: 1 });
+    rmSync(cluster.layout.backupConfigFile);
+  });
+  expect(logger.error).toHaveBeenCalledOnce();
+  expect(readBackupConfig(cluster)?.location).toBe(location);
+});
