@@ -30,12 +30,14 @@ const CLI = {
 const PROGRAMS = {
   'simulation-worker': 'src/cli/proof/simulation-worker.ts',
   'redis-gateway': 'src/core/services/redis-gateway/process/main.ts',
-  archiver: 'src/core/services/archiver/main.ts',
   'kill-job': 'src/cli/job/kill-job.ts',
   'update-pods': 'src/core/tools/kubernetes/update-main.ts',
   'smoke-test': 'src/core/tools/kubernetes/smoke-test.ts',
   reaper: 'src/core/entry-points/testing/reaper.ts',
 };
+
+/** The archiver shares the command line's chunks, so that the package has the S3 client once. */
+const ARCHIVER = { archiver: 'src/core/services/archiver/main.ts' };
 
 const COMMENTS = { legal: true, annotation: false, jsdoc: false };
 const NODE_COPY = '?node';
@@ -111,7 +113,7 @@ function bundleEsm() {
  */
 function bundleCjs() {
   const commands = sourcesIn('src/commands').map((path) => [/^src\/(.*)\.ts$/.exec(path)[1], path]);
-  const entries = [...Object.entries({ ...LIBRARY, ...CLI }), ...commands];
+  const entries = [...Object.entries({ ...LIBRARY, ...CLI, ...ARCHIVER }), ...commands];
   const shared = entries.map(([name, path]) => [`cjs/${name}`, path]);
   const node = ['core/server/main.bundle', `src/core/runtime/server/main.ts${NODE_COPY}`];
   const output = {

@@ -27,7 +27,7 @@ export const ARCHIVER: CompanionKind<ArchiverRecord> = {
   title: 'the archiver',
   word: 'backup',
   event: 'archiver',
-  script: 'dist/esm/archiver.js',
+  script: 'dist/cjs/archiver.cjs',
   logFile: (layout) => layout.backupLogFile,
   find: findArchiver,
   inherits: (name) => isBucketVariable(name) || name === 'NODE_EXTRA_CA_CERTS',
