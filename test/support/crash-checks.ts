@@ -12,7 +12,7 @@ import { sweep } from './sweep.js';
 export const IS_CRASH_SOAK = process.env.OMNIKV_CRASH_STATES === 'many';
 
 /** The timeout of tests that enumerate crash states. */
-export const TIMEOUT_MS = IS_CRASH_SOAK ? 3_600_000 : 120_000;
+export const TIMEOUT_MS = IS_CRASH_SOAK ? 3_600_000 : sweep({ part: 120_000, whole: 1_200_000 });
 
 export const PLAN: CrashPlan = IS_CRASH_SOAK
   ? { seed: 'crash', pairs: 400, mixtures: 500 }
