@@ -234,6 +234,21 @@ describe('in a cluster from init --redis', () => {
   });
 });
 
+it('destroy removes the files of a killed gateway', async () => {
+  const cluster = new TempCluster();
+  try {
+    await cluster.ok('init', '--nodes', '1', '--redis');
+    const { osPid } = (await cluster.json('start', 'redis')).redis as Gateway;
+    await until(() => existsSync(cluster.path('run', 'redis.report')), 'the first report');
+    process.kill(osPid, 'SIGKILL');
+    await until(() => !isRunning(osPid), 'the exit');
+    await cluster.ok('destroy', '--yes');
+    expect(readdirSync(cluster.directory)).toEqual([]);
+  } finally {
+    await cluster.dispose();
+  }
+});
+
 it('run/redis.sock leads to the socket if the path of the directory is too long for one', async () => {
   const cluster = new TempCluster('long'.repeat(40));
   try {
