@@ -49,6 +49,8 @@ interface ReplaceContext extends SaveContext {
   readonly argv: readonly string[];
   /** The argument that names the source. An undo has none, because the nodes and the archive hold the same past. */
   readonly source?: string;
+  /** Up to 0.7.0, the source of an undo is its archive. Returns those that such a run may have read. */
+  readonly formerSources?: () => Promise<readonly string[]>;
   readonly wording?: Wording;
   readonly flags: Flags;
   readonly client: Client;
@@ -158,6 +160,10 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
       deadlineMs: flags.timeout,
       id,
       command: digestOf(context),
+      formerCommands: async () =>
+        ((await context.formerSources?.()) ?? []).map((each) =>
+          digestOf({ ...context, source: each }),
+        ),
       isRepeatable: source !== '-',
       interruption,
       open: () => openForReplacement(file, context),

@@ -44,6 +44,16 @@ export async function openOwnArchive(
   return { past, isSilent: silences.length > 0 && Math.min(...silences) >= SILENT_MS };
 }
 
+/** Returns the archive that the user has named, or else all that the nodes know. None has to be readable. */
+export async function archiveLocations({
+  archive: named,
+  cluster,
+}: UndoContext): Promise<string[]> {
+  if (named !== undefined) return [named];
+  const { archive } = await explainCluster(cluster, {});
+  return (archive?.archives ?? []).flatMap(({ location }) => location?.path ?? []);
+}
+
 /** Returns the command that searches the same archive. */
 export function entriesCommand(
   location: string,

@@ -6,6 +6,7 @@ import { ReplacementClient } from '../../core/tools/import/index.js';
 import { describeFlush, earlierUndoOf } from '../../core/tools/undo/index.js';
 import type { JsonObject } from '../terminal/output.js';
 import { flushToJson } from './render-flushes.js';
+import { archiveLocations } from './undo-archive.js';
 import { undoWording } from './undo-wording.js';
 import {
   carryAfterExchange,
@@ -72,10 +73,11 @@ export async function runUndo(context: UndoContext): Promise<JsonObject> {
     return {};
   };
   const wording = undoWording(() => target?.flush !== undefined);
+  const steps = { open, review, followUp, formerSources: () => archiveLocations(context) };
   const result = isDryRun
     ? await rehearseReplacement(await open(), { ...context, review, wording }, () =>
         Promise.resolve(client),
       )
-    : await runReplacement({ ...context, name: 'undo', wording, open, review, followUp });
+    : await runReplacement({ ...context, ...steps, name: 'undo', wording });
   return { ...source?.answer, ...jobs?.answer, ...result };
 }

@@ -56,6 +56,8 @@ export interface ReplaceOptions<Saved> extends SaveOptions<Saved> {
   readonly id: string;
   /** A digest of the source and the selection, by which a repeat recognises an earlier run. */
   readonly command: string;
+  /** Returns the digests that an earlier release may have given to the same command. */
+  readonly formerCommands?: () => Promise<readonly string[]>;
   /** False if the source may hold other data in each run, as standard input does. */
   readonly isRepeatable: boolean;
   readonly interruption: {
@@ -88,7 +90,10 @@ export async function replaceKeys<Saved>(options: ReplaceOptions<Saved>): Promis
   const replacements = new ReplacementClient(client, deadlineMs, scheduler);
   const current = await replacements.current();
   if (current?.phase === 'exchanged') {
-    if (current.command !== options.command || !options.isRepeatable) throw busy(current, options);
+    const isSame =
+      current.command === options.command ||
+      (await options.formerCommands?.())?.includes(current.command) === true;
+    if (!isSame || !options.isRepeatable) throw busy(current, options);
     report({ kind: 'resumed', replacement: current });
     return await finish(replacements, current.id, options);
   }
