@@ -190,13 +190,26 @@ it("finds Celery's chords behind chains, and the repeats of Celery and RQ", asyn
   await run('before');
   await flush(0);
   await run('after');
-  const { jobs, notes } = await cluster.json(...(await proposedUndo(0)), '--keep-jobs');
+  const { jobs, notes, queues } = await cluster.json(...(await proposedUndo(0)), '--keep-jobs');
   const idsOf = (list) => list.map(({ id }) => id).sort();
   const inEachFormat = (name) => ['gzip', 'json', 'pickle'].map((format) => `${name}-${format}`);
   expect(idsOf(jobs.left)).toEqual(inEachFormat('in-chord'));
   expect(idsOf(jobs.carried)).toEqual(['before-chord', ...inEachFormat('in-chain')]);
   expect(idsOf(jobs.mayRunAgain)).toEqual(['celery-twice', 'rq-twice']);
+  expect(queues.flatMap(({ reusedIds }) => reusedIds)).toContain('celery-ended');
   expect(notes.join('\n')).not.toContain('no known job library');
+});
+
+it('raises the counter of a Bull queue that has removed all its jobs', async () => {
+  const bull = new Bull('older', { redis: { path: socket, db: 1 } });
+  onTestFinished(() => bull.close());
+  const addAndRemove = async () => (await bull.add({})).remove();
+  await addAndRemove();
+  await flush(1);
+  for (let count = 0; count < 3; count++) await addAndRemove();
+  const { queues } = await cluster.json(...(await proposedUndo(1)), '--keep-jobs');
+  expect(queues).toMatchObject([{ reissuedIds: { first: 2, last: 3 } }]);
+  expect((await bull.add({})).id).toBe('4');
 });
 
 it('says so if the queues have only finished jobs', async () => {

@@ -47,8 +47,18 @@ export async function reviewJobs(
   const { past, flush, databases, changes } = target;
   const interval = flush && changes && intervalOf(flush, databases, changes);
   const [client, { signal }] = [patientClient(context), interruption];
+  const hasPerson = canAsk(output) && flags.yes !== true && flags['dry-run'] !== true;
   const preview = await runStep(output, 'counting the jobs', () =>
-    previewJobs({ past, client, signal, state, scope, interval, keepsJobs: isAsked }),
+    previewJobs({
+      past,
+      client,
+      signal,
+      state,
+      scope,
+      interval,
+      keepsJobs: isAsked,
+      offersJobs: hasPerson,
+    }),
   ).catch((error: unknown) => {
     const isExpected = error instanceof OmnikvError || error instanceof RejectionError;
     if (isAsked || !isExpected || interruption.isInterrupted) throw error;
@@ -58,7 +68,6 @@ export async function reviewJobs(
   if (preview === undefined)
     return { mayKeepJobs: false, keepsJobs: false, answer: { hasUnknownJobs: true } };
   const { mayKeepJobs, hasNoneToKeep } = preview;
-  const hasPerson = canAsk(output) && flags.yes !== true && flags['dry-run'] !== true;
   const isOpen = mayKeepJobs && !isAsked && hasPerson && (await canLeaderCarry(context));
   // A question about no job would be puzzling, but jobs can still arrive until the exchange.
   const isKept = isAsked || (isOpen && hasNoneToKeep && (await canStillCarry(target, context)));

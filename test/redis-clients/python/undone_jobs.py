@@ -26,10 +26,13 @@ for line in sys.stdin:
     add("twice")
     if line.strip() == "before":
         add("once")
+        work.backend.mark_as_done("celery-ended", "an earlier result")
     else:
         SimpleWorker([queue], connection=queue.connection).work(burst=True, logging_level="ERROR")
+        work.apply_async(["ended"], task_id="celery-ended", queue="drained")
         with work.app.connection() as connection:
             connection.default_channel.basic_get("jobs").ack()
+            connection.default_channel.basic_get("drained").ack()
         for name, options in FORMATS.items():
             chord([step(task_id=f"in-chord-{name}", **options) | step() | step()])(step())
             (step(task_id=f"in-chain-{name}", **options) | step()).delay()

@@ -5,7 +5,14 @@ import { carryJobs } from '../../../src/core/tools/undo/carry-jobs.js';
 import { keysOfState } from '../../../src/core/tools/undo/job-keys.js';
 import { listState } from '../../../src/core/tools/undo/plan-carrying.js';
 import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { addBullMq, planOf, sidekiqJob, stateOf } from './job-states.js';
+import {
+  addBullMq,
+  CHAIN_IN_CHORD,
+  CHORD_SIZE,
+  planOf,
+  sidekiqJob,
+  stateOf,
+} from './job-states.js';
 import { clientOf } from './local-cluster.js';
 
 async function undone(restored: string[][], ...newer: string[][][]) {
@@ -115,13 +122,65 @@ it("carries an iterable job's cursor over the restored one, and Horizon's hash (
   expect(redis.run('HGET', `shop_horizon:${uuid}`, 'status')).toContain('pending');
 });
 
-it('continues from the record of 0.7.0', async () => {
-  const { redis, plan, carry, waitingIn } = await undone(
+it('carries the strings and hashes that are named after a job, and overwrites none (G97)', async () => {
+  const id = 'a'.repeat(24);
+  const { redis, carry } = await undone(
     [],
-    [['LPUSH', 'queue:mail', sidekiqJob('a'), sidekiqJob('b')]],
+    [
+      ['LPUSH', 'queue:mail', sidekiqJob(id)],
+      ['SET', `lock:${id}`, 'held', 'EX', '500'],
+      ['SET', `blob:${id}`, '\xff\x00'],
+      ['HSET', `steps:${id}`, 'done', '3', 'of', '7'],
+      ['SET', `owner:${id}`, 'before'],
+    ],
   );
-  const record = JSON.stringify({ digest: plan.digest, firstIds: [], position: 1, blocked: [] });
+  redis.run('SET', `owner:${id}`, 'since');
+  expect((await carry()).jobs).toMatchObject([{ fate: 'carried' }]);
+  const keys = keysOfState({ store: redis.store, nowMs: 0 }, 0);
+  const strings = ['lock', 'blob', 'owner'].map((name) => keys.string(`${name}:${id}`));
+  expect(await Promise.all(strings)).toEqual(['held', '\xff\x00', 'since']);
+  expect(await keys.values(`steps:${id}`)).toEqual(['3', '7']);
+  expect(redis.run('TTL', `lock:${id}`)).toContain('500');
+});
+
+it('carries such keys up to their bounds, and names the jobs of larger ones (G97)', async () => {
+  const ids = ['a', 'b', 'c', 'd'].map((letter) => letter.repeat(24));
+  const fields = (length: number) => Array.from({ length }, (_, at) => [`${at}`, 'v']).flat();
+  const { carry } = await undone(
+    [],
+    [
+      ['LPUSH', 'queue:mail', ...ids.map((id) => sidekiqJob(id))],
+      ...[0, 1].flatMap((extra) => [
+        ['SET', `file:${ids[2 * extra]}`, 'x'.repeat(2 ** 20 + extra)],
+        ['HSET', `rows:${ids[2 * extra + 1]}`, ...fields(1_000 + extra)],
+      ]),
+    ],
+  );
+  const jobs = ['carried', 'carried', 'otherKeys', 'otherKeys'].map((fate) => ({ fate }));
+  expect(await carry()).toMatchObject({ jobs, failures: [] });
+});
+
+it('continues from the record of 0.7.0, which has planned to carry more jobs', async () => {
+  const id = 'a'.repeat(24);
+  const { redis, carry, waitingIn } = await undone(
+    [],
+    [
+      CHORD_SIZE,
+      ['LPUSH', 'celery', CHAIN_IN_CHORD],
+      ['LPUSH', 'queue:mail', sidekiqJob(id), sidekiqJob('b')],
+      ['SADD', `steps:${id}`, 'first'],
+      ['SET', 'bull:idle:id', '77'],
+    ],
+  );
+  const digest = 'b1869c9f1d715eebf57516ac2d0c35494c705496';
+  const record = JSON.stringify({ digest, firstIds: [], position: 1, blocked: [] });
   redis.run(...HIDDEN.advanceProgress.encode(['undo', '', record]));
-  expect((await carry()).earlierCount).toBe(1);
-  expect(await waitingIn('queue:mail')).toEqual([sidekiqJob('b')]);
+  const jobs = ['carried', 'otherKeys', 'carried'].map((fate) => ({ fate }));
+  expect(await carry()).toMatchObject({ jobs, earlierCount: 1 });
+  expect(await carry()).toMatchObject({ jobs, earlierCount: 2 });
+  expect([await waitingIn('celery'), await waitingIn('queue:mail')]).toEqual([
+    [],
+    [sidekiqJob('b')],
+  ]);
+  expect(redis.run('GET', 'bull:idle:id')).toContain('77');
 });

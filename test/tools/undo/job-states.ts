@@ -42,11 +42,18 @@ export function sidekiqJob(jid: string, more: object = {}): string {
 }
 
 export function celeryMessage(id: string, chord: object | null = null): string {
+  return celeryTask({ id, group: 'a group' }, { chord });
+}
+
+export const CHORD_SIZE = ['SET', 'celery-taskset-meta-group.s', '2'];
+export const CHAIN_IN_CHORD = celeryTask({ id: 'chain' }, { chain: [{ options: { chord: {} } }] });
+
+export function celeryTask(headers: Record<string, string>, embedded: object = {}): string {
   return JSON.stringify({
-    body: Buffer.from(JSON.stringify([[], {}, { chord }])).toString('base64'),
-    headers: { id, group: 'a group' },
+    body: Buffer.from(JSON.stringify([[], {}, embedded])).toString('base64'),
+    headers,
     properties: {
-      delivery_tag: `tag ${id}`,
+      delivery_tag: `tag ${headers.id}`,
       delivery_info: { exchange: '', routing_key: 'celery' },
     },
   });

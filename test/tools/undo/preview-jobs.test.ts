@@ -12,7 +12,7 @@ import { clientOf } from './local-cluster.js';
 function previewOf(
   restored: string[][],
   since: (string[] | { together: string[][] })[],
-  { lostIdx = 0, laterFlushCount = 0 } = {},
+  { lostIdx = 0, laterFlushCount = 0, offersJobs = false } = {},
 ) {
   const redis = new LocalRedis();
   const log: Uint8Array[] = [];
@@ -51,6 +51,7 @@ function previewOf(
     scope: { databases: [0], prefix: '' },
     interval: { flush, databases: [0], changes },
     keepsJobs: false,
+    offersJobs,
   });
 }
 
@@ -105,21 +106,15 @@ it('finds the repeats of the libraries whose elements are whole jobs', async () 
     ['LPUSH', 'celery', celeryMessage('given back')],
   ];
   const preview = await previewOf(
-    [
-      ...pushes,
-      ['LPUSH', 'celery', celeryMessage('doubled')],
-      ['RPUSH', 'queues:default', laravel],
-    ],
+    [...pushes, ['RPUSH', 'queues:default', laravel]],
     [
       ...pushes,
       ['RPOP', 'queue:mail'],
-      ['LPUSH', 'celery', celeryMessage('doubled').replace('tag doubled', 'another tag')],
       ['ZADD', 'queues:default:reserved', '1', laravel],
       ['ZREM', 'queues:default:reserved', laravel],
     ],
   );
   expect(repeatsOf(preview)).toEqual(['popped', 'reserved']);
-  expect(textOf(preview)).toContain('(another job has the id): doubled');
 });
 
 it('counts a job that a second flush has removed, and that has run since (G96)', async () => {
@@ -188,4 +183,69 @@ it('says that there is no job to keep only if it has examined every state', asyn
   expect(await previewOf(RESTORED, [])).toMatchObject({ mayKeepJobs: true, hasNoneToKeep: true });
   expect((await previewOf(RESTORED, chosen('new', '2'))).hasNoneToKeep).toBe(false);
   expect((await previewOf(RESTORED, [], { laterFlushCount: 11 })).hasNoneToKeep).toBe(false);
+});
+
+it('keeps a second Celery message with a restored id, and says that both would run', async () => {
+  const push = (tag: string) => [['LPUSH', 'celery', celeryMessage('id').replace('tag id', tag)]];
+  const preview = await previewOf(push('old'), push('new'), { offersJobs: true });
+  expect(textOf(preview, 'kept')).toMatch(/1 newer one is kept.* 1 may run again\n.*twice: id$/);
+  const leaving = textOf(await previewOf(push('old'), push('new')));
+  expect(leaving).toMatch(/0 may run again.*\n.*another job's result.*: id$/);
+});
+
+it('names an ended Celery task for whose id an earlier result returns, or says "unknown" (G96)', async () => {
+  const restored = [['SET', 'celery-task-meta-report', '{}']];
+  const since = ['fresh', 'report'].flatMap((id) => [
+    ['LPUSH', 'mail', celeryMessage(id)],
+    ['RPOP', 'mail'],
+  ]);
+  expect(textOf(await previewOf(restored, since))).toMatch(/"mail", .*job's result.*: report$/);
+  expect((await previewOf(restored, since.slice(0, 2))).queues).toEqual([]);
+  expect((await previewOf(restored, since, { lostIdx: 2 })).queues).toMatchObject([
+    { unknown: new Set(['reusedIds']) },
+  ]);
+});
+
+it('names the ids that a Bull queue without jobs gives out again (G96)', async () => {
+  const counters = (value: string) =>
+    ['bull:idle', 'shop:checked', 'shop:drained', 'user'].map((name) => [
+      'SET',
+      `${name}:id`,
+      value,
+    ]);
+  const { queues } = await previewOf(
+    [
+      ...counters('3'),
+      ['HSET', 'shop:drained:3', 'name', '__default__', 'timestamp', '1'],
+      ['LPUSH', 'shop:drained:wait', '3'],
+    ],
+    [...counters('9'), ['SET', 'shop:checked:stalled-check', '1']],
+  );
+  const ids = { first: 4, last: 9 };
+  expect(Object.fromEntries(queues.map((each) => [each.queue.name, each.reissuedIds]))).toEqual({
+    'bull:idle': ids,
+    'shop:checked': ids,
+    'shop:drained': ids,
+  });
+});
+
+it("tells from the cluster's keys which jobs would lose state (G97)", async () => {
+  const [kept, left] = ['a'.repeat(24), 'b'.repeat(24)];
+  const { queues } = await previewOf(
+    [],
+    [
+      ['LPUSH', 'queue:mail', sidekiqJob(kept), sidekiqJob(left)],
+      ['SET', `lock:${kept}`, '1'],
+      ['HSET', `steps:${kept}`, 'done', '1'],
+      ['SADD', `steps:${left}`, 'first'],
+    ],
+  );
+  expect(queues[0]!.newer).toMatchObject([{ fate: 'carried' }, { fate: 'otherKeys' }]);
+});
+
+it('keeps the jobs that still arrive for Celery or Sidekiq, whose empty queues are no keys', async () => {
+  const mayKeepWith = async (set: string) =>
+    (await previewOf([['SADD', set, 'mail']], [])).mayKeepJobs;
+  const sets = ['_kombu.binding.mail', 'queues', 'users'];
+  expect(await Promise.all(sets.map(mayKeepWith))).toEqual([true, true, false]);
 });

@@ -4,7 +4,17 @@ import { forecastJobs } from '../../../src/core/tools/undo/forecast.js';
 import type { State } from '../../../src/core/tools/undo/job-keys.js';
 import { listState } from '../../../src/core/tools/undo/plan-carrying.js';
 import { removeJobs } from '../../../src/core/tools/undo/remove-carried.js';
-import { addBullMq, celeryMessage, planOf, restoredOf, sidekiqJob, stateOf } from './job-states.js';
+import {
+  addBullMq,
+  celeryMessage,
+  celeryTask,
+  CHAIN_IN_CHORD,
+  CHORD_SIZE,
+  planOf,
+  restoredOf,
+  sidekiqJob,
+  stateOf,
+} from './job-states.js';
 
 const EMPTY = stateOf([]);
 
@@ -99,19 +109,31 @@ it('after a time, counts the jobs that have started since as running again', asy
   expect(ids).toEqual([['3'], ['1', '2'], ['4'], []]);
 });
 
-it('names a job that would lose an unknown key, in either key table (G97)', async () => {
+it('names a job that would lose a key which cannot be carried (G97)', async () => {
   const [locked, counted, surviving] = ['a'.repeat(24), 'b'.repeat(24), 'c'.repeat(24)];
   const newer = stateOf([
     ['LPUSH', 'queue:mail', ...[locked, counted, surviving, '7'].map((id) => sidekiqJob(id))],
     ['SET', `lock:${locked}`, '1'],
-    ['HSET', `plugin-${counted}:steps`, 'done', '3'],
-    ['SET', `order:${surviving}`, '1'],
-    ['SET', 'user:7', '1'],
+    ['SADD', `plugin-${counted}:steps`, 'first'],
+    ['SADD', `order:${surviving}`, '1'],
+    ['SADD', 'user:7', '1'],
   ]);
-  expect(await fatesOf(stateOf([['SET', `order:${surviving}`, '1']]), newer)).toEqual([
-    `${locked} otherKeys`,
+  expect(await fatesOf(stateOf([['SADD', `order:${surviving}`, '1']]), newer)).toEqual([
+    `${locked} carried`,
     `${counted} otherKeys`,
     `${surviving} carried`,
     '7 carried',
   ]);
+});
+
+it("leaves a Celery task that may lead to a chord only if the undo removes a chord's state", async () => {
+  const compressed = celeryTask({ id: 'zstd', compression: 'application/zstd' });
+  const unlock = celeryTask({ id: 'unlock', task: 'celery.chord_unlock' });
+  const push = ['LPUSH', 'celery', compressed, CHAIN_IN_CHORD, unlock, celeryTask({ id: 'plain' })];
+  expect(await fatesOf(EMPTY, stateOf([push]))).toEqual(
+    ['zstd', 'chain', 'unlock', 'plain'].map((id) => `${id} carried`),
+  );
+  const fates = ['zstd unknownLayout', 'chain flow', 'unlock flow', 'plain carried'];
+  expect(await fatesOf(EMPTY, stateOf([CHORD_SIZE, push]))).toEqual(fates);
+  expect(await fatesOf(EMPTY, stateOf([CHORD_SIZE]), stateOf([push]))).toEqual(fates);
 });

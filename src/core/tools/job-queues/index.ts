@@ -10,7 +10,7 @@ export {
 } from './count-jobs.js';
 export type { Candidate, JobQueue, JobState, JobStore, LibraryName } from './model/declaration.js';
 export { carrierOf, CARRIERS } from './libraries.js';
-export type { Guard, Job, JobKeys, Obstacle, StoredJob, Write } from './model/carrier.js';
+export type { Carrier, Guard, Job, JobKeys, Obstacle, StoredJob, Write } from './model/carrier.js';
 export { commonestFailure, type CommonFailure } from './failure-reasons.js';
 export type { KeyReader, MessageReader } from './model/key-reader.js';
 export { timeFieldsOfJob } from './bull/queues.js';

@@ -123,6 +123,8 @@ export async function carryJobs(
 
 function outcomeOf(plan: CarryingPlan, first: Progress, last: Progress): Omit<Carried, 'failures'> {
   const jobs = withNewIds(plan, last.firstIds);
+  for (const [at, each] of jobs.slice(0, last.formerCount ?? 0).entries())
+    if (each.losesState) jobs[at] = { ...each, fate: 'carried' };
   for (const [at, fate] of last.blocked) jobs[at] = { ...jobs[at]!, fate };
   return {
     jobs: jobs.filter(({ fate }, at) => fate !== 'carried' || !isPending(last, at)),
@@ -241,6 +243,12 @@ function guardsOf({ job, newId }: SettledJob): Guard[] {
 /** Raises a counter to an id. A flush during the carrying resets it, and a producer would then reuse the id. */
 const RAISE_COUNTER = `if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], ARGV[1]) end`;
 
+/** Writes a key unless it exists. The arguments are its TTL or 0, a command, and that command's values. */
+const CREATE_KEY = `
+if redis.call('EXISTS', KEYS[1]) == 1 then return end
+redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3))
+if ARGV[1] ~= '0' then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end`;
+
 function commandsOf(batch: readonly SettledJob[]): Arguments[] {
   if (batch.length === 0) return [];
   const { queue } = batch[0]!.job;
@@ -248,7 +256,11 @@ function commandsOf(batch: readonly SettledJob[]): Arguments[] {
   const commands: Arguments[] = [];
   for (const { job, keys, newId } of batch) {
     const [oldHash = '', hash = ''] = [hashOf(job), hashOf({ queue, id: newId })];
-    for (const { key: oldKey, command, words, ttlMs } of keys) {
+    for (const { key: oldKey, command, words, ttlMs, isForeign } of keys) {
+      if (isForeign === true) {
+        commands.push(['EVAL', CREATE_KEY, '1', oldKey, String(ttlMs ?? 0), command, ...words]);
+        continue;
+      }
       const key = oldKey.startsWith(oldHash) ? hash + oldKey.slice(oldHash.length) : oldKey;
       if (key !== hash) commands.push(['DEL', key]);
       commands.push([command, key].concat(words));

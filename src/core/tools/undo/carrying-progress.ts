@@ -17,6 +17,8 @@ const PROGRESS = z.object({
   pending: z.array(z.tuple([z.int(), z.int()])),
   /** The positions of the jobs that were left out, because a key that they need was in use. */
   blocked: z.array(z.tuple([z.int(), z.enum(['idTaken', 'unknownLayout'])])),
+  /** Release 0.7.0 has dealt with the jobs below this position, and has also carried those that lose state. */
+  formerCount: z.optional(z.int()),
 });
 
 export type Progress = z.infer<typeof PROGRESS>;
@@ -27,7 +29,10 @@ export async function readProgress(client: Client, id: string): Promise<string> 
   return accepted(HIDDEN.readProgress, answer, '--keep-jobs');
 }
 
-export function parseProgress(record: string, { digest, jobs, counters }: CarryingPlan): Progress {
+export function parseProgress(
+  record: string,
+  { digest, formerDigest, jobs, counters }: CarryingPlan,
+): Progress {
   if (record === '') {
     const firstIds = counters.map(() => UNRESERVED);
     return { digest, firstIds, pending: [[0, jobs.length]], blocked: [] };
@@ -36,9 +41,14 @@ export function parseProgress(record: string, { digest, jobs, counters }: Carryi
   const stored = JSON.parse(record) as { readonly position?: unknown };
   const progress = PROGRESS.safeParse({
     pending: [[stored.position, jobs.length]],
+    formerCount: stored.position,
     ...stored,
   }).data;
   if (progress?.digest === digest) return progress;
+  if (stored.position !== undefined && progress?.digest === formerDigest) {
+    const firstIds = counters.map((_, at) => progress.firstIds[at] ?? UNRESERVED);
+    return { ...progress, digest, firstIds };
+  }
   throw new OmnikvError(
     'OMNIKV_OPERATIONS_FAILED',
     'an earlier run has found other jobs to carry',

@@ -1,8 +1,9 @@
 /** Says what an undo would do to the jobs of each queue. The workers may change that until the exchange. */
 
-import type { Job } from '../job-queues/index.js';
-import { hasKey } from './job-keys.js';
+import { carrierOf, type Job } from '../job-queues/index.js';
+import { hasKey, stringIn } from './job-keys.js';
 import { hashOf, queueIdOf, type Listing, type QueuePlace } from './list-jobs.js';
+import type { OldResults } from './old-results.js';
 import { identityOf, sortJobs, type NewerJob, type Restored } from './sort-jobs.js';
 import { worksOf, type JobId, type UsedIds } from './used-ids.js';
 
@@ -28,6 +29,8 @@ export interface SinceFlush {
   readonly used: UsedIds;
   /** Whether it is certain that no undo or import has brought the restored jobs back meanwhile. */
   readonly hasAllChanges: boolean;
+  /** Whether the newer jobs will be carried, unless the user declines. */
+  readonly mayCarry: boolean;
 }
 
 /** `newer` ends with the cluster's current jobs. Omits the queues about which there is nothing to say. */
@@ -35,6 +38,7 @@ export function forecastJobs(
   restored: Restored,
   newer: readonly Listing[],
   since?: SinceFlush,
+  results?: OldResults,
 ): QueueForecast[] {
   const forecasts = new Map<string, QueueForecast>();
   const forecastOf = (place: QueuePlace): QueueForecast => {
@@ -46,7 +50,9 @@ export function forecastJobs(
   // Without a flush, the current jobs include restored ones.
   const older = new Set(since ? [] : restored.jobs.map(identityOf));
   const sorted = sortJobs(restored, newer).filter(({ job }) => !older.has(identityOf(job)));
-  const mayRepeat = since ? repeatsAfterFlush(since.used, newer) : repeatsAfterTime(current);
+  const mayRepeat = since
+    ? repeatsAfterFlush(since.used, newer, since.mayCarry ? sorted : [])
+    : repeatsAfterTime(current);
   for (const job of restored.jobs) {
     const { returning, repeating, unknown } = forecastOf(job);
     if (mayRepeat(job)) {
@@ -56,7 +62,7 @@ export function forecastJobs(
     returning.push(job);
     if (since && (!since.hasAllChanges || !since.used.hasAllUses(job))) unknown.add('mayRunAgain');
   }
-  for (const each of since?.used.reused.values() ?? []) forecastOf(each).reusedIds.add(each.id);
+  const waiting = new Set(restored.jobs.filter((job) => !isRunning(job)).flatMap(worksOf));
   for (const each of sorted) {
     const { job, source } = each;
     const forecast = forecastOf(job);
@@ -70,29 +76,55 @@ export function forecastJobs(
     const hash = hashOf(job);
     const isTaken = hash !== undefined && hasKey(restored.state, job.db, hash);
     if (isTaken && isRunning(job) && source === newer.length - 1) forecast.clashing.push(job);
-    if (isTaken) forecast.reusedIds.add(job.id);
+    const isDoubled = hash === undefined && worksOf(job).some((work) => waiting.has(work));
+    if (isTaken || isDoubled || results?.has(carrierOf(job.queue), job.id) === true)
+      forecast.reusedIds.add(job.id);
   }
-  const counters = new Map(restored.counters.map(({ db, key, value }) => [`${db} ${key}`, value]));
+  const named = new Set([...forecasts.values()].flatMap(({ reusedIds }) => [...reusedIds]));
+  // The log may give the queue of a message another name than its keys do.
+  for (const each of since?.used.reused.values() ?? [])
+    if (hashOf(each) !== undefined || !named.has(each.id)) forecastOf(each).reusedIds.add(each.id);
   // The highest value of each counter comes last.
   for (const counter of newer.flatMap((each) => each.counters).sort((a, b) => a.value - b.value)) {
-    const first = (counters.get(`${counter.db} ${counter.key}`) ?? 0) + 1;
+    const first = (Number(stringIn(restored.state, counter.db, counter.key)) || 0) + 1;
     if (counter.value >= first) forecastOf(counter).reissuedIds = { first, last: counter.value };
   }
-  for (const place of since?.used.isComplete === false ? restored.queues : [])
-    if (place.queue.jobKeyPrefix !== undefined) forecastOf(place).unknown.add('reusedIds');
+  if (since?.used.isComplete === false)
+    for (const place of queuesWithOldIds(restored, newer, results))
+      forecastOf(place).unknown.add('reusedIds');
   return [...forecasts.values()];
 }
 
-/** Returns the test of whether a restored job may run for a second time. */
-export function repeatsAfterFlush(used: UsedIds, newer: readonly Listing[]): (job: Job) => boolean {
+/** Returns the queues in which an ended job may have had the id of a restored job or result. */
+function queuesWithOldIds(
+  restored: Restored,
+  newer: readonly Listing[],
+  results: OldResults | undefined,
+): QueuePlace[] {
+  return [
+    ...restored.queues.filter(({ queue }) => queue.jobKeyPrefix !== undefined),
+    ...(results?.queuesAmong([restored, ...newer].flatMap(({ queues }) => queues)) ?? []),
+  ];
+}
+
+/** Returns the test of whether a restored job may run for a second time, if `planned` is carried out. */
+export function repeatsAfterFlush(
+  used: UsedIds,
+  newer: readonly Listing[],
+  planned: readonly NewerJob[],
+): (job: Job) => boolean {
   const jobs = newer.flatMap((listing) => listing.jobs);
   const waiting = new Set(jobs.filter((job) => !isRunning(job)).flatMap(worksOf));
   const running = new Set(jobs.filter(isRunning).flatMap(worksOf));
+  // Celery accepts two messages with one id, and runs both.
+  const carried = new Set(
+    planned.flatMap(({ job, fate }) => (fate === 'carried' ? worksOf(job) : [])),
+  );
   const hasRun = (work: string): boolean => {
     const use = used.useOf(work);
     return use === 'started' || running.has(work) || (use === 'added' && !waiting.has(work));
   };
-  return (job) => isRunning(job) || worksOf(job).some(hasRun);
+  return (job) => isRunning(job) || worksOf(job).some((work) => hasRun(work) || carried.has(work));
 }
 
 /** Without a flush, a job that no worker has started is still in its queue. */

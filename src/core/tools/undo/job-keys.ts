@@ -4,6 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 
 import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
 import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
+import { timeLeftMs } from '../../logic/kv/model/expiry.js';
 import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
 import type { CollectionOf, CollectionType } from '../../logic/kv/redis/model/effect.js';
 import { isCollection, isString } from '../../logic/kv/redis/model/values.js';
@@ -15,6 +16,9 @@ export type State = Pick<KvStateMachine, 'store' | 'nowMs'>;
 
 const QUEUE_TYPES = ['list', 'zset', 'stream'] as const;
 const PAGE_KEYS = 5_000;
+/** A job and its keys are one transaction, whose rejection would hold up the rest of the queue. */
+const MAX_PORTABLE_BYTES = 1_024 * 1_024;
+const MAX_PORTABLE_FIELDS = 1_000;
 
 export function hasKey({ store }: State, db: number, key: ByteString): boolean {
   const name = nativeKeyOf(db, key);
@@ -22,6 +26,19 @@ export function hasKey({ store }: State, db: number, key: ByteString): boolean {
     store.redis.database(db).get(key) !== undefined ||
     (name !== undefined && store.get(name) !== undefined)
   );
+}
+
+export function stringIn({ store }: State, db: number, key: ByteString): ByteString | undefined {
+  const [value, name] = [store.redis.database(db).get(key)?.value, nativeKeyOf(db, key)];
+  if (isString(value)) return value.slice();
+  const native = name === undefined ? undefined : store.get(name);
+  return native && bytesOfValue(native.value);
+}
+
+/** The key must exist. */
+export function ttlIn({ store, nowMs }: State, db: number, key: ByteString): number | undefined {
+  const entry = store.redis.database(db).get(key);
+  return timeLeftMs(entry?.expiry ?? store.expiryOf(nativeKeyOf(db, key)!), nowMs);
 }
 
 /** The answers depend only on the state, and not on the time, so a repeated command finds the same jobs. */
@@ -39,12 +56,6 @@ export function keysOfState(state: State, db: number): JobKeys {
     names.get(value.type)!.push(key);
   }
   const namesOf = (type: CollectionType): ByteString[] => names.get(type) ?? [];
-  const stringOf = (key: ByteString): ByteString | undefined => {
-    const [value, name] = [database.get(key)?.value, nativeKeyOf(db, key)];
-    if (isString(value)) return value.slice();
-    const native = name === undefined ? undefined : state.store.get(name);
-    return native && bytesOfValue(native.value);
-  };
   const range = (key: ByteString, type: 'list' | 'zset', first: number, last: number) => {
     const size = find(key, type)?.size ?? 0;
     const from = Math.max(0, first < 0 ? size + first : first);
@@ -64,6 +75,12 @@ export function keysOfState(state: State, db: number): JobKeys {
     ),
     has: promising((...keys) => keys.some((key) => hasKey(state, db, key))),
     namesOf,
+    isPortable: promising((key) => {
+      const value = database.get(key)?.value;
+      return isCollection(value)
+        ? value.type === 'hash' && value.size <= MAX_PORTABLE_FIELDS
+        : (stringIn(state, db, key) ?? '').length <= MAX_PORTABLE_BYTES;
+    }),
     scan: () => scanState(state, db),
     length: promising((key, type) => find(key, type)?.size ?? 0),
     range: promising(range),
@@ -78,7 +95,7 @@ export function keysOfState(state: State, db: number): JobKeys {
       Array.from(find(key, 'hash')?.entries() ?? [], ([, value]) => value),
     ),
     members: promising((key) => [...(find(key, 'set')?.members() ?? [])]),
-    string: promising(stringOf),
+    string: promising((key) => stringIn(state, db, key)),
   };
 }
 
@@ -127,6 +144,13 @@ export function keysOfCluster(cluster: Exchange, db: number): JobKeys {
       keys.every(({ length }) => length <= MAX_REDIS_KEY_BYTES) &&
       (await reader.call<number>('EXISTS', ...keys)) > 0,
     namesOf: () => [],
+    async isPortable(key) {
+      const type = await reader.call<string>('TYPE', key);
+      if (type === 'hash') return (await reader.call<number>('HLEN', key)) <= MAX_PORTABLE_FIELDS;
+      if (type === 'string')
+        return (await reader.call<number>('STRLEN', key)) <= MAX_PORTABLE_BYTES;
+      return type === 'none';
+    },
     scan: () => scan(0),
   };
 }

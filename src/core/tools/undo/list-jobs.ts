@@ -21,6 +21,8 @@ const PAGE_JOBS = 500;
 
 export interface Counter extends KeyPlace, QueuePlace {
   readonly value: number;
+  /** Whether the queue has no list, sorted set or stream. */
+  readonly isIdle: boolean;
 }
 
 export type QueuePlace = Pick<Job, 'db' | 'queue'>;
@@ -33,6 +35,10 @@ export interface Listing {
   readonly counters: readonly Counter[];
   /** The lists, sorted sets and streams of no known library. */
   readonly unrecognised: readonly KeyPlace[];
+  /** Whether any key counts the jobs of a flow. */
+  readonly hasFlowState: boolean;
+  /** Whether a library has registered queues, which may be empty and therefore not listed. */
+  readonly hasRegistry: boolean;
 }
 
 /** Equal for the same queue in two states. */
@@ -45,9 +51,14 @@ export function hashOf({ queue, id }: Pick<Job, 'queue' | 'id'>): ByteString | u
   return queue.jobKeyPrefix === undefined ? undefined : queue.jobKeyPrefix + id;
 }
 
-export async function listJobs(databases: readonly JobKeys[]): Promise<Listing> {
+/** `known` has the queues of earlier states, of which only a counter may be left in this one. */
+export async function listJobs(
+  databases: readonly JobKeys[],
+  known: readonly QueuePlace[] = [],
+): Promise<Listing> {
   const [jobs, counters, others]: [Job[], Counter[], KeyPlace[]] = [[], [], []];
   const places: QueuePlace[] = [];
+  let [hasFlowState, hasRegistry] = [false, false];
   for (const keys of databases) {
     const { db } = keys;
     const candidates = [...(await keys.candidates())];
@@ -61,10 +72,61 @@ export async function listJobs(databases: readonly JobKeys[]): Promise<Listing> 
       for (const job of await jobsOf(queue, keys)) jobs.push(job);
       const key = carrierOf(queue).counterOf?.(queue);
       if (key !== undefined)
-        counters.push({ db, queue, key, value: Number(await keys.string(key)) || 0 });
+        counters.push({
+          db,
+          queue,
+          key,
+          value: Number(await keys.string(key)) || 0,
+          isIdle: false,
+        });
+    }
+    const names = await searchNames(keys);
+    hasFlowState ||= names.hasFlowState;
+    hasRegistry ||= names.hasRegistry;
+    const earlier = known.filter((place) => place.db === db).map(({ queue }) => queue);
+    for (const counter of await idleCounters([...names.idle, ...earlier], queues, keys)) {
+      places.push({ db, queue: counter.queue });
+      counters.push(counter);
     }
   }
-  return { queues: places, jobs, counters, unrecognised: others };
+  return { queues: places, jobs, counters, unrecognised: others, hasFlowState, hasRegistry };
+}
+
+async function searchNames(
+  keys: JobKeys,
+): Promise<{ idle: JobQueue[]; hasFlowState: boolean; hasRegistry: boolean }> {
+  const idle: JobQueue[] = [];
+  let [hasFlowState, hasRegistry] = [false, false];
+  for await (const page of keys.scan()) {
+    for (const { isFlowState, isRegistry, idleQueueOf } of new Set(Object.values(CARRIERS))) {
+      if (isFlowState) hasFlowState ||= page.some(isFlowState);
+      if (isRegistry) hasRegistry ||= page.some(isRegistry);
+      if (idleQueueOf) for (const queue of page.map(idleQueueOf)) if (queue) idle.push(queue);
+    }
+  }
+  return { idle, hasFlowState, hasRegistry };
+}
+
+/** Sorts the counters by name, because the order of a scan depends on how the state was rebuilt. */
+async function idleCounters(
+  suspected: readonly JobQueue[],
+  recognised: readonly JobQueue[],
+  keys: JobKeys,
+): Promise<Counter[]> {
+  const counterOf = (queue: JobQueue) => carrierOf(queue).counterOf?.(queue);
+  const queues = new Map(suspected.map((queue) => [counterOf(queue), queue]));
+  for (const queue of recognised) queues.delete(counterOf(queue));
+  const names = [...queues.keys()].filter((key) => key !== undefined).sort();
+  const values = await Promise.all(names.map((key) => keys.string(key)));
+  return names
+    .map((key, at) => ({
+      db: keys.db,
+      queue: queues.get(key)!,
+      key,
+      value: Number(values[at]),
+      isIdle: true,
+    }))
+    .filter(({ value }) => Number.isSafeInteger(value) && value > 0);
 }
 
 async function jobsOf(queue: JobQueue, keys: JobKeys): Promise<Job[]> {

@@ -6,13 +6,12 @@
 import { createHash } from 'node:crypto';
 
 import type { ByteString } from '../../base/codec/byte-string.js';
-import { timeLeftMs } from '../../logic/kv/model/expiry.js';
 import { isCollection } from '../../logic/kv/redis/model/values.js';
 import type { Job } from '../job-queues/index.js';
-import { keysOfState, type State } from './job-keys.js';
+import { keysOfState, stringIn, ttlIn, type State } from './job-keys.js';
 import { listJobs, type Counter, type Listing } from './list-jobs.js';
-import { findOwnKeys } from './own-keys.js';
-import { sortJobs, type NewerJob, type Restored } from './sort-jobs.js';
+import { findOwnKeys, type KeyName } from './own-keys.js';
+import { sortJobs, type Fate, type NewerJob, type Restored } from './sort-jobs.js';
 
 /** Some databases as they were before an entry, which is a flush or the exchange. */
 export interface Source {
@@ -21,9 +20,8 @@ export interface Source {
 }
 
 /** A key that belongs to one job. */
-export interface OwnKey {
-  readonly key: ByteString;
-  readonly command: 'HSET' | 'RPUSH';
+export interface OwnKey extends KeyName {
+  readonly command: 'SET' | 'HSET' | 'RPUSH';
   readonly words: readonly ByteString[];
   readonly ttlMs: number | undefined;
 }
@@ -41,6 +39,8 @@ export interface CarryingPlan {
   readonly counters: readonly Counter[];
   /** Differs if another release of omnikv would plan differently. */
   readonly digest: string;
+  /** The digest of the plan of 0.7.0, which has the same jobs in the same order, but no idle counters. */
+  readonly formerDigest: string;
 }
 
 export function listState(state: State, databases: readonly number[]): Promise<Listing> {
@@ -55,44 +55,66 @@ export async function planCarrying(
 ): Promise<CarryingPlan> {
   const listings: Listing[] = [];
   const ownKeys = new Map<Job, readonly OwnKey[]>();
-  const counters = new Map<string, Counter>();
   for (const { index, databases } of sources) {
     const state = await replay(index);
     const keys = databases.map((db) => keysOfState(state, db));
-    const listing = await listJobs(keys);
+    const listing = await listJobs(
+      keys,
+      [restored, ...listings].flatMap(({ queues }) => queues),
+    );
     const owners = await findOwnKeys(listing.jobs, keys, restored.state);
     listings.push({ ...listing, jobs: [...owners.keys()] });
     for (const [job, names] of owners) ownKeys.set(job, readKeys(job.db, names, state));
-    for (const counter of listing.counters) {
-      const id = `${counter.db} ${counter.key}`;
-      if (counter.value >= (counters.get(id)?.value ?? 0)) counters.set(id, counter);
-    }
   }
   const jobs = sortJobs(restored, listings).map((each) => ({
     ...each,
     keys: ownKeys.get(each.job)!,
   }));
-  const digest = createHash('sha1').update(JSON.stringify([...counters.keys()]));
-  for (const { job, source, fate } of jobs)
-    digest.update(JSON.stringify([source, job.db, job.store.key, job.id, fate]));
+  const all = listings.flatMap((listing) => listing.counters);
+  const busy = highestOf(all.filter(({ isIdle }) => !isIdle));
+  // The idle counters come last, so that the others have the same positions as in a record of 0.7.0.
+  const counters = highestOf([...busy, ...all.filter(({ isIdle }) => isIdle)]);
   return {
     sources: sources.map((source, at) => ({ ...source, ...listings[at]! })),
     jobs,
-    counters: [...counters.values()],
-    digest: digest.digest('hex'),
+    counters,
+    digest: digestOf(counters, jobs, ({ fate }) => fate),
+    formerDigest: digestOf(busy, jobs, ({ fate, losesState }) => (losesState ? 'carried' : fate)),
   };
 }
 
-function readKeys(db: number, names: readonly ByteString[], { store, nowMs }: State): OwnKey[] {
-  return names.flatMap((key): OwnKey[] => {
-    const entry = store.redis.database(db).get(key);
-    const value = entry?.value;
-    if (!isCollection(value)) return [];
-    const ttlMs = timeLeftMs(entry!.expiry, nowMs);
-    if (value.type === 'hash')
-      return [{ key, command: 'HSET', words: [...value.entries()].flat(), ttlMs }];
-    return value.type === 'list'
-      ? [{ key, command: 'RPUSH', words: [...value.range(0, value.size)], ttlMs }]
-      : [];
+function highestOf(counters: readonly Counter[]): Counter[] {
+  const highest = new Map<string, Counter>();
+  for (const counter of counters) {
+    const id = `${counter.db} ${counter.key}`;
+    if (counter.value >= (highest.get(id)?.value ?? 0)) highest.set(id, counter);
+  }
+  return [...highest.values()];
+}
+
+function digestOf(
+  counters: readonly Counter[],
+  jobs: readonly NewerJob[],
+  fateOf: (job: NewerJob) => Fate,
+): string {
+  const digest = createHash('sha1').update(
+    JSON.stringify(counters.map(({ db, key }) => `${db} ${key}`)),
+  );
+  for (const each of jobs) {
+    const { job, source } = each;
+    digest.update(JSON.stringify([source, job.db, job.store.key, job.id, fateOf(each)]));
+  }
+  return digest.digest('hex');
+}
+
+function readKeys(db: number, names: readonly KeyName[], state: State): OwnKey[] {
+  return names.flatMap(({ key, isForeign = false }): OwnKey[] => {
+    const written = (command: OwnKey['command'], words: readonly ByteString[]): OwnKey[] => [
+      { key, isForeign, command, words, ttlMs: ttlIn(state, db, key) },
+    ];
+    const value = state.store.redis.database(db).get(key)?.value;
+    if (!isCollection(value)) return isForeign ? written('SET', [stringIn(state, db, key)!]) : [];
+    if (value.type === 'hash') return written('HSET', [...value.entries()].flat());
+    return value.type === 'list' ? written('RPUSH', [...value.range(0, value.size)]) : [];
   });
 }

@@ -66,7 +66,7 @@ export async function prepareCarrying(
         // The plan is complete without these entries, so a damaged one only leaves the repeats unknown.
         if (signal.aborted || !(error instanceof OmnikvError)) throw error;
       });
-  const repeating = restored.jobs.filter(repeatsAfterFlush(used, plan.sources));
+  const repeating = restored.jobs.filter(repeatsAfterFlush(used, plan.sources, plan.jobs));
   const hasAllRepeats = restored.jobs.every((job) => used.hasAllUses(job));
   return { past, undo, plan, repeating, hasAllRepeats };
 }

@@ -3,11 +3,12 @@
 import { OmnikvError } from '../../base/errors.js';
 import { readLogPages } from '../../runtime/client/archive-calls.js';
 import type { Client } from '../../runtime/client/index.js';
-import { carrierOf, type JobKeys } from '../job-queues/index.js';
+import type { JobKeys } from '../job-queues/index.js';
 import { clusterExchange, readAppliedIdx } from '../redis-transfer/index.js';
 import { forecastJobs, type QueueForecast } from './forecast.js';
-import { keysOfCluster, keysOfState, scanState, type State } from './job-keys.js';
+import { keysOfCluster, keysOfState, type State } from './job-keys.js';
 import { listJobs, type Listing } from './list-jobs.js';
+import { OldResults } from './old-results.js';
 import { findOwnKeys } from './own-keys.js';
 import { laterSourcesOf, obstacleToCarrying, type Interval } from './past/interval.js';
 import { stateBefore, type Entry, type Past } from './past/past.js';
@@ -26,6 +27,8 @@ export interface PreviewRequest {
   readonly interval: Interval | undefined;
   /** Whether the user has already chosen to keep the newer jobs. */
   readonly keepsJobs: boolean;
+  /** Whether the user can still choose that. */
+  readonly offersJobs: boolean;
 }
 
 export interface JobPreview {
@@ -53,8 +56,11 @@ export async function previewJobs(request: PreviewRequest): Promise<JobPreview> 
     interval.changes.every(({ change }) => change === 'flushed');
   const canCarry =
     isAfterFlush && scope.prefix === '' && obstacleToCarrying(interval, past) === undefined;
+  const restored = { ...select(await listState(state, scope.databases), scope.prefix), state };
+  const newer: Listing[] = [];
   const listNewer = async (databases: readonly JobKeys[]): Promise<Listing> => {
-    const listing = select(await listJobs(databases), scope.prefix);
+    const known = [restored, ...newer].flatMap((each) => each.queues);
+    const listing = select(await listJobs(databases, known), scope.prefix);
     if (!canCarry) return listing;
     return { ...listing, jobs: [...(await findOwnKeys(listing.jobs, databases, state)).keys()] };
   };
@@ -67,28 +73,28 @@ export async function previewJobs(request: PreviewRequest): Promise<JobPreview> 
   if (sources.length > 0 && !isAfterFlush) omission ??= 'keys were also swapped or replaced';
   if (sources.length > MAX_COUNTED_FLUSHES && !request.keepsJobs)
     omission ??= `there were ${sources.length} of them`;
-  const newer: Listing[] = [];
   for (const { index, databases } of omission === undefined ? sources : []) {
     signal.throwIfAborted();
     const { stateMachine } = await stateBefore(past, { history: interval!.flush.history, index });
     newer.push(await listNewer(databases.map((db) => keysOfState(stateMachine, db))));
   }
-  const restored = { ...select(await listState(state, scope.databases), scope.prefix), state };
   const cluster = clusterExchange(client, {});
   newer.push(await listNewer(scope.databases.map((db) => keysOfCluster(cluster, db))));
-  const flushed = [restored, ...newer.slice(0, -1)];
-  const returning = {
-    ...restored,
-    queues: flushed.flatMap((each) => each.queues),
-    jobs: flushed.flatMap((each) => each.jobs),
-  };
+  const results = await OldResults.find(restored, scope);
+  const returning = withJobsOf(newer.slice(0, -1), restored);
+  const mayCarry = canCarry && (request.keepsJobs || request.offersJobs);
   const since = isAfterFlush
-    ? { used: await readUsedIds(returning, interval.flush, request), hasAllChanges }
+    ? {
+        used: await readUsedIds(returning, results, interval.flush, request),
+        hasAllChanges,
+        mayCarry,
+      }
     : undefined;
-  const queues = forecastJobs(restored, newer, since);
-  await addOldResults(queues, restored, scope);
+  const queues = forecastJobs(restored, newer, since, results);
   if (omission !== undefined) for (const { unknown } of queues) unknown.add('newer');
-  const hasQueues = [restored, ...newer].some((listing) => listing.queues.length > 0);
+  const hasQueues = [restored, ...newer].some(
+    (each) => each.queues.length > 0 || (each.hasRegistry && scope.prefix === ''),
+  );
   return {
     queues,
     unrecognised: newer.flatMap((each) => each.unrecognised),
@@ -103,52 +109,40 @@ export async function previewJobs(request: PreviewRequest): Promise<JobPreview> 
   };
 }
 
-function select({ queues, jobs, counters, unrecognised }: Listing, prefix: string): Listing {
+function select(
+  { queues, jobs, counters, unrecognised, ...rest }: Listing,
+  prefix: string,
+): Listing {
   const isSelected = ({ key }: { readonly key: string }): boolean => key.startsWith(prefix);
   return {
     queues: queues.filter(({ queue }) => queue.stores.some(isSelected)),
     jobs: jobs.filter(({ store }) => isSelected(store)),
     counters: counters.filter(isSelected),
     unrecognised: unrecognised.filter(isSelected),
+    ...rest,
   };
 }
 
-/** Adds to `reusedIds` the newer jobs for whose id the undo restores the result of an earlier job. */
-async function addOldResults(
-  queues: readonly QueueForecast[],
-  { state, jobs }: Restored,
-  { databases, prefix }: PreviewRequest['scope'],
-): Promise<void> {
-  const prefixOf = ({ queue }: QueueForecast) => carrierOf(queue).resultPrefix;
-  for (const resultPrefix of new Set(queues.flatMap((each) => prefixOf(each) ?? []))) {
-    const owners = new Map(
-      queues
-        .filter((each) => prefixOf(each) === resultPrefix)
-        .flatMap((each) => each.newer.map(({ job }) => [job.id, each] as const)),
-    );
-    // An unfinished job stores its status there, and its retry has the same id.
-    for (const { id } of jobs) owners.delete(id);
-    const note = (key: string): void => {
-      const at = key.indexOf(resultPrefix);
-      if (at < 0 || !key.startsWith(prefix)) return;
-      const id = key.slice(at + resultPrefix.length);
-      owners.get(id)?.reusedIds.add(id);
-    };
-    for (const db of owners.size === 0 ? [] : databases)
-      for await (const page of scanState(state, db)) page.forEach(note);
-  }
+function withJobsOf(others: readonly Listing[], restored: Restored): Restored {
+  const all = [restored, ...others];
+  return {
+    ...restored,
+    queues: all.flatMap(({ queues }) => queues),
+    jobs: all.flatMap(({ jobs }) => jobs),
+  };
 }
 
 /** The undo needs none of these entries, so a failure only leaves the evidence incomplete. */
 async function readUsedIds(
   restored: Restored,
+  results: OldResults,
   flush: Entry,
   { past, client, signal }: PreviewRequest,
 ): Promise<UsedIds> {
   const isContinuous = past.location === undefined || past.gapAfter(flush) === undefined;
   // After a gap of an archive, the cluster's indices may be those of another history.
   const toIdx = isContinuous ? await readAppliedIdx(client, {}) : Infinity;
-  const used = new UsedIds(restored, flush.index + 1, toIdx);
+  const used = new UsedIds(restored, flush.index + 1, toIdx, results);
   const readPast = () =>
     past.readEntries({ ...flush, index: used.nextIdx }, toIdx, (entry, index) => {
       signal.throwIfAborted();

@@ -10,7 +10,7 @@ export function removeJobs({ store: { redis } }: State, jobs: readonly PlannedJo
   for (const { job, keys } of jobs) {
     const { db, store, element, queue } = job;
     const database = redis.writable(db);
-    for (const { key } of keys) database.remove(key);
+    for (const { key, isForeign } of keys) if (isForeign !== true) database.remove(key);
     // Bull also has an index of the priorities.
     for (const { key, type } of [
       store,

@@ -17,6 +17,8 @@ export interface NewerJob {
   /** The position of the job's listing among the newer ones. */
   readonly source: number;
   readonly fate: Fate;
+  /** Whether the job is left only because the undo removes some of its state (G97). 0.7.0 carries such a job. */
+  readonly losesState: boolean;
 }
 
 export function identityOf({ db, queue, identity }: Job): string {
@@ -41,12 +43,6 @@ export function sortJobs(restored: Restored, newer: readonly Listing[]): NewerJo
   const lastSources = new Map<string, number>();
   for (const [source, { jobs }] of newer.entries())
     for (const job of jobs) lastSources.set(identityOf(job), source);
-  // Celery accepts two messages with one id, and would run both.
-  const waitingIds = new Set(
-    restored.jobs
-      .filter((job) => hashOf(job) === undefined && job.store.state !== 'running')
-      .map(idOf),
-  );
   const carriedHashes = new Set<string>();
   const fateOf = (job: Job): Fate => {
     const { db, queue, store, obstacle } = job;
@@ -54,7 +50,6 @@ export function sortJobs(restored: Restored, newer: readonly Listing[]): NewerJo
     if (obstacle !== undefined) return obstacle;
     if ((libraries.get(`${db} ${queue.name}`) ?? queue.library) !== queue.library)
       return 'unknownLayout';
-    if (waitingIds.has(idOf(job))) return 'idTaken';
     const hash = hashOf(job);
     if (hash === undefined || job.hasCountedId === true) return 'carried';
     if (hasKey(restored.state, db, hash) || carriedHashes.has(`${db} ${hash}`)) return 'idTaken';
@@ -65,13 +60,16 @@ export function sortJobs(restored: Restored, newer: readonly Listing[]): NewerJo
   const isOnlyCopy = (job: Job, source: number): boolean =>
     job.hasCountedId === true ||
     (!restoredJobs.has(identityOf(job)) && lastSources.get(identityOf(job)) === source);
+  const losesFlows = newer.some(({ hasFlowState }) => hasFlowState);
+  const lossOf = ({ flowObstacle, losesKey }: Job): Obstacle | undefined =>
+    (losesFlows ? flowObstacle : undefined) ?? (losesKey === true ? 'otherKeys' : undefined);
   return newer.flatMap(({ jobs }, source) =>
     jobs
       .filter((job) => isOnlyCopy(job, source))
-      .map((job) => ({ job, source, fate: fateOf(job) })),
+      .map((job) => {
+        const fate = fateOf(job);
+        const loss = fate === 'carried' ? lossOf(job) : undefined;
+        return { job, source, fate: loss ?? fate, losesState: loss !== undefined };
+      }),
   );
-}
-
-function idOf({ db, queue, id }: Job): string {
-  return `${db} ${queue.library} ${id}`;
 }

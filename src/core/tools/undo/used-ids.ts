@@ -15,8 +15,9 @@ import {
   isCollection,
   typeOfEdit,
 } from '../../logic/kv/redis/model/values.js';
-import { carrierOf, type Job, type Write } from '../job-queues/index.js';
+import { carrierOf, type Carrier, type Job, type Write } from '../job-queues/index.js';
 import type { QueuePlace } from './list-jobs.js';
+import { OldResults } from './old-results.js';
 import type { Restored } from './sort-jobs.js';
 
 export type JobId = Pick<Job, 'db' | 'queue' | 'id'>;
@@ -34,10 +35,12 @@ export class UsedIds {
   readonly reused = new Map<string, JobId>();
   readonly #uses = new Map<string, 'none' | 'added' | 'started'>();
   readonly #restored: Restored;
-  readonly #carriers: ReadonlySet<ReturnType<typeof carrierOf>>;
+  readonly #carriers: ReadonlySet<Carrier>;
+  readonly #results: OldResults;
   /** The queues by their database and the prefix of their jobs' hashes. */
   readonly #owners = new Map<string, QueuePlace[]>();
-  readonly #databases: ReadonlySet<number>;
+  /** Undefined for all databases, because a result need not be in the database of its queue. */
+  readonly #databases: ReadonlySet<number> | undefined;
   /** The databases in which a job may have run without appearing in the log. */
   readonly #withHiddenJobs = new Set<number>();
   readonly #parts = new CommandParts();
@@ -45,10 +48,15 @@ export class UsedIds {
   #nextIdx: number;
 
   /** The entries from `fromIdx` up to, but not including, `toIdx` are the evidence. */
-  constructor(restored: Restored, fromIdx: number, toIdx: number) {
+  constructor(restored: Restored, fromIdx: number, toIdx: number, results = new OldResults()) {
+    this.#results = results;
     this.#restored = restored;
-    this.#carriers = new Set(restored.queues.map(({ queue }) => carrierOf(queue)));
-    this.#databases = new Set(restored.queues.map(({ db }) => db));
+    this.#carriers = new Set([
+      ...restored.queues.map(({ queue }) => carrierOf(queue)),
+      ...results.carriers,
+    ]);
+    this.#databases =
+      results.carriers.length > 0 ? undefined : new Set(restored.queues.map(({ db }) => db));
     for (const job of restored.jobs) for (const work of worksOf(job)) this.#uses.set(work, 'none');
     for (const place of restored.queues) {
       if (place.queue.jobKeyPrefix === undefined) continue;
@@ -92,7 +100,7 @@ export class UsedIds {
     else this.#parts.discard();
     for (const effect of effects === undefined ? [] : readEffects(effects)) {
       if (effect.kind !== 'set' && effect.kind !== 'edit' && effect.kind !== 'content') continue;
-      if (!this.#databases.has(effect.db)) continue;
+      if (this.#databases?.has(effect.db) === false) continue;
       for (const write of writesOf(effect)) this.#note(effect.db, write);
       if (this.#mayHideJob(effect)) this.#withHiddenJobs.add(effect.db);
     }
@@ -106,11 +114,14 @@ export class UsedIds {
   }
 
   #note(db: number, write: Write): void {
-    for (const { useIn, addedAtField } of this.#carriers) {
+    for (const carrier of this.#carriers) {
+      const { useIn, addedAtField, results } = carrier;
       if (write.type === 'hash' && write.field === addedAtField) this.#noteAdded(db, write);
       const use = useIn(write);
       if (use === undefined) continue;
       const work = `${db} ${use.work}`;
+      if (this.#results.has(carrier, use.work) && !this.reused.has(work))
+        this.reused.set(work, { db, queue: results!.queueOf(write), id: use.work });
       const known = this.#uses.get(work);
       // A key that deduplicates jobs is set again once the first of them has ended.
       const hasStarted = use.hasStarted || (known === 'added' && write.type === 'string');

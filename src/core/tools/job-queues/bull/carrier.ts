@@ -13,6 +13,7 @@ import type {
   Use,
   Write,
 } from '../model/carrier.js';
+import { bullQueue } from './queues.js';
 
 /** Bounds the log entry of one step. */
 const MAX_REWRITTEN_JOBS = 20_000;
@@ -87,11 +88,17 @@ end
 const FIELDS = ['name', 'data', 'opts', 'timestamp', 'priority', 'parentKey', 'rjk', 'deid'];
 /** A parent in a flow has one of these keys, even when all its children have ended. */
 const PARENT_SUFFIXES = [':dependencies', ':processed', ':failed', ':unsuccessful'];
+/** The counter under the default prefix, or the time of a worker's last check under any prefix. */
+const IDLE_QUEUE = /^(\{?bull\}?:.+):id$|^(.+):stalled-check$/s;
 
 export const BULL: Carrier = {
   takesFrom: 'tail',
   inspect,
   counterOf: ({ name }) => `${name}:id`,
+  idleQueueOf(key) {
+    const match = IDLE_QUEUE.exec(key);
+    return match === null ? undefined : bullQueue(match[1] ?? match[2]!);
+  },
   useIn,
   addedAtField: 'timestamp',
   sideKeysOf: ({ queue, id }) => [`${queue.name}:${id}:logs`],

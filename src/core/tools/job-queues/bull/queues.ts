@@ -96,7 +96,7 @@ async function hasCounter(name: ByteString, keys: KeyReader): Promise<boolean> {
   return /^\d+$/.test((await keys.string(`${name}:id`)) ?? '');
 }
 
-function bullQueue(name: ByteString): JobQueue {
+export function bullQueue(name: ByteString): JobQueue {
   return {
     library: 'Bull',
     name,

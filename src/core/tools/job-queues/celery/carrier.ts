@@ -3,11 +3,13 @@
 import { inflateSync } from 'node:zlib';
 
 import { bytesIn, objectOf, parsePayload, type Payload } from '../model/elements.js';
-import { putBack, type Carrier, type Obstacle } from '../model/carrier.js';
-import { messageOf } from './queues.js';
+import { putBack, type Carrier, type Obstacle, type Write } from '../model/carrier.js';
+import { BINDINGS, celeryQueue, DEFAULT_SEPARATOR, messageOf } from './queues.js';
 
 const MAX_BODY_BYTES = 64 * 1_024 * 1_024;
 const RESULT_PREFIX = 'celery-task-meta-';
+/** The result backend counts the tasks of an unfinished chord in these keys. */
+const CHORD_STATE = /celery-taskset-meta-.+\.[jst]$/s;
 
 export const CELERY: Carrier = {
   takesFrom: 'tail',
@@ -16,33 +18,58 @@ export const CELERY: Carrier = {
     if (store.state === 'running') return { identity: element, work: id, obstacle: 'unacked' };
     const message = parsePayload(element);
     const identity = bytesIn(objectOf(message.properties).delivery_tag) ?? element;
-    return { identity, work: id, obstacle: obstacleOf(message) };
+    if (mayBeInChord(message)) return { identity, work: id, obstacle: 'flow' };
+    return { identity, work: id, flowObstacle: flowObstacleOf(message) };
   },
-  // A worker puts each message that it fetches into a hash, as the first element of an array.
-  useIn({ type, value }) {
-    if (type === 'string' || !value.includes('"delivery_tag"')) return undefined;
-    const [payload, hasStarted] = [parsePayload(value), type === 'hash'];
-    const message = messageOf(hasStarted ? objectOf(payload[0]) : payload);
-    return message && { work: message.id, hasStarted };
+  useIn(write) {
+    const message = messageIn(write);
+    return message && { work: message.id, hasStarted: write.type === 'hash' };
   },
-  resultPrefix: RESULT_PREFIX,
+  isRegistry: (key) => key.includes(BINDINGS),
+  isFlowState: (key) => CHORD_STATE.test(key),
+  results: {
+    idIn(key) {
+      const at = key.indexOf(RESULT_PREFIX);
+      return at < 0 ? undefined : key.slice(at + RESULT_PREFIX.length);
+    },
+    queueOf: (write) =>
+      celeryQueue(
+        write.type === 'list'
+          ? write.key.split(DEFAULT_SEPARATOR)[0]!
+          : messageIn(write)!.routingKey,
+      ),
+    defaultQueue: celeryQueue('celery'),
+  },
   roleOf: (key, { id }) => (key.endsWith(RESULT_PREFIX + id) ? 'record' : 'unknown'),
   guardsOf: ({ store }) => [[store.key, 'list']],
   enqueue: (jobs) => jobs.map((job) => putBack(job, 'tail')),
 };
 
-/** The result backend counts the tasks of a chord, in keys that the undo replaces. */
-function obstacleOf(message: Payload): Obstacle | undefined {
-  const { group, task } = objectOf(message.headers);
+/** A worker puts each message that it fetches into a hash, as the first element of an array. */
+function messageIn({ type, value }: Write): ReturnType<typeof messageOf> {
+  if (type === 'string' || !value.includes('"delivery_tag"')) return undefined;
+  const payload = parsePayload(value);
+  return messageOf(type === 'hash' ? objectOf(payload[0]) : payload);
+}
+
+/** A member of a group counts as one of a chord, unless its body is plain JSON and names none. */
+function mayBeInChord({ headers, body }: Payload): boolean {
+  if (!objectOf(headers).group) return false;
+  return objectOf(parsePayload(bodyOf({ body }))[2]).chord !== null;
+}
+
+/** The headers do not show that a later task of a chain is a member of a chord. */
+function flowObstacleOf(message: Payload): Obstacle | undefined {
+  const { task } = objectOf(message.headers);
   const body = bodyOf(message);
-  if (body === undefined) return group ? 'flow' : 'unknownLayout';
+  if (body === undefined) return 'unknownLayout';
   const parsed = parsePayload(body);
   // A body in JSON is `[args, kwargs, embedded]`, or one object in the first version of the protocol.
   // Pickle, MessagePack and YAML only show whether it has the field names of a signature in a group.
   const isInChord =
     Object.keys(parsed).length > 0
       ? leadsToChord(objectOf(parsed[2] ?? parsed))
-      : Boolean(group) || (body.includes('subtask_type') && body.includes('group_id'));
+      : body.includes('subtask_type') && body.includes('group_id');
   return isInChord || task === 'celery.chord_unlock' ? 'flow' : undefined;
 }
 

@@ -9,9 +9,9 @@ import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
 import { bytesIn, endsOf, objectOf, parsePayload, type Payload } from '../model/elements.js';
 import type { KeyReader } from '../model/key-reader.js';
 
-const DEFAULT_SEPARATOR = '\x06\x16';
+export const DEFAULT_SEPARATOR = '\x06\x16';
 const STEPS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
-const BINDINGS = '_kombu.binding.';
+export const BINDINGS = '_kombu.binding.';
 /** The exchanges of the workers' events, and of the replies to `celery inspect`. */
 const CONTROL_EXCHANGE = /^celeryev$|\.pidbox$/;
 /** The name of a list that may be a step of priority, with a separator of up to four bytes. */
@@ -64,7 +64,7 @@ async function boundQueue(key: ByteString, keys: KeyReader): Promise<JobQueue | 
 }
 
 /** Without a separator, the queue has only its main list. The lists of its steps add themselves. */
-function celeryQueue(name: ByteString, separator?: ByteString): JobQueue {
+export function celeryQueue(name: ByteString, separator?: ByteString): JobQueue {
   const list = (key: ByteString, part: ByteString): JobStore => {
     return { key, type: 'list', name: part, state: 'waiting' };
   };

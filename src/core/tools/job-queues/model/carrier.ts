@@ -38,6 +38,10 @@ export interface JobFacts {
   /** Links jobs as `work` does, whatever their ids are. */
   readonly deduplicationKey?: string | undefined;
   readonly obstacle?: Obstacle | undefined;
+  /** The obstacle that applies only if the undo removes the state of a flow, to which the job may belong. */
+  readonly flowObstacle?: Obstacle | undefined;
+  /** Whether the undo removes a key that is named after the job, and cannot be carried. */
+  readonly losesKey?: boolean;
   /** Whether the id comes from the queue's counter, which a flush resets. */
   readonly hasCountedId?: boolean;
   /** Lower numbers run first. Undefined if the library keeps no priority beside the queue. */
@@ -55,6 +59,8 @@ export interface JobKeys extends KeyReader {
   readonly has: (...keys: readonly ByteString[]) => Promise<boolean>;
   /** Returns the keys of a type. The cluster's reader omits them, because a scan takes long. */
   readonly namesOf: (type: 'hash' | 'set') => readonly ByteString[];
+  /** Whether the key is missing, or is a string or a hash that is small enough to be written with a job. */
+  readonly isPortable: (key: ByteString) => Promise<boolean>;
   /** Yields the names of all keys in pages. */
   readonly scan: () => AsyncIterable<readonly ByteString[]>;
 }
@@ -84,8 +90,20 @@ export interface Carrier {
   readonly useIn: (write: Write) => Use | undefined;
   /** Whether a job can pass through this list, and run, without being written to any other key. */
   readonly isOnlyTrace?: (list: ByteString) => boolean;
-  /** What precedes a job's id in the name of its result, if that is a key of its own in any database. */
-  readonly resultPrefix?: ByteString;
+  /** Whether the key counts the jobs of a flow. It can be in another database than those jobs. */
+  readonly isFlowState?: (key: ByteString) => boolean;
+  /** Whether the key registers queues, and so shows that the library is in use while they are empty. */
+  readonly isRegistry?: (key: ByteString) => boolean;
+  /** Set if a job's result is a key of its own, in any database. */
+  readonly results?: {
+    readonly idIn: (key: ByteString) => ByteString | undefined;
+    /** Returns the queue of a write in which `useIn` has found a job. */
+    readonly queueOf: (write: Write) => JobQueue;
+    /** A result does not name its queue, so this one stands in if no other is known. */
+    readonly defaultQueue: JobQueue;
+  };
+  /** Returns the queue that a key's name suggests. If its counter exists, it is a queue without jobs. */
+  readonly idleQueueOf?: (key: ByteString) => JobQueue | undefined;
   /** The field of a job's hash that says when it was added, which tells two jobs with one id apart. */
   readonly addedAtField?: ByteString;
   /** Whether the hash with these fields is a job of the queue. Absent if the hash's name tells that. */

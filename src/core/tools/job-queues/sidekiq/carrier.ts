@@ -22,6 +22,7 @@ export const SIDEKIQ: Carrier = {
     const work = hasStarted || (type === 'list' && isQueue(key)) ? idOf(value) : undefined;
     return work === undefined ? undefined : { work, hasStarted };
   },
+  isRegistry: (key) => key === 'queues' || key.endsWith(':queues'),
   isOnlyTrace: isQueue,
   // An iterable job keeps its cursor in this hash.
   sideKeysOf: ({ id }) => [`it-${id}`],

@@ -1,0 +1,66 @@
+import { expect, it, vi } from 'vitest';
+
+import { Interruption } from '../../../src/cli/terminal/interruption.js';
+import { Output } from '../../../src/cli/terminal/output.js';
+import { reviewJobs } from '../../../src/cli/undo/review-jobs.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import type { Past } from '../../../src/core/tools/undo/index.js';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
+import { addBullMq, stateOf } from './job-states.js';
+import { clientOf } from './local-cluster.js';
+
+vi.mock('../../../src/cli/terminal/ask.js', async (original) => ({
+  ...(await original<object>()),
+  canAsk: () => true,
+}));
+
+const FLUSH = { history: 1, index: 0, timeMs: 0, databases: [0], undone: new Map() };
+
+/** Reviews an undo in a terminal, while the queue has no newer job. `latest` is what a second check finds. */
+async function review(latest: Partial<Past>, flags = {}) {
+  const past = {
+    location: 'archive',
+    gapAfter: () => undefined,
+    catchUp: () => Promise.resolve(),
+    changesAfter: () => Promise.resolve([]),
+    ...latest,
+  } as Past;
+  const output = new Output({ isJson: true });
+  const warn = vi.spyOn(output, 'warn').mockReturnValue();
+  const scope = { databases: [0], prefix: '' };
+  const client = clientOf(new LocalRedis());
+  const { keepsJobs } = await reviewJobs(
+    { past, flush: FLUSH, databases: [0], changes: [] },
+    { data: { scope }, state: stateOf(addBullMq('1', 'old')) } as never,
+    { client, flags, output, interruption: new Interruption() } as never,
+  );
+  return { keepsJobs, warnings: warn.mock.calls.flat() };
+}
+
+it('keeps the jobs that may still arrive, without a question', async () => {
+  expect(await review({})).toEqual({ keepsJobs: true, warnings: [] });
+  expect(await review({}, { yes: true })).toEqual({ keepsJobs: false, warnings: [] });
+});
+
+it.for<[string, Partial<Past>]>([
+  ['behind', { catchUp: () => Promise.reject(new OmnikvError('OMNIKV_NOT_ARCHIVED', 'behind')) }],
+  [
+    'replaced',
+    { changesAfter: () => Promise.resolve([{ ...FLUSH, index: 1, db: 0, change: 'replaced' }]) },
+  ],
+])(
+  'only warns of a late obstacle, unless the user has asked for the jobs: %s',
+  async ([word, past]) => {
+    expect(await review(past)).toEqual({
+      keepsJobs: false,
+      warnings: [expect.stringMatching(`leave without running: .*${word}`)],
+    });
+    await expect(review(past, { 'keep-jobs': true })).rejects.toThrow(word);
+  },
+);
+
+it('does not take a bug for an obstacle', async () => {
+  await expect(review({ catchUp: () => Promise.reject(new TypeError('bug')) })).rejects.toThrow(
+    'bug',
+  );
+});
