@@ -25,7 +25,12 @@ const preloadOf = (start: string, marker: string): string => `
   }`;
 
 /** Resolves when the command is about to print a line that begins with `start`. */
-export async function holdAt(cluster: TempCluster, start: string, args: readonly string[]) {
+export async function holdAt(
+  cluster: TempCluster,
+  start: string,
+  args: readonly string[],
+  program = RUN_JS,
+) {
   const marker = join(cluster.root, randomUUID());
   const preload = `data:text/javascript,${encodeURIComponent(preloadOf(start, marker))}`;
   const options = {
@@ -34,7 +39,11 @@ export async function holdAt(cluster: TempCluster, start: string, args: readonly
     extendEnv: false,
     reject: false,
   };
-  const child = execa(process.execPath, ['--import', preload, RUN_JS, ...patiently(args)], options);
+  const child = execa(
+    process.execPath,
+    ['--import', preload, program, ...patiently(args)],
+    options,
+  );
   const kill = async (): Promise<void> => {
     child.kill('SIGKILL');
     await child;
