@@ -73,7 +73,7 @@ const MODULES = {
   kubernetes: { imports: ['certificates/credentials', 'client/kv/kv-handle', 'cluster', 'config/redis-config', 'founding', REAL_TIME], node: ['crypto', 'events', 'fs', 'http', 'https', 'net', 'stream/consumers', 'tls'], packages: ['zod'] },
   'redis-gateway': { imports: ['server/monitor/(exposition|gateway-health)', 'kv/digest', 'certificates', 'redis-commands', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations', 'wire/client-traffic'], types: ['wire'], node: ANY },
   'gateway-simulator': { imports: ['client', 'kv', 'redis-commands/batch', 'redis-gateway/(gateway|model)', 'simulator'], types: ['redis-commands/model', 'redis-gateway', 'wire'], node: ['stream', 'timers'] },
-  archiver:  { imports: ['archive', 'cluster', 'config', 'object-store/index', 'platform'], types: ['client', 'wire'], node: ['fs', 'util'] },
+  archiver:  { imports: ['archive', 'cluster', 'config', 'object-store/index', 'platform'], types: ['client', 'wire'], node: ['events', 'fs', 'util'] },
   dashboard: { imports: ['admin', 'client', 'cluster', 'job-queues', 'kv/model', 'platform', 'redis-commands/model/glob', 'redis-transfer', 'survey'], node: ANY, packages: ['execa', 'zod'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', OWN_PROGRAMS, REAL_TIME, WITHOUT_EXECA], node: ANY },
   development: { imports: ['cluster', 'config', 'platform', 'redis-gateway/index', 'testing/(spawn-reaper|test-directory)'], node: ['fs'], packages: ['zod'] },

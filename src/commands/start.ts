@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
 import { boolean, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { advice, omnikv, stopNodes } from '../core/base/advice/index.js';
@@ -37,6 +39,9 @@ import {
 import { renderGatewayStart, startChosenGateway } from '../cli/redis-gateway.js';
 
 type Flags = InferredFlags<typeof Start.flags> & DirectoryFlags;
+
+/** How long a stop in the foreground waits for an archiver that is still being started. */
+const ARCHIVER_START_MS = 2_000;
 
 export default class Start extends ClusterCommand {
   static override summary = 'Start the nodes that are down; wait until a leader serves.';
@@ -242,7 +247,8 @@ export default class Start extends ClusterCommand {
     let archiving: Promise<void> | undefined;
     const stopCompanions = async () => {
       if (gateway?.outcome === 'started') await stopGateway(cluster);
-      await archiving;
+      // A trial on a dead mount must not delay the nodes (Y64). A late archiver exits with this process.
+      await Promise.race([archiving, sleep(ARCHIVER_START_MS, undefined, { ref: false })]);
       if (ownsArchiver) await stopChosenArchiver(this.output, cluster, 'implied');
     };
     await runInForeground(cluster, {

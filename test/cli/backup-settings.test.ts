@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { requireReplaceable } from '../../src/cli/backup/backup-settings.js';
 import { readBackupConfig } from '../../src/core/io/config/backup-config.js';
 import { ClusterLayout } from '../../src/core/io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../src/core/io/platform/node/node-file-system.js';
@@ -32,12 +31,10 @@ it.each([
   expect({ ...environment, ...variableChanges(stored) }).toEqual(expected);
 });
 
-it("a restart reads the archive's directory only if it names the backup", async () => {
-  const cluster = directoryWith('location = "file"');
-  writeFileSync(join(cluster.layout.directory, 'file'), '');
-  const running = { isSupervised: false, hasInheritedSecret: false };
-  await requireReplaceable(cluster, running, false);
-  await expect(requireReplaceable(cluster, running, true)).rejects.toThrow('is a file');
+it('no variable of the environment outranks the endpoint in a credentials file', () => {
+  const environment = { AWS_ENDPOINT_URL_S3: 'shell', AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true' };
+  const file = { AWS_ENDPOINT_URL: 'file' };
+  expect({ ...environment, ...variableChanges(undefined, file) }).toEqual(file);
 });
 
 it('run stores its flags as soon as it can', async () => {

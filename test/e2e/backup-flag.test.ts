@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
+import { freePorts } from '../../bench/processes.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { backupIn, untilArchiver } from '../support/kept-backup.js';
 import { MockBucket } from '../support/mock-bucket.js';
@@ -131,6 +132,22 @@ it('run restarts its archiver, stops beside a frozen one, and keeps it until the
   await untilArchiver(cluster, 'running');
   await cluster.ok('backup', '--no-archive');
   expect(await backupIn(cluster)).toMatchObject({ kind: 'none', archiver: null });
+});
+
+it('run stops in order beside a frozen gateway and a frozen archiver, and leaves neither behind', async () => {
+  const cluster = newCluster();
+  const [port] = await freePorts(1);
+  const words = ['--init', '--backup', '../archive', '--redis', String(port), '--no-password'];
+  const node = new RunProcess(words, { cwd: cluster.directory });
+  await node.logged('started');
+  const gateway = JSON.parse(readFileSync(cluster.path('run/redis.json'), 'utf8')) as {
+    osPid: number;
+  };
+  for (const osPid of [gateway.osPid, await untilArchiver(cluster, 'running')])
+    process.kill(osPid, 'SIGSTOP');
+  // Both children share the node's standard error, so this also waits for their exits.
+  expect(await node.stop('SIGTERM')).toBe(0);
+  expect(node.lines.at(-1)).toMatchObject({ event: 'stopped' });
 });
 
 it('reaches the same bucket from another terminal, stores no secret, and adopts new credentials', async () => {

@@ -10,6 +10,7 @@ export interface Behaviour {
   isDown?: boolean;
   /** Any other key has expired. */
   validKeyId?: string;
+  readOnlyKeyId?: string;
   /** The policy denies an upload without these headers, and S3 rejects them on a part. */
   demandedHeaders?: Readonly<Record<string, string>>;
   keepsVersions?: boolean;
@@ -123,6 +124,8 @@ export class MockBucket {
     if (is.isDown) return failure(503, 'ServiceUnavailable');
     if (validKeyId !== undefined && !headers.authorization?.includes(`=${validKeyId}/`))
       return failure(400, 'ExpiredToken');
+    const isReader = is.readOnlyKeyId && headers.authorization?.includes(`=${is.readOnlyKeyId}/`);
+    if (isReader && !['LIST', 'GET', 'HEAD'].includes(verb)) return failure(403, 'AccessDenied');
     if (verb === 'PUT' || verb === 'BEGIN') {
       if (demanded.some(([name, value]) => headers[name] !== value))
         return failure(403, 'AccessDenied');

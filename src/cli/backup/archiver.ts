@@ -40,6 +40,8 @@ export type RenderArchiver = () => JsonObject;
 /** A command that is not about the backup waits only this long for news of it. */
 const BRIEF_WAIT_MS = 2_000;
 
+const CHECKING = "checking the backup's settings";
+
 const STATES: Readonly<Record<StartedArchiver['state'], string>> = {
   waiting: 'it begins as soon as it reaches a leader',
   starting: 'it has not caught up yet',
@@ -80,9 +82,11 @@ async function turnOn(
 ): Promise<StartedArchiver> {
   const { prepareBackup } = await import('./backup-settings.js');
   const old = await configuredLocation(cluster);
-  const change = await prepareBackup(output, cluster, flags);
-  const isChanged = await change.apply();
   const running = await findArchiver(cluster);
+  const change = await runStep(output, CHECKING, () =>
+    prepareBackup(output, cluster, flags, running),
+  );
+  const isChanged = await change.apply();
   const started = await launch(output, cluster, { ...start, isRestart: isChanged }).catch(
     async (error: unknown) => {
       if (!isChanged) throw error;
@@ -118,9 +122,11 @@ async function launch(
   const running = await findArchiver(cluster);
   const isFailing = running?.state === 'failing';
   const namesBackup = flags !== undefined || isNamed;
-  if (isRestart && running !== undefined && !isFailing) {
+  // `turnOn` has tried changed settings before it stored them.
+  const isTried = flags !== undefined && isRestart;
+  if (running !== undefined && !isTried && (isFailing ? running.hasInheritedSecret : isRestart)) {
     const { requireReplaceable } = await import('./backup-settings.js');
-    await requireReplaceable(cluster, running, namesBackup);
+    await runStep(output, CHECKING, () => requireReplaceable(cluster, running));
   }
   const waitMs = namesBackup ? timeoutMs : BRIEF_WAIT_MS;
   const started = await runStep(output, 'starting the archiver', async () => {

@@ -1,8 +1,13 @@
 /** Checks, changes and uses `config/backup.toml` for a command. Most commands load this only if they need it. */
 
+import { isDeepStrictEqual } from 'node:util';
+
 import { advice, omnikv } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 import { readBackupConfig, type BackupConfig } from '../../core/io/config/backup-config.js';
+import { endpointIn } from '../../core/io/config/bucket-variables.js';
+import { requireOwner } from '../../core/io/platform/node/ownership.js';
+import { runTrial } from '../../core/management/cluster/archiver/archiver-trial.js';
 import {
   storeBackupConfig,
   withBackupFlags,
@@ -15,12 +20,7 @@ import {
   stopArchiver,
   type Cluster,
 } from '../../core/management/cluster/index.js';
-import {
-  checkBackup,
-  readBackupAccess,
-  setVariables,
-  tryBackup,
-} from '../../core/tools/archive/index.js';
+import { readBackupAccess, setVariables } from '../../core/tools/archive/index.js';
 import {
   isBucketUrl,
   resolveLocation,
@@ -40,9 +40,12 @@ export async function prepareBackup(
   output: Output,
   cluster: PlacedCluster,
   flags: BackupConfig,
+  running?: ArchiverRecord,
 ): Promise<BackupChange> {
   const [old, config] = [readBackupConfig(cluster), withBackupFlags(cluster, flags)];
-  await checkBackup(cluster.layout, config);
+  if (running === undefined || isDeepStrictEqual(old, config))
+    await requireValidBackup(cluster, config);
+  else await requireReplaceable(cluster, running, config);
   const apply = async (): Promise<boolean> => {
     if (!storeBackupConfig(cluster, config)) return false;
     if (!isBucketUrl(config.location) && config.keyFile === undefined)
@@ -51,44 +54,48 @@ export async function prepareBackup(
       output.warn(
         'omnikv does not store AWS_SECRET_ACCESS_KEY, so every start needs it again, unless --backup-credentials-file names a file that has it',
       );
+    const endpoint = endpointIn(config.variables);
+    if (old?.location === config.location && endpoint !== endpointIn(old.variables))
+      output.warn(
+        `the backup's settings now have another endpoint, from this terminal: ${endpoint}`,
+      );
     return true;
   };
   return { apply, revert: () => void storeBackupConfig(cluster, old) };
 }
 
-/** Throws unless an archiver could start with the file, which must exist. */
-export async function requireValidBackup(cluster: PlacedCluster): Promise<BackupConfig> {
-  const config = readBackupConfig(cluster)!;
-  await checkBackup(cluster.layout, config);
+/** Throws unless an archiver could start with the settings. It sends no request to a bucket. */
+export async function requireValidBackup(
+  cluster: PlacedCluster,
+  config: BackupConfig = readBackupConfig(cluster)!,
+): Promise<BackupConfig> {
+  await runTrial(cluster.layout.directory, { config, usesStore: false });
   return config;
 }
 
-/**
- * Throws if a mistake in the settings would end a working backup. Only a command that names the backup
- * reads the store, because a dead mount would block it (Y64).
- */
+/** Throws if a restart would end a working backup, or lose a secret that only the archiver has. */
 export async function requireReplaceable(
-  cluster: Cluster,
-  running: Pick<ArchiverRecord, 'isSupervised' | 'hasInheritedSecret'>,
-  namesBackup: boolean,
+  cluster: PlacedCluster,
+  { isSupervised, hasInheritedSecret, failure }: ArchiverRecord,
+  config: BackupConfig = readBackupConfig(cluster)!,
 ): Promise<void> {
-  const config = readBackupConfig(cluster)!;
-  await checkBackup(cluster.layout, config, { readsDirectory: namesBackup });
+  // Another user's trial would prove nothing, and could create a directory that the owner cannot write.
+  requireOwner(cluster.layout, cluster.layout.pids());
+  const losesSecret = hasInheritedSecret && !isSupervised && !process.env.AWS_SECRET_ACCESS_KEY;
   // The next archiver of `omnikv run` gets the variables of that process, which this one cannot try.
-  if (running.isSupervised) return;
-  if (running.hasInheritedSecret) requireInheritedSecret(config);
-  if (namesBackup) await tryBackup(config, cluster.clusterId);
-}
-
-/** Throws if a new archiver would lack the secret that the running one has got from its terminal. */
-function requireInheritedSecret(config: BackupConfig): void {
-  if (!usesEnvironment(config) || process.env.AWS_SECRET_ACCESS_KEY) return;
-  const message =
-    'the archiver was not restarted, because this terminal lacks its AWS_SECRET_ACCESS_KEY';
-  throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
-    suggestions: [
-      advice`Name a file with the credentials: ${omnikv`start backup --backup ${config.location} --backup-credentials-file FILE`}`,
-    ],
+  const canTry = !isSupervised || !usesEnvironment(config);
+  const usesStore = canTry && (failure === undefined || losesSecret);
+  await runTrial(cluster.layout.directory, { config, usesStore }).catch((error: unknown) => {
+    if (!(error instanceof OmnikvError) || !usesStore) throw error;
+    let message = `${error.message}; the archiver was not restarted`;
+    const suggestions = [...adviceOf(error)];
+    if (losesSecret && usesEnvironment(config)) {
+      message += ', and this terminal lacks its AWS_SECRET_ACCESS_KEY';
+      suggestions.push(
+        advice`Name a file with the credentials: ${omnikv`start backup --backup ${config.location} --backup-credentials-file FILE`}`,
+      );
+    }
+    throw new OmnikvError(error.code, message, { suggestions });
   });
 }
 

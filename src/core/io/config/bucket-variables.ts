@@ -10,10 +10,12 @@ export const PATH_VARIABLES: readonly string[] = [
   'AWS_SHARED_CREDENTIALS_FILE',
 ];
 
+/** The first one that is set counts. */
+export const ENDPOINT_VARIABLES: readonly string[] = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'];
+
 /** These say where the bucket is and how it is used. None is secret, so a configuration may hold them. */
 export const PLAIN_VARIABLES: readonly string[] = [
-  'AWS_ENDPOINT_URL',
-  'AWS_ENDPOINT_URL_S3',
+  ...ENDPOINT_VARIABLES,
   'AWS_REGION',
   'AWS_DEFAULT_REGION',
   'AWS_PROFILE',
@@ -23,6 +25,10 @@ export const PLAIN_VARIABLES: readonly string[] = [
   'OMNIKV_S3_SSE_KMS_KEY_ID',
   ...PATH_VARIABLES,
 ];
+
+export function endpointIn(variables: Partial<Variables> = {}): string | undefined {
+  return ENDPOINT_VARIABLES.map((name) => variables[name]).find(Boolean);
+}
 
 export function isBucketVariable(name: string): boolean {
   return VARIABLE.test(name);

@@ -1,6 +1,31 @@
-/** The background process of `--backup`. `cluster/archiver` starts it. */
+/** The background process of `--backup`, or a short trial of its settings. `cluster/archiver` starts both. */
 
-import { runCompanion } from '../../management/cluster/companions/companion-main.js';
+import { once } from 'node:events';
+
+import { ClusterLayout } from '../../io/config/cluster-layout.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import type { Trial } from '../../management/cluster/archiver/archiver-trial.js';
+import {
+  runCompanion,
+  type CompanionContext,
+} from '../../management/cluster/companions/companion-main.js';
+import { findCluster } from '../../management/cluster/directory/find-cluster.js';
+import { checkBackup, tryBackup } from '../../tools/archive/index.js';
 import { serveDirectory } from './directory-archiver.js';
 
-runCompanion(serveDirectory);
+async function serveTrial(
+  { directory, signal, onReady }: CompanionContext,
+  { config, usesStore }: Trial,
+): Promise<void> {
+  if (usesStore) await tryBackup(findCluster({ directory }), config);
+  else await checkBackup(new ClusterLayout({ directory, fileSystem }), config);
+  onReady(machine.processes.current());
+  // An exit could overtake the report, so the command stops this process.
+  if (!signal.aborted) await once(signal, 'abort');
+}
+
+runCompanion<{ readonly trial?: Trial }>((context) => {
+  const { trial } = context.settings;
+  return trial === undefined ? serveDirectory(context) : serveTrial(context, trial);
+});

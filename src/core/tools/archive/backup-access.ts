@@ -2,10 +2,13 @@
 
 import { readFile } from 'node:fs/promises';
 
+import { advice, launch, omnikv } from '../../base/advice/index.js';
 import { OmnikvError, reasonOf } from '../../base/errors.js';
 import type { BackupConfig } from '../../io/config/backup-config.js';
 import {
   bucketVariablesIn,
+  ENDPOINT_VARIABLES,
+  endpointIn,
   PLAIN_VARIABLES,
   type Variables,
 } from '../../io/config/bucket-variables.js';
@@ -33,7 +36,6 @@ const KEY_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSIO
 export async function checkBackup(
   layout: ClusterLayout,
   config: BackupConfig,
-  { readsDirectory = true } = {},
 ): Promise<BackupAccess> {
   const location = resolveLocation(config.location);
   const own = [
@@ -45,8 +47,23 @@ export async function checkBackup(
   const isWithin = (inner: string, outer: string): boolean => `${inner}/`.startsWith(`${outer}/`);
   if (own.some((path) => isWithin(location, path) || isWithin(path, location)))
     throw unusable(`an archive in ${location} would be among the cluster's own files`);
-  if (readsDirectory && !isBucketUrl(location)) requireArchiveDirectory(location);
-  return await readBackupAccess(config);
+  const access = await readBackupAccess(config);
+  if (isBucketUrl(location)) rejectStrayEndpoint(location, access.variables);
+  else requireArchiveDirectory(location);
+  return access;
+}
+
+/** Either guess could send the data to the wrong provider: following the variable, or ignoring it. */
+function rejectStrayEndpoint(location: string, configured: VariableChanges): void {
+  const name = ENDPOINT_VARIABLES.find((each) => process.env[each]);
+  if (name === undefined || endpointIn(configured) !== undefined) return;
+  const message = `${name} is set, but the backup in ${location} was configured without an endpoint`;
+  throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
+    suggestions: [
+      `If the variable is meant for another program, start omnikv without ${name}.`,
+      advice`To store that endpoint: ${launch(omnikv`start --backup ${location}`)}`,
+    ],
+  });
 }
 
 export async function readBackupAccess(config: BackupConfig): Promise<BackupAccess> {
@@ -59,17 +76,16 @@ export async function readBackupAccess(config: BackupConfig): Promise<BackupAcce
   return { key, variables: variableChanges(stored, credentials) };
 }
 
-/**
- * A configured endpoint hides the environment's settings, so that no terminal leads the archiver to
- * another bucket. Without one, hiding them would send the requests for another provider to Amazon.
- */
+/** A configured endpoint hides the environment's settings, so that no terminal leads the archiver to another bucket. */
 export function variableChanges(stored?: Variables, credentials?: Variables): VariableChanges {
   const configured = { ...stored, ...credentials };
-  const hasEndpoint = 'AWS_ENDPOINT_URL' in configured || 'AWS_ENDPOINT_URL_S3' in configured;
+  const hasEndpoint = endpointIn(configured) !== undefined;
   return {
     ...(stored && hasEndpoint && without(PLAIN_VARIABLES)),
     ...('AWS_DEFAULT_REGION' in configured && without(['AWS_REGION'])),
+    ...(hasEndpoint && without(['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS'])),
     ...stored,
+    ...(endpointIn(credentials) !== undefined && without(ENDPOINT_VARIABLES)),
     ...(credentials && without(KEY_VARIABLES)),
     ...(credentials?.AWS_ACCESS_KEY_ID !== undefined && without(['AWS_PROFILE'])),
     ...credentials,

@@ -104,9 +104,9 @@ async function watchOutdated(outdated: OutdatedPlaces, options: Options): Promis
   } while (await sleep(pace.listMs, true, { signal }).catch(() => false));
 }
 
-async function readPredecessors(
+export async function readPredecessors(
   cluster: ClusterLocation,
-  { signal, onClusterError }: Options,
+  { signal, onClusterError }: Pick<Options, 'signal' | 'onClusterError'>,
 ): Promise<readonly string[]> {
   const client = await connectToCluster(cluster, { signal });
   try {

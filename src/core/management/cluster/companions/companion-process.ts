@@ -112,15 +112,19 @@ export function spawnCompanion(
   const output = writing(logFile, () => openSync(logFile, 'a', 0o600));
   try {
     const flags = kind.nodeFlags?.(program) ?? [];
-    const inherited = Object.entries(process.env).filter(([name]) => kind.inherits?.(name));
     return spawn(program.node, [...flags, program.script, layout.directory], {
       cwd: layout.directory,
-      env: { ...Object.fromEntries(inherited), ...nodeEnvironment() },
+      env: companionEnvironment(kind),
       stdio: ['ignore', output, isSupervised ? 'inherit' : output, 'ipc'],
     });
   } finally {
     closeSync(output);
   }
+}
+
+export function companionEnvironment(kind: CompanionKind): NodeJS.ProcessEnv {
+  const inherited = Object.entries(process.env).filter(([name]) => kind.inherits?.(name));
+  return { ...Object.fromEntries(inherited), ...nodeEnvironment() };
 }
 
 export function awaitReady<Found extends ProcessIdentity>(

@@ -18,7 +18,7 @@ export type Spawner = (
   options: {
     readonly cwd: string;
     readonly env: NodeJS.ProcessEnv;
-    readonly stdio: ['ignore', number, number | 'inherit', ...'ipc'[]];
+    readonly stdio: ['ignore', number | 'ignore', number | 'inherit' | 'ignore', ...'ipc'[]];
   },
 ) => Detached;
 
