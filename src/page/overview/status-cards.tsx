@@ -68,10 +68,12 @@ export function BackupCard({
 }: Scene): JSX.Element {
   const problem = findings.find(({ id }) => ARCHIVE_PROBLEMS.includes(id));
   const { windowStartMs = null, ageMs = null, gapCount, isStale } = archive ?? {};
+  const hasWindow = windowStartMs !== null && ageMs !== null;
+  const title = hasWindow ? 'Restorable window' : 'Backup';
   return (
     <section class="card backup">
-      <h2>{isStale ? 'Restorable window, as last reported' : 'Restorable window'}</h2>
-      {windowStartMs !== null && ageMs !== null && (
+      <h2>{isStale ? `${title}, as last reported` : title}</h2>
+      {hasWindow && (
         <dl>
           <div>
             <dt>From</dt>
@@ -88,9 +90,7 @@ export function BackupCard({
         </dl>
       )}
       {backupNotes.map((note, at) => (
-        <p key={at}>
-          <UserText text={note.charAt(0).toUpperCase() + note.slice(1)} />
-        </p>
+        <Note key={at} text={note} />
       ))}
       {problem !== undefined && (
         <strong>
@@ -98,6 +98,20 @@ export function BackupCard({
         </strong>
       )}
     </section>
+  );
+}
+
+function Note({ text }: { readonly text: string }): JSX.Element {
+  const [fact = '', ...advice] = text.split('\n');
+  return (
+    <p>
+      <UserText text={fact.charAt(0).toUpperCase() + fact.slice(1)} />{' '}
+      {advice.map((line) => (
+        <code key={line}>
+          <UserText text={line} />
+        </code>
+      ))}
+    </p>
   );
 }
 

@@ -23,6 +23,13 @@ import {
 import type { ClusterStatus } from '../../management/admin/status/cluster-status.js';
 import type { Scene, WriterStatus } from './scene.js';
 
+/** The page shows a note's advice on a line of its own. The time names its zone, because the browser may have another. */
+const NOTE_STYLE = {
+  separator: '\n',
+  formatTime: (time: Date): string =>
+    time.toLocaleString('en-US', { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' }),
+};
+
 export interface ScenesOptions {
   /** The Unix time to which the samples' `atMs` is relative. */
   readonly startedAtEpochMs: number;
@@ -80,7 +87,7 @@ export class Scenes {
       health: healthOf(findings),
       sentence: summaryOf(overview, findings),
       findings,
-      backupNotes: renderAll(backupNotes(status), this.#options.audience),
+      backupNotes: renderAll(backupNotes(status, NOTE_STYLE), this.#options.audience),
       events: events.map((event) => ({ ...event, text: describeEvent(event) })),
       writesPerSecond: this.#rateWith({ atMs, decidedIdx: overview.decidedIdx }),
       writers,

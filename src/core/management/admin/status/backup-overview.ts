@@ -48,14 +48,25 @@ export function backupOf(status: ClusterStatus): BackupOverview {
   return { kind, archives, fileAgeMs, archiver: status.archiver ?? null };
 }
 
-export function backupNotes(status: ClusterStatus): Advice[] {
+interface NoteStyle {
+  /** Separates a note from the advice that ends it. */
+  readonly separator: string;
+  readonly formatTime: (time: Date) => string;
+}
+
+const FOR_TERMINAL: NoteStyle = {
+  separator: ' ',
+  formatTime: (time) => time.toISOString().replace(/\.\d+Z$/, 'Z'),
+};
+
+export function backupNotes(status: ClusterStatus, style: NoteStyle = FOR_TERMINAL): Advice[] {
   return [
-    ...describeFlush(status),
-    ...describeBackup(status).map((line) => advice`backup: ${line}`),
+    ...describeFlush(status, style),
+    ...describeBackup(status, style).map((line) => advice`backup: ${line}`),
   ];
 }
 
-function describeBackup(status: ClusterStatus): Advice[] {
+function describeBackup(status: ClusterStatus, { separator }: NoteStyle): Advice[] {
   const { kind, archives, fileAgeMs, archiver } = backupOf(status);
   const isOneHost = status.nodes.every(({ isRemote }) => isRemote !== true);
   if (kind === 'archive') {
@@ -68,7 +79,7 @@ function describeBackup(status: ClusterStatus): Advice[] {
   if (archiver !== null) return [`${found}; ${describeArchiver(archiver)}`];
   // An archiver that has read the log is still at work, or has a finding with its own advice.
   if (kind === 'unknown' || archiveOf(status)?.isInherited === false) return [found];
-  return [advice`${found}; to keep one: ${startBackup(status)}`];
+  return [advice`${found}; to keep one:${separator}${startBackup(status)}`];
 }
 
 function describeArchiver({ location, state }: LocalArchiver): string {
@@ -115,14 +126,14 @@ export function undoableFlushOf({ leader, nodes }: ClusterStatus): UndoableFlush
     .sort((a, b) => b.index - a.index || b.untilMs - a.untilMs)[0];
 }
 
-function describeFlush(status: ClusterStatus): Advice[] {
+function describeFlush(status: ClusterStatus, { separator, formatTime }: NoteStyle): Advice[] {
   const flush = undoableFlushOf(status);
   if (flush === undefined) return [];
   const { keyCount, timeMs, untilMs } = flush;
   const keys = `${keyCount.toLocaleString('en-US')} ${keyCount === 1 ? 'key' : 'keys'}`;
   const age = formatDuration(Math.max(0, status.atEpochMs - timeMs));
-  const until = new Date(untilMs).toISOString().replace(/\.\d+Z$/, 'Z');
+  const until = formatTime(new Date(untilMs));
   return [
-    advice`a flush removed ${keys} ${age} ago; until ${until}, an admin can take it back: ${omnikv`undo`}`,
+    advice`a flush removed ${keys} ${age} ago; until ${until}, an admin can take it back:${separator}${omnikv`undo`}`,
   ];
 }
