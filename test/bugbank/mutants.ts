@@ -25,6 +25,7 @@ import { EVICTION_MUTANTS } from './mutants/eviction.js';
 import { FIELD_EXPIRY_MUTANTS } from './mutants/field-expiry.js';
 import { GATEWAY_MUTANTS } from './mutants/gateway.js';
 import { IMPORT_MUTANTS } from './mutants/import.js';
+import { KEPT_BACKUP_MUTANTS } from './mutants/kept-backup.js';
 import { KEPT_LOG_MUTANTS } from './mutants/kept-log.js';
 import { PREFIX_MUTANTS } from './mutants/prefixes.js';
 import { KUBERNETES_MUTANTS } from './mutants/kubernetes.js';
@@ -76,6 +77,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ARCHIVE_MUTANTS,
   ...AUDIT_MUTANTS,
   ...BUCKET_MUTANTS,
+  ...KEPT_BACKUP_MUTANTS,
   ...ASSERTION_MUTANTS,
   ...OBJECT_STORE_MUTANTS,
   ...IMPORT_MUTANTS,

@@ -1,0 +1,58 @@
+/** Mutants of the archiver that `--backup` keeps running. */
+
+import type * as Stories from '../../tools/archive/kept-backup-stories.js';
+import type { Mutant } from '../mutant.js';
+
+const NO_PROCESS = 'it has neither the process of --backup nor its supervisor';
+
+function story(name: keyof typeof Stories): Mutant['kill'] {
+  return async (load) => {
+    const stories = await load<typeof Stories>('test/tools/archive/kept-backup-stories.ts');
+    await stories[name]();
+  };
+}
+
+export const KEPT_BACKUP_MUTANTS: readonly Mutant[] = [
+  {
+    id: 870,
+    title: "a node does not start if the backup's settings cannot be stored",
+    takenFrom: 'rule Y64',
+    edits: [
+      {
+        file: 'src/core/management/cluster/archiver/archiver-supervisor.ts',
+        find: 'onError(error);',
+        replace: 'throw error;',
+      },
+    ],
+    unseenBySimulator: NO_PROCESS,
+    kill: story('goesOnWithInvalidSettings'),
+  },
+  {
+    id: 871,
+    title: 'a stop calls the archive complete because it was so earlier',
+    takenFrom: 'rule Y65',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/archiver.ts',
+        find: '?? -Infinity) >= atMs',
+        replace: '?? -Infinity) >= 0',
+      },
+    ],
+    unseenBySimulator: NO_PROCESS,
+    kill: story('isCompleteOnlyWithLeader'),
+  },
+  {
+    id: 872,
+    title: 'an archiver takes its turn without a quorum',
+    takenFrom: 'rule Y66',
+    edits: [
+      {
+        file: 'src/core/services/archiver/archive-keeper.ts',
+        find: 'while (!(await this.#hasQuorum()))',
+        replace: 'while (false)',
+      },
+    ],
+    unseenBySimulator: NO_PROCESS,
+    kill: story('waitsWithoutQuorum'),
+  },
+];

@@ -1,0 +1,77 @@
+/** Checks of the rules of `--backup` that need no process. The bug bank runs them with and without its mutants. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { storeFlags } from '../../../src/core/management/cluster/archiver/archiver-supervisor.js';
+import {
+  findCluster,
+  type Cluster,
+} from '../../../src/core/management/cluster/directory/find-cluster.js';
+import { initCluster } from '../../../src/core/management/cluster/init-cluster.js';
+import { ArchiveKeeper } from '../../../src/core/services/archiver/archive-keeper.js';
+import { ArchivedWorld } from './archived-world.js';
+
+const ignore = (): void => undefined;
+const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+
+async function withStoppedCluster(settings: string, use: (cluster: Cluster) => Promise<void>) {
+  const directory = mkdtempSync(join(tmpdir(), 'omnikv-kept-'));
+  try {
+    await initCluster({ directory, nodeCount: 1, mode: 'new' });
+    const cluster = findCluster({ directory });
+    writeFileSync(cluster.layout.backupConfigFile, settings);
+    await use(cluster);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+export function goesOnWithInvalidSettings(): Promise<void> {
+  return withStoppedCluster(
+    'not toml',
+    (cluster) =>
+      new Promise((onLate) => {
+        const location = join(cluster.layout.directory, 'archive');
+        assert.doesNotThrow(() =>
+          storeFlags(cluster, { location }, { logger, onLate, retryMs: 1 }),
+        );
+        rmSync(cluster.layout.backupConfigFile);
+      }),
+  );
+}
+
+export async function isCompleteOnlyWithLeader(): Promise<void> {
+  const world = new ArchivedWorld();
+  let completeCount = 0;
+  const onComplete = () => (completeCount += 1);
+  const cluster = { ...world.cluster };
+  const writeAndVanish = (): void => {
+    world.put('unseen', '1');
+    cluster.readLog = () => {
+      throw new OmnikvError('OMNIKV_UNREACHABLE', 'no node answers');
+    };
+  };
+  try {
+    await world.follow(() => world.put('seen', '1'), { onComplete });
+    assert.equal(completeCount, 1);
+    await world.follow(writeAndVanish, { cluster, onComplete });
+    assert.equal(completeCount, 1);
+  } finally {
+    world.dispose();
+  }
+}
+
+export function waitsWithoutQuorum(): Promise<void> {
+  return withStoppedCluster('location = "archive"', async (cluster) => {
+    const stop = new AbortController();
+    const onProgress = ({ state }: { readonly state: string }): void => {
+      stop.abort();
+      assert.equal(state, 'waiting');
+    };
+    await new ArchiveKeeper({ cluster, logger, signal: stop.signal, onProgress }).run();
+  });
+}
