@@ -4,13 +4,16 @@ import { rmSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import type { NodeStatus } from '../../src/core/logic/wire/node-status.js';
+import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.js';
+import { openCatalog } from '../../src/core/tools/archive/index.js';
 import { backupIn, untilArchiver } from '../support/kept-backup.js';
 import { MockBucket } from '../support/mock-bucket.js';
 import { clusterIdOf } from '../support/rescue-hosts.js';
 import { RunProcess } from '../support/run-process.js';
 import { useS3Endpoint } from '../support/s3-server.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { pace, until } from '../support/until.js';
 
 const PLACE = 's3://acme-backups/shop';
 
@@ -88,10 +91,18 @@ it('a rescue on one machine reads the archive with the configured key, and conti
 
 it('another host takes the bucket over without a gap, and the last one continues it after a restore', async () => {
   const [first, ...others] = await startHosts(3);
-  // A node that joined after the archive's last write lacks that entry, and so cannot continue its history.
-  await first!.cluster.ok('put', 'joined', '1');
-  const exported = () => first!.cluster.ok('export', PLACE, '--native-only');
-  await until(async () => (await exported()).includes('joined'), 'a write that all nodes have');
+  // No client writes after the nodes have joined, so only the archiver's own write gives them a stamp.
+  const client = await connectToCluster(findCluster({ directory: first!.cluster.directory }));
+  const status = async () => JSON.parse((await client.send({ kind: 'status' })).json) as NodeStatus;
+  const { sinceIdx } = (await status()).configuration!;
+  const isAnchor = (line: Readonly<Record<string, unknown>>) =>
+    line.event === 'members-anchored' && line.sinceIdx === sinceIdx;
+  await until(() => first!.node.lines.some(isAnchor), 'a write after the last change of members');
+  const { appliedIdx } = await status().finally(() => client.close());
+  await until(async () => {
+    await pace();
+    return (await openCatalog(PLACE)).contents.ranges.at(-1)!.toIdx >= appliedIdx;
+  }, 'that write in the archive');
   await first!.lose();
   await others[0]!.cluster.ok('put', 'before', '1');
   const second = await until(
