@@ -144,39 +144,38 @@ it('keeps the write of a short return after "has just given a sign of life"', as
   expect([await db1.ok('get', 'early'), await db1.ok('get', 'late')]).toEqual(['1', '1']);
 });
 
-it('does not give up an archive that "can no longer be read"', async () => {
-  const cluster = new TempCluster();
-  onTestFinished(() => cluster.dispose());
-  const [archive, away] = [cluster.path('archive'), cluster.path('away')];
-  await cluster.ok('start');
-  const archiver = new ArchiverProcess(archive, ['--dir', cluster.directory]);
-  onTestFinished(async () => void (await archiver.stop()));
-  await archiver.upToDate();
-  const reports = cluster.path('data', 'node1', BACKUPS_FILE);
-  await until(
-    () => existsSync(reports) && readFileSync(reports, 'utf8').includes(archive),
-    'a report to node 1',
-  );
-  await cluster.ok('stop', '1');
-  await cluster.ok('put', 'late', '1');
-  await archiver.passed(wallClockMs());
-  await archiver.stop();
-  await cluster.ok('stop');
-  unmount(cluster, 2, 3);
-  const rescue = await holdAt(cluster, 'writing the new cluster', [
-    'rescue',
-    '--skip-unreadable',
-    '--yes',
-  ]);
-  renameSync(archive, away);
-  const refusal = await rescue.finish();
-  expect(refusal.stderr).toContain('can no longer be read');
-  const retry = advised(refusal, 'rescue');
-  expect((await paste(cluster, retry, 69)).stderr).toContain('may have later writes');
-  renameSync(away, archive);
-  await paste(cluster, retry);
-  expect(await cluster.ok('get', 'late')).toBe('1');
-});
+it.each(['stopping node', 'writing the new cluster'])(
+  'does not give up an archive that "can no longer be read" from the step "%s" on',
+  async (step) => {
+    const cluster = new TempCluster();
+    onTestFinished(() => cluster.dispose());
+    const [archive, away] = [cluster.path('archive'), cluster.path('away')];
+    await cluster.ok('start');
+    const archiver = new ArchiverProcess(archive, ['--dir', cluster.directory]);
+    onTestFinished(async () => void (await archiver.stop()));
+    await archiver.upToDate();
+    const reports = cluster.path('data', 'node1', BACKUPS_FILE);
+    await until(
+      () => existsSync(reports) && readFileSync(reports, 'utf8').includes(archive),
+      'a report to node 1',
+    );
+    await cluster.ok('stop', '1');
+    await cluster.ok('put', 'late', '1');
+    await archiver.passed(wallClockMs());
+    await archiver.stop();
+    await cluster.ok('stop');
+    unmount(cluster, 2, 3);
+    const rescue = await holdAt(cluster, step, ['rescue', '--skip-unreadable', '--yes']);
+    renameSync(archive, away);
+    const refusal = await rescue.finish();
+    expect(refusal.stderr).toContain('can no longer be read: its snapshots have disappeared');
+    const retry = advised(refusal, 'rescue');
+    expect((await paste(cluster, retry, 69)).stderr).toContain('may have later writes');
+    renameSync(away, archive);
+    await paste(cluster, retry);
+    expect(await cluster.ok('get', 'late')).toBe('1');
+  },
+);
 
 it('goes on when a survivor that "has not agreed" answers again', async () => {
   const [db1, db2] = await withTwoHostsLeft(5, '127.0.0.97');

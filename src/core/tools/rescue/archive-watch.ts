@@ -135,9 +135,10 @@ export class ArchiveWatch {
   }
 
   /** Damage costs nothing if an intact copy has all that the damaged archive lists. */
-  #damageOf({ catalog: { contents }, failure }: Watched): UnreadableSource | undefined {
+  #damageOf({ catalog: { contents }, endIdx, failure }: Watched): UnreadableSource | undefined {
     const { location, ranges } = contents;
-    const loss = lossAtEnd(contents) ?? (ranges.length > 0 ? undefined : 'it has no snapshot yet');
+    const emptiness = endIdx < 0 ? 'it has no snapshot yet' : 'its snapshots have disappeared';
+    const loss = lossAtEnd(contents) ?? (ranges.length > 0 ? undefined : emptiness);
     if (failure === undefined && loss === undefined) return undefined;
     const isCovered = this.#usable.some(({ catalog }) => {
       const range = catalog.contents.ranges.at(-1);

@@ -254,7 +254,11 @@ export class SurvivorRescue {
     // The log of a running node could still grow, so the sources are compared again.
     const choice = await this.#choose();
     operator.onStep(`reading ${choice.path}`);
-    const { source, warnings } = await choice.load();
+    const { source, warnings } = await choice.load().catch(async (error: unknown) => {
+      // If the source has vanished meanwhile, the check names that cause and says how to go on.
+      await target.check();
+      throw error;
+    });
     try {
       if (this.#lacksSource) throw this.#refusal({ kind: 'lacksSource' });
       operator.onStep('writing the new cluster');
