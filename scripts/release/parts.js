@@ -23,7 +23,8 @@ const SWEEPS = {
   seeds: { pattern: /^tools\/simulator\/.*seeds/, programs: [] },
   simulator: { pattern: /^(tools\/simulator\/|long\/bugbank)/, programs: [] },
   backups: {
-    pattern: /^(long\/.*(archive|s3|undo|drill|import|transfer)|tools\/archive|e2e\/backup)/,
+    pattern:
+      /^(long\/.*(archive|backup|s3|undo|rescue|drill|import|transfer)|tools\/archive|e2e\/backup)/,
     programs: ['redis-server', 'weed', 'aws', 'rclone', 'age', 'ip', 'nft', 'openssl'],
   },
   libraries: {
