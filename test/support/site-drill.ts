@@ -14,7 +14,7 @@ export const PATIENCE_MS = 240_000;
 
 /** Stands in for the installed program. Like that of a `Host`, it is patient with a busy machine. */
 const OMNIKV_FUNCTION = `node=$1; program=$2; omnikv() {
-  [ "$1" = rescue ] || set -- "$@" ${PATIENT.join(' ')}
+  [ "$1" = rescue ] || [ "$1" = init ] || set -- "$@" ${PATIENT.join(' ')}
   "$node" "$program" "$@"
 }`;
 
@@ -43,15 +43,20 @@ export class SiteDrill {
     readonly nodes: readonly Host[],
   ) {}
 
-  /** Creates db1 and so on, of which the first and the third have a gateway. They end with the test. */
-  static async create(nodeCount = 3): Promise<SiteDrill> {
+  /** Creates the hosts db1 and so on, without a cluster. They end with the test. */
+  static async createEmpty(nodeCount: number): Promise<SiteDrill> {
     const names = Array.from({ length: nodeCount }, (_, at) => `db${at + 1}`);
     const hosts = await Hosts.create(names);
     onTestFinished(() => hosts.close());
-    const drill = new SiteDrill(
+    return new SiteDrill(
       hosts,
       names.map((name) => hosts.get(name)),
     );
+  }
+
+  /** Starts a node on each host, and a gateway on the first and the third. */
+  static async create(nodeCount = 3): Promise<SiteDrill> {
+    const drill = await SiteDrill.createEmpty(nodeCount);
     const db1 = drill.db(1);
     await db1.ok('init', '--nodes', '1', '--listen', 'db1:16664');
     for (const host of drill.nodes) {

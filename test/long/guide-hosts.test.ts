@@ -1,0 +1,35 @@
+/** The first examples of Placement and Members run as printed, on hosts made of network namespaces. */
+
+import { expect, it } from 'vitest';
+
+import { codeBlocks } from '../support/console-examples.js';
+import { lacksHosts } from '../support/hosts.js';
+import { SiteDrill, type Typed } from '../support/site-drill.js';
+
+function firstExampleOf(page: string): Typed[] {
+  const [block] = codeBlocks(`docs/operate/${page}.md`, 'text');
+  return Array.from(block!.matchAll(/^(\w+)\$ (.*)/gm), ([, host, line]) => {
+    return { host: host!, line: line! };
+  });
+}
+
+it.skipIf(lacksHosts())(
+  'the guides found a cluster in a zone, add a host and remove one',
+  async () => {
+    const drill = await SiteDrill.createEmpty(4);
+    await drill.paste(firstExampleOf('placement'));
+    await drill.db(1).ok('start');
+    await drill.db(1).ok('put', 'order', 'paid');
+    const example = firstExampleOf('members');
+    const [invite, join] = example as [Typed, Typed];
+    for (const host of ['db2', 'db3'])
+      await drill.paste([invite, { host, line: join.line.replace(join.host, host) }]);
+
+    await drill.paste(example);
+    expect((await drill.db(4).json('status')).members).toEqual([1, 3, 4]);
+    expect(await drill.db(4).ok('status')).toMatch(/\bfra\b/);
+    await drill.db(1).ok('crash', 'all');
+    expect(await drill.db(4).ok('get', 'order')).toBe('paid');
+  },
+  1_200_000,
+);
