@@ -23,6 +23,8 @@ it.each([
   expect(programs.filter(({ text }) => !setting.test(text))).toEqual([]);
 });
 
-it('the Celery example has no timeout at which its worker would drop a fetched task', () => {
+it('the settings for Celery have no timeout at which a worker would drop a fetched task', () => {
   expect(readRoot('examples/celery/invoices.py')).not.toContain('"socket_timeout"');
+  const timeouts = PROGRAMS.find(({ text }) => text.includes('timeouts = {'))!;
+  expect(timeouts.text).not.toContain('"socket_timeout"');
 });

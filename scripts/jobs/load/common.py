@@ -14,7 +14,6 @@ MOVE_ALL = "while redis.call('rpoplpush', KEYS[1], KEYS[2]) do end"
 
 # These are the settings that docs/reference/redis-clients.md recommends.
 TIMEOUTS = {
-    "socket_timeout": 30,
     "socket_connect_timeout": 5,
     "socket_keepalive": True,
     "socket_keepalive_options": {socket.TCP_KEEPIDLE: 10, socket.TCP_KEEPINTVL: 5, socket.TCP_USER_TIMEOUT: 30_000},

@@ -9,7 +9,7 @@ from rq import Queue, SimpleWorker
 
 from common import HELD_QUEUE, MOVE_ALL, QUEUE, TIMEOUTS, produce, run, url
 
-connection = Redis.from_url(url(), retry=Retry(NoBackoff(), 0), **TIMEOUTS)
+connection = Redis.from_url(url(), socket_timeout=30, retry=Retry(NoBackoff(), 0), **TIMEOUTS)
 queues = {name: Queue(name, connection=connection) for name in (QUEUE, HELD_QUEUE)}
 
 
