@@ -40,16 +40,22 @@ export async function* emergencies() {
   await release.type('kubectl exec jobs-0 -- tar -c tls | tar -x');
   await release.redis('set flushed yes');
   await release.redis('flushall');
-  const [undo] = ofPage('omnikv undo s3:');
   await until('omnikv why to advise an undo from the nodes', async () => {
     const reports = await Promise.all([0, 1, 2].map((ordinal) => release.report(ordinal, 'why')));
     return reports.some((report) =>
       commandsIn(report, 'kubectl').some((line) => line.endsWith('omnikv undo')),
     );
   });
-  await release.converse(undo, [YES]);
+  await release.redis('set newer yes');
+  await release.converse(ofPage('jobs-0 -- omnikv undo')[0], [YES]);
   assert.match(await release.redis('get flushed'), /yes/);
-  yield "the page's undo takes back a flush";
+  yield "the page's undo takes back a flush from the nodes";
+  await release.redis('set flushed again');
+  await release.redis('flushall');
+  await release.type('kubectl exec jobs-0 -- omnikv undo --forget --yes');
+  await release.converse(ofPage('omnikv undo s3:')[0], [YES]);
+  assert.match(await release.redis('get flushed'), /again/);
+  yield "the page's undo takes back a flush from the archive";
 
   const jobs = await startShop(release);
   const machines = await release.machines();
