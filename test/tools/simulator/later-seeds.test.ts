@@ -24,7 +24,7 @@ describeSeeds(Number(FIRST_ARCHIVE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SLOW_LINK_SEED), sweep({ part: 1, whole: 60 }));
 describeSeeds(Number(FIRST_REPLACEMENT_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SWAP_SEED), sweep({ part: 2, whole: 50 }));
-describeSeeds(Number(FIRST_FLUSH_SEED), sweep({ part: 1, whole: 30 }));
+describeSeeds(Number(FIRST_FLUSH_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_PREFERENCE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_ARCHIVER_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SUSPENSION_SEED), sweep({ part: 1, whole: 75 }));

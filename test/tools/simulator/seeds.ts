@@ -88,6 +88,7 @@ function marksFrom(first: number): readonly string[] {
     ...PART_MARKS,
     ...PREFERENCE_MARKS,
     ...REPLACEMENT_MARKS,
+    ...FLUSH_MARKS,
     ...ARCHIVE_MARKS,
     ...ARCHIVER_MARKS,
     ...GATEWAY_MARKS,
