@@ -1,5 +1,5 @@
 /**
- * npm runs this script after it installs a clone, before it packs one, and during an installation
+ * npm runs this script after it installs a clone, before it packs or links one, and during an installation
  * from a git URL. The script builds the package.
  */
 
@@ -15,8 +15,15 @@ function run(command, args) {
   execFileSync(command, args, { cwd: root, stdio: ['ignore', 2, 2] });
 }
 
-// An unpacked tarball has no sources and is already built.
-if (has('src')) {
+async function needsBuild() {
+  // An unpacked tarball has no sources and is already built.
+  if (!has('src')) return false;
+  // A build first deletes dist/, from which the commands of a running cluster load their modules.
+  if (process.env.npm_command === 'link') return (await import('./build/staleness.js')).isStale();
+  return true;
+}
+
+if (await needsBuild()) {
   // In a global installation from git, npm's inner `npm install` inherits --global and therefore
   // skips the build tools. These flags override whatever the outer command left in the environment.
   if (!has('node_modules/rolldown')) {

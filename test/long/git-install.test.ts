@@ -1,10 +1,11 @@
 /** Installations from a git URL. Each one installs the build tools and builds the package. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { afterAll, beforeAll, describe, it } from 'vitest';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import {
   expectWorkingCluster,
@@ -31,6 +32,17 @@ beforeAll(async () => {
 afterAll(() => {
   rmSync(directory, { recursive: true, force: true });
 });
+
+it('npm link keeps a current build, which a running cluster needs', async () => {
+  const builtAt = () => statSync(join(ROOT, 'oclif.manifest.json')).mtimeMs;
+  const [before, project] = [builtAt(), join(directory, 'linked')];
+  const env = { npm_config_prefix: project, npm_config_audit: 'false' };
+  mkdirSync(join(project, 'lib'), { recursive: true });
+  await execa({ cwd: ROOT, env })`npm link`;
+  await execa({ cwd: project, env })`npm init --yes`;
+  await execa({ cwd: project, env })`npm link omnikv`;
+  expect(builtAt()).toBe(before);
+}, 900_000);
 
 describe('the package from a git URL', { timeout: 900_000 }, () => {
   it('installs globally and runs a cluster', async () => {
