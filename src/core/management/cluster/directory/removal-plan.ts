@@ -53,10 +53,10 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
     ...named(configDirectory, /^(?:(?:redis|backup)\.toml(?:\.\d+\.tmp)?|gateway\.password)$/),
     ...named(runDirectory, /^redis\d*\.(?:sock|report(?:\.json)?|json(?:\.\d+\.tmp)?)$/),
     ...named(logDirectory, /^(?:node\d+|redis\d*|backup)\.log(?:\.1)?$/),
-    ...named(runDirectory, /^node\d+\.(?:sock|(?:spawn\.|failure\.|supervisor\.)?json.*)$/),
+    ...named(runDirectory, /^node\d+\.(?:sock|starved|(?:spawn\.|failure\.|supervisor\.)?json.*)$/),
     ...named(
       runDirectory,
-      /^(?:links\.json|dashboard\.json|backup\.state|sockets)(?:\.\d+\.tmp)?$|^probe\d+\.sock$/,
+      /^(?:(?:links|members)\.json|dashboard\.(?:json|writers)|backup\.state|sockets)(?:\.\d+\.tmp)?$|^probe\d+\.sock$/,
     ),
   ];
   const inNodes = data.flatMap(({ directories }) => directories);
