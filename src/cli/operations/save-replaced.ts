@@ -82,7 +82,7 @@ async function saveReplaced(id: string, context: SaveContext): Promise<Saved> {
     output.warn(`${printable(file)} is not encrypted, despite its name: that needs --key-file`);
   output.line(
     saved === 0
-      ? `there were no previous keys, which is recorded in ${printable(file)}`
+      ? `no key was overwritten or removed, so ${printable(file)} holds none`
       : `saved the ${counted(saved, 'previous key')} in ${printable(file)}`,
   );
   if (!isBucketUrl(file)) await warnIfGitWouldAdd(output, file, "the cluster's data");

@@ -6,7 +6,10 @@ import { hostNames } from '../../../src/core/management/admin/nodes/host-names.j
 import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.js';
 import { requireNode, resolveNode } from '../../../src/core/management/admin/nodes/named-nodes.js';
 import { resolveSelectors } from '../../../src/core/management/admin/nodes/selectors.js';
-import { waitNotice } from '../../../src/core/management/admin/nodes/wait-notice.js';
+import {
+  describeSilence,
+  waitNotice,
+} from '../../../src/core/management/admin/nodes/wait-notice.js';
 
 type Addresses = Readonly<Record<number, string | undefined>>;
 
@@ -117,4 +120,9 @@ describe('a command', () => {
     for (; nowMs < 10_000; nowMs += 500) notice(nowMs < 3_000 ? 'a' : 'b');
     expect(told).toEqual(['2000 waiting, because a', '4000 waiting, because b']);
   });
+});
+
+it('says only once that a node does not answer', () => {
+  expect(describeSilence(2, 'node 2 does not answer')).toBe('node 2 does not answer');
+  expect(describeSilence(2, 'EACCES')).toBe('node 2 does not answer: EACCES');
 });

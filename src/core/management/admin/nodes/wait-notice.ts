@@ -20,3 +20,10 @@ export function waitNotice(onStep: OnStep | undefined, now = nowMs): (reason: st
     onStep?.(`waiting, because ${reason}`);
   };
 }
+
+/** `problem` is the client's error, which may already say the same. */
+export function describeSilence(pid: number, problem: string | undefined): string {
+  const silence = `node ${pid} does not answer`;
+  if (problem === undefined) return silence;
+  return problem.startsWith(silence) ? problem : `${silence}: ${problem}`;
+}

@@ -18,7 +18,7 @@ import {
   type Comparison,
 } from './compare-states.js';
 import type { ManagedCluster, NodeAnswer, OnStep } from '../nodes/managed-cluster.js';
-import { waitNotice } from '../nodes/wait-notice.js';
+import { describeSilence, waitNotice } from '../nodes/wait-notice.js';
 
 export interface VerifiedNode {
   readonly pid: number;
@@ -108,10 +108,7 @@ function compared(nodes: readonly VerifiedNode[], { appliedIdx, digests }: Compa
 
 function whyUndecided(running: readonly NodeAnswer[]): string {
   const silent = running.find(({ status }) => status === undefined);
-  if (silent !== undefined) {
-    const why = silent.problem === undefined ? '' : `: ${silent.problem}`;
-    return `node ${silent.pid} does not answer${why}`;
-  }
+  if (silent !== undefined) return describeSilence(silent.pid, silent.problem);
   const statuses = running.flatMap(({ status }) => status ?? []);
   const formats = new Set(statuses.map(({ snapshotDigests }) => snapshotDigests?.format));
   if (formats.size > 1 || formats.has(undefined)) {

@@ -23,7 +23,7 @@ import type { Cluster } from '../directory/find-cluster.js';
 import { diskFaultsOf } from '../../admin/faults/disk-faults.js';
 import { learnedOf } from '../../admin/status/cluster-overview.js';
 import { failureOf, type LaunchedNode } from './launch-nodes.js';
-import { waitNotice } from '../../admin/nodes/wait-notice.js';
+import { describeSilence, waitNotice } from '../../admin/nodes/wait-notice.js';
 import { askUntil, servingLeader } from '../../admin/nodes/node-contact.js';
 import { membersInForce, quorumSizeOf } from '../../admin/nodes/current-members.js';
 import { manage, type LocalCluster } from './local-cluster.js';
@@ -261,7 +261,7 @@ class ReadinessWaiter {
     return [
       ...silent.map(({ pid }) => {
         const problem = answers.find((answer) => answer.pid === pid)?.problem;
-        return `node ${pid} does not answer${problem === undefined ? '' : `: ${problem}`}`;
+        return describeSilence(pid, problem);
       }),
       ...this.#replaying().map((pid) => `node ${pid} is still loading its data`),
       ...unadmitted.map((pid) => `node ${pid} does not vote yet, and keeps trying to join`),
