@@ -22,6 +22,11 @@ const SEGMENT_BYTES = 1024 * 1024;
 
 if (process.ppid !== 1) throw new Error('Run scripts/power-cuts.js, which creates the namespaces.');
 const options = JSON.parse(process.argv[2]);
+/**
+ * The control has one node. Among three, a node that has lost its promise can use a ballot twice, and
+ * then stops at an assertion before the lost writes are counted.
+ */
+const isControl = options.sync === 'never';
 const prng = new Prng(options.seed);
 await mountCloningFileSystem(tmpdir());
 const sandbox = await createSandbox('cluster');
@@ -170,7 +175,7 @@ async function duringChange() {
 
 async function createCluster() {
   await disk.create(options['file-system']);
-  await sandbox.ok(['init', '--nodes', '3']);
+  await sandbox.ok(['init', '--nodes', isControl ? '1' : '3']);
   for (const pid of configuredPids()) {
     const path = join(sandbox.directory, 'config', `node${pid}.toml`);
     const text = readFileSync(path, 'utf8')
@@ -182,7 +187,9 @@ async function createCluster() {
 }
 
 /** Each cycle has all kinds of rounds in a random order, so that a short run has them too. */
-const CYCLE = [amidWrites, amidWrites, nearSnapshot, nearSnapshot, duringStart, duringChange];
+const CYCLE = isControl
+  ? [amidWrites]
+  : [amidWrites, amidWrites, nearSnapshot, nearSnapshot, duringStart, duringChange];
 
 async function run() {
   await createCluster();
