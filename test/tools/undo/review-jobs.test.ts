@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 
 import { Interruption } from '../../../src/cli/terminal/interruption.js';
 import { Output } from '../../../src/cli/terminal/output.js';
@@ -9,10 +9,16 @@ import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 import { addBullMq, stateOf } from './job-states.js';
 import { clientOf } from './local-cluster.js';
 
-vi.mock('../../../src/cli/terminal/ask.js', async (original) => ({
-  ...(await original<object>()),
-  canAsk: () => true,
-}));
+// Test files share their modules, so a mock of `canAsk` would depend on the order of the files.
+beforeEach(() => {
+  const before = [process.stdin.isTTY, process.stderr.isTTY] as const;
+  [process.stdin.isTTY, process.stderr.isTTY] = [true, true];
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  return () => {
+    [process.stdin.isTTY, process.stderr.isTTY] = before;
+    write.mockRestore();
+  };
+});
 
 const FLUSH = { history: 1, index: 0, timeMs: 0, databases: [0], undone: new Map() };
 
@@ -25,7 +31,8 @@ async function review(latest: Partial<Past>, flags = {}) {
     changesAfter: () => Promise.resolve([]),
     ...latest,
   } as Past;
-  const output = new Output({ isJson: true });
+  const output = new Output({ isJson: false });
+  vi.spyOn(output, 'line').mockReturnValue();
   const warn = vi.spyOn(output, 'warn').mockReturnValue();
   const scope = { databases: [0], prefix: '' };
   const client = clientOf(new LocalRedis());
