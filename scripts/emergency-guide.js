@@ -62,6 +62,7 @@ const ARCHIVER = '/var/lib/omnikv-backup';
 
 const BLOCKS = {
   undo: on('backup', omnikv`undo ${ARCHIVER}/archive --dir ${ARCHIVER} --save ${ARCHIVER}`),
+  'undo from the pods': inPod('jobs-0', omnikv`undo`),
   'undo in a pod': inPod('jobs-0', {
     kind: 'undo',
     path: JOBS,
