@@ -42,7 +42,7 @@ it('R8: one entry evicts few keys, for pipelined writes and for a lowered quota'
     work();
     return world.leader.stateMachine.appliedIdx - appliedIdx;
   };
-  expect(entriesOf(() => world.run(0, ...writes(640, 20_000)))).toBeGreaterThanOrEqual(640 / 64);
+  expect(entriesOf(() => world.run(0, ...writes(640, 20_000)))).toBeGreaterThanOrEqual(640 / 128);
   const halve = (): void => {
     world.setPolicy('allkeys-lru', 0, world.usedBytes / 2);
     world.until(() => world.evictedCount === 640 + 1_500);

@@ -35,7 +35,7 @@ const CATCH_UP_BYTES = 512;
 /** Samples come from the applied state, so they are a poor choice once a round has replaced more of it. */
 const MAX_EVICTED_SHARE = 1 / 8;
 /** No further write starts in a round with this many victims, because all clients wait for it (R8). */
-const MAX_ROUND_VICTIMS = 64;
+const MAX_ROUND_VICTIMS = 128;
 /** One round works off this much of an excess over the quota (R8). A long key counts as several. */
 const MAX_SHRINK_KEYS = 256;
 const MAX_SHRINK_BYTES = 8 * 1_024 * 1_024;
