@@ -42,7 +42,6 @@ const SILENCE_MS = 10_000;
 /** A stop waits this long for an archiver that has not caught up yet, which needs a snapshot first. */
 const CATCH_UP_MS = 3_000;
 const POLL_MS = 50;
-const EMPTY_WRITE = { kind: 'transaction', checks: [], statements: [], onError: 'abort' } as const;
 
 export interface KeeperOptions {
   readonly cluster: Cluster;
@@ -62,8 +61,6 @@ export class ArchiveKeeper {
   #progress: ArchiverProgress = { state: 'waiting' };
   #pauseMs = CHECK_MS;
   #isComplete = false;
-  /** The index of the last change of members that this process has followed with a write. */
-  #anchoredIdx = 0;
   #client: Client | undefined;
 
   constructor(options: KeeperOptions) {
@@ -117,6 +114,7 @@ export class ArchiveKeeper {
         onEvent: (event) => this.#onEvent(event),
         onLeaseWait: () => this.#report({ state: 'standby' }),
         onOpen: () => this.#report({ state: 'starting' }),
+        onAnchor: (sinceIdx) => this.#options.logger.info('members-anchored', { sinceIdx }),
         onComplete: () => (this.#isComplete = isLastTurn),
       });
     } catch (error) {
@@ -140,7 +138,6 @@ export class ArchiveKeeper {
     for (let heardAtMs = nowMs(); await pause(CHECK_MS, signal);) {
       if (await this.#hasQuorum()) heardAtMs = nowMs();
       if (nowMs() - heardAtMs > CUT_OFF_MS) return;
-      if (this.#progress.state === 'running') await this.#anchorNewMembers();
       if (((await credentialsTextOf(config)) ?? credentials) !== credentials) return;
     }
     const untilMs = nowMs() + CATCH_UP_MS;
@@ -173,21 +170,6 @@ export class ArchiveKeeper {
     this.#client?.close();
     this.#client = undefined;
     return false;
-  }
-
-  /**
-   * An archiver continues a history only if the leader has its last stamp (Y6), and a new member has no
-   * entries from before it joined. An idle cluster therefore needs a write, which gets a new stamp.
-   */
-  async #anchorNewMembers(): Promise<void> {
-    const sinceIdx = (await this.#status())?.configuration?.sinceIdx ?? 0;
-    if (sinceIdx <= this.#anchoredIdx) return;
-    const reply = await this.#client
-      ?.send(EMPTY_WRITE, { deadlineMs: CHECK_MS })
-      .catch(() => undefined);
-    if (reply === undefined) return;
-    this.#anchoredIdx = sinceIdx;
-    this.#options.logger.info('members-anchored', { sinceIdx });
   }
 
   async #status(): Promise<NodeStatus | undefined> {

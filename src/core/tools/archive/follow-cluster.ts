@@ -5,9 +5,10 @@ import { hostname, uptime } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { AssertionCounter } from '../../base/assert.js';
-import { OmnikvError } from '../../base/errors.js';
+import { OmnikvError, reasonOf } from '../../base/errors.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
+import { anchorNewMembers } from './anchor-members.js';
 import { archiveIdOf } from './archive-id.js';
 import { directoryLock } from './directory-lock.js';
 import type { ArchivedCluster, Host } from './model/ports.js';
@@ -30,6 +31,8 @@ export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
   readonly onOpen?: () => void;
   /** Called at a stop, if every write that was acknowledged before it can be restored (Y65). */
   readonly onComplete?: () => void;
+  /** Called after the empty write that follows a change of members. */
+  readonly onAnchor?: (sinceIdx: number) => void;
   readonly clocks?: Pick<Host, 'wallMs' | 'uptimeMs'>;
 }
 
@@ -47,18 +50,34 @@ export async function followCluster(
   options: FollowOptions & { readonly timeoutMs: number },
 ): Promise<void> {
   let cluster: RealCluster | undefined;
+  const connect = (signal: AbortSignal, path: string): RealCluster => {
+    const archive = {
+      id: archiveIdOf(path),
+      location: { path, host: hostname(), isEncrypted: options.key !== undefined },
+    };
+    const { timeoutMs: snapshotTimeoutMs, onClusterError: onError, outdatedPlaces } = options;
+    const settings = { archive, snapshotTimeoutMs, signal, onError, outdatedPlaces };
+    return (cluster = new RealCluster(location, settings));
+  };
+  const ended = new AbortController();
+  const signal = AbortSignal.any([options.signal, ended.signal]);
+  let anchoring: Promise<void> | undefined;
+  const onEvent: FollowOptions['onEvent'] = (event) => {
+    // Only the archive's writer anchors, and only once the archive can store that write.
+    if (event.kind === 'current') {
+      anchoring ??= anchorNewMembers(location, signal, options.onAnchor).catch((error: unknown) => {
+        const message = `the archiver no longer watches the members: ${reasonOf(error)}`;
+        options.onEvent({ kind: 'problem', message });
+      });
+    }
+    options.onEvent(event);
+  };
   try {
-    await runArchiver((signal, path) => {
-      const archive = {
-        id: archiveIdOf(path),
-        location: { path, host: hostname(), isEncrypted: options.key !== undefined },
-      };
-      const { timeoutMs: snapshotTimeoutMs, onClusterError: onError, outdatedPlaces } = options;
-      const settings = { archive, snapshotTimeoutMs, signal, onError, outdatedPlaces };
-      return (cluster = new RealCluster(location, settings));
-    }, options);
+    await runArchiver(connect, { ...options, onEvent });
   } finally {
+    ended.abort();
     cluster?.close();
+    await anchoring;
   }
 }
 
