@@ -61,6 +61,9 @@ it('keeps a working archiver, and says why the next one could not work', async (
   bucket.objects.set(`foreign/${'a'.repeat(32)}.successor`, Buffer.from('pointer'));
   await expectKept(/another\s+cluster/, 'start', '--backup', 's3://acme-backups/foreign');
 
+  bucket.behaviour.fullBelow = 'full/';
+  await expectKept(/is full/, 'start', '--backup', 's3://acme-backups/full');
+
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'reader');
   await expectKept(/AccessDenied/, 'restart');
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', undefined);
@@ -87,6 +90,28 @@ it('does not follow an endpoint that only a later terminal has', async () => {
   expect((await cluster.run(['start', '--backup', PLACE])).stderr).toContain('another endpoint');
   await untilArchiver(cluster, 'running');
   expect(stray.objects.size).toBeGreaterThan(0);
+});
+
+it('does not follow the endpoint of a profile that only a later terminal has', async () => {
+  const { cluster, bucket: stray, endpoint, failureOf } = await setUp();
+  const own = new MockBucket({});
+  // The default profile's endpoint stands in for Amazon's, which no test may contact.
+  const profiles = { default: await own.start(), 'profile other': endpoint };
+  const sections = Object.entries(profiles).map(
+    ([name, url]) => `[${name}]\nendpoint_url = ${url}\n`,
+  );
+  writeFileSync(cluster.path('profiles'), sections.join(''));
+  vi.stubEnv('AWS_CONFIG_FILE', cluster.path('profiles'));
+  vi.stubEnv('AWS_ENDPOINT_URL', undefined);
+  vi.stubEnv('AWS_ENDPOINT_URL_S3', undefined);
+  vi.stubEnv('AWS_PROFILE', undefined);
+  await cluster.ok('start', '--backup', PLACE);
+  await cluster.ok('stop', 'backup');
+  expect(own.objects.size).toBeGreaterThan(0);
+
+  vi.stubEnv('AWS_PROFILE', 'other');
+  expect(await failureOf('start', 'backup')).toMatch(/AWS_PROFILE is set/);
+  expect(stray.calls).toEqual([]);
 });
 
 it("runs the manual's example for a bucket as it is printed", async () => {

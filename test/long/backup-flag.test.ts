@@ -7,6 +7,7 @@ import { freePorts } from '../../bench/processes.js';
 import type { NodeStatus } from '../../src/core/logic/wire/node-status.js';
 import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.js';
 import { openCatalog } from '../../src/core/tools/archive/index.js';
+import { ArchiverProcess } from '../support/archiver-process.js';
 import { backupIn, untilArchiver } from '../support/kept-backup.js';
 import { MockBucket } from '../support/mock-bucket.js';
 import { clusterIdOf } from '../support/rescue-hosts.js';
@@ -87,6 +88,49 @@ it('a rescue on one machine reads the archive with the configured key, and conti
   for (const pid of [1, 2, 3]) rmSync(cluster.path(`data/node${pid}`), { recursive: true });
   expect(await cluster.json('rescue', '--yes')).toMatchObject({ outcome: 'restored' });
   await expectArchived(cluster, '../archive', '--key-file', '../key');
+});
+
+it('keeps a working archiver if a wrong key shows only at the end of a long listing', async () => {
+  const [cluster, bucket] = [newDirectory(), new MockBucket({})];
+  useS3Endpoint(await bucket.start());
+  onTestFinished(() => void vi.unstubAllEnvs());
+  for (const name of ['../key', '../wrong']) await cluster.ok('keygen', name);
+  await cluster.ok('start', '--backup', PLACE, '--backup-key-file', '../key');
+  const osPid = await untilArchiver(cluster, 'running');
+  // The listing takes longer than the 20 s for which a trial may be silent.
+  Object.assign(bucket.behaviour, {
+    pageLength: 1,
+    pageDelayMs: 24_000 / (bucket.objects.size + 1),
+  });
+  const { error } = await cluster.json('start', '--backup', PLACE, '--backup-key-file', '../wrong');
+  bucket.behaviour.pageDelayMs = 0;
+  expect(error?.code).toBe('OMNIKV_KEY_FILE');
+  expect((await backupIn(cluster)).archiver).toMatchObject({ osPid });
+});
+
+it('backup --follow keeps its history through a restart, if the leader has joined an idle cluster', async () => {
+  const cluster = newDirectory();
+  await cluster.ok('init', '--nodes', '1');
+  await cluster.ok('start');
+  await cluster.ok('put', 'early', '1');
+  const follow = async (): Promise<ArchiverProcess> => {
+    const archiver = new ArchiverProcess(cluster.path('archive'), ['--dir', cluster.directory]);
+    onTestFinished(async () => void (await archiver.stop()));
+    await archiver.upToDate();
+    return archiver;
+  };
+  const first = await follow();
+  for (let count = 0; count < 2; count++) await cluster.ok('member', 'add');
+  await until(async () => {
+    await pace();
+    return /members are 1, 2,? (and )?3[^]*transaction/.test(await cluster.ok('entries', '3'));
+  }, "the archiver's write on the last node");
+  await first.stop('SIGTERM');
+  await cluster.ok('crash', '1');
+  await cluster.ok('leader', 'move', '3');
+  await cluster.ok('put', 'meanwhile', '1');
+  await follow();
+  expect((await openCatalog(cluster.path('archive'))).contents.ranges).toHaveLength(1);
 });
 
 it('another host takes the bucket over without a gap, and the last one continues it after a restore', async () => {

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 
 export interface Behaviour {
@@ -27,6 +28,10 @@ export interface Behaviour {
   /** The class of the cold objects, if it is not GLACIER. */
   coldClass?: string;
   pageLength?: number;
+  /** Each page of a listing takes this long, as all pages of a large archive do together. */
+  pageDelayMs?: number;
+  /** No object fits below this prefix. */
+  fullBelow?: string;
   /** ListObjectsV2 cuts its first page without a token. */
   pagesOnlyOldListing?: boolean;
   lacksNewListing?: boolean;
@@ -107,6 +112,7 @@ export class MockBucket {
     const body = Buffer.concat((await request.toArray()) as Buffer[]);
     const call = { verb, key, query, headers: request.headers };
     this.calls.push(call);
+    if (verb === 'LIST' && this.behaviour.pageDelayMs) await sleep(this.behaviour.pageDelayMs);
     const [status, text = '', headers] = this.#reject(call) ?? this.#perform({ ...call, body });
     if (this.behaviour.hasEndlessHeader) response.setHeader('x-filler', 'x'.repeat(2 ** 20));
     response.writeHead(status, {
@@ -127,6 +133,8 @@ export class MockBucket {
     const isReader = is.readOnlyKeyId && headers.authorization?.includes(`=${is.readOnlyKeyId}/`);
     if (isReader && !['LIST', 'GET', 'HEAD'].includes(verb)) return failure(403, 'AccessDenied');
     if (verb === 'PUT' || verb === 'BEGIN') {
+      if (is.fullBelow !== undefined && key.startsWith(is.fullBelow))
+        return failure(507, 'InsufficientStorage');
       if (demanded.some(([name, value]) => headers[name] !== value))
         return failure(403, 'AccessDenied');
     } else if (demanded.some(([name]) => name in headers)) return failure(400, 'InvalidArgument');

@@ -15,10 +15,10 @@ import { checkBackup, tryBackup } from '../../tools/archive/index.js';
 import { serveDirectory } from './directory-archiver.js';
 
 async function serveTrial(
-  { directory, signal, onReady }: CompanionContext,
+  { directory, signal, onProgress, onReady }: CompanionContext,
   { config, usesStore }: Trial,
 ): Promise<void> {
-  if (usesStore) await tryBackup(findCluster({ directory }), config);
+  if (usesStore) await tryBackup(findCluster({ directory }), config, onProgress);
   else await checkBackup(new ClusterLayout({ directory, fileSystem }), config);
   onReady(machine.processes.current());
   // An exit could overtake the report, so the command stops this process.

@@ -14,6 +14,7 @@ import {
 } from '../../io/config/bucket-variables.js';
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
 import {
+  bucketEndpoint,
   isBucketUrl,
   readKeyFile,
   resolveLocation,
@@ -31,6 +32,7 @@ export interface BackupAccess {
 }
 
 const KEY_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'];
+const PROFILE_VARIABLES = ['AWS_PROFILE', 'AWS_CONFIG_FILE'];
 
 /** Throws if an archiver could not start with these settings. It sends no request to a bucket. */
 export async function checkBackup(
@@ -48,22 +50,42 @@ export async function checkBackup(
   if (own.some((path) => isWithin(location, path) || isWithin(path, location)))
     throw unusable(`an archive in ${location} would be among the cluster's own files`);
   const access = await readBackupAccess(config);
-  if (isBucketUrl(location)) rejectStrayEndpoint(location, access.variables);
+  if (isBucketUrl(location)) await rejectStrayEndpoint(config, access.variables);
   else requireArchiveDirectory(location);
   return access;
 }
 
 /** Either guess could send the data to the wrong provider: following the variable, or ignoring it. */
-function rejectStrayEndpoint(location: string, configured: VariableChanges): void {
-  const name = ENDPOINT_VARIABLES.find((each) => process.env[each]);
-  if (name === undefined || endpointIn(configured) !== undefined) return;
-  const message = `${name} is set, but the backup in ${location} was configured without an endpoint`;
+async function rejectStrayEndpoint(
+  config: BackupConfig,
+  configured: VariableChanges,
+): Promise<void> {
+  if (endpointIn(configured) !== undefined) return;
+  const name =
+    ENDPOINT_VARIABLES.find((each) => process.env[each]) ?? (await findStrayProfile(config));
+  if (name === undefined) return;
+  const { location } = config;
+  const message = `${name} is set, and selects an endpoint with which the backup in ${location} was not configured`;
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
     suggestions: [
       `If the variable is meant for another program, start omnikv without ${name}.`,
       advice`To store that endpoint: ${launch(omnikv`start --backup ${location}`)}`,
     ],
   });
+}
+
+/** Returns the variable of the environment whose profile has another endpoint than the configured settings. */
+async function findStrayProfile(config: BackupConfig): Promise<string | undefined> {
+  const stray = PROFILE_VARIABLES.filter((name) => process.env[name] && !config.variables?.[name]);
+  if (stray.length === 0) return undefined;
+  const endpoint = async (): Promise<string | undefined> => {
+    const { variables } = await readBackupAccess(config);
+    const reset = setVariables(variables);
+    return await bucketEndpoint().finally(reset);
+  };
+  const inherited = await endpoint();
+  const reset = setVariables(without(stray));
+  return inherited === (await endpoint().finally(reset)) ? undefined : stray[0];
 }
 
 export async function readBackupAccess(config: BackupConfig): Promise<BackupAccess> {

@@ -106,7 +106,7 @@ async function watchOutdated(outdated: OutdatedPlaces, options: Options): Promis
 
 export async function readPredecessors(
   cluster: ClusterLocation,
-  { signal, onClusterError }: Pick<Options, 'signal' | 'onClusterError'>,
+  { signal, onClusterError }: Partial<Pick<Options, 'signal' | 'onClusterError'>>,
 ): Promise<readonly string[]> {
   const client = await connectToCluster(cluster, { signal });
   try {

@@ -30,10 +30,17 @@ export function placeBelow(location: string, clusterId: string): string {
   return `${location.replace(/\/$/, '')}/${clusterId}`;
 }
 
-export async function hasArchive(location: string, options: StoreCallOptions): Promise<boolean> {
+export async function hasArchive(
+  location: string,
+  options: StoreCallOptions,
+  onObject?: () => void,
+): Promise<boolean> {
   let isFound = false;
   const store = await openStore(location, { retryMs: STORE_RETRY_MS });
-  await store.scan(({ name }) => (isFound ||= isArchiveName(name)), options);
+  await store.scan(({ name }) => {
+    isFound ||= isArchiveName(name);
+    onObject?.();
+  }, options);
   return isFound;
 }
 

@@ -61,9 +61,7 @@ export class Connection {
   }
 
   static async open(bucket: string, options: BucketOptions): Promise<Connection> {
-    // The notice concerns later versions of the client, which a user of omnikv cannot choose.
-    process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
-    const { config } = new S3Client();
+    const { config } = newPlainClient();
     const url = urlOf(await config.serviceConfiguredEndpoint?.());
     // The origin has no password, so messages can show it.
     const endpoint = url?.origin;
@@ -170,4 +168,15 @@ function urlOf(endpoint: string | undefined): URL | undefined {
   throw new StoreError('rejected', 'the S3 endpoint is not an http:// or https:// URL', {
     suggestions: ['Set AWS_ENDPOINT_URL to a URL such as https://s3.example.com'],
   });
+}
+
+/** The endpoint that the variables or their profile select now. This sends no request. */
+export async function configuredEndpoint(): Promise<string | undefined> {
+  return await newPlainClient().config.serviceConfiguredEndpoint?.();
+}
+
+function newPlainClient(): S3Client {
+  // The notice concerns later versions of the client, which a user of omnikv cannot choose.
+  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
+  return new S3Client();
 }

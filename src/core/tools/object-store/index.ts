@@ -4,6 +4,7 @@ export { isBucketUrl } from './bucket-url.js';
 export { readersOf, withKey } from './encryption.js';
 export { createKeyFile, parseKey, readKeyFile, type EncryptionKey } from './key-file.js';
 export {
+  bucketEndpoint,
   checkNewFile,
   isArchiveLocation,
   openInput,

@@ -161,3 +161,9 @@ async function openBucket(place: BucketPath, options: BucketOptions = {}) {
   const { BucketStore } = await import('./bucket-store.js');
   return await BucketStore.open(place, options);
 }
+
+/** The endpoint to which a bucket's requests would go now, or undefined for that of AWS. */
+export async function bucketEndpoint(): Promise<string | undefined> {
+  const { configuredEndpoint } = await import('./bucket-connection.js');
+  return await configuredEndpoint();
+}

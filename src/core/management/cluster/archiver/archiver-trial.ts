@@ -13,6 +13,7 @@ import { awaitReady, companionEnvironment } from '../companions/companion-proces
 import { loadSpawner } from '../processes/spawn-detached.js';
 import { ARCHIVER } from './archiver-process.js';
 
+/** The longest silence. The whole trial takes longer if it must list a large archive. */
 const TRIAL_MS = 20_000;
 
 export interface Trial {

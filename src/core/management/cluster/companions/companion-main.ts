@@ -6,9 +6,12 @@ import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { failureFileOf } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';
 import { FileLogger } from '../../../io/platform/node/file-logger.js';
+import { nowMs } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import type { ReadyMessage, StartMessage } from './companion-process.js';
+
+const PROGRESS_MS = 1_000;
 
 export interface CompanionContext<Settings = object> {
   readonly directory: string;
@@ -18,6 +21,8 @@ export interface CompanionContext<Settings = object> {
   readonly signal: AbortSignal;
   /** `source` marks the lines that a supervised process adds to the output of its node. */
   readonly openLog: (path: string, source: string) => Logger;
+  /** Restarts the time that the parent allows until `onReady`. It may be called often. */
+  readonly onProgress: () => void;
   readonly onReady: (record: ProcessIdentity) => void;
 }
 
@@ -28,6 +33,7 @@ export function runCompanion<Settings>(
   const stopping = new AbortController();
   let logger: FileLogger | undefined;
   let isDetached = false;
+  let reportedAtMs = -Infinity;
   const run = async (): Promise<never> => {
     const [settings] = (await once(process, 'message')) as [Settings & StartMessage];
     const isSupervised = settings.supervisedAs !== undefined;
@@ -39,6 +45,11 @@ export function runCompanion<Settings>(
       openLog(path, source) {
         const copy = isSupervised && { base: { source }, copyTo: process.stderr };
         return (logger = new FileLogger({ path, ...copy }));
+      },
+      onProgress() {
+        if (nowMs() - reportedAtMs < PROGRESS_MS) return;
+        reportedAtMs = nowMs();
+        void report({ isWorking: true });
       },
       onReady(record) {
         isDetached = !settings.isForeground;

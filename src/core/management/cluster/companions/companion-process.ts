@@ -49,7 +49,11 @@ export interface StartMessage {
   readonly supervisedAs?: string;
 }
 
-export type ReadyMessage<Found> = { readonly record: Found } | { readonly failure: FailureFile };
+export type ReadyMessage<Found> =
+  | { readonly record: Found }
+  | { readonly failure: FailureFile }
+  /** The process is not ready yet, but has made progress, so its timeout starts again. */
+  | { readonly isWorking: true };
 
 export interface StartCompanionOptions {
   /** Ties the companion's life to that of this process. */
@@ -135,7 +139,9 @@ export function awaitReady<Found extends ProcessIdentity>(
 ): Promise<Found> {
   return new Promise((resolve, reject) => {
     const suggestions = [omnikv`logs ${kind.word}`];
-    const timer = realScheduler.after(timeoutMs, () => reject(startTimeout(kind, timeoutMs)));
+    const startTimer = () =>
+      realScheduler.after(timeoutMs, () => reject(startTimeout(kind, timeoutMs)));
+    let timer = startTimer();
     const fail = (how: string): void => {
       timer.cancel();
       reject(new OmnikvError('OMNIKV_IO', `${kind.title} did not start: ${how}`, { suggestions }));
@@ -144,7 +150,8 @@ export function awaitReady<Found extends ProcessIdentity>(
     child.on('close', () => void ended.then(fail));
     child.on('message', (reply: ReadyMessage<Found>) => {
       timer.cancel();
-      if ('record' in reply) resolve(reply.record);
+      if ('isWorking' in reply) timer = startTimer();
+      else if ('record' in reply) resolve(reply.record);
       else {
         const { code, message, suggestions, advice = suggestions } = reply.failure;
         reject(new OmnikvError(code, message, { suggestions: advice }));
