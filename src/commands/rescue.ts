@@ -34,6 +34,7 @@ import {
 } from '../core/management/cluster/index.js';
 import { setVariables } from '../core/tools/archive/index.js';
 import { readSavedAuthority } from '../core/tools/backup/index.js';
+import { requireAnswer } from '../core/tools/files/index.js';
 import { isBucketUrl } from '../core/tools/object-store/index.js';
 import {
   awaitLeader,
@@ -136,8 +137,10 @@ export default class Rescue extends ClusterCommand {
     const hosts = cluster === undefined ? new Map<number, string>() : hostsOf(cluster);
     // The nodes' data says where the archives are. Without it, only the configuration knows.
     const hasData = cluster?.pids.some((pid) => existsSync(layout.nodeDataDirectory(pid))) === true;
+    const configured = (archive ?? flags.from) || hasData ? undefined : stored?.location;
+    if (configured !== undefined && !isBucketUrl(configured)) await requireAnswer(configured);
     const options = {
-      archive: archive ?? (hasData || flags.from ? undefined : stored?.location),
+      archive: archive ?? configured,
       from: flags.from?.map(pathOf) ?? [],
       key: (await keyOf(flags, this.output)) ?? secrets.key ?? stored?.key,
       authority: saved === undefined ? secrets.authority : readSavedAuthority(pathOf(saved)),

@@ -21,6 +21,7 @@ import {
   type Cluster,
 } from '../../core/management/cluster/index.js';
 import { readBackupAccess, setVariables } from '../../core/tools/archive/index.js';
+import { requireAnswer } from '../../core/tools/files/index.js';
 import {
   isBucketUrl,
   resolveLocation,
@@ -144,6 +145,8 @@ export async function borrowBackupAccess(
     return undefined;
   try {
     const config = readBackupConfig(cluster);
+    const files = [config?.keyFile, config?.credentialsFile].flatMap((path) => path ?? []);
+    await Promise.all(files.map(requireAnswer));
     const access = config && (await readBackupAccess(config));
     return (
       access && {

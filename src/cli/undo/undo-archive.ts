@@ -5,8 +5,10 @@ import { hostname } from 'node:os';
 import { advice, again, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
+import type { ArchiveLocation } from '../../core/logic/wire/node-status.js';
 import { explainCluster, type ClusterExplanation } from '../../core/management/admin/index.js';
 import { isArchive } from '../../core/tools/archive/index.js';
+import { requireAnswer } from '../../core/tools/files/index.js';
 import { isBucketUrl } from '../../core/tools/object-store/index.js';
 import { ArchivePast, type FoundArchive } from '../../core/tools/undo/index.js';
 import { keyFlagOf } from '../operations/save-replaced.js';
@@ -28,7 +30,7 @@ export async function openOwnArchive(
   const { archive } = await runStep(output, 'asking the nodes', () =>
     explainCluster(cluster, { timeoutMs }),
   );
-  const location = named ?? locationOf(archive, flags);
+  const location = named ?? (await locationOf(archive, flags));
   if (location === undefined) return undefined;
   const past = await ArchivePast.open({
     ...accessOf(context),
@@ -64,17 +66,16 @@ export function entriesCommand(
   return omnikv`entries ${location} ${cluster} ${words} ${keyFlagOf(flags)}`;
 }
 
-function locationOf(
+async function locationOf(
   archive: ClusterExplanation['archive'],
   flags: UndoContext['flags'],
-): string | undefined {
+): Promise<string | undefined> {
   if (archive === undefined) throw unknown('no node says where the archive is');
   if (archive === null || archive.isInherited) return undefined;
   const locations = (archive.archives ?? [])
     .toSorted((a, b) => (a.ageMs ?? Number.MAX_VALUE) - (b.ageMs ?? Number.MAX_VALUE))
     .flatMap((each) => each.location ?? []);
-  // A directory on a shared volume has the same path on other hosts. The undo checks whose archive it is.
-  const accessible = locations.find(({ path }) => isBucketUrl(path) || isArchive(path));
+  const accessible = await findAccessible(locations);
   const location = accessible ?? locations.at(0);
   if (location === undefined) throw unknown('no archiver has reported where the archive is');
   const { path, host, isEncrypted } = location;
@@ -91,6 +92,25 @@ function locationOf(
     throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [suggestion] });
   }
   return path;
+}
+
+/** A directory on a shared volume has the same path on other hosts. The undo checks whose archive it is. */
+async function findAccessible(
+  locations: readonly ArchiveLocation[],
+): Promise<ArchiveLocation | undefined> {
+  let silence: OmnikvError | undefined;
+  for (const location of locations) {
+    if (isBucketUrl(location.path)) return location;
+    try {
+      await requireAnswer(location.path);
+      if (isArchive(location.path)) return location;
+    } catch (error) {
+      if (!(error instanceof OmnikvError)) throw error;
+      silence ??= error;
+    }
+  }
+  if (silence !== undefined) throw silence;
+  return undefined;
 }
 
 function unknown(problem: string): OmnikvError {

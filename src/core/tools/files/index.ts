@@ -1,5 +1,6 @@
 /** Files that a user names on the command line: paths, `-`, pipes and gzip. */
 
+export { requireAnswer } from './dead-mount.js';
 export { kindOfInput, rejectOtherKind } from './file-kind.js';
 export {
   adviceForDirectory,

@@ -11,6 +11,7 @@ import { pointersIn } from '../archive/model/names.js';
 import { isArchive, openCatalog } from '../archive/open-archive.js';
 import type { Catalog } from '../archive/read/catalog.js';
 import { runTask } from '../archive/real-store.js';
+import { requireAnswer } from '../files/index.js';
 import { isBucketUrl, openStore, type EncryptionKey } from '../object-store/index.js';
 import { listAll } from '../object-store/store.js';
 import { ARCHIVER_NOTICE_MS, type KnownArchive } from './archiver-reports.js';
@@ -38,8 +39,13 @@ export const UNLOCATED: UnreadableSource = {
 };
 
 /** A directory of the same name on this host may be an old copy of another host's archive. */
-export function isReachable({ path, host }: ArchiveLocation): boolean {
-  return isBucketUrl(path) || (host === hostname() && isArchive(path));
+export async function isReachable({ path, host }: ArchiveLocation): Promise<boolean> {
+  if (isBucketUrl(path)) return true;
+  if (host !== hostname()) return false;
+  return await requireAnswer(path).then(
+    () => isArchive(path),
+    () => false,
+  );
 }
 
 interface Watched {
@@ -189,6 +195,7 @@ export class ArchiveWatch {
       return { name, problem, advice: [], needsSecret, remote: { ...location, id } };
     }
     try {
+      if (!isBucketUrl(path)) await requireAnswer(path);
       return await this.#add(path);
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;

@@ -254,10 +254,12 @@ async function askForAccess(
   named: readonly string[],
   { reports, key, areNeeded, operator }: SourcesOptions,
 ): Promise<EncryptionKey | undefined> {
-  const known = reports.known.flatMap(({ location }) => {
-    if (location === undefined || !isLocked(location, key)) return [];
-    return isReachable(location) ? location.path : named;
-  });
+  if (!areNeeded) return undefined;
+  const known: string[] = [];
+  for (const { location } of reports.known) {
+    if (location === undefined || !isLocked(location, key)) continue;
+    known.push(...((await isReachable(location)) ? [location.path] : named));
+  }
   const locked = new Set([...known, ...named.filter((path) => isLocked({ path }, key))]);
-  return areNeeded && locked.size > 0 ? await operator.askForAccess([...locked]) : undefined;
+  return locked.size > 0 ? await operator.askForAccess([...locked]) : undefined;
 }
