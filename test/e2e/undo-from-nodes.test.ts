@@ -6,6 +6,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { ArchiverProcess } from '../support/archiver-process.js';
+import { killedAt } from '../support/held-command.js';
 import { printedIn } from '../support/printed-command.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import {
@@ -150,6 +151,24 @@ describe('on one node', () => {
     expect(await redis.mget('a', 'b')).toEqual(['1', '2']);
     await cluster.ok('undo', '--forget', '--yes');
   });
+
+  it.each([false, true])(
+    'finishes an interrupted undo, and fails if a flush has followed: %s',
+    async (isFlushed) => {
+      await redis.flushall();
+      await onTerminal(cluster, 'y\n', ['undo'], undefined, killedAt('replaced all keys'));
+      expect(await redis.get('a')).toBe('1');
+      if (isFlushed) await redis.flushall();
+      const repeat = await cluster.json('undo');
+      expect(repeat).toMatchObject({ ok: !isFlushed, resumed: true });
+      if (isFlushed) {
+        expect(repeat.error?.code).toBe('OMNIKV_PARTLY_DONE');
+        await cluster.ok(...(await proposal()));
+      }
+      expect(await redis.mget('a', 'b')).toEqual(['1', '2']);
+      await cluster.ok('undo', '--forget', '--yes');
+    },
+  );
 
   it('uses whichever of the nodes and the archive has the flush, and each knows the undo of the other (Y57)', async () => {
     const start = () =>

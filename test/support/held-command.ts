@@ -60,3 +60,14 @@ export async function holdAt(
     },
   };
 }
+
+/** Returns the flags with which Node.js kills a command just before it prints this text. */
+export function killedAt(text: string): string[] {
+  const preload = `
+    const write = process.stdout.write.bind(process.stdout);
+    process.stdout.write = (chunk, ...rest) => {
+      if (String(chunk).includes(${JSON.stringify(text)})) process.kill(process.pid, 'SIGKILL');
+      return write(chunk, ...rest);
+    };`;
+  return ['--import', `data:text/javascript,${encodeURIComponent(preload)}`];
+}

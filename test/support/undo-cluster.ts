@@ -18,8 +18,9 @@ export async function onTerminal(
   input: string,
   words: readonly string[],
   meanwhile?: () => Promise<unknown>,
+  nodeFlags: readonly string[] = [],
 ) {
-  const command = commandLine([process.execPath, RUN_JS, ...patiently(words)]);
+  const command = commandLine([process.execPath, ...nodeFlags, RUN_JS, ...patiently(words)]);
   const env = { ...cliEnvironment(), TERM: 'xterm' };
   const options = { cwd: cluster.directory, env, extendEnv: false, reject: false };
   const child = execa('script', ['-qec', command, '/dev/null'], options);

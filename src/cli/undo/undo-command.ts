@@ -1,12 +1,22 @@
 /** The course of `omnikv undo`: choose, preview, replace the keys, and carry the newer jobs. */
 
-import { advice } from '../../core/base/advice/index.js';
+import { advice, again } from '../../core/base/advice/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { formatTime } from '../../core/tools/archive/index.js';
 import { ReplacementClient } from '../../core/tools/import/index.js';
-import { describeFlush, earlierUndoOf } from '../../core/tools/undo/index.js';
+import { resolveLocation } from '../../core/tools/object-store/index.js';
+import {
+  describeFlush,
+  earlierUndoOf,
+  flushAfterExchange,
+  NodesPast,
+  type Undo,
+} from '../../core/tools/undo/index.js';
+import { AnsweredError } from '../terminal/answered-error.js';
 import type { JsonObject } from '../terminal/output.js';
 import { flushToJson } from './render-flushes.js';
 import { archiveLocations } from './undo-archive.js';
+import { accessOf } from './undo-context.js';
 import { undoWording } from './undo-wording.js';
 import {
   carryAfterExchange,
@@ -28,30 +38,13 @@ import {
 export async function runUndo(context: UndoContext): Promise<JsonObject> {
   const { flags, client, output } = context;
   const isDryRun = flags['dry-run'] === true;
-  let target: UndoTarget | undefined;
-  if (flags['keep-jobs'] === true) {
-    await checkLeaderCarries(context);
-    // The keys that an interrupted run has replaced must be saved first.
-    const current = await new ReplacementClient(client, flags.timeout).current();
-    if (isDryRun || current?.phase !== 'exchanged') {
-      target = await chooseTarget(context);
-      const undo = earlierUndoOf(target);
-      if (undo !== undefined) {
-        output.note(
-          `${describeFlush(target.flush!)} was undone at ${formatTime(undo.exchange.timeMs)}, so no key is replaced`,
-        );
-        const answer = {
-          flush: flushToJson(target.flush!, target.past),
-          resumed: true,
-          dryRun: isDryRun,
-        };
-        return { ...answer, ...(await finishCarrying(target.past, undo, context)) };
-      }
-      checkCarrying(target, '; nothing was replaced');
-    }
-  }
+  let target = flags['keep-jobs'] === true ? await chooseForCarrying(context) : undefined;
+  const earlier = target && earlierUndoOf(target);
+  if (earlier !== undefined) return await resumeCarrying(target!, earlier, context);
+  if (target !== undefined) checkCarrying(target, '; nothing was replaced');
   let source: UndoSource | undefined;
   let jobs: JobReview | undefined;
+  let finishedId: string | undefined;
   const open = async () => {
     target ??= await chooseTarget(context);
     source = await openUndoSource(target, context);
@@ -61,6 +54,7 @@ export async function runUndo(context: UndoContext): Promise<JsonObject> {
     jobs = await reviewJobs(target!, source!, context);
   };
   const followUp: Parameters<typeof runReplacement>[0]['followUp'] = async ({ id, undo }) => {
+    finishedId = id;
     if (flags['keep-jobs'] === true || jobs?.keepsJobs === true)
       return await carryAfterExchange(id, undo, context);
     // A resumed run has not seen the jobs, nor what the first run was told to do with them.
@@ -79,5 +73,61 @@ export async function runUndo(context: UndoContext): Promise<JsonObject> {
         Promise.resolve(client),
       )
     : await runReplacement({ ...context, ...steps, name: 'undo', wording });
-  return { ...source?.answer, ...jobs?.answer, ...result };
+  const answer = { ...source?.answer, ...jobs?.answer, ...result };
+  if (finishedId !== undefined && result.resumed === true)
+    await reportLaterFlush(finishedId, answer, context);
+  return answer;
+}
+
+/** Returns undefined if the keys that an interrupted run has replaced must be saved first. */
+async function chooseForCarrying(context: UndoContext): Promise<UndoTarget | undefined> {
+  const { flags, client } = context;
+  await checkLeaderCarries(context);
+  const current = await new ReplacementClient(client, flags.timeout).current();
+  if (current?.phase === 'exchanged' && flags['dry-run'] !== true) return undefined;
+  return await chooseTarget(context);
+}
+
+async function resumeCarrying(
+  { flush, past }: UndoTarget,
+  undo: Undo,
+  context: UndoContext,
+): Promise<JsonObject> {
+  context.output.note(
+    `${describeFlush(flush!)} was undone at ${formatTime(undo.exchange.timeMs)}, so no key is replaced`,
+  );
+  const dryRun = context.flags['dry-run'] === true;
+  const answer = { flush: flushToJson(flush!, past), resumed: true, dryRun };
+  return { ...answer, ...(await finishCarrying(past, undo, context)) };
+}
+
+/**
+ * A run that only finishes an interrupted undo has not looked for flushes. If there was another one
+ * meanwhile, a user who named no moment has asked for the undo of that one, which has not happened.
+ */
+async function reportLaterFlush(
+  id: string,
+  answer: JsonObject,
+  context: UndoContext,
+): Promise<void> {
+  const { flags, cluster, moment, output } = context;
+  const nodes = new NodesPast(accessOf(context), cluster.clusterId);
+  try {
+    await nodes.catchUp();
+  } catch (error) {
+    if (!(error instanceof OmnikvError)) throw error;
+    output.warn(`it is not known whether there was another flush meanwhile: ${error.message}`);
+    return;
+  }
+  const flush = await flushAfterExchange(nodes, id, flags.db);
+  if (flush === undefined) return;
+  const message = `the earlier undo is finished, but ${describeFlush(flush)} came after it, and is not undone`;
+  if (moment.kind !== 'latest') {
+    output.warn(message);
+    return;
+  }
+  // A saved file is never overwritten.
+  const isTaken = flags.save !== undefined && resolveLocation(flags.save) === answer.file;
+  const suggestions = [advice`To undo that flush too: ${again(isTaken ? { save: false } : {})}`];
+  throw new AnsweredError(new OmnikvError('OMNIKV_PARTLY_DONE', message, { suggestions }), answer);
 }

@@ -131,6 +131,22 @@ export function earlierUndoOf({ flush, databases }: UndoTarget): Undo | undefine
   });
 }
 
+/** Returns the last flush, if it follows the exchange of the replacement with this id. */
+export async function flushAfterExchange(
+  past: Past,
+  id: string,
+  db: number | undefined,
+): Promise<Flush | undefined> {
+  const { flushes, changes } = await past.recentFlushes({ db });
+  const last = flushes.at(-1);
+  if (last === undefined || past.doubtAbout(last) !== undefined) return undefined;
+  // The changes after that flush are complete, whereas an earlier exchange may not be recorded.
+  const isEarlier = changes.some(
+    ({ index, replacement }) => index > last.index && replacement?.id === id,
+  );
+  return isEarlier ? undefined : last;
+}
+
 /** The selected databases in which the flush has not been undone. */
 export function remainingOf(flush: MarkedFlush, db: number | undefined): number[] {
   return selectedOf(flush, db).filter((each) => !flush.undone.has(each));
