@@ -1,25 +1,28 @@
 /**
  * Keeps the latest result of each test file between runs. Each part has a file of its own, so that
- * parts can run side by side.
+ * parts can run side by side. The whole check takes many hours, so a part's file can be committed, and
+ * then counts in every clone that has not run the part itself.
  */
 
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 
 import { inRoot } from '../build/files.js';
 import { listTests, PARTS } from './parts.js';
 import { reasonToRun } from './validity.js';
 
 const FOLDER = 'reports/release-check';
-const pathOf = (part) => inRoot(FOLDER, `${part}.json`);
+const COMMITTED_FOLDER = 'scripts/release/results';
+const pathOf = (part, folder = FOLDER) => inRoot(folder, `${part}.json`);
 
 /** Returns the part's results by the path of their test file. */
 function keptResults(part) {
-  if (!existsSync(pathOf(part))) return {};
+  const folder = [FOLDER, COMMITTED_FOLDER].find((each) => existsSync(pathOf(part, each)));
+  if (folder === undefined) return {};
   try {
-    return JSON.parse(readFileSync(pathOf(part), 'utf8'));
+    return JSON.parse(readFileSync(pathOf(part, folder), 'utf8'));
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    process.stderr.write(`${FOLDER}/${part}.json is damaged, so this part has no results.\n`);
+    process.stderr.write(`${folder}/${part}.json is damaged, so this part has no results.\n`);
     return {};
   }
 }
@@ -34,12 +37,16 @@ export async function currentTests(source) {
 
 export function keepResults(part, results) {
   const added = Object.fromEntries(results.map((result) => [result.file, result]));
-  const text = JSON.stringify({ ...keptResults(part), ...added }, undefined, 2);
-  mkdirSync(inRoot(FOLDER), { recursive: true });
-  writeFileSync(`${pathOf(part)}.new`, `${text}\n`);
-  renameSync(`${pathOf(part)}.new`, pathOf(part));
+  store(part, { ...keptResults(part), ...added });
 }
 
+/** The empty file also hides the committed results. */
 export function forgetResults(part) {
-  rmSync(pathOf(part), { force: true });
+  store(part, {});
+}
+
+function store(part, results) {
+  mkdirSync(inRoot(FOLDER), { recursive: true });
+  writeFileSync(`${pathOf(part)}.new`, `${JSON.stringify(results, undefined, 2)}\n`);
+  renameSync(`${pathOf(part)}.new`, pathOf(part));
 }
