@@ -59,7 +59,7 @@ export default class Destroy extends ClusterCommand {
     if (stillMembers.length > 0) {
       const remove = `member remove ${stillMembers.join(',')}`;
       this.output.note(
-        `the nodes on other hosts keep running; if they still count this one, run ${remove} there`,
+        `any nodes on other hosts keep running; if they still count this one, run ${remove} there`,
       );
     }
     this.#render(directory, report);

@@ -13,7 +13,11 @@ import { clusterModeFlag } from '../cli/base/gateway-flags.js';
 import { readInput } from '../cli/operations/read-input.js';
 import { planGateway, setUpGateway, wantedPortOf } from '../cli/gateway-port.js';
 import { renderJoin } from '../cli/views/render-access.js';
-import { joinCluster, loopbackWarning } from '../core/management/cluster/index.js';
+import type { Output } from '../cli/terminal/output.js';
+import { formatEndpoint } from '../core/base/endpoint.js';
+import { printable } from '../core/base/text.js';
+import type { NetworkConfig } from '../core/io/config/network-config.js';
+import { joinCluster, loopbackWarning, type JoinReport } from '../core/management/cluster/index.js';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/base/limits.js';
 import { isOptionalValue } from '../cli/base/invocation.js';
 import { installedUnitAudience } from '../core/io/platform/supervisor.js';
@@ -91,10 +95,25 @@ export default class Join extends BaseCommand {
     });
     const warning = network && (await loopbackWarning(network));
     if (warning !== undefined) this.output.note(warning);
+    if (network !== undefined) warnOfTakenAddress(this.output, report, network);
     const joined = renderJoin(this.output, report);
     warnIfDockerWouldCopy(this.output, report.directory);
     this.output.success({ ...joined, ...(await setUpGateway(this.output, report, plan)) });
   }
+}
+
+/** This is no error, because the operator may be about to remove a lost member that had the address. */
+function warnOfTakenAddress(
+  output: Output,
+  { offer, pid, seeds, directory }: JoinReport,
+  network: NetworkConfig,
+): void {
+  const address = formatEndpoint(network.advertise);
+  if (offer.role !== 'node' || offer.replaces !== undefined || !seeds.includes(address)) return;
+  const file = resolve(directory, 'config', `node${pid}.toml`);
+  output.note(
+    `another member already has the address ${address}; unless that one is gone, change this node's address in ${printable(file)} before you start it`,
+  );
 }
 
 async function invitationOf(given: string | undefined, file: string | undefined): Promise<string> {

@@ -37,6 +37,7 @@ export default class Playground extends BaseCommand {
       output.note('if the browser cannot read the file, open a copy from your home directory:');
       output.note(omnikv`playground omnipaxos.html`, { isCommand: true });
     }
+    if (!isOpen && !flags['no-open']) output.note('open that file in any browser');
     output.success({ path });
   }
 }

@@ -1,7 +1,7 @@
 import { ensureArchiver } from '../cli/backup/archiver.js';
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
-import { notePaused, renderRecover } from '../cli/views/render-report.js';
+import { noteNoneDown, notePaused, renderRecover } from '../cli/views/render-report.js';
 import { recoverNodes } from '../core/management/cluster/index.js';
 
 export default class Recover extends ClusterCommand {
@@ -24,6 +24,7 @@ export default class Recover extends ClusterCommand {
     const report = await this.step(describeWork('recovering', pids), async (onStep) => {
       return await recoverNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });
+    if (report.nodes.length === 0) noteNoneDown(this.output, cluster);
     if (selectors.length === 0) {
       const paused = await this.selectNodes(cluster, { selectors, fallback: 'paused' });
       notePaused(this.output, paused);

@@ -19,7 +19,7 @@ import {
   storesNoPassword,
   wantedPortOf,
 } from '../cli/gateway-port.js';
-import { renderStart } from '../cli/views/render-report.js';
+import { noteNoneDown, renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError, reasonOf } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
@@ -33,6 +33,7 @@ import {
   startNodes,
   stopGateway,
   type Cluster,
+  type LocalCluster,
   type StartedGateway,
   type StartReport,
 } from '../core/management/cluster/index.js';
@@ -154,7 +155,11 @@ export default class Start extends ClusterCommand {
     this.output.success({ ...gateway, ...(render && render()) });
   }
 
-  async #startNodes(cluster: Cluster, pids: readonly number[], flags: Flags): Promise<StartReport> {
+  async #startNodes(
+    cluster: LocalCluster,
+    pids: readonly number[],
+    flags: Flags,
+  ): Promise<StartReport> {
     const report = await this.step(describeWork('starting', pids), async (onStep) => {
       const readiness = flags.wait ? 'leader' : 'none';
       const options = { readiness, timeoutMs: flags.timeout, onStep } as const;
@@ -167,7 +172,7 @@ export default class Start extends ClusterCommand {
         return await startNodes(cluster, { ...options, pids: [joined.pid] });
       });
     });
-    if (pids.length === 0) this.output.note('no node is down');
+    if (pids.length === 0) noteNoneDown(this.output, cluster);
     return report;
   }
 

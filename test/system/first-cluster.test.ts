@@ -29,7 +29,9 @@ it('start in an empty directory creates a cluster of three, says so, and suggest
   await cluster.ok('stop');
   expect(await cluster.ok('start')).not.toContain('made a cluster');
   expect(await cluster.ok('get', 'name')).toBe('alice');
-  expect(withoutProgress((await cluster.run(['start'])).stderr)).toBe('no node is down\n');
+  expect(withoutProgress((await cluster.run(['start'])).stderr)).toBe(
+    'no node is down, so none was started\n',
+  );
 });
 
 it('start creates no cluster if its arguments imply an existing one, whose disk may be unmounted', async () => {

@@ -225,7 +225,7 @@ export function renderCarried(
 ): JsonObject {
   const withFate = (fate: Fate): SettledJob[] => jobs.filter((job) => job.fate === fate);
   const [carried, running] = [withFate('carried'), withFate('running')];
-  if (jobs.length + failures.length === 0) output.line('there was no newer job to carry');
+  if (jobs.length + failures.length === 0) output.line('there was no newer job to keep');
   for (const each of byQueue(carried)) {
     const ids = each.filter(({ job }) => job.hasCountedId).map(({ newId }) => newId);
     const range = ids.length > 1 ? `ids ${ids[0]} to ${ids.at(-1)}` : `id ${ids[0]}`;

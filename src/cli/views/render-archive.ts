@@ -74,7 +74,8 @@ export function noteMoment(
   const place = `index ${beforeIdx}${history > 1 ? ` of history ${history}` : ''}`;
   const lastTime = formatTime(source.timeMs);
   for (const warning of warnings) output.warn(warning);
-  if (!isKnown) output.note(`the state before ${place}, whose last entry is of ${lastTime}`);
+  if (!isKnown)
+    output.note(`using the keys as they were at ${lastTime}, before ${place} of the log`);
   if (isTimeConfirmed === undefined) return { archive: { beforeIdx, history, lastTime, warnings } };
   if (!isTimeConfirmed) output.note("the leader's clock alone has placed that time");
   return { archive: { beforeIdx, history, lastTime, isTimeConfirmed, warnings } };

@@ -5,6 +5,7 @@
 
 import { advice, omnikv, recoverNodes, renderAdvice } from '../../core/base/advice/index.js';
 import type {
+  LocalCluster,
   PauseReport,
   RecoverReport,
   ResumeReport,
@@ -52,7 +53,6 @@ export function renderRecover(
       output.line(`node ${node.pid} recovered: ${describeCatchUp(node)}`);
     }
   }
-  if (report.nodes.length === 0) output.note('no node is down');
   renderCluster(output, report);
   output.success({ ...reportToJson(report), ...more() });
 }
@@ -64,6 +64,15 @@ export function describeCatchUp(node: {
 }): string {
   const { fromIdx, toIdx } = node;
   return `${counted(fromIdx, 'entry', 'entries')} from its disk, ${Math.max(0, toIdx - fromIdx)} from the others`;
+}
+
+/** A command starts only the nodes of its own host, and has not asked the others. */
+export function noteNoneDown(output: Output, { network }: LocalCluster): void {
+  output.note(
+    network.remotePids.length === 0
+      ? 'no node is down, so none was started'
+      : 'no node of this host is down; to start a node of another host, run this command there',
+  );
 }
 
 /** Mentions paused nodes, which `recover` skips although the user may have meant them too. */

@@ -65,7 +65,7 @@ export function objectionTo(
   if (!isOpen(flush, db) && !keepsJobs) {
     const { exchange } = flush.undone.get(selectedOf(flush, db)[0]!)!;
     const message = `${describeFlush(flush)} was undone at ${formatTime(exchange.timeMs)}; nothing was replaced`;
-    const carry = advice`To carry the jobs that the undo has taken out, or to finish that: ${again({ 'keep-jobs': true })}`;
+    const carry = advice`If that undo has taken newer jobs out of their queues, this puts them back: ${again({ 'keep-jobs': true })}`;
     const once =
       'To go back once more, and lose every write since that undo, name the moment with --before.';
     const suggestions = past.gapAfter(flush, exchange) === undefined ? [carry, once] : [once];

@@ -202,9 +202,13 @@ export class NodesPast implements Past {
 export function withoutArchive(problem: string, first: readonly Advice[] = []): OmnikvError {
   return new OmnikvError(
     'OMNIKV_USAGE',
-    `the cluster has no archive, and ${problem}; nothing was replaced`,
+    `the cluster has no archive of a continuous backup, and ${problem}; nothing was replaced`,
     {
-      suggestions: [...first, advice`To go back to a backup file: ${importBackup('FILE')}`],
+      suggestions: [
+        ...first,
+        advice`To go back to a backup file: ${importBackup('FILE')}`,
+        'For the next time, turn the continuous backup on: see --backup in omnikv start --help.',
+      ],
     },
   );
 }
