@@ -130,6 +130,10 @@ export async function* upgrade() {
   const { ranges, problems } = await release.omnikv('backup-0', check);
   assert.deepEqual([ranges.length, problems], [1, []]);
   yield `helm rollback takes them back, and the encrypted archive has no gap ${await jobs.check()}`;
+  await release.type(linesOfManual('kubernetes.md', 'helm upgrade jobs').join('\n'));
+  assert.deepEqual([deletions.take().length, await release.images()], [3, thrice(IMAGE)]);
+  await release.type('kubectl exec jobs-0 -- omnikv upgrade finish --yes');
+  yield `a second upgrade is finished ${await jobs.check()}`;
   await release.close();
 }
 
