@@ -25,6 +25,9 @@ import { isTransient, statusOf } from './bucket-failures.js';
 import { detached, Lister } from './bucket-listing.js';
 import { Upload, type Target } from './bucket-upload.js';
 
+// This is the only entry to the S3 client, so that the build puts all of it into one file.
+export { configuredEndpoint } from './bucket-connection.js';
+
 /** Objects of GLACIER_IR and of the classes for infrequent access can be read at once. */
 const COLD_CLASSES: ReadonlySet<string | undefined> = new Set(['GLACIER', 'DEEP_ARCHIVE']);
 

@@ -164,6 +164,6 @@ async function openBucket(place: BucketPath, options: BucketOptions = {}) {
 
 /** The endpoint to which a bucket's requests would go now, or undefined for that of AWS. */
 export async function bucketEndpoint(): Promise<string | undefined> {
-  const { configuredEndpoint } = await import('./bucket-connection.js');
+  const { configuredEndpoint } = await import('./bucket-store.js');
   return await configuredEndpoint();
 }
