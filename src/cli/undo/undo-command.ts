@@ -112,16 +112,19 @@ async function reportLaterFlush(
 ): Promise<void> {
   const { flags, cluster, moment, output } = context;
   const nodes = new NodesPast(accessOf(context), cluster.clusterId);
+  const warnOfDoubt = (reason: string): void =>
+    output.warn(`it is not known whether another flush has followed that undo: ${reason}`);
   try {
     await nodes.catchUp();
   } catch (error) {
     if (!(error instanceof OmnikvError)) throw error;
-    output.warn(`it is not known whether there was another flush meanwhile: ${error.message}`);
+    warnOfDoubt(error.message);
     return;
   }
-  const flush = await flushAfterExchange(nodes, id, flags.db);
-  if (flush === undefined) return;
-  const message = `the earlier undo is finished, but ${describeFlush(flush)} came after it, and is not undone`;
+  const later = await flushAfterExchange(nodes, id, flags.db);
+  if (later.kind === 'unknown') warnOfDoubt(later.reason);
+  if (later.kind !== 'found') return;
+  const message = `the earlier undo is finished, but ${describeFlush(later.flush)} came after it, and is not undone`;
   if (moment.kind !== 'latest') {
     output.warn(message);
     return;

@@ -7,6 +7,7 @@ import type { ClientRequestBody } from '../../../src/core/logic/wire/client-mess
 import type { KeptFlushes, RecordedChange } from '../../../src/core/logic/wire/kept-flushes.js';
 import type { Client } from '../../../src/core/runtime/client/index.js';
 import {
+  flushAfterExchange,
   markFlush,
   NodesPast,
   objectionTo,
@@ -88,6 +89,27 @@ export async function proposesOnlyWhatIsKnown(): Promise<void> {
     await objectionOf(early, new OmnikvError('OMNIKV_UNREACHABLE', 'down')),
     /node 2 did not answer/,
   );
+}
+
+export async function placesTheFlushOrDoubts(): Promise<void> {
+  const { index, appliedIdx, flush, pastOf } = flushedCluster();
+  const kindOf = async (exchangeIdx: number | undefined, missedIdx?: number): Promise<string> => {
+    const replacement = { id: 'undo', plan: '{}' };
+    const exchange = { ...flush, index: exchangeIdx!, change: 'replaced', replacement } as const;
+    const changes = exchangeIdx === undefined ? [flush] : [flush, exchange];
+    const known = [
+      { fromIdx: 0, toIdx: missedIdx ?? appliedIdx },
+      { fromIdx: (missedIdx ?? 0) + 1, toIdx: appliedIdx },
+    ];
+    return (await flushAfterExchange(await pastOf({ changes, known }), 'undo', undefined)).kind;
+  };
+  assert.equal(await kindOf(index - 1), 'found');
+  assert.equal(await kindOf(index - 1, index + 1), 'found');
+  assert.equal(await kindOf(undefined), 'found');
+  assert.equal(await kindOf(undefined, index + 1), 'unknown');
+  assert.equal(await kindOf(index + 2), 'none');
+  assert.equal(await kindOf(index + 2, index + 1), 'none');
+  assert.equal(await kindOf(index + 2, index + 3), 'unknown');
 }
 
 export async function saysWhatIsGone(): Promise<void> {

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { StateKeys } from '../../../src/core/tools/import/index.js';
 import type { StateSource } from '../../../src/core/tools/backup/index.js';
 import {
+  placesTheFlushOrDoubts,
   proposesOnlyWhatIsKnown,
   recognisesTheOtherSource,
   replaysEveryEntryOrFails,
@@ -17,6 +18,10 @@ it(
 it(
   'joins the logs of several nodes, and never stops before the flush (Y59)',
   replaysEveryEntryOrFails,
+);
+it(
+  'finds a flush after an interrupted undo despite a gap, or says that it cannot know',
+  placesTheFlushOrDoubts,
 );
 it('says what the nodes have dropped or forgotten', saysWhatIsGone);
 

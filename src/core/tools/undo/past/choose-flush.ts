@@ -131,20 +131,27 @@ export function earlierUndoOf({ flush, databases }: UndoTarget): Undo | undefine
   });
 }
 
-/** Returns the last flush, if it follows the exchange of the replacement with this id. */
+export type LaterFlush =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'found'; readonly flush: Flush }
+  | { readonly kind: 'unknown'; readonly reason: string };
+
+/** Decides whether the last flush follows the exchange of the replacement with this id. */
 export async function flushAfterExchange(
   past: Past,
   id: string,
   db: number | undefined,
-): Promise<Flush | undefined> {
+): Promise<LaterFlush> {
   const { flushes, changes } = await past.recentFlushes({ db });
-  const last = flushes.at(-1);
-  if (last === undefined || past.doubtAbout(last) !== undefined) return undefined;
-  // The changes after that flush are complete, whereas an earlier exchange may not be recorded.
-  const isEarlier = changes.some(
-    ({ index, replacement }) => index > last.index && replacement?.id === id,
-  );
-  return isEarlier ? undefined : last;
+  const flush = flushes.at(-1);
+  if (flush === undefined) return { kind: 'none' };
+  const exchange = changes.find(({ replacement }) => replacement?.id === id);
+  if (exchange !== undefined && exchange.index < flush.index) return { kind: 'found', flush };
+  // A gap in the record may hide the exchange, or a flush after it.
+  const reason = past.doubtAbout(exchange ?? flush);
+  if (reason !== undefined) return { kind: 'unknown', reason };
+  // The changes after the flush are complete, so an exchange that they lack came before it.
+  return exchange === undefined ? { kind: 'found', flush } : { kind: 'none' };
 }
 
 /** The selected databases in which the flush has not been undone. */
