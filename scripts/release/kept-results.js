@@ -5,6 +5,7 @@
  */
 
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 
 import { inRoot } from '../build/files.js';
 import { listTests, PARTS } from './parts.js';
@@ -12,14 +13,14 @@ import { reasonToRun } from './validity.js';
 
 const FOLDER = 'reports/release-check';
 const COMMITTED_FOLDER = 'scripts/release/results';
-const pathOf = (part, folder = FOLDER) => inRoot(folder, `${part}.json`);
+const pathOf = (root, part, folder = FOLDER) => join(root, folder, `${part}.json`);
 
 /** Returns the part's results by the path of their test file. */
-function keptResults(part) {
-  const folder = [FOLDER, COMMITTED_FOLDER].find((each) => existsSync(pathOf(part, each)));
+export function keptResults(part, root = inRoot()) {
+  const folder = [FOLDER, COMMITTED_FOLDER].find((each) => existsSync(pathOf(root, part, each)));
   if (folder === undefined) return {};
   try {
-    return JSON.parse(readFileSync(pathOf(part, folder), 'utf8'));
+    return JSON.parse(readFileSync(pathOf(root, part, folder), 'utf8'));
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     process.stderr.write(`${folder}/${part}.json is damaged, so this part has no results.\n`);
@@ -35,18 +36,19 @@ export async function currentTests(source) {
     .map((test) => ({ ...test, reason: reasonToRun(test, source) }));
 }
 
-export function keepResults(part, results) {
+export function keepResults(part, results, root = inRoot()) {
   const added = Object.fromEntries(results.map((result) => [result.file, result]));
-  store(part, { ...keptResults(part), ...added });
+  store(root, part, { ...keptResults(part, root), ...added });
 }
 
 /** The empty file also hides the committed results. */
-export function forgetResults(part) {
-  store(part, {});
+export function forgetResults(part, root = inRoot()) {
+  store(root, part, {});
 }
 
-function store(part, results) {
-  mkdirSync(inRoot(FOLDER), { recursive: true });
-  writeFileSync(`${pathOf(part)}.new`, `${JSON.stringify(results, undefined, 2)}\n`);
-  renameSync(`${pathOf(part)}.new`, pathOf(part));
+function store(root, part, results) {
+  const path = pathOf(root, part);
+  mkdirSync(join(root, FOLDER), { recursive: true });
+  writeFileSync(`${path}.new`, `${JSON.stringify(results, undefined, 2)}\n`);
+  renameSync(`${path}.new`, path);
 }

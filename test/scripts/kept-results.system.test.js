@@ -1,0 +1,34 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+
+import { forgetResults, keepResults, keptResults } from '../../scripts/release/kept-results.js';
+
+const [a, b] = ['a', 'b'].map((file) => ({ file, failures: [] }));
+let root;
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'omnikv-results-'));
+  mkdirSync(join(root, 'scripts/release/results'), { recursive: true });
+  writeFileSync(join(root, 'scripts/release/results/lab.json'), JSON.stringify({ a, b }));
+});
+afterEach(() => rmSync(root, { recursive: true }));
+
+describe('the committed results of a part', () => {
+  it('count in a clone that has not run that part', () => {
+    expect([keptResults('lab', root), keptResults('hosts', root)]).toEqual([{ a, b }, {}]);
+  });
+
+  it('give way to a later failure of one file, and still count for the others', () => {
+    const failed = { ...b, failures: [{ message: 'wrong' }] };
+    keepResults('lab', [failed], root);
+    expect(keptResults('lab', root)).toEqual({ a, b: failed });
+  });
+
+  it('do not count once the part has started again from the beginning', () => {
+    forgetResults('lab', root);
+    keepResults('lab', [a], root);
+    expect(keptResults('lab', root)).toEqual({ a });
+  });
+});
