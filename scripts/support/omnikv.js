@@ -122,7 +122,8 @@ export async function withCleanup(sandbox, work) {
   let removal;
   const remove = () => (removal ??= sandbox.remove());
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
-    process.once(signal, () => {
+    // With `once`, execa would find no other listener, and would end this process at once.
+    process.on(signal, () => {
       process.stderr.write(`\n${signal}: stopping and removing everything …\n`);
       void remove().then(() => process.exit(130));
     });
