@@ -7,6 +7,7 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { sweep } from './sweep.js';
 import { runWarm } from './warm-cli.js';
 
 export const RUN_JS = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
@@ -29,8 +30,8 @@ export interface CliOptions {
   readonly process?: 'own' | 'shared' | undefined;
 }
 
-/** Shorter than a test's timeout. */
-const DEFAULT_TIMEOUT_MS = 100_000;
+/** This only catches a hang, a little before the test's own timeout in vitest.config.ts does. */
+const DEFAULT_TIMEOUT_MS = sweep({ part: 100_000, whole: 1_000_000 });
 
 /** Without NODE_ENV and the variables that would change what omnikv does. */
 export function cliEnvironment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
