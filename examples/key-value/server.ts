@@ -35,13 +35,18 @@ process.on('message', (input: Input) => {
 // The store is the result of the decided entries, so a recovered server rebuilds it from index 0.
 const store = new Map<string, bigint>();
 let appliedIdx = 0;
+let wasLeader: boolean | undefined;
 
 setInterval(() => {
   omniPaxos.tick();
   for (const message of omniPaxos.takeOutgoingMessages()) send({ message });
+  const reportedIdx = appliedIdx;
   for (const { key, value } of omniPaxos.readDecided(appliedIdx)) {
     store.set(key, value);
     appliedIdx += 1;
   }
-  send({ report: { isLeader: omniPaxos.status().isServing, store } });
+  // Reports share the channel with the protocol's messages, so needless ones could delay an election.
+  const isLeader = omniPaxos.status().isServing;
+  if (appliedIdx > reportedIdx || isLeader !== wasLeader) send({ report: { isLeader, store } });
+  wasLeader = isLeader;
 }, 10);

@@ -68,12 +68,16 @@ async function writeAndKill(cwd: string, round: number, mode: string): Promise<s
       if (!report) return;
       started.add(child);
       if (report.store.size > keys.length) keys = [...report.store.keys()];
-      child.send({ put: { key: `${round}/${count++}`, value: 1n } }, () => undefined);
     });
   }
   try {
-    const newCount = () => keys.filter((key) => key.startsWith(`${round}/`)).length;
-    await until(() => started.size === PIDS.length && newCount() >= 10, 'decided keys');
+    await until(() => started.size === PIDS.length, 'the servers to start');
+    const putAndCount = () => {
+      const put = { key: `${round}/${count}`, value: 1n };
+      children[count++ % PIDS.length]!.send({ put }, () => undefined);
+      return keys.filter((key) => key.startsWith(`${round}/`)).length;
+    };
+    await until(() => putAndCount() >= 10, 'decided keys');
   } finally {
     for (const child of children) child.kill('SIGKILL');
     await Promise.all(exits);
