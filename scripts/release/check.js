@@ -121,7 +121,7 @@ async function runTests(tests, isAgain) {
   }
   if (!isAgain) for (const part of provided.keys()) forgetResults(part);
   // Ctrl-C ends the running test, and its part must still be reset after that.
-  // With `once`, execa would find no other listener, and would end this process at once.
+  // The listener must stay registered: execa re-raises a signal that has no other listener.
   process.on('SIGINT', () => (isInterrupted = true));
   for (const [part, { path }] of provided) {
     const ofPart = tests.filter((test) => test.part === part);

@@ -122,7 +122,7 @@ export async function withCleanup(sandbox, work) {
   let removal;
   const remove = () => (removal ??= sandbox.remove());
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
-    // With `once`, execa would find no other listener, and would end this process at once.
+    // The listener must stay registered: execa re-raises a signal that has no other listener.
     process.on(signal, () => {
       process.stderr.write(`\n${signal}: stopping and removing everything …\n`);
       void remove().then(() => process.exit(130));
