@@ -39,6 +39,8 @@ const proposal = async (...words: string[]) =>
   printedIn(await cluster.run(['undo', ...words]), /--yes/);
 const refusal = async (...words: string[]) =>
   (await cluster.run(['undo', '--dry-run', ...words])).stderr;
+const startArchiver = () =>
+  new ArchiverProcess(cluster.path('archive'), ['--dir', cluster.directory, '--interval', '100ms']);
 const jobOf = (jid: string) => JSON.stringify({ class: 'Mail', args: [], queue: 'mail', jid });
 
 describe('on three nodes', () => {
@@ -170,21 +172,45 @@ describe('on one node', () => {
     },
   );
 
+  it('asks the archive for a later flush that the nodes lack, and without one does not claim success', async () => {
+    const repeatAfterForgetting = async (meanwhile: () => Promise<unknown>) => {
+      await redis.pipeline().mset('a', '1', 'b', '2').flushall().exec();
+      await onTerminal(cluster, 'y\n', ['undo'], undefined, killedAt('replaced all keys'));
+      await meanwhile();
+      await cluster.ok('undo', '--forget', '--yes');
+      return await cluster.run(['undo']);
+    };
+    const unknown = await repeatAfterForgetting(() => redis.flushall());
+    expect(unknown.stderr).toMatch(/OMNIKV_PARTLY_DONE/);
+    expect(unknown.stderr).toContain('it is not known whether');
+
+    const archiver = startArchiver();
+    onTestFinished(async () => void (await archiver.stop()));
+    await archiver.upToDate();
+    const found = await repeatAfterForgetting(() => redis.flushall());
+    expect(found.stderr).toMatch(/OMNIKV_PARTLY_DONE/);
+    expect(found.stderr).toContain('came after it, and is not undone');
+    const none = await repeatAfterForgetting(() => redis.ping());
+    expect(none.status, none.stderr).toBe(0);
+    expect(none.stderr).not.toContain('not known');
+
+    const unreadable = await repeatAfterForgetting(async () => {
+      await archiver.stop('SIGTERM');
+      rmSync(cluster.path('archive'), { recursive: true });
+    });
+    expect(unreadable.status, unreadable.stderr).toBe(0);
+    expect(unreadable.stderr).toContain('it is not known whether');
+    await cluster.ok('backup', '--no-archive');
+  });
+
   it('uses whichever of the nodes and the archive has the flush, and each knows the undo of the other (Y57)', async () => {
-    const start = () =>
-      new ArchiverProcess(cluster.path('archive'), [
-        '--dir',
-        cluster.directory,
-        '--interval',
-        '100ms',
-      ]);
     const undo = async (...words: string[]): Promise<string> => {
       const { stderr } = await cluster.run(await proposal(...words));
       expect(await redis.get('a'), stderr).toBe('1');
       return stderr;
     };
     await redis.flushall();
-    let archiver = start();
+    let archiver = startArchiver();
     onTestFinished(async () => void (await archiver.stop()));
     await archiver.upToDate();
     expect(await undo('archive')).toContain('so the undo reads the nodes');
@@ -192,7 +218,7 @@ describe('on one node', () => {
     await archiver.stop('SIGTERM');
     await redis.flushall();
     expect(await undo()).not.toContain('archive');
-    archiver = start();
+    archiver = startArchiver();
     await cluster.ok('undo', '--forget', '--yes');
     expect(await refusal()).toMatch(/the archive is [^]*was undone at/);
 

@@ -8,15 +8,14 @@ import { resolveLocation } from '../../core/tools/object-store/index.js';
 import {
   describeFlush,
   earlierUndoOf,
-  flushAfterExchange,
-  NodesPast,
+  findLaterFlush,
   type Undo,
 } from '../../core/tools/undo/index.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import type { JsonObject } from '../terminal/output.js';
 import { flushToJson } from './render-flushes.js';
 import { archiveLocations } from './undo-archive.js';
-import { accessOf } from './undo-context.js';
+import { needOf } from './undo-context.js';
 import { undoWording } from './undo-wording.js';
 import {
   carryAfterExchange,
@@ -29,6 +28,7 @@ import { checkCarrying, reviewJobs, type JobReview } from './review-jobs.js';
 import {
   chooseTarget,
   openUndoSource,
+  sourcesOf,
   type UndoContext,
   type UndoSource,
   type UndoTarget,
@@ -110,27 +110,24 @@ async function reportLaterFlush(
   answer: JsonObject,
   context: UndoContext,
 ): Promise<void> {
-  const { flags, cluster, moment, output } = context;
-  const nodes = new NodesPast(accessOf(context), cluster.clusterId);
-  const warnOfDoubt = (reason: string): void =>
-    output.warn(`it is not known whether another flush has followed that undo: ${reason}`);
-  try {
-    await nodes.catchUp();
-  } catch (error) {
-    if (!(error instanceof OmnikvError)) throw error;
-    warnOfDoubt(error.message);
-    return;
-  }
-  const later = await flushAfterExchange(nodes, id, flags.db);
-  if (later.kind === 'unknown') warnOfDoubt(later.reason);
-  if (later.kind !== 'found') return;
-  const message = `the earlier undo is finished, but ${describeFlush(later.flush)} came after it, and is not undone`;
-  if (moment.kind !== 'latest') {
+  const { flags, moment, output } = context;
+  const later = await findLaterFlush(id, needOf(context), sourcesOf(context));
+  const isFound = later.kind === 'found';
+  if (later.kind === 'none' || (!isFound && moment.kind !== 'latest')) return;
+  const problem = isFound
+    ? `${describeFlush(later.flush)} came after it, and is not undone`
+    : `it is not known whether another flush came after it: ${later.reason}`;
+  const message = `the earlier undo is finished, but ${problem}`;
+  // Since 0.7.0, a script can finish an undo whose archive has become unreadable.
+  if (moment.kind !== 'latest' || (!isFound && (await archiveLocations(context)).length > 0)) {
     output.warn(message);
     return;
   }
   // A saved file is never overwritten.
   const isTaken = flags.save !== undefined && resolveLocation(flags.save) === answer.file;
-  const suggestions = [advice`To undo that flush too: ${again(isTaken ? { save: false } : {})}`];
+  const repeat = again(isTaken ? { save: false } : {});
+  const suggestions = [
+    isFound ? advice`To undo that flush too: ${repeat}` : advice`If keys are missing: ${repeat}`,
+  ];
   throw new AnsweredError(new OmnikvError('OMNIKV_PARTLY_DONE', message, { suggestions }), answer);
 }

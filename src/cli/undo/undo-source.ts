@@ -113,7 +113,7 @@ function narrowTo(databases: readonly number[], state: ImportData): ImportData {
   return { ...data, libraries: [], libraryOwners: [] };
 }
 
-function sourcesOf(context: UndoContext): Sources {
+export function sourcesOf(context: UndoContext): Sources {
   const { archive, flags, cluster, output, interruption } = context;
   const isNamed = (archive ?? flags.cluster) !== undefined;
   return {

@@ -14,7 +14,6 @@ export { forgetFlushes, type NodeAccess } from './past/ask-nodes.js';
 export {
   describeFlush,
   earlierUndoOf,
-  flushAfterExchange,
   nameDatabases,
   objectionTo,
   proposeFlushes,
@@ -25,6 +24,7 @@ export {
 } from './past/choose-flush.js';
 export { choosePast, type FoundArchive, type Sources } from './past/choose-past.js';
 export { cannotCarry, intervalOf, obstacleToCarrying } from './past/interval.js';
+export { findLaterFlush, flushAfterExchange } from './past/later-flush.js';
 export { NodesPast } from './past/nodes-past.js';
 export { stateBefore, type Entry, type Past } from './past/past.js';
 export {

@@ -131,29 +131,6 @@ export function earlierUndoOf({ flush, databases }: UndoTarget): Undo | undefine
   });
 }
 
-export type LaterFlush =
-  | { readonly kind: 'none' }
-  | { readonly kind: 'found'; readonly flush: Flush }
-  | { readonly kind: 'unknown'; readonly reason: string };
-
-/** Decides whether the last flush follows the exchange of the replacement with this id. */
-export async function flushAfterExchange(
-  past: Past,
-  id: string,
-  db: number | undefined,
-): Promise<LaterFlush> {
-  const { flushes, changes } = await past.recentFlushes({ db });
-  const flush = flushes.at(-1);
-  if (flush === undefined) return { kind: 'none' };
-  const exchange = changes.find(({ replacement }) => replacement?.id === id);
-  if (exchange !== undefined && exchange.index < flush.index) return { kind: 'found', flush };
-  // A gap in the record may hide the exchange, or a flush after it.
-  const reason = past.doubtAbout(exchange ?? flush);
-  if (reason !== undefined) return { kind: 'unknown', reason };
-  // The changes after the flush are complete, so an exchange that they lack came before it.
-  return exchange === undefined ? { kind: 'found', flush } : { kind: 'none' };
-}
-
 /** The selected databases in which the flush has not been undone. */
 export function remainingOf(flush: MarkedFlush, db: number | undefined): number[] {
   return selectedOf(flush, db).filter((each) => !flush.undone.has(each));

@@ -106,7 +106,7 @@ async function reachArchive(
 }
 
 /** Returns undefined if the archive cannot be read or is behind. With `isNeeded`, a running archiver gets the whole wait. */
-async function tryArchive(
+export async function tryArchive(
   need: Need,
   sources: Sources,
   isNeeded: boolean,
