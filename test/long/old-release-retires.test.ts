@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
 import { ROOT } from '../style/sources.js';
 import { cliEnvironment } from '../support/cli.js';
+import type { TempCluster } from '../support/temp-cluster.js';
 import { rotate, TwoHosts } from '../support/two-hosts.js';
 import { until } from '../support/until.js';
 
@@ -24,16 +25,25 @@ beforeAll(async () => {
   const script = pathToFileURL(join(ROOT, 'scripts/support/built-commit.js')).href;
   const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
   oldProgram = join(builtCommit(RELEASE_0_6), 'bin/run.js');
-  await hosts.form('127.0.0.144');
+  // This release would create the cluster at a feature level that 0.6.0 cannot read.
+  await hosts.form('127.0.0.144', async (host, ...words) => {
+    const { exitCode, stdout, stderr } = await runOldRelease(host, ...words);
+    expect(exitCode, stderr).toBe(0);
+    return stdout;
+  });
   await hosts.restoreSecond();
 });
 afterAll(() => hosts.dispose());
 
+function runOldRelease(host: TempCluster, ...words: string[]) {
+  const options = { cwd: host.directory, env: cliEnvironment(), extendEnv: false, reject: false };
+  return execa(process.execPath, [oldProgram, ...words], options);
+}
+
 /** Runs the node of db1 in the foreground, as if it had never met the successor. */
 function returnWithOldRelease() {
   rmSync(db1.path('data', 'node1', 'successors.json'), { force: true });
-  const options = { cwd: db1.directory, env: cliEnvironment(), extendEnv: false, reject: false };
-  return execa(process.execPath, [oldProgram, 'run'], options);
+  return runOldRelease(db1, 'run');
 }
 
 async function expectToRetire(): Promise<void> {

@@ -9,15 +9,22 @@ export class TwoHosts {
   readonly db2 = new TempCluster();
   addresses: readonly string[] = [];
 
-  /** `host` is a loopback address that no other test uses, so none can take a port between two steps. */
-  async form(host: string): Promise<void> {
+  /**
+   * `host` is a loopback address that no other test uses, so none can take a port between two steps.
+   * `omnikv` runs a command and returns its output, and may use another release.
+   */
+  async form(
+    host: string,
+    omnikv = (on: TempCluster, ...words: string[]) => on.ok(...words),
+  ): Promise<void> {
     const { db1, db2 } = this;
     this.addresses = (await freePorts(2)).map((port) => `${host}:${port}`);
-    await db1.ok('init', '--nodes', '1', '--listen', this.addresses[0]!);
-    await db1.ok('start');
-    const { invitation } = await db1.json('invite', 'node');
-    await db2.ok('join', String(invitation), '--listen', this.addresses[1]!);
-    await db2.ok('start');
+    await omnikv(db1, 'init', '--nodes', '1', '--listen', this.addresses[0]!);
+    await omnikv(db1, 'start');
+    const answer = await omnikv(db1, 'invite', 'node', '--json');
+    const { invitation } = JSON.parse(answer) as { invitation: string };
+    await omnikv(db2, 'join', invitation, '--listen', this.addresses[1]!);
+    await omnikv(db2, 'start');
   }
 
   /** Stops both nodes, and replaces their cluster by one at db2. Returns its id, and the restore's notes. */
