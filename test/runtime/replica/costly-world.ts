@@ -12,6 +12,8 @@ export interface Cost {
   readonly work: number;
   /** The virtual time of the whole command. */
   readonly ms?: number;
+  /** Each step is charged before it runs, and cannot be interrupted. */
+  readonly stepWork?: number;
   /** Whether each step changes enough data to earn its work. */
   readonly makesProgress?: boolean;
   /** Otherwise the command stands for a script. */
@@ -33,6 +35,8 @@ export class CostlyWorld extends RedisWorld {
   readonly finished: string[] = [];
   /** The work of all attempts. */
   usedWork = 0;
+  /** The longest time by which an attempt has outlasted its busy notice. */
+  overrunMs = 0;
 
   constructor(...args: ConstructorParameters<typeof RedisWorld>) {
     super(...args);
@@ -42,17 +46,20 @@ export class CostlyWorld extends RedisWorld {
           name,
           work,
           ms = 0,
+          stepWork = STEP_WORK,
           makesProgress,
           isBuiltIn,
         } = JSON.parse(args.next()) as Cost & { name: string };
+        const noticeEndMs = this.scheduler.nowMs() + (this.notices.at(-1) || Infinity);
         // The work that follows a nested command counts as that of a script.
         if (isBuiltIn !== true) context.call(findCommand('ping')!, ['ping']);
-        for (let done = 0; done < work; done += STEP_WORK) {
+        for (let done = 0; done < work; done += stepWork) {
           if (makesProgress === true)
             for (let at = 0; at < 25; at++) context.db.set('progress', '');
-          context.charge(STEP_WORK);
-          this.usedWork += STEP_WORK;
-          this.scheduler.advance((ms * STEP_WORK) / work);
+          context.charge(stepWork);
+          this.usedWork += stepWork;
+          this.scheduler.advance((ms * stepWork) / work);
+          this.overrunMs = Math.max(this.overrunMs, this.scheduler.nowMs() - noticeEndMs);
         }
         this.finished.push(name);
         return name;

@@ -34,7 +34,9 @@ describe('the budget of a command (G13)', () => {
 
   it('does not grow for a loop that changes nothing, which costs its user no later progress', () => {
     const world = new CostlyWorld();
-    expect(replyOf(world, ENDLESS)).toMatch(/changes little or nothing.*work_limit/);
+    expect(replyOf(world, { ...ENDLESS, ms: 100_000 })).toMatch(
+      /changes little or nothing.*work_limit/,
+    );
     expect(world.usedWork).toBeLessThan(1.1 * LIMIT);
     expect(replyOf(world, BACKLOG)).toContain('done');
   });
@@ -79,6 +81,15 @@ describe('a busy notice (G27)', () => {
     while (!isReplaced() && scheduler.nowMs() - fromMs < 5_000) world.freeze(leader, 1);
     return scheduler.nowMs() - fromMs;
   }
+
+  it.each<[string, Cost]>([
+    ['a script on a slow machine', { work: 0.9 * LIMIT, ms: 9_000 }],
+    ['a built-in command', { work: LIMIT / 2, ms: 6_000, isBuiltIn: true, stepWork: LIMIT / 2 }],
+  ])('covers each attempt of %s that is slower than its charges assume', (_, cost) => {
+    const world = new CostlyWorld();
+    expect(replyOf(world, cost)).toContain('done');
+    expect(world.overrunMs).toBe(0);
+  });
 
   it('does not delay a failover once its command has ended', () => {
     const world = new CostlyWorld();

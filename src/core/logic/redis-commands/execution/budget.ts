@@ -26,8 +26,8 @@ export interface BudgetLimits {
 }
 
 export type Ceiling =
-  /** A unit that earns much work stops early, and runs again with a fixed ceiling. */
-  | { readonly kind: 'deferred' }
+  /** A unit that earns much work, or outlasts `timeMs`, stops early and runs again with a fixed ceiling. */
+  | { readonly kind: 'deferred'; readonly timeMs: number; readonly elapsedMs: () => number }
   /** The unit's user has lost the right to earn work for now. */
   | { readonly kind: 'lowered' }
   | {
@@ -52,7 +52,7 @@ const LARGE_STEP_WORK = LARGE_VALUE_BYTES / 32;
 /** This covers the largest arguments or the largest replies. */
 const MAX_LARGE_VALUE_WORK = WORK_PER_LARGE_BYTE * 256 * 1_024 * 1_024;
 
-/** The share of the fixed budget that a unit uses, and earns, before a `deferred` ceiling stops it. */
+/** The share of the fixed budget that a unit uses and earns, or needs for one step, before a `deferred` ceiling stops it. */
 const DEFERRAL_SHARE = 1 / 4;
 /** The limits are compared, and the clock is read, at least this often. */
 const CHECK_WORK = 250_000;
@@ -62,7 +62,7 @@ const RAISE_LIMIT = 'raise work_limit under [redis] in the configuration of ever
 
 export class OutOfWork extends LimitError {}
 
-/** The unit has made so much progress that it must run again, with a `fixed` ceiling. */
+/** The unit has made so much progress, or taken so long, that it must run again, with a `fixed` ceiling. */
 export class NeedsCeiling extends Error {}
 
 export class Budget implements Meter {
@@ -101,7 +101,7 @@ export class Budget implements Meter {
 
   charge(work: number): void {
     if (work >= LARGE_STEP_WORK) this.#earnForLargeStep(work);
-    if ((this.#usedWork += work) > this.#checkAtWork) this.#checkWork();
+    if ((this.#usedWork += work) > this.#checkAtWork) this.#checkWork(work);
   }
 
   allocate(bytes: number): void {
@@ -163,7 +163,7 @@ export class Budget implements Meter {
     );
   }
 
-  #checkWork(): void {
+  #checkWork(stepWork: number): void {
     const { maxWork, ceiling } = this.#limits;
     const usedWork = this.#usedWork;
     const earns = ceiling !== undefined && ceiling.kind !== 'lowered';
@@ -180,8 +180,10 @@ export class Budget implements Meter {
     if (ceiling?.kind === 'deferred') {
       const needsAddedWork = usedWork > allowedWork - addedWork;
       if (needsAddedWork) this.#usedWork = allowedWork - addedWork;
-      if (needsAddedWork || Math.min(usedWork, this.#earnedWork) > DEFERRAL_SHARE * maxWork)
-        throw new NeedsCeiling();
+      const hasEarnedMuch = Math.min(usedWork, this.#earnedWork) > DEFERRAL_SHARE * maxWork;
+      // The clock cannot interrupt a step that is charged in advance, such as the removal of a range.
+      const isLong = stepWork > DEFERRAL_SHARE * maxWork || ceiling.elapsedMs() > ceiling.timeMs;
+      if (needsAddedWork || hasEarnedMuch || isLong) throw new NeedsCeiling();
     } else if (ceiling?.kind === 'fixed' && usedWork > maxWork) {
       const { timeMs } = ceiling;
       if (usedWork <= ceiling.maxWork && ceiling.elapsedMs() <= timeMs) return;

@@ -101,6 +101,11 @@ type Queue = 'writes' | 'reads';
 
 /** A notice allows for a machine that is five times slower than the charges for work assume. */
 const MS_PER_WORK = 1e-4;
+/**
+ * A command that has used this share of its first notice starts again with a longer one. If it outlasted
+ * the notice, each new leader would run it, and would be replaced in the same way.
+ */
+const DEFERRAL_TIME_SHARE = 1 / 2;
 /** A node before protocol 11 heeds a notice for at most this long. */
 const MAX_OLD_NOTICE_MS = 20_000;
 /** A queue that has stopped asking for a long command's turn loses it after this time. */
@@ -346,15 +351,16 @@ export class BatchRunner {
     // An operator who has lowered the limit wants short pauses, so progress earns nothing then.
     if (waiting.attempt === undefined || workLimit < DEFAULT_REDIS_WORK_LIMIT) return undefined;
     if (this.#queue.hasLoweredCeiling(this.#accountOf(waiting))) return { kind: 'lowered' };
-    if (waiting.attempt === 'long') return { kind: 'deferred' };
+    const startedAtMs = clock.nowMs();
+    const elapsedMs = (): number => clock.nowMs() - startedAtMs;
+    if (waiting.attempt === 'long')
+      return { kind: 'deferred', timeMs: DEFERRAL_TIME_SHARE * workLimit * MS_PER_WORK, elapsedMs };
     const hasOldPeer = [...connected].some(
       (pid) => (versionOf?.(pid) ?? Infinity) < LARGE_DATA_VERSION,
     );
     const timeMs = hasOldPeer
       ? MAX_OLD_NOTICE_MS - DEFAULT_REDIS_WORK_LIMIT * MS_PER_WORK
       : Math.ceil((REDIS_CEILING_MS * workLimit) / DEFAULT_REDIS_WORK_LIMIT);
-    const startedAtMs = clock.nowMs();
-    const elapsedMs = (): number => clock.nowMs() - startedAtMs;
     return { kind: 'fixed', maxWork: REDIS_CEILING_FACTOR * workLimit, timeMs, elapsedMs };
   }
 
