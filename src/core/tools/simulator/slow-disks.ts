@@ -119,10 +119,12 @@ class SlowDiskPhase {
       }
       return others.some(isServing);
     };
+    const faultUs = world.queue.nowUs;
     const servedMs = leaderFault === 'stall' ? this.#runWhileServing(old, isElected) : 0;
     const lateMs = Math.max(0, servedMs - NOTICE_FACTOR * syncMs);
     const budgetMs = Math.round(lateMs + ELECTION_SYNCS * syncMs + ELECTION_ROUNDS * this.#roundMs);
-    if (!runFor(this.#world, budgetMs - servedMs, isElected)) {
+    const elapsedMs = (world.queue.nowUs - faultUs) / 1_000;
+    if (!runFor(this.#world, budgetMs - elapsedMs, isElected)) {
       this.#fail(`node ${old.pid} was not replaced within ${budgetMs} ms of its ${leaderFault}`);
     }
     world.marks.hit('leader replaced on slow disks');
@@ -133,21 +135,26 @@ class SlowDiskPhase {
   }
 
   /**
-   * Runs while a stalled leader is happy and decides entries, and returns that time. If entries wait
-   * behind the Mark of an idle follower, its disk looks half as fast, and the leader stays twice as long.
+   * Runs while a stalled leader decides entries, and returns the time until it last led happily. If entries
+   * wait behind the Mark of an idle follower, its disk looks half as fast, and the leader stays twice as
+   * long. That can begin just after the leader has become unhappy, which makes it happy again.
    */
   #runWhileServing({ consensus }: SimulatedNode, isElected: () => boolean): number {
     const world = this.#world;
     const startUs = world.queue.nowUs;
+    const ballot = consensus.getPromise();
+    let happyUs = startUs;
     let decided = { idx: consensus.getDecidedIdx(), atUs: startUs };
     runFor(world, NOTICE_FACTOR * MAX_GAP_SYNCS * this.#slow.syncMs, () => {
       const { nowUs } = world.queue;
       const idx = consensus.getDecidedIdx();
       if (idx > decided.idx) decided = { idx, atUs: nowUs };
       const isStuck = nowUs - decided.atUs > 1_000 * this.#maxGapMs;
-      return isElected() || isStuck || !consensus.status().election.isHappy;
+      if (isElected() || isStuck || rivalOf(world, ballot) !== undefined) return true;
+      if (consensus.status().election.isHappy) happyUs = nowUs;
+      return false;
     });
-    return (world.queue.nowUs - startUs) / 1_000;
+    return (happyUs - startUs) / 1_000;
   }
 
   #fail(what: string): void {
