@@ -191,6 +191,20 @@ describe('WATCH (G15)', () => {
     expect(exec(world, sinceIdx)).toEqual(['*-1']);
   });
 
+  it.each([
+    ['SET \xc3\xa9 1 EX 100', '*-1'],
+    ['SET \xc3\xa9 1', '+PONG'],
+  ])('notices the native removal of a TTL only if the key had one: %s', (command, reply) => {
+    const world = new RedisWorld();
+    world.write(command);
+    const { sinceIdx } = world.read([]);
+    world.answer(
+      world.leader,
+      world.leader.write({ kind: 'touch', key: 'é', ttlMs: undefined, condition: undefined }),
+    );
+    expect(exec(world, sinceIdx)).toEqual([reply]);
+  });
+
   it('survives a change of leader', () => {
     const world = new RedisWorld();
     world.write('SET \xc3\xa9 1');

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 
+import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
 import { REDIS_MARKS } from '../../../src/core/tools/simulator/base/marks.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { requireConvergence, requireExpiry } from '../../../src/core/tools/simulator/liveness.js';
@@ -66,4 +67,9 @@ it('Redis batches agree with the model across a failover, a snapshot and a chang
   expect(world.violation).toBeUndefined();
   world.invariants.atEnd();
   expect(missingMarks()).toEqual([]);
+});
+
+it('the model lets an EXEC commit after the removal of a TTL that its watched key did not have', async () => {
+  const { verdict } = await simulateSeed({ seed: 0x5949bbe0n });
+  expect(verdict).toEqual({ kind: 'passed' });
 });

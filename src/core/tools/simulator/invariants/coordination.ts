@@ -16,6 +16,7 @@ import {
 } from '../../../logic/kv/model/format-constants.js';
 import { decodeChanges, type KeyChange, type KeySelector } from '../../../logic/kv/model/change.js';
 import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
 import type { Value } from '../../../logic/kv/model/value.js';
 import type { Command, OperationReply } from '../../../logic/kv/operations/command.js';
 import { levelOf, type Operation, type Statement } from '../../../logic/kv/operations/index.js';
@@ -110,7 +111,10 @@ export class CoordinationCheck {
       onPut: (index, key, value) =>
         onChange({ kind: 'put', index, key, value: valueOfStored(value) }),
       onDelete: (index, key, isExpired) => onChange({ kind: 'delete', index, key, isExpired }),
-      onTouch: (key) => next.onNativeChange(key),
+      onTouch: (key, oldExpiry, expiry) => {
+        // Removing a TTL that the key does not have changes nothing, as with PERSIST in Redis.
+        if (oldExpiry !== NO_EXPIRY || expiry !== NO_EXPIRY) next.onNativeChange(key);
+      },
       onTicket: (ticket) => this.#changedTickets.add(ticket),
       onEffect: (_index, effect) => {
         this.#effects.push(effect);
