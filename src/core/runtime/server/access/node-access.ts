@@ -36,6 +36,7 @@ import { AddressBook } from './address-book.js';
 import { EnrolmentService } from './enrolment-service.js';
 import { Invitations } from './invitations.js';
 import { OwnRequests } from './own-requests.js';
+import { checkReservedIds } from './reserved-ids.js';
 import { RosterKeeper } from './roster-keeper.js';
 import { admitInOrder, type AdmissionPolicy } from './roster-plan.js';
 
@@ -224,16 +225,16 @@ export class NodeAccess {
     };
   }
 
-  /** Once the log gives out ids, a node with any other id might share it with another host (M15). */
   checkNextMembers(members: readonly number[]): Refusal | undefined {
-    const { lastPid, nodes } = this.#state;
-    const current = this.#options.replica.configuration?.members ?? [];
-    const stranger = members.find((pid) => {
-      return lastPid > 0 && !current.includes(pid) && !nodes.some((node) => node.pid === pid);
+    const { replica, stateMachine } = this.#options;
+    const { isServing, decidedIdx } = replica.status();
+    return checkReservedIds(members, {
+      state: stateMachine.access,
+      members: replica.configuration?.members ?? [],
+      isServing,
+      hasAppliedAll: stateMachine.appliedIdx >= decidedIdx,
+      leader: replica.leaderHint,
     });
-    if (stranger === undefined) return undefined;
-    const message = `cannot add node ${stranger}: its id is not reserved in the log; to abandon it: omnikv member remove ${stranger}`;
-    return { code: 'OMNIKV_MEMBER_ID_USED', message, leader: this.#pid };
   }
 
   linkUp(peer: number): void {
