@@ -229,10 +229,10 @@ export class NodeAccess {
     const { replica, stateMachine } = this.#options;
     const { isServing, decidedIdx } = replica.status();
     return checkReservedIds(members, {
-      state: stateMachine.access,
+      state: this.#state,
       members: replica.configuration?.members ?? [],
       isServing,
-      hasAppliedAll: stateMachine.appliedIdx >= decidedIdx,
+      hasAppliedAll: stateMachine.appliedIdx >= decidedIdx && this.#state === stateMachine.access,
       leader: replica.leaderHint,
     });
   }
