@@ -1,6 +1,7 @@
 /**
  * Searches for bugs with new seeds until its time is up: in the simulator, the properties and the
- * decoders. It finishes the step that has begun. Each step prints the command that repeats it.
+ * decoders. It runs every step at least once, and finishes the one that has begun.
+ * Each step prints the command that repeats it.
  *
  * npm run soak -- seeds --minutes 30
  */
@@ -27,7 +28,7 @@ const run = execa({ cwd: inRoot('.'), stdio: 'inherit', shell: true });
 await run('npm run -s build');
 const endMs = performance.now() + minutes * 60_000;
 let count = 0;
-while (performance.now() < endMs) {
+while (count < STEPS.length || performance.now() < endMs) {
   const command = STEPS[count++ % STEPS.length](randomInt(FIRST_SEED, 2 ** 31));
   process.stdout.write(`$ ${command}\n`);
   if ((await run(command, { reject: false })).failed) {
