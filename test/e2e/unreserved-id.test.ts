@@ -1,0 +1,33 @@
+import { expect, it, onTestFinished } from 'vitest';
+
+import { freePorts } from '../../bench/processes.js';
+import { errorIdOf } from '../../src/core/base/errors.js';
+import { findCluster, manage } from '../../src/core/management/cluster/index.js';
+import { nodeStatus } from '../../src/core/runtime/client/index.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+it('only a leader rejects an unreserved id for good, because another node may lag (M15)', async () => {
+  const cluster = new TempCluster();
+  onTestFinished(() => cluster.dispose());
+  const [first, second] = await freePorts(2);
+  await cluster.ok('init', '--nodes', '1', '--listen', `127.0.0.196:${first}`, '--dir', 'db1');
+  await cluster.ok('start', '--dir', 'db1');
+  const { invitation } = await cluster.json('invite', 'node', '--dir', 'db1');
+  await cluster.ok('join', String(invitation), '--listen', `127.0.0.196:${second}`, '--dir', 'db2');
+  await cluster.ok('start', '--dir', 'db2');
+  const client = await manage(findCluster({ directory: cluster.path('db1') })).connect();
+  onTestFinished(() => client.close());
+  const change = { ends: 2, members: [1, 2, 9], flexibleQuorum: undefined };
+  const request = () =>
+    client.send({ kind: 'reconfigure', ...change }, { node: 1, deadlineMs: 2000 }).catch(errorIdOf);
+
+  await until(async () => (await request()) === 'OMNIKV_MEMBER_ID_USED', 'the final rejection');
+
+  await cluster.ok('crash', '2', '--dir', 'db2');
+  await until(async () => {
+    const { isServing } = await nodeStatus(client, 1);
+    return !isServing;
+  }, 'the loss of the quorum');
+  expect(await request()).not.toBe('OMNIKV_MEMBER_ID_USED');
+});
