@@ -20,6 +20,27 @@ interface Input {
 
 type Manifest = Record<string, Record<'flags' | 'args', Record<string, Input>>>;
 
+/** Releases up to 0.7.0 recorded these members although they are internal, so they stay promised. */
+const RECORDED_INTERNALS = new Set([
+  'OmniPaxos.narrow',
+  'OmniPaxos.narrowingObstacle',
+  'OmniPaxos.resign',
+  'PersistentStorage.diskRoom',
+  'PersistentStorage.freeLogBytes',
+  'PersistentStorage.keptLog',
+  'PersistentStorage.snapshots',
+  'PersistentStorage.spareDisk',
+]);
+
+/** A member with the tag `internal` is not promised, and neither are the types that only it reaches. */
+function isPromised({ name, valueDeclaration }: ts.Symbol): boolean {
+  if (valueDeclaration === undefined) return true;
+  if (!ts.getJSDocTags(valueDeclaration).some(({ tagName }) => tagName.text === 'internal'))
+    return true;
+  const owner = valueDeclaration.parent;
+  return ts.isClassLike(owner) && RECORDED_INTERNALS.has(`${owner.name?.text}.${name}`);
+}
+
 export function reportOf(root: string): Report {
   const read = (name: string): unknown => JSON.parse(readFileSync(join(root, name), 'utf8'));
   const { exports } = read('package.json') as { exports: Record<string, EntryPoint> };
@@ -148,7 +169,10 @@ class TypeReader {
     const properties = this.#checker.getPropertiesOfType(type).filter((property) => {
       const isOwn = property.declarations === undefined || this.#isOurs(property);
       return (
-        isOwn && !/^(#|__|prototype$)/.test(property.name) && isPublic(property.valueDeclaration)
+        isOwn &&
+        !/^(#|__|prototype$)/.test(property.name) &&
+        isPublic(property.valueDeclaration) &&
+        isPromised(property)
       );
     });
     const fields = properties.map((property): [string, Shape] => [

@@ -8,11 +8,18 @@ import { KeptSegments, type KeptSegmentsOptions } from './kept-segments.js';
 
 export interface KeptLog {
   readonly segments: KeptSegments;
+  /** @internal */
   readonly flushes: FlushFiles;
   readonly reader: KeptReader;
-  /** The disk space of all kept files. */
+  /**
+   * The disk space of all kept files.
+   * @internal
+   */
   readonly sizeBytes: number;
-  /** Starts to remove the files that are no longer needed, and those beyond a bound. */
+  /**
+   * Starts to remove the files that are no longer needed, and those beyond a bound.
+   * @internal
+   */
   release(): void;
   /** The reads and removals, which the storage ends when it fails or closes. */
   readonly calls: BackgroundCalls;

@@ -83,7 +83,10 @@ export class KeptSegments {
     return sizeOf(this.#kept) + this.#leavingBytes;
   }
 
-  /** The part of `sizeBytes` that counts under `limitBytes`. */
+  /**
+   * The part of `sizeBytes` that counts under `limitBytes`.
+   * @internal
+   */
   get archiveBytes(): number {
     return sizeOf(this.#kept.filter(({ seq }) => !this.#undoSeqs.has(seq)));
   }
@@ -156,7 +159,10 @@ export class KeptSegments {
     });
   }
 
-  /** Drops the segments that another program has deleted from the list. */
+  /**
+   * Drops the segments that another program has deleted from the list.
+   * @internal
+   */
   forgetDeleted(): void {
     // A listing would wait for a slow removal in the directory, whereas a name is cached (R8).
     const { fileSystem } = this.#options;
