@@ -2,7 +2,7 @@
  * The lint rules, for oxlint. Each ban gives its reason in its message.
  *
  * The pure modules see no clock, randomness, timer or node: module, so that the same inputs give the
- * same outputs (rule A1 in docs/internals/rules.md).
+ * same outputs (rule A1 in src/core/RULES.md).
  */
 
 const errors = (names) => Object.fromEntries(names.map((name) => [name, 'error']));

@@ -1,6 +1,6 @@
 /**
  * The test projects, split by the resources that they use. Projects run one after another, so that
- * CPU-bound tests never starve a real cluster. docs/internals/testing.md says where a test belongs.
+ * CPU-bound tests never starve a real cluster. test/README.md says where a test belongs.
  */
 
 import { join } from 'node:path';

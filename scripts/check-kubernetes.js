@@ -1,6 +1,6 @@
 /**
  * Runs the files of deploy/ under a real Docker, Kubernetes and systemd, in the lab that
- * docs/internals/lab.md describes.
+ * scripts/kubernetes/README.md describes.
  *
  * npm run check:kubernetes [-- [--keep] [--build] DRILL...]
  *

@@ -16,8 +16,8 @@ function run(command, args) {
 }
 
 async function needsBuild() {
-  // An unpacked tarball has no sources and is already built.
-  if (!has('src')) return false;
+  // An unpacked tarball is already built, and lacks the build's scripts.
+  if (!has('scripts/build')) return false;
   // A build first deletes dist/, from which the commands of a running cluster load their modules.
   if (process.env.npm_command === 'link') return (await import('./build/staleness.js')).isStale();
   return true;

@@ -535,7 +535,7 @@ export const INTERNAL_LIMITS: Readonly<Record<string, Table>> = {
   'internal-redis': [
     ['Item', 'Limit', 'Consequence or remedy'],
     [
-      'A command below [feature level](../operate/upgrade.md#feature-levels) 5',
+      'A command below [feature level](../../../../docs/operate/upgrade.md#feature-levels) 5',
       `${size(limits.MAX_VALUE_BYTES)} for a value, ${size(format.MAX_SMALL_STREAM_ENTRY_BYTES)} for a stream entry, ${size(limits.MAX_REDIS_UNIT_BYTES)} of changes and replies, and ${time(format.MAX_TTL_MS)} for a TTL`,
       'Upgrade every node. Until then, the error contains `OMNIKV_UPGRADE_PENDING`',
     ],
@@ -551,7 +551,7 @@ export const INTERNAL_LIMITS: Readonly<Record<string, Table>> = {
     ],
     [
       'Work with changes',
-      `${count(budget.WORK_PER_CHANGE)} more units for each change and ${count(budget.WORK_PER_CHANGED_BYTE)} for each byte of it, up to the [limit of a command](../reference/limits.md#scripts)`,
+      `${count(budget.WORK_PER_CHANGE)} more units for each change and ${count(budget.WORK_PER_CHANGED_BYTE)} for each byte of it, up to the [limit of a command](../../../../docs/reference/limits.md#scripts)`,
       'Handle less data in one call, or raise `work_limit`',
     ],
     [

@@ -12,7 +12,7 @@ function markdownOf([heading = [], ...rows]: Table): string {
 
 it.each([
   ['docs/reference/limits.md', USER_LIMITS],
-  ['docs/internals/thresholds.md', INTERNAL_LIMITS],
+  ['src/core/base/limits/README.md', INTERNAL_LIMITS],
 ])('%s has the limits of the code', async (page, tables) => {
   const text = readRoot(page);
   expect([...text.matchAll(GENERATED)].map(([, name]) => name)).toEqual(Object.keys(tables));

@@ -42,7 +42,7 @@ describe('the generated mutants', () => {
   });
 
   it('are counted correctly in the manual', () => {
-    expect(readRoot('docs/internals/verification.md')).toContain(
+    expect(readRoot('test/explore/README.md')).toContain(
       `finds ${namesIn(FOUND).length} of the ${GENERATED.length} mutants`,
     );
   });

@@ -49,9 +49,7 @@ it.each(PAGES)('%s has no dead link or anchor', (page) => {
 });
 
 it('an index lists every page of the manual', () => {
-  const listed = ['docs/README.md', 'docs/internals/rules.md'].flatMap((index) =>
-    relativeLinksOf(index).map((link) => join(dirname(index), link)),
-  );
+  const listed = relativeLinksOf('docs/README.md').map((link) => join('docs', link));
   const pages = PAGES.filter((page) => page.startsWith('docs/') && page !== 'docs/README.md');
   expect(pages.filter((page) => !listed.includes(page))).toEqual([]);
 });

@@ -21,11 +21,12 @@ function matches(text: string, pattern: RegExp): string[] {
   return [...text.matchAll(pattern)].map(([, found = '']) => found);
 }
 
-const PAGES = sourceFiles(['docs/internals/rules'], ['.md']);
+const INDEX = 'src/core/RULES.md';
+const PAGES = sourceFiles(['src/core'], ['RULES.md']).filter(({ path }) => path !== INDEX);
 const DEFINED = PAGES.flatMap(({ text }) => matches(text, RULE));
 
 it('every number up to the highest of its letter is either retired or defined once', () => {
-  const rows = [...readRoot('docs/internals/rules.md').matchAll(NUMBERS)];
+  const rows = [...readRoot(INDEX).matchAll(NUMBERS)];
   const inUse = rows.flatMap(([, letter = '', highest = '', retired = '']) =>
     Array.from({ length: Number(highest) }, (_, index) => String(index + 1))
       .filter((number) => !retired.trim().split(', ').includes(number))
@@ -52,9 +53,9 @@ it('the rules define every number that they or the code cite', () => {
 it.each([
   'ARCHITECTURE.md',
   'CONTRIBUTING.md',
-  'docs/internals/extending.md',
-  'docs/internals/releasing.md',
-  'docs/internals/testing.md',
+  'src/EXTENDING.md',
+  'scripts/release/README.md',
+  'test/README.md',
 ])('%s names only files that exist', (document) => {
   const paths = sourceFiles(['src', 'test', 'bin', 'scripts', 'bench']).map(
     ({ path }) => `/${path}`,

@@ -20,9 +20,9 @@ export async function runAsUser(
   return (await execa(file, args, { cwd, env, extendEnv: false })).stdout;
 }
 
-/** Packs a copy without sources, because a rebuild would remove dist/ under the other tests. */
+/** Packs a copy that cannot build, because a rebuild would remove dist/ under the other tests. */
 export async function packCopy(copy: string): Promise<string> {
-  const skipped = ['.git', 'build', 'src', 'reports'];
+  const skipped = ['.git', 'build', 'scripts/build', 'reports'];
   cpSync(ROOT, copy, {
     recursive: true,
     filter: (path) => basename(path) !== 'node_modules' && !skipped.includes(relative(ROOT, path)),

@@ -44,5 +44,5 @@ cmd_run() { "$@"; }
 . "$HERE/machines.sh"
 . "$HERE/docker.sh"
 . "$HERE/kubernetes.sh"
-declare -F "cmd_${1:?}" >/dev/null || fail "$1 is no command; see docs/internals/lab.md"
+declare -F "cmd_${1:?}" >/dev/null || fail "$1 is no command; see scripts/kubernetes/README.md"
 "cmd_$1" "${@:2}"

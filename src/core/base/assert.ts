@@ -13,7 +13,7 @@ let lastFailure: AssertionError | undefined;
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
   readonly code = 'OMNIKV_INTERNAL';
-  /** The number of the broken rule in docs/internals/rules.md, if the assertion names one. */
+  /** The number of the broken rule in src/core/RULES.md, if the assertion names one. */
   readonly rule: string | undefined;
 
   constructor(message?: string, rule?: string) {
@@ -46,7 +46,7 @@ export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }
 
-/** Like `assert`, for a safety rule that has a number in docs/internals/rules.md. */
+/** Like `assert`, for a safety rule that has a number in src/core/RULES.md. */
 export function assertRule(condition: boolean, rule: string, message: string): asserts condition {
   if (!condition) throw new AssertionError(message, rule);
 }

@@ -2,7 +2,7 @@
  * Serialises protocol messages for programs that provide their own network.
  *
  * The format is the one that omnikv's own nodes use: a sequence of length-prefixed, checksummed
- * frames (docs/internals/formats.md). The program's codec encodes the entries.
+ * frames (wire/FORMATS.md). The program's codec encodes the entries.
  */
 
 import { OmnikvError } from '../../base/errors.js';

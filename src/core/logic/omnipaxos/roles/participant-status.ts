@@ -1,5 +1,5 @@
 /**
- * The status that a server reports about its role and phase. ARCHITECTURE.md has a diagram of the
+ * The status that a server reports about its role and phase. ../README.md has a diagram of the
  * transitions.
  */
 

@@ -1,4 +1,4 @@
-/** The records of log objects, and of format 1's end files. docs/internals/formats.md describes them. */
+/** The records of log objects, and of format 1's end files. archive/FORMATS.md describes them. */
 
 import { bytesOfHex, hexOf } from '../../../base/bytes.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
