@@ -1,6 +1,7 @@
-# Build from the root of the repository: docker build -f deploy/Dockerfile -t omnikv .
+# Build from the root of the repository: docker build --pull -f deploy/Dockerfile -t omnikv .
+# With --pull, each build gets the latest security release of Node.js 24.
 
-FROM node:24.16.0-slim AS build
+FROM node:24-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
@@ -11,7 +12,7 @@ COPY src src
 RUN npm run build
 
 # The dependencies are bundled into dist/, so the image needs no node_modules.
-FROM node:24.16.0-slim
+FROM node:24-slim
 WORKDIR /opt/omnikv
 COPY LICENSE package.json ./
 COPY bin bin
