@@ -1,5 +1,6 @@
 /** How queues are found, ranked and shown. test/redis-clients/queue-counts.test.js runs the real libraries. */
 
+import { deflateSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { queuesToJson, renderQueues } from '../../../src/cli/operations/queue-report.js';
 import { RejectionError } from '../../../src/core/logic/redis-commands/batch/answers.js';
@@ -211,6 +212,26 @@ it('RQ is recognised by a job alone, and its expired failures do not count', asy
     { name: 'rq:queue:low', kind: 'RQ', failedCount: 2, recentFailureCount: 1 },
   ]);
 });
+
+it.each([
+  ['the default TTL', 31_536_000 - 5, [], 1],
+  ['its own TTL', 595, ['failure_ttl', '600'], 1],
+  ['an earlier attempt', 31_536_000 - 5, ['ended_at', '2001-01-01', 'started_at', '2001-01-02'], 1],
+  ['a failure an hour ago', 31_536_000 - 3_600, [], 0],
+])(
+  'an RQ job whose worker died is a failure with a reason: %s',
+  async (_, leftSeconds, fields, count) => {
+    const { redis, find } = setUp();
+    const text = 'Moved to FailedJobRegistry, due to AbandonedJobError, at 2001-01-02 03:04:05';
+    redis.run('HSET', 'rq:job:a', 'origin', 'low', ...fields);
+    redis.run('XADD', 'rq:results:a', '1-0', 'exc_string', deflateSync(text).toString('base64'));
+    redis.run('ZADD', 'rq:failed:low', String(NOW_MS / 1_000 + leftSeconds), 'a');
+    const reason = 'AbandonedJobError: its worker died or stopped responding';
+    expect((await find()).queues).toMatchObject([
+      { recentFailureCount: count, commonestFailure: { reason } },
+    ]);
+  },
+);
 
 it('a search reads no huge element', async () => {
   const { redis, exchange } = setUp();

@@ -8,7 +8,7 @@ import { inflateSync } from 'node:zlib';
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
 import { countExpired, endsOf } from '../model/elements.js';
-import type { KeyReader, MessageReader } from '../model/key-reader.js';
+import type { KeyReader, MessageReader, StoredElement } from '../model/key-reader.js';
 
 const EXPIRY = { of: 'expiry', scorePerMs: 0.001 } as const;
 const REGISTRIES: readonly Omit<JobStore, 'key' | 'type'>[] = [
@@ -31,6 +31,8 @@ const RECORDS = {
   stream: /^(.+):results:([^:]+)$/s,
   zset: /^(.+):(?:executions:([^:]+)|cron_schedulers|cron_jobs|cron_job:.+:jobs)$/s,
 };
+/** RQ keeps a failed job for a year, unless the job has a `failure_ttl`. */
+const DEFAULT_FAILURE_TTL_SECONDS = 365 * 86_400;
 const MAX_READINGS = 4;
 const MAX_EXAMINED_FAILURES = 100;
 const MAX_TRACEBACK_BYTES = 256 * 1_024;
@@ -94,15 +96,38 @@ async function tracebackOf(
 /** The exception follows the indented lines of the last frame, and its message can have many lines. */
 function exceptionIn(traceback: ByteString): ByteString | undefined {
   const lines = traceback.slice(traceback.lastIndexOf('\n  File "') + 1).split('\n');
-  return lines.find((line) => /^\S/.test(line));
+  const exception = lines.find((line) => /^\S/.test(line));
+  // An abandoned job has no traceback, but a sentence with the time at which RQ has found it.
+  return exception?.replace(
+    /^Moved to \w+, due to (AbandonedJobError), at .*/,
+    '$1: its worker died or stopped responding',
+  );
+}
+
+/**
+ * Only a worker records `ended_at`. If the worker has died, that field is missing or belongs to an
+ * earlier attempt, and the time follows from the job's expiry in the registry.
+ */
+async function failedAtMs(
+  prefix: ByteString,
+  { value, score = 0 }: StoredElement,
+  keys: KeyReader,
+): Promise<number | undefined> {
+  const names = ['started_at', 'ended_at', 'last_heartbeat', 'failure_ttl', 'origin'];
+  const [started = '', ended = '', heartbeat = '', ttl = '', origin] = await keys.fields(
+    `${prefix}:job:${value}`,
+    names,
+  );
+  const endedAtMs = Date.parse(ended);
+  if (endedAtMs >= (Date.parse(started) || 0)) return endedAtMs;
+  // A job that never expires has no such time, and a deleted one has no known TTL.
+  if (origin === undefined || score <= 0 || score === Infinity)
+    return Date.parse(heartbeat) || undefined;
+  return 1_000 * (score - (ttl === '' ? DEFAULT_FAILURE_TTL_SECONDS : Number(ttl))) || undefined;
 }
 
 function rqQueue(prefix: ByteString, name: ByteString): JobQueue {
   const key = `${prefix}:queue:${name}`;
-  const timeOf = async (id: ByteString, field: string, keys: KeyReader) => {
-    const [text = ''] = await keys.fields(`${prefix}:job:${id}`, [field]);
-    return Date.parse(text) || undefined;
-  };
   return {
     library: 'RQ',
     name: key,
@@ -118,15 +143,18 @@ function rqQueue(prefix: ByteString, name: ByteString): JobQueue {
     idOf,
     // `rq suspend` stops the workers of all queues.
     isPaused: async (keys) => (await keys.string(`${prefix}:suspended`)) !== undefined,
-    readyAtMs: (id, keys) => timeOf(id, 'enqueued_at', keys),
+    async readyAtMs(id, keys) {
+      const [text = ''] = await keys.fields(`${prefix}:job:${id}`, ['enqueued_at']);
+      return Date.parse(text) || undefined;
+    },
     // A worker's heartbeat postpones the score of its job in `wip`.
     countStalled: countExpired,
     async lastFailures(count, keys) {
       const last = await keys.range(`${prefix}:failed:${name}`, 'zset', -count, -1);
       return await Promise.all(
-        last.map(async ({ value: id }) => ({
-          atMs: await timeOf(id, 'ended_at', keys),
-          reason: exceptionIn(await tracebackOf(prefix, id, keys)),
+        last.map(async (element) => ({
+          atMs: await failedAtMs(prefix, element, keys),
+          reason: exceptionIn(await tracebackOf(prefix, element.value, keys)),
         })),
       );
     },
@@ -134,7 +162,7 @@ function rqQueue(prefix: ByteString, name: ByteString): JobQueue {
     async countFailedSince(sinceMs, keys) {
       const countAmongLast = async (count: number) => {
         const last = await keys.range(`${prefix}:failed:${name}`, 'zset', -count, -1);
-        const times = await Promise.all(last.map(({ value }) => timeOf(value, 'ended_at', keys)));
+        const times = await Promise.all(last.map((element) => failedAtMs(prefix, element, keys)));
         return times.filter((atMs = 0) => atMs > sinceMs).length;
       };
       return (await countAmongLast(1)) && (await countAmongLast(MAX_EXAMINED_FAILURES));
