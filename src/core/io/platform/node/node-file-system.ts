@@ -13,6 +13,8 @@ import { readFully } from './read-fully.js';
 import { writeFully, writeFullySync } from './write-fully.js';
 
 const WRITABLE_BY_OTHERS = 0o022;
+/** The Finder of macOS stores a window's settings in this file. It counts as no content. */
+const FINDER_FILE = '.DS_Store';
 const FLAGS = { read: 'r', readWrite: 'r+', create: 'wx+' } as const;
 
 export class NodeFileHandle implements FileHandle {
@@ -117,8 +119,33 @@ export function keepsPermissions(directory: string): boolean {
 }
 
 function remove(path: string): void {
-  if (fs.lstatSync(path).isDirectory()) fs.rmdirSync(path);
+  if (fs.lstatSync(path).isDirectory()) despiteFinder(path, () => fs.rmdirSync(path));
   else fs.unlinkSync(path);
+}
+
+/** Runs an action that needs `directory` to be empty, even if the Finder's file is in it. */
+function despiteFinder(directory: string, action: () => void): void {
+  try {
+    action();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOTEMPTY' || !removeLoneFinderFile(directory))
+      throw error;
+    action();
+  }
+}
+
+function removeLoneFinderFile(directory: string): boolean {
+  try {
+    if (list(directory).length > 0) return false;
+    fs.unlinkSync(`${directory}/${FINDER_FILE}`);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function list(directory: string): string[] {
+  return fs.readdirSync(directory).filter((name) => name !== FINDER_FILE);
 }
 
 /** Returns a plain Uint8Array, because views of a Buffer are several times slower to create. */
@@ -168,12 +195,12 @@ export function freeBytesOf(
 export const nodeFileSystem: FileSystem = Object.freeze({
   status,
   keepsPermissions,
-  list: (directory: string) => fs.readdirSync(directory),
+  list,
   makeDirectory: (path: string) => fs.mkdirSync(path, { mode: 0o700 }),
   open: (path: string, mode: keyof typeof FLAGS) =>
     new NodeFileHandle(fs.openSync(path, FLAGS[mode], 0o600)),
   readFile,
-  rename: (from: string, to: string) => fs.renameSync(from, to),
+  rename: (from: string, to: string) => despiteFinder(to, () => fs.renameSync(from, to)),
   remove,
   startRemove: (path: string, done: (error: Error | undefined) => void) => {
     fs.unlink(path, (error) => done(error ?? undefined));

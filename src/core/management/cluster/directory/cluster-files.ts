@@ -4,10 +4,11 @@
  * Files are created with mode 0600 and directories with mode 0700 (D1).
  */
 
-import { existsSync, lstatSync, realpathSync, rmdirSync, unlinkSync } from 'node:fs';
+import { existsSync, lstatSync, realpathSync, unlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import { OmnikvError } from '../../../base/errors.js';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { FileSystem } from '../../../io/platform/ports/index.js';
 import { systemError } from '../../../base/system-error.js';
 
@@ -106,7 +107,9 @@ export function removeIfThere(fileSystem: FileSystem, path: string): void {
  */
 export function removeIfEmpty(directory: string): void {
   try {
-    rmdirSync(realpathSync(directory));
+    const path = realpathSync(directory);
+    if (!lstatSync(path).isDirectory()) return;
+    nodeFileSystem.remove(path);
     if (lstatSync(directory, { throwIfNoEntry: false })?.isSymbolicLink() === true)
       unlinkSync(directory);
   } catch {
