@@ -6,6 +6,9 @@
  * the rest of a pipeline. The job is then the command's descendants. One whose parent has exited is
  * recognised by a token in its environment.
  *
+ * `ps`, which lists the processes on macOS, shows no sessions and no exact start times. An orphan
+ * is then considered only if it has appeared in omnikv's process group since the command started.
+ *
  * A process that starts a session of its own has detached itself, and is left alone.
  */
 
@@ -27,6 +30,22 @@ export interface Job {
   readonly command: ListedProcess | undefined;
   /** A variable that omnikv's neighbours have too, unless their environment was cleared. */
   readonly usualVariable: string;
+  readonly sharedGroup?: SharedGroup | undefined;
+}
+
+/** omnikv's process group, and its members before the command started. */
+interface SharedGroup {
+  readonly id: number;
+  readonly neighbours: readonly number[];
+}
+
+/** Returns undefined if the system reports start times, which make the description unnecessary. */
+export function describeSharedGroup(): SharedGroup | undefined {
+  if (machine.processList.hasStartTimes) return undefined;
+  const all = machine.processList.list();
+  const id = all.find(({ osPid }) => osPid === process.pid)?.group;
+  if (id === undefined) return undefined;
+  return { id, neighbours: all.filter(({ group }) => group === id).map(({ osPid }) => osPid) };
 }
 
 export class JobProcesses {
@@ -69,13 +88,14 @@ export class JobProcesses {
   }
 
   #find(): readonly ListedProcess[] {
-    const { command } = this.#job;
+    const { command, sharedGroup } = this.#job;
     const all = machine.processList.list();
     const attached = all.filter(({ osPid, session }) => {
       return command === undefined || session === command.session || osPid === command.osPid;
     });
-    const attachedPids = new Set(attached.map(({ osPid }) => osPid));
-    const found = attached.filter((one) => this.#belongs(one, !attachedPids.has(one.parent)));
+    const relatives = sharedGroup ? all.filter(({ group }) => group === sharedGroup.id) : attached;
+    const relativePids = new Set(relatives.map(({ osPid }) => osPid));
+    const found = attached.filter((one) => this.#belongs(one, !relativePids.has(one.parent)));
     const foundPids = new Set(found.map(({ osPid }) => osPid));
     // The loop also visits the children that it appends.
     for (const { osPid, startTime } of found) {
@@ -86,16 +106,21 @@ export class JobProcesses {
   }
 
   #belongs({ osPid, group, session, startTime }: ListedProcess, isOrphan: boolean): boolean {
-    const { command, token, usualVariable } = this.#job;
+    const { command, token, usualVariable, sharedGroup } = this.#job;
     if (this.#known.has(osPid) && this.#known.get(osPid) === startTime) return true;
     if (this.#ownGroup !== undefined) return session !== undefined || group === this.#ownGroup;
-    if (startTime === undefined || startTime < (command?.startTime ?? 0)) return false;
+    const isOrphanInGroup = isOrphan && group === (sharedGroup?.id ?? command?.group);
+    const isCandidate = sharedGroup
+      ? isOrphanInGroup && !sharedGroup.neighbours.includes(osPid)
+      : startTime !== undefined && startTime >= (command?.startTime ?? 0);
+    if (!isCandidate) return false;
     const environment = machine.processList.environmentOf(osPid);
     const jobs = environment.find((entry) => entry.startsWith(`${JOBS_VARIABLE}=`));
     if (jobs !== undefined) return jobs.includes(token);
-    // `env -i`, and a program that sets its title, erase the token. An orphan without the usual
-    // environment that appeared in the job's group while the job ran is taken to be part of it.
-    return isOrphan && group === command?.group && !environment.includes(usualVariable);
+    // `env -i` and a program that sets its title erase the token, and macOS hides the environment of
+    // its own programs. A new orphan in the job's group without the usual environment is therefore
+    // taken to be part of the job.
+    return isOrphanInGroup && !environment.includes(usualVariable);
   }
 }
 

@@ -20,7 +20,13 @@ import { systemError } from '../../core/base/system-error.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { GroupWitness } from './group-witness.js';
 import { spawnGuard, type JobGuard } from './job-guard.js';
-import { JobProcesses, JOBS_VARIABLE, sendSignal, type Job } from './job-processes.js';
+import {
+  describeSharedGroup,
+  JobProcesses,
+  JOBS_VARIABLE,
+  sendSignal,
+  type Job,
+} from './job-processes.js';
 
 const STOPPING = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 const INFORMING = ['SIGUSR1', 'SIGUSR2'] as const;
@@ -47,7 +53,7 @@ interface Lease {
 
 /** `status` is what a shell reports, such as 128 plus the number of a fatal signal. */
 export type ProcessEnd =
-  | { readonly kind: 'exited'; readonly status: number }
+  | { readonly kind: 'exited'; readonly status: number; readonly signal: NodeJS.Signals | null }
   | { readonly kind: 'notStarted'; readonly status: number; readonly message: string };
 
 /** Starts the guard of a job. The caller must close the result. */
@@ -111,7 +117,7 @@ export class SupervisedJob {
       if (!lease.isHeld) this.#onLost();
       if (this.#isStopping || signal !== null || this.#options.leftovers === 'end')
         await this.#endRest();
-      return { kind: 'exited', status: code ?? 128 + constants.signals[signal!] };
+      return { kind: 'exited', status: code ?? 128 + constants.signals[signal!], signal };
     } finally {
       lease.signal.removeEventListener('abort', this.#onLost);
       for (const signal of STOPPING) process.removeListener(signal, this.#onStopSignal);
@@ -133,11 +139,13 @@ export class SupervisedJob {
       ...variables,
       [JOBS_VARIABLE]: `${process.env[JOBS_VARIABLE] ?? ''} ${this.#job.token}`.trim(),
     };
+    const sharedGroup = this.#hasOwnSession ? undefined : describeSharedGroup();
     const child = spawn(file, args, { env, stdio: 'inherit', detached: this.#hasOwnSession });
     if (child.pid === undefined) return child;
     this.#target = this.#hasOwnSession ? -child.pid : child.pid;
     const job = {
       ...this.#job,
+      sharedGroup,
       command: machine.processList.describeChild(child.pid, this.#hasOwnSession),
     };
     this.#guard.watch(job, this.#target);

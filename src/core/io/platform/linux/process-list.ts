@@ -6,6 +6,8 @@ import type { ListedProcess, ProcessList } from '../ports/processes.js';
 import { readProcessStat, type ProcessStat } from './processes.js';
 
 export const linuxProcessList: ProcessList = {
+  hasStartTimes: true,
+
   list() {
     const osPids = readdirSync('/proc').map(Number).filter(Number.isSafeInteger);
     return osPids.flatMap((osPid) => {

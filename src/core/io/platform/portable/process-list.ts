@@ -1,4 +1,4 @@
-/** All processes of the machine, as the POSIX options of `ps` show them. */
+/** All processes of the machine, as `ps` shows them. */
 
 import { spawnSync } from '../node/without-execa.js';
 import type { ProcessList } from '../ports/processes.js';
@@ -6,12 +6,10 @@ import type { ProcessList } from '../ports/processes.js';
 const COLUMNS = ['pid', 'ppid', 'pgid', 'stat'].flatMap((name) => ['-o', `${name}=`]);
 
 export const portableProcessList: ProcessList = {
+  hasStartTimes: false,
+
   list() {
-    // The output is null if `ps` cannot be started.
-    const output = spawnSync('ps', ['-A', ...COLUMNS], { encoding: 'utf8' }).stdout as
-      | string
-      | null;
-    const rows = (output ?? '').matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]/gm);
+    const rows = ps('-A', ...COLUMNS).matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]/gm);
     return [...rows].map(([, osPid, parent, group]) => {
       return { osPid: Number(osPid), parent: Number(parent), group: Number(group) };
     });
@@ -23,5 +21,16 @@ export const portableProcessList: ProcessList = {
     group: isDetached ? osPid : 0,
   }),
 
-  environmentOf: () => [],
+  environmentOf(osPid) {
+    // `ps` appends the entries to the command line, and separates them only with spaces.
+    return ps('eww', String(osPid))
+      .trimEnd()
+      .split(/ (?=[^\s=]+=)/)
+      .slice(1);
+  },
 };
+
+function ps(...args: string[]): string {
+  // The output is null if `ps` cannot be started.
+  return (spawnSync('ps', args, { encoding: 'utf8' }).stdout as string | null) ?? '';
+}

@@ -74,6 +74,7 @@ export interface ListedProcess {
 }
 
 export interface ProcessList {
+  readonly hasStartTimes: boolean;
   /** Lists all processes that have not exited. */
   list(): readonly ListedProcess[];
   /** Describes a child as it was just started, even if it has exited. A detached one leads a session. */
