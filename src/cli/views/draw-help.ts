@@ -18,6 +18,7 @@ const FIRST_STEPS: readonly Example[] = [
   ['omnikv crash leader', 'kill the node that leads'],
   ['omnikv get name', 'read the value, which is still there'],
   ['omnikv recover', 'bring the killed node back'],
+  ['omnikv playground', 'step through the protocol in a browser'],
 ];
 
 const EVERYDAY_USE: readonly Example[] = [
