@@ -8,10 +8,12 @@ import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { clusterModeFlag } from '../cli/base/gateway-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
+import type { ProcessEnd } from '../cli/job/supervised-job.js';
 import type { BackgroundChaos } from '../cli/proof/background-chaos.js';
 import { mixOf } from '../cli/proof/chaos-mix.js';
 import { drawSeed, seedFlag } from '../cli/proof/seeds.js';
 import { counted } from '../cli/terminal/counted.js';
+import { dieOfInterrupt } from '../cli/terminal/end-process.js';
 import { Output } from '../cli/terminal/output.js';
 import { advice, omnikv } from '../core/base/advice/index.js';
 import { OmnikvError } from '../core/base/errors.js';
@@ -30,14 +32,19 @@ import {
 } from '../core/entry-points/development/index.js';
 import { DEFAULT_REDIS_PORT } from '../core/io/config/redis-config.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
+import { redisFilesNote } from '../core/management/cluster/index.js';
 
 type Faults = Omit<BackgroundChaos, 'signal'>;
+
+const NO_CLIENT =
+  'no client connected to this server, so the command may have used another Redis, or none. ' +
+  'Check that it reads REDIS_URL: tox removes that variable unless pass_env lists it, and Turborepo unless passThroughEnv does';
 
 export default class Dev extends BaseCommand {
   static override summary = 'Replace redis-server in development and tests.';
   static override usage = 'dev [FLAGS] [-- COMMAND...]';
   static override description =
-    'Serves Redis clients on loopback, without a password, until Ctrl-C. The data is temporary unless ' +
+    'Serves Redis clients on loopback, without a password, until Ctrl-C or SHUTDOWN. The data is temporary unless ' +
     '--dir keeps it. With COMMAND, it uses a free port, runs COMMAND with REDIS_URL and OMNIKV_DIR in its ' +
     'environment, and exits with its status. Standard input, output and signals are passed on. It ignores ' +
     'OMNIKV_DIR and OMNIKV_URL, and never uses a cluster that it did not create. ' +
@@ -84,8 +91,10 @@ export default class Dev extends BaseCommand {
 
   /** Prints on standard error also under --json, because standard output may belong to COMMAND. */
   readonly #notes = new Output({ isJson: false });
-  /** The exit status of COMMAND, once it has one. */
-  #status: number | undefined;
+  /** How COMMAND has ended, once it has. */
+  #end: ProcessEnd | undefined;
+  #wasUnused = false;
+  #hasGotSigint = false;
 
   protected override interrupt(): void {
     // npm repeats a Ctrl-C, and COMMAND may handle any number of them. Neither may skip the clean-up.
@@ -93,11 +102,18 @@ export default class Dev extends BaseCommand {
 
   protected override async finally(error: Error | undefined): Promise<void> {
     this.interruption.end();
+    // A command that has handled the Ctrl-C decides the status itself.
+    const isFatal =
+      this.#end === undefined || (this.#end.kind === 'exited' && this.#end.signal === 'SIGINT');
+    if (this.#hasGotSigint && isFatal) dieOfInterrupt();
+    // A new Output prints this even after too many other warnings.
+    if (this.#wasUnused) new Output({ isJson: false }).warn(NO_CLIENT);
     await super.finally(error);
   }
 
   async run(): Promise<void> {
     this.interruption.begin();
+    process.on('SIGINT', () => (this.#hasGotSigint = true));
     forgetOtherClusters();
     const { args, flags } = await this.parse(Dev);
     const command = this.#commandOf(args.command ?? []);
@@ -128,7 +144,9 @@ export default class Dev extends BaseCommand {
         clusterMode: flags['cluster-mode'],
         timeoutMs: flags.timeout,
         signal: this.interruption.signal,
+        hasCommand: !isServer,
         reportsExits: isServer && !flags.chaos,
+        onCreated: (directory) => this.#noteRedisFiles(directory),
         onWarning: (text) => this.#notes.warn(text),
       },
       (server) => {
@@ -139,7 +157,7 @@ export default class Dev extends BaseCommand {
       },
     );
     if (isServer) this.output.success({});
-    else if (this.#status !== undefined) process.exitCode = this.#status;
+    else if (this.#end !== undefined) process.exitCode = this.#end.status;
     else
       throw new OmnikvError(
         'OMNIKV_INTERRUPTED',
@@ -157,6 +175,11 @@ export default class Dev extends BaseCommand {
     throw new OmnikvError('OMNIKV_USAGE', 'dev takes its flags, then --, then the command to run', {
       suggestions: [omnikv`dev -- COMMAND`, omnikv`dev --help`],
     });
+  }
+
+  #noteRedisFiles(directory: string): void {
+    const note = redisFilesNote(directory, workingDirectory());
+    if (note !== undefined) this.#notes.note(note);
   }
 
   #announce(
@@ -204,7 +227,7 @@ export default class Dev extends BaseCommand {
     }
     // A command that passed without the promised faults has proved nothing. A failed one keeps its status.
     const problem = await injecting;
-    if (problem !== undefined && (this.#status ?? 0) === 0) throw problem;
+    if (problem !== undefined && (this.#end?.status ?? 0) === 0) throw problem;
   }
 
   async #awaitEnd(server: DevServer): Promise<void> {
@@ -232,7 +255,9 @@ export default class Dev extends BaseCommand {
         variablesOf(server),
       );
       if (end.kind === 'notStarted') this.#notes.warn(end.message);
-      this.#status = end.status;
+      else if (!this.interruption.signal.aborted && !server.signal.aborted)
+        this.#wasUnused = !server.wasUsed();
+      this.#end = end;
     } finally {
       job.close();
     }

@@ -19,6 +19,7 @@ import {
   findArchiver,
   findCluster,
   initCluster,
+  redisFilesNote,
   loopbackWarning,
   type GatewayReport,
 } from '../core/management/cluster/index.js';
@@ -123,6 +124,8 @@ export default class Init extends BaseCommand {
     const warning = network && (await loopbackWarning(network));
     if (warning !== undefined) this.output.note(warning);
     warnIfDockerWouldCopy(this.output, report.directory);
+    const redisNote = redisFilesNote(report.directory, workingDirectory());
+    if (redisNote !== undefined) this.output.note(redisNote);
     if (report.movedTo !== undefined) this.output.note(`the old data is in ${report.movedTo}`);
     if (nodeCount < DEFAULT_INIT_NODES)
       this.output.note(`${count} cannot survive any failure; 3 nodes survive one`);

@@ -18,6 +18,7 @@ import {
   findCluster,
   foundOrJoin,
   initCluster,
+  logRedisFiles,
   lastReplacementMs,
   removeGroupAccess,
   replaceIfDamaged,
@@ -221,4 +222,5 @@ async function initIfAbsent(
   }
   const { clusterId } = await initCluster({ directory, nodeCount: 1, mode: 'new' });
   logger.info('founded', { clusterId });
+  logRedisFiles(directory, logger);
 }

@@ -1,14 +1,16 @@
 /** `omnikv dev`. test/redis-clients/dev.test.js runs real test suites under it. */
 
-import { spawn } from 'node:child_process';
+import { execSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
+import { connect, createServer, type AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { sendSignal } from '../../src/cli/job/job-processes.js';
+import { machine } from '../../src/core/io/platform/machine.js';
 import { cliEnvironment, outputOf, RUN_JS } from '../support/cli.js';
 import { PATIENT } from '../support/patient-timeout.js';
 import { RunProcess } from '../support/run-process.js';
@@ -90,6 +92,65 @@ async function nothingRemains(): Promise<void> {
 }
 
 describe('as a server', () => {
+  it('holds a client that connects before any node runs, and then serves it', async () => {
+    const port = (await freePorts(1))[0]!;
+    const gate = `while (!require('fs').existsSync(${JSON.stringify(project.path('go'))}))
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);`;
+    writeFileSync(project.path('gate.cjs'), gate);
+    dev(['--port', String(port)], { OMNIKV_NODE_OPTIONS: `--require ${project.path('gate.cjs')}` });
+    const dial = () => {
+      const socket = connect(port, '127.0.0.1');
+      return once(socket, 'connect').then(
+        () => socket,
+        () => false as const,
+      );
+    };
+    (await until(dial, 'the port to open')).resetAndDestroy();
+    const reply = (await until(dial, 'a second connection')).end('INCR n\r\n').toArray();
+    writeFileSync(project.path('go'), '');
+    expect((await reply).join('')).toBe(':1\r\n');
+  });
+
+  it('hides no running server if the system lets its bind succeed, as macOS does', async () => {
+    const other = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+    await once(other, 'listening');
+    const { port } = other.address() as AddressInfo;
+    const lenient = `const { prototype } = require('net').Server, { listen } = prototype;
+      prototype.listen = function (at, ...rest) {
+        return listen.call(this, at.port === ${port} ? { ...at, port: 0 } : at, ...rest);
+      };`;
+    writeFileSync(project.path('lenient.cjs'), lenient);
+    const run = () =>
+      dev(['--port', String(port), '--dir', 'kept', '--', 'true'], {
+        NODE_OPTIONS: `--require ${project.path('lenient.cjs')}`,
+      }).ended;
+    const { status } = await run().finally(() => other.close());
+    expect([status, existsSync(project.path('kept'))]).toEqual([73, false]);
+    expect((await run()).status).toBe(0);
+  });
+
+  it('ends after SHUTDOWN, but not after one that asks for something else', async () => {
+    const { port, ended } = await server();
+    expect(await ask(port, 'SHUTDOWN SAVE')).toMatch(/^-ERR .*temporary; SHUTDOWN NOSAVE/);
+    expect(await ask(port, 'SHUTDOWN ABORT')).toBe('-ERR No shutdown in progress.');
+    for (const flags of ['SAVE NOSAVE', 'ABORT NOW', 'LATER'])
+      expect(await ask(port, `SHUTDOWN ${flags}`)).toBe('-ERR syntax error');
+    expect(await ask(port, 'MULTI\r\nSHUTDOWN\r\nEXEC')).toContain('EXECABORT');
+    expect(await ask(port, 'shutdown nosave now')).toBe('');
+    expect(readdirSync(project.path('tmp'))).toEqual([]);
+    expect((await ended).status).toBe(0);
+  });
+
+  it("names Redis's dump once, and can start again as soon as SHUTDOWN has returned", async () => {
+    writeFileSync(project.path('dump.rdb'), '');
+    const first = await server('--dir', 'kept');
+    expect(await ask(first.port, 'INCR n\r\nSHUTDOWN SAVE\r\nINCR n')).toBe(':1');
+    const second = await server('--dir', 'kept', '--port', String(first.port));
+    expect(await ask(second.port, 'INCR n')).toBe(':2');
+    expect((await first.ended).stderr).toMatch(/omnikv import \S*dump\.rdb --dir \S*kept\n/);
+    expect((await second.stop()).stderr).not.toContain('dump.rdb');
+  });
+
   it('runs beside another, explains a taken port, and cleans up despite a repeated Ctrl-C', async () => {
     const first = dev(['--port', '0']);
     const second = await server();
@@ -142,6 +203,60 @@ describe('as a server', () => {
 });
 
 describe('with a command', () => {
+  it('says last that no client has connected, and keeps the status', async () => {
+    const { status, stderr } = await dev(['--chaos', ...shell('exit 3')]).ended;
+    expect([status, stderr]).toEqual([3, expect.stringMatching(/no client connected.*tox.*\n$/)]);
+  });
+
+  it.each([
+    ['status', true],
+    ['get missing', false],
+  ])('after omnikv %s and a crash of the node, warns of no client: %s', async (words, warns) => {
+    const script = `"$@" ${words} ${PATIENT.join(' ')}; "$@" crash 1; "$@" recover ${PATIENT.join(' ')}`;
+    const { stderr } = await dev([...shell(script), 'sh', process.execPath, RUN_JS]).ended;
+    expect(stderr.includes('no client connected'), stderr).toBe(warns);
+  });
+
+  it('rejects SHUTDOWN, and remembers a client that has reset the statistics', async () => {
+    const { child, line, ended } = dev(shell('echo $REDIS_PORT; cat'));
+    expect(await ask(Number(await line()), 'SHUTDOWN\r\nCONFIG RESETSTAT')).toMatch(
+      /^-ERR .*end that command.*\r\n\+OK$/,
+    );
+    child.stdin.end();
+    expect((await ended).stderr).not.toContain('no client');
+  });
+
+  it.each([
+    ['echo; exec cat', true, 'SIGINT'],
+    ['trap "exit 130" INT; echo; while :; do sleep 0.1; done', true, 130],
+    ['echo; kill -INT $$', false, 130],
+  ])('dies of a SIGINT only with its command: %s', async (script, isSignalled, expected) => {
+    const { child, line, ended } = dev(shell(script));
+    await line();
+    if (isSignalled) child.kill('SIGINT');
+    await ended;
+    expect(child.signalCode ?? child.exitCode).toBe(expected);
+    expect(readdirSync(project.path('tmp'))).toEqual([]);
+  });
+
+  it('without /proc, ends its workers in a shared process group, and no neighbour', async () => {
+    const orphan = (prefix: string) => `${prefix} sleep 600 >/dev/null 2>&1 & echo $!`;
+    const neighbour = (prefix: string) => Number(execSync(orphan(prefix), { encoding: 'utf8' }));
+    const spared = [neighbour('env -i')];
+    stops.push(() => Promise.resolve(spared.map((osPid) => sendSignal(osPid, 'SIGKILL'))));
+    // Within another job, the command shares the group as it does at a terminal.
+    const { child, line, ended } = dev(
+      shell(`${['', 'env -i', 'setsid'].map(orphan).join('; ')}; cat`),
+      { OMNIKV_PLATFORM: 'portable', OMNIKV_LOCK_JOBS: 'outer', HOME: '/a home' },
+    );
+    const workers = [Number(await line()), Number(await line())];
+    spared.push(Number(await line()), neighbour('HOME="/a home"'));
+    child.stdin.end();
+    await ended;
+    const living = machine.processList.list().map(({ osPid }) => osPid);
+    expect([...workers, ...spared].filter((osPid) => living.includes(osPid))).toEqual(spared);
+  });
+
   it('passes on arguments, input, output and the status, and ends what the command left', async () => {
     const { child, ended } = dev([
       ...shell('sleep 600 & cat; printf "<%s>" "$@"; exit 7'),
@@ -274,6 +389,17 @@ it.each([
   const { status, stderr } = await project.run(line.split(' '));
   expect([status, stderr]).toEqual([64, expect.stringContaining(hint)]);
   expect(readdirSync(project.directory)).toEqual(['tmp']);
+});
+
+it("init names Redis's files, and the Finder's files block no later cluster", async () => {
+  mkdirSync(project.path('appendonlydir'));
+  const { stderr } = await project.run(['init', '--nodes', '1']);
+  expect(stderr).toMatch(/appendonlydir[^]*omnikv import redis:/);
+  for (const folder of ['config', 'logs', 'run', 'data', 'data/node1', 'data/node1/log'])
+    writeFileSync(project.path(folder, '.DS_Store'), '');
+  await project.ok('destroy', '--yes');
+  expect(readdirSync(project.directory).sort()).toEqual(['appendonlydir', 'tmp']);
+  await project.ok('init', '--nodes', '1');
 });
 
 it('run --init serves the first connection that its port accepts', async () => {

@@ -88,6 +88,17 @@ export function endOnSignalsAsProcessOne(): void {
 }
 
 /**
+ * Turns the coming exit into a death by SIGINT, if its status is 130. A shell reports 130 for both,
+ * but ends its own script or loop only after the signal. Process 1 ignores the signal, and exits.
+ */
+export function dieOfInterrupt(): void {
+  process.once('exit', (status) => {
+    if (status === EXIT.interrupted)
+      process.removeAllListeners('SIGINT').kill(process.pid, 'SIGINT');
+  });
+}
+
+/**
  * Flushes the output, then exits. Node writes to pipes asynchronously, so exiting at once would
  * truncate large output.
  */

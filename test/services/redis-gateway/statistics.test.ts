@@ -422,3 +422,8 @@ test.each([
     expect.stringContaining(`omnikv does not support ${feature}`),
   ]);
 });
+
+test("a library's probe for a missing feature is an error reply, but no failure", async () => {
+  await redis.run('CLIENT MAINT_NOTIFICATIONS ON', 'CLIENT NONSENSE');
+  expect(gateway.gateway.totals).toMatchObject({ errorReplies: 2, declinedProbes: 1 });
+});

@@ -45,6 +45,8 @@ export interface DirectoryOptions {
   /** Default: the nodes that the directory has, or else `minNodeCount`. */
   readonly nodeCount: number | undefined;
   readonly minNodeCount: number;
+  /** Called if `directory` had no cluster, and now has an empty one. */
+  readonly onCreated: (directory: string) => void;
 }
 
 type Use = (cluster: Cluster) => Promise<void>;
@@ -69,6 +71,7 @@ export async function withDirectory(options: DirectoryOptions, use: Use): Promis
     if (findRemains(layout, fileSystem).length === 0 && !existsSync(layout.foundingFile)) {
       const fill = (cluster: Cluster) => Promise.resolve(cluster).then(writeMarker);
       await initCluster({ directory, nodeCount, mode: 'new', fill });
+      options.onCreated(directory);
     }
     const cluster = await reopen(layout);
     requireSize(cluster, options);

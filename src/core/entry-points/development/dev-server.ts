@@ -5,8 +5,12 @@
  * process, which saves the memory and the start of a third Node.js, and frees the port when it dies.
  */
 
+import { existsSync, writeFileSync } from 'node:fs';
+
 import { advice, omnikv, type Advice } from '../../base/advice/index.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import { LoopbackPort, requireNoListener } from '../../io/transport/port/loopback-port.js';
+import { ensureDirectory, writing } from '../../management/cluster/directory/cluster-files.js';
 import type { Cluster } from '../../management/cluster/index.js';
 import { launchNodes, type LaunchedNode } from '../../management/cluster/processes/launch-nodes.js';
 import { awaitReadiness } from '../../management/cluster/processes/readiness.js';
@@ -27,6 +31,8 @@ interface DevOptions extends DirectoryOptions {
   readonly timeoutMs: number;
   /** Cancels the start. It does not stop a server that is in use. */
   readonly signal: AbortSignal;
+  /** Whether the server belongs to a command, in which case SHUTDOWN does not stop it. */
+  readonly hasCommand: boolean;
   /** Whether a node that exits causes a warning. */
   readonly reportsExits: boolean;
   readonly onWarning: (text: Advice) => void;
@@ -36,8 +42,10 @@ export interface DevServer {
   readonly cluster: Cluster;
   readonly port: number;
   readonly url: string;
-  /** Aborts if the server fails, for example because its directory was removed. */
+  /** Aborts after SHUTDOWN, and if the server fails, for example because its directory was removed. */
   readonly signal: AbortSignal;
+  /** Whether a Redis client has connected, or a native client has named a key. */
+  readonly wasUsed: () => boolean;
 }
 
 type Use = (server: DevServer) => Promise<void>;
@@ -45,45 +53,27 @@ type Use = (server: DevServer) => Promise<void>;
 /** Calls `use` once a leader serves, unless the start is cancelled. Throws if the server fails meanwhile. */
 export async function withDevServer(options: DevOptions, use: Use): Promise<void> {
   const { timeoutMs, signal } = options;
+  // The port opens first, so that a worker which starts beside this process waits instead of failing.
+  const loopback = await openPort(options.port);
   await withDirectory(options, async (cluster) => {
-    const { pids } = cluster;
+    const { pids, fileSystem, layout } = cluster;
+    ensureDirectory(fileSystem, layout.runDirectory);
+    writing(layout.unusedFile, () => writeFileSync(layout.unusedFile, '', { mode: 0o600 }));
     const nodes = await launchNodes(cluster, { pids, purpose: 'start', channel: 'ipc' });
     // The gateway's code loads while the nodes start.
     const gateway = await import('../../services/redis-gateway/index.js');
     await awaitReadiness(cluster, nodes, { goal: 'leader', timeoutMs, signal });
-    await serve(gateway.runGateway, cluster, options, async (server) => {
+    await serve(gateway.runGateway, cluster, { ...options, loopback }, async (server) => {
       if (options.reportsExits) reportExits(server, nodes, options.onWarning);
       if (!signal.aborted) await use(server);
     });
-  });
+  }).finally(() => loopback.close());
 }
 
-async function serve(
-  run: typeof runGateway,
-  cluster: Cluster,
-  options: DevOptions,
-  use: Use,
-): Promise<void> {
-  const ending = new AbortController();
-  const { signal } = ending;
-  let using: Promise<void> | undefined;
+async function openPort(port: number): Promise<LoopbackPort> {
   try {
-    await run(cluster, {
-      flags: { port: options.port, noPassword: true, clusterMode: options.clusterMode ?? false },
-      ignoresFile: true,
-      userCheckMs: USER_CHECK_MS,
-      socket: undefined,
-      signal,
-      onReady: ({ port }) => {
-        using = use({ cluster, port: port!, url: `redis://127.0.0.1:${port!}`, signal });
-        const end = (): void => ending.abort();
-        using.then(end, end);
-      },
-      onReloadable: () => undefined,
-      onWarning: (text, event) => {
-        if (event !== 'no-password') options.onWarning(text);
-      },
-    });
+    if (port !== 0) await requireNoListener(port);
+    return await LoopbackPort.open(port, { hasIpv6: true });
   } catch (error) {
     if (errorIdOf(error) !== 'OMNIKV_PORT_IN_USE') throw error;
     throw new OmnikvError('OMNIKV_PORT_IN_USE', reasonOf(error), {
@@ -92,10 +82,60 @@ async function serve(
         'Choose another port with --port N, or any free one with --port 0.',
       ],
     });
+  }
+}
+
+async function serve(
+  run: typeof runGateway,
+  cluster: Cluster,
+  { loopback, ...options }: DevOptions & { readonly loopback: LoopbackPort },
+  use: Use,
+): Promise<void> {
+  const ending = new AbortController();
+  const { signal } = ending;
+  const { port } = loopback;
+  let hasRedisClient = false;
+  const wasUsed = (): boolean => hasRedisClient || !existsSync(cluster.layout.unusedFile);
+  let using: Promise<void> | undefined;
+  try {
+    await run(cluster, {
+      flags: { port, noPassword: true, clusterMode: options.clusterMode ?? false },
+      ignoresFile: true,
+      userCheckMs: USER_CHECK_MS,
+      socket: undefined,
+      signal,
+      loopback,
+      owner: {
+        onConnection: () => void (hasRedisClient = true),
+        shutDown: ({ mustSave }) => {
+          const obstacle = obstacleToShutdown(options, mustSave);
+          if (obstacle === undefined) ending.abort();
+          return obstacle;
+        },
+      },
+      onReady: () => {
+        using = use({ cluster, port, url: `redis://127.0.0.1:${port}`, signal, wasUsed });
+        const end = (): void => ending.abort();
+        using.then(end, end);
+      },
+      onReloadable: () => undefined,
+      onWarning: (text, event) => {
+        if (event !== 'no-password') options.onWarning(text);
+      },
+    });
   } finally {
     ending.abort();
     await using;
   }
+}
+
+function obstacleToShutdown(
+  { hasCommand, directory }: DevOptions,
+  mustSave: boolean,
+): string | undefined {
+  if (hasCommand) return 'omnikv dev is running a command; end that command to stop the server';
+  if (!mustSave || directory !== undefined) return undefined;
+  return 'the data of this omnikv dev is temporary; SHUTDOWN NOSAVE discards it, and omnikv dev --dir DIR starts a server that keeps its data';
 }
 
 /** Nothing restarts a node, because the user may have killed it to see what the application does. */

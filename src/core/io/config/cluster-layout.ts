@@ -47,6 +47,8 @@ export class ClusterLayout {
   readonly cliLockFile: string;
   /** The injected link faults. Commands write this file and nodes apply it. */
   readonly linksFile: string;
+  /** `omnikv dev` creates this file, and a node removes it when a native client names a key. */
+  readonly unusedFile: string;
   /** The dashboard's port and token, readable only by the owner. */
   readonly dashboardFile: string;
   /** Lists the dashboard's test writers that may have left a key. */
@@ -90,6 +92,7 @@ export class ClusterLayout {
     this.runDirectory = join(this.#root, 'run');
     this.cliLockFile = join(this.runDirectory, 'cli.lock');
     this.linksFile = join(this.runDirectory, 'links.json');
+    this.unusedFile = join(this.runDirectory, 'unused');
     this.dashboardFile = join(this.runDirectory, 'dashboard.json');
     this.dashboardWritersFile = join(this.runDirectory, 'dashboard.writers');
     this.socketPointerFile = join(this.runDirectory, 'sockets');

@@ -29,6 +29,7 @@ import { ensureDirectory, removeIfThere, writeFileAtomically } from './directory
 import { listDamagedCopies } from './directory/damaged-copies.js';
 import { findCluster } from './directory/find-cluster.js';
 import { followMove } from './follow-move.js';
+import { logRedisFiles } from './directory/redis-files.js';
 import { findRemains, initCluster } from './init-cluster.js';
 import { joinCluster, pendingKeys, rejoinIfPassedOver } from './join-cluster.js';
 import {
@@ -139,6 +140,7 @@ class EmptyNode implements WaitingNode {
         },
       });
       logger.info('founded', { clusterId });
+      logRedisFiles(directory, logger);
       return true;
     }
     try {

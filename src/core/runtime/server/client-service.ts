@@ -63,6 +63,7 @@ export interface ClientServiceOptions {
   /** Undefined for an embedded node, whose authority cannot be rotated. */
   readonly authority?: Pick<NodeAuthority, 'rotate' | 'renewalStatus'> | undefined;
   readonly meter: RequestMeter;
+  readonly onRequest?: ((body: ReceivedRequest['body']) => void) | undefined;
   readonly audit?: AuditLog | undefined;
   readonly memberAudit?: MemberAudit | undefined;
   /** Returns the metrics in the Prometheus text format, with or without other clients' gateways. */
@@ -187,6 +188,7 @@ export class ClientService {
 
   #handleRequest(connection: AcceptedClient, sink: ClientSink, request: ReceivedRequest): void {
     const { body } = request;
+    this.#options.onRequest?.(body);
     const message = body.kind === 'execute' ? this.#options.whyWaiting?.() : undefined;
     if (message !== undefined) {
       const refusal = { kind: 'refused', code: 'OMNIKV_NO_QUORUM', message, leader: 0 } as const;

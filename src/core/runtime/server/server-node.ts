@@ -50,6 +50,7 @@ import { BackupWatch } from './monitor/backup-watch.js';
 import { causeOfLockout, conditionsOf } from './monitor/own-conditions.js';
 import { DiskWatch } from './monitor/disk-watch.js';
 import { Histogram } from './monitor/exposition.js';
+import { watchFirstUse } from './monitor/first-use.js';
 import { GatewayWatch } from './monitor/gateway-watch.js';
 import { InstallationWatch } from './monitor/installation-watch.js';
 import { Lockouts } from './monitor/lockouts.js';
@@ -351,6 +352,7 @@ export class ServerNode {
         return decision;
       },
       services: {
+        onRequest: watchFirstUse(this.#options.layout.unusedFile),
         meter: this.#requests,
         metrics: (showsOthers) => this.monitor.metrics(showsOthers),
         gateways: this.#reportedGateways,

@@ -56,7 +56,7 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
     ...named(runDirectory, /^node\d+\.(?:sock|starved|(?:spawn\.|failure\.|supervisor\.)?json.*)$/),
     ...named(
       runDirectory,
-      /^(?:(?:links|members)\.json|dashboard\.(?:json|writers)|backup\.state|sockets)(?:\.\d+\.tmp)?$|^probe\d+\.sock$/,
+      /^(?:(?:links|members)\.json|dashboard\.(?:json|writers)|backup\.state|sockets|unused)(?:\.\d+\.tmp)?$|^probe\d+\.sock$/,
     ),
   ];
   const inNodes = data.flatMap(({ directories }) => directories);

@@ -38,7 +38,15 @@ export interface ListedClient {
   readonly line: ByteString;
 }
 
+/** The program that runs a gateway together with its nodes, as `omnikv dev` does. */
+export interface GatewayOwner {
+  onConnection(): void;
+  /** Begins to stop the server and its process, or returns why SHUTDOWN cannot do that. */
+  shutDown(request: { readonly mustSave: boolean }): string | undefined;
+}
+
 export interface GatewayState {
+  readonly owner: GatewayOwner | undefined;
   /** The version of omnikv. */
   readonly version: string;
   readonly redisVersion: RedisVersion;
@@ -127,6 +135,8 @@ export interface ClientState extends Caller, Subscriber, Monitor {
   reset(): void;
   /** Closes the connection after the reply to the current command. */
   quit(): void;
+  /** Like `quit`, but the socket stays open until the process exits. */
+  quitAtExit(): void;
   /** Closes the connection at once. */
   destroy(): void;
 }

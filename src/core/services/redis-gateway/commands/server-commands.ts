@@ -1,7 +1,7 @@
 /** The commands that describe the server. */
 
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import type { Reply } from '../../../logic/redis-commands/model/reply.js';
+import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.js';
 import { epochMs } from '../../../io/platform/node/real-time.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
@@ -21,19 +21,33 @@ async function monitor(_args: Arguments, client: ClientState): Promise<Answer> {
   return NO_REPLY;
 }
 
+const SHUTDOWN_FLAGS = new Set(['save', 'nosave', 'now', 'force', 'abort']);
+
+/** As in Redis, success has no reply: the connection closes when the server is gone. */
+function shutdown(args: Arguments, client: ClientState): Answer {
+  const { owner } = client.gateway;
+  if (owner === undefined || client.login !== undefined) {
+    return unsupported(
+      'SHUTDOWN here; stop this gateway with its service manager, with Ctrl-C, or with omnikv stop redis in its directory',
+    );
+  }
+  const flags = new Set(args.slice(1).map((word) => word.toLowerCase()));
+  const mustSave = flags.has('save');
+  const isContradictory =
+    (mustSave && flags.has('nosave')) || (flags.has('abort') && flags.size > 1);
+  if (isContradictory || [...flags].some((flag) => !SHUTDOWN_FLAGS.has(flag)))
+    return errorReply('ERR syntax error');
+  if (flags.has('abort')) return errorReply('ERR No shutdown in progress.');
+  const obstacle = owner.shutDown({ mustSave });
+  if (obstacle !== undefined) return errorReply(`ERR ${obstacle}`);
+  client.quitAtExit();
+  return NO_REPLY;
+}
+
 const kind = 'connection';
 
-/** Redis rejects these inside MULTI, whatever they would do. */
-function missing(name: string, feature: string): GatewayCommand {
-  return {
-    kind,
-    name,
-    arity: -1,
-    inMulti: 'rejected',
-    hints: ['@admin'],
-    run: () => unsupported(feature),
-  };
-}
+/** Redis rejects SAVE and SHUTDOWN inside MULTI, whatever they would do. */
+const OUTSIDE_MULTI = { kind, arity: -1, inMulti: 'rejected', hints: ['@admin'] } as const;
 
 export const SERVER_COMMANDS: readonly GatewayCommand[] = [
   { kind, name: 'info', arity: -1, hints: ['@dangerous'], run: info },
@@ -70,6 +84,6 @@ export const SERVER_COMMANDS: readonly GatewayCommand[] = [
 ];
 
 export const UNSUPPORTED_COMMANDS: readonly GatewayCommand[] = [
-  missing('save', 'SAVE; use omnikv backup'),
-  missing('shutdown', 'SHUTDOWN; use omnikv stop'),
+  { ...OUTSIDE_MULTI, name: 'save', run: () => unsupported('SAVE; use omnikv backup') },
+  { ...OUTSIDE_MULTI, name: 'shutdown', run: shutdown },
 ];

@@ -6,12 +6,16 @@ import { copyOf } from '../model/units.js';
 /** Scripts can invent error codes, so only this many are counted apart. */
 const MAX_ERROR_CODES = 128;
 const ERROR_CODE = /^-(\w{1,32}) /;
+/** ioredis and redis-py send this on each new connection, and expect the error from most servers. */
+const DECLINED_PROBE = /^-ERR unknown subcommand 'maint_notifications'/i;
 
 export class Totals {
   connections = 0;
   rejectedConnections = 0;
   commands = 0;
   errorReplies = 0;
+  /** The error replies that only tell a library that a feature is missing. They are no failures. */
+  declinedProbes = 0;
   inputBytes = 0;
   outputBytes = 0;
   readonly errorsByCode = new Map<string, number>();
@@ -21,6 +25,7 @@ export class Totals {
     this.commands++;
     if (!bytes.startsWith('-')) return;
     this.errorReplies++;
+    if (DECLINED_PROBE.test(bytes)) this.declinedProbes++;
     const code = ERROR_CODE.exec(bytes)?.[1] ?? 'ERR';
     const count = this.errorsByCode.get(code);
     if (count !== undefined) this.errorsByCode.set(code, count + 1);
@@ -29,7 +34,7 @@ export class Totals {
 
   reset(): void {
     this.connections = this.rejectedConnections = this.commands = this.errorReplies = 0;
-    this.inputBytes = this.outputBytes = 0;
+    this.declinedProbes = this.inputBytes = this.outputBytes = 0;
     this.errorsByCode.clear();
   }
 }

@@ -100,6 +100,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
   #isPaused = false;
   #isAdvancing = false;
   #isQuitting = false;
+  #keepsSocket = false;
   /** The size of each command that has no reply yet, from index `#answeredCount` on. */
   #commandSizes: number[] = [];
   #answeredCount = 0;
@@ -280,6 +281,11 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     this.#isQuitting = true;
   }
 
+  quitAtExit(): void {
+    this.#keepsSocket = true;
+    this.quit();
+  }
+
   /** Accepts no more commands, and closes once the accepted ones are answered. */
   finish(): void {
     if (this.#phase === 'open') this.#phase = 'finishing';
@@ -319,7 +325,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     stopTracking(this);
     this.#timers.cancelAll();
     this.#queue.clear();
-    this.#socket.destroy();
+    if (!this.#keepsSocket) this.#socket.destroy();
     this.#context.budget.release(this);
     this.#context.unauthenticated.remove(this);
     this.gateway.users.remove(this.user, this);
@@ -503,6 +509,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
 
   #end(): void {
     this.#phase = 'ending';
-    this.#timers.endSocket();
+    if (this.#keepsSocket) this.#context.scheduler.defer(() => this.destroy());
+    else this.#timers.endSocket();
   }
 }

@@ -12,7 +12,7 @@ import type { Clock, Logger, Random, Scheduler } from '../../../io/platform/port
 import { LogThrottle } from '../../../io/transport/log-throttle.js';
 import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
 import type { ClientTraffic } from '../../../logic/wire/client-traffic.js';
-import type { GatewayState } from '../commands/client-state.js';
+import type { GatewayOwner, GatewayState } from '../commands/client-state.js';
 import { GatewayAudit } from '../commands/gateway-audit.js';
 import { GuessThrottle } from '../commands/guess-throttle.js';
 import { Monitors } from '../commands/monitors.js';
@@ -53,9 +53,11 @@ export interface GatewayOptions {
   /** The ids of clients follow this number, which must be far from those of other gateways (G65). */
   readonly clientIdBase?: number;
   readonly memoryLimits?: MemoryLimits | undefined;
+  readonly owner?: GatewayOwner | undefined;
 }
 
 export class Gateway implements GatewayState {
+  readonly owner: GatewayOwner | undefined;
   readonly version: string;
   readonly maxConnections: number;
   readonly limits: MemoryLimits;
@@ -94,6 +96,7 @@ export class Gateway implements GatewayState {
 
   constructor(options: GatewayOptions) {
     const { client, scheduler, clock, random, logger, password } = options;
+    this.owner = options.owner;
     this.version = options.version;
     this.maxConnections = options.maxConnections;
     this.isPassword = password === undefined ? undefined : passwordCheck(password);
@@ -194,6 +197,7 @@ export class Gateway implements GatewayState {
 
   /** The socket must allow half-open connections, so that a client can end its input early. */
   accept(socket: Duplex, peer: Peer): void {
+    this.owner?.onConnection();
     if (this.clients.size >= this.maxConnections && !this.#context.unauthenticated.evict()) {
       this.#context.warn('too-many-clients', { limit: this.maxConnections });
       this.reject(socket, 'ERR max number of clients reached');

@@ -1,7 +1,7 @@
 /** A gateway with its listeners, on the real clock and real sockets. */
 
 import { randomInt } from 'node:crypto';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 
 import type { Client } from '../../../runtime/client/index.js';
 import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
@@ -10,7 +10,6 @@ import {
   type GatewaySettings,
 } from '../../../management/cluster/redis/gateway-settings.js';
 import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.js';
-import { errorIdOf } from '../../../base/errors.js';
 import { MAX_REDIS_CONNECTIONS, RESERVED_FILES, SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
 import { readVersion } from '../../../base/package-path.js';
 import { machine } from '../../../io/platform/machine.js';
@@ -20,12 +19,13 @@ import { nodeRandom } from '../../../io/platform/node/node-random.js';
 import { realClock, realScheduler } from '../../../io/platform/node/real-time.js';
 import { nodeSocketFiles } from '../../../io/platform/node/socket-file.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
-import { MissingAddressError } from '../../../io/transport/port/bind.js';
 import { serveHealth, type HealthServer } from '../../../io/transport/port/health-server.js';
+import { LoopbackPort } from '../../../io/transport/port/loopback-port.js';
+import type { GatewayOwner } from '../commands/client-state.js';
 import { Gateway } from '../gateway/gateway.js';
 import { ceilingOf, memoryLimitsFor } from '../model/memory-limits.js';
 import { GatewayReporter } from './gateway-reporter.js';
-import { acceptTcp, listenOnPort, listenOnSocket } from './listeners.js';
+import { acceptTcp, listenOnSocket } from './listeners.js';
 import { NetworkPort } from './network-port.js';
 import { OpenAccess } from './open-access.js';
 import { clusterSink, fileSink, withTraffic, type ReportDirectory } from './report-sinks.js';
@@ -43,6 +43,9 @@ export interface GatewayServerOptions extends GatewaySettings {
   readonly logger: Logger;
   /** How often a port without a password checks that there is still no user (N32). */
   readonly userCheckMs?: number | undefined;
+  /** Set if the caller has opened `port` already. The server closes it when it stops. */
+  readonly loopback?: LoopbackPort | undefined;
+  readonly owner?: GatewayOwner | undefined;
 }
 
 export class GatewayServer {
@@ -56,8 +59,7 @@ export class GatewayServer {
   #password: string | undefined;
   #health: HealthServer | undefined;
   #networkOpened: Promise<void> | undefined;
-  #tcp: Server | undefined;
-  #tcp6: Server | undefined;
+  #tcp: LoopbackPort | undefined;
   #unix: { readonly server: Server; readonly path: string; readonly identity: unknown } | undefined;
 
   constructor(options: GatewayServerOptions) {
@@ -86,6 +88,7 @@ export class GatewayServer {
       password: options.password,
       masterName: options.masterName,
       clusterMode: options.clusterMode,
+      owner: options.owner,
       maxConnections: Math.min(MAX_REDIS_CONNECTIONS, fileCount - handshakeLimit),
       memoryLimits: memoryLimitsFor(memory),
     });
@@ -162,26 +165,12 @@ export class GatewayServer {
   }
 
   async #listenOnLoopback(port: number): Promise<void> {
-    const listen = (host: string, number: number) => {
-      return listenOnPort(
-        tcpEndpoint(host, number),
-        (socket) => this.#acceptTcp(socket),
-        this.#options.logger,
-      );
-    };
-    this.#tcp = await listen('127.0.0.1', port);
-    this.#gateway.port = (this.#tcp.address() as AddressInfo).port;
-    if (this.#openAccess === undefined) return;
-    // A client with its default settings dials localhost, which can resolve to either address.
-    try {
-      this.#tcp6 = await listen('::1', this.#gateway.port);
-    } catch (error) {
-      if (error instanceof MissingAddressError) return;
-      if (port !== 0 || errorIdOf(error) !== 'OMNIKV_PORT_IN_USE') throw error;
-      // The kernel chose a port that is free only for IPv4. It stays bound until it has chosen another.
-      const first = this.#tcp;
-      await this.#listenOnLoopback(port).finally(() => first.close());
-    }
+    const { loopback, logger } = this.#options;
+    // A client with its default settings has no password, and dials localhost.
+    const hasIpv6 = this.#openAccess !== undefined;
+    this.#tcp = loopback ?? (await LoopbackPort.open(port, { hasIpv6 }));
+    this.#gateway.port = this.#tcp.port;
+    this.#tcp.serve((socket) => this.#acceptTcp(socket), logger);
   }
 
   #acceptTcp(socket: Socket): void {
@@ -208,7 +197,7 @@ export class GatewayServer {
       maxClientCount: gateway.maxConnections,
       blockedCount: gateway.blockedCount,
       commandCount: gateway.totals.commands,
-      errorCount: gateway.totals.errorReplies,
+      errorCount: gateway.totals.errorReplies - gateway.totals.declinedProbes,
       failedLoginCount: gateway.totals.errorsByCode.get('WRONGPASS') ?? 0,
       rejectedConnectionCount: gateway.totals.rejectedConnections,
       failedHandshakeCount: network?.failedHandshakes ?? 0,
@@ -254,7 +243,6 @@ export class GatewayServer {
     const { client, logger } = this.#options;
     this.#unix?.server.close();
     this.#tcp?.close();
-    this.#tcp6?.close();
     this.#openAccess?.close();
     this.#network?.close();
     for (const files of this.#secrets ?? []) files.close();

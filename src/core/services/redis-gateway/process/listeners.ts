@@ -1,12 +1,11 @@
-/** The Unix socket and the loopback port of a gateway. */
+/** Hands the connections of the Unix socket and of the TCP ports to a gateway. */
 
 import { createServer, type Server, type Socket } from 'node:net';
 
-import { formatEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.js';
 import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import { nodeSocketFiles } from '../../../io/platform/node/socket-file.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
-import { bind } from '../../../io/transport/port/bind.js';
 import { listenAt } from '../../../io/transport/socket-listener.js';
 import type { Gateway } from '../gateway/gateway.js';
 import { bytesOfText } from '../../../base/codec/byte-string.js';
@@ -37,15 +36,4 @@ export function acceptTcp(gateway: Gateway, socket: Socket, needsPassword = true
 /** A listener for both IP versions sees an IPv4 address as `::ffff:a.b.c.d`. */
 function addressOf(host = '?', port = 0): string {
   return formatEndpoint(tcpEndpoint(host.replace(/^::ffff:(?=\d+\.)/, ''), port));
-}
-
-export async function listenOnPort(
-  endpoint: TcpEndpoint,
-  onConnection: (socket: Socket) => void,
-  logger: Logger,
-): Promise<Server> {
-  const server = createServer({ allowHalfOpen: true, noDelay: true }, onConnection);
-  const remedy = 'Choose another port, or stop the program that uses this one.';
-  await bind(server, endpoint, { remedy, isClosed: () => false });
-  return server.on('error', (error) => logger.warn('accept-failed', { error }));
 }

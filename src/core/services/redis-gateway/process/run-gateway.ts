@@ -26,7 +26,10 @@ import { credentialNameOf } from './credential-name.js';
 import { serveDirectory } from './directory-gateway.js';
 import { GatewayServer, type GatewayServerOptions } from './gateway-server.js';
 
-export interface RunGatewayOptions extends Pick<GatewayServerOptions, 'userCheckMs'> {
+export interface RunGatewayOptions extends Pick<
+  GatewayServerOptions,
+  'userCheckMs' | 'loopback' | 'owner'
+> {
   /** The settings that override `config/redis.toml`. */
   readonly flags: RedisConfig;
   /** Makes `flags` the only settings. */
@@ -69,6 +72,8 @@ export async function runGateway(
         credential,
         cluster: own,
         userCheckMs: options.userCheckMs,
+        loopback: options.loopback,
+        owner: options.owner,
         logger,
       });
       const onReady = previous === undefined ? options.onReady : () => undefined;
