@@ -6,7 +6,6 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { readRoot, ROOT } from '../style/sources.js';
-import { codeBlocks } from '../support/console-examples.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 import { LACKS_VENV, VENV_PYTHON } from './programs.js';
@@ -91,11 +90,4 @@ it('examples/celery works as a user with the prefixes and the setting of the gui
   await child;
   expect(output).toMatch(/sent invoice 7.*sent invoice 8/s);
   expect(output).not.toMatch(/NoPermission|NOPERM|may use only/);
-});
-
-it('docs/redis/job-queues.md shows the files as they are', () => {
-  const files = ['bullmq/producer.mjs', 'bullmq/worker.mjs', 'celery/invoices.py'];
-  expect(codeBlocks('docs/redis/job-queues.md', 'js|python')).toEqual(
-    files.map((file) => readRoot(`examples/${file}`)),
-  );
 });

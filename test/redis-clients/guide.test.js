@@ -45,10 +45,10 @@ describe.skipIf(!HAS_REDIS_CLI || !PYTHON)('guides (need redis-tools and python3
       expectExample(cluster, { command: command.replace('6379', freePort), output }),
   );
 
-  // remote-examples.test.js runs the program that connects to other hosts.
+  // remote-examples.test.js runs the programs that connect to other hosts.
   const programs = [CONNECTING, RECIPES]
     .flatMap((page) => codeBlocks(page, 'js|python'))
-    .filter((source) => !source.includes('sentinels'));
+    .filter((source) => !/sentinels|timeouts/.test(source));
 
   it.each(programs)('program %# prints what its comments say', async (source) => {
     const isPython = /^import redis$/m.test(source);

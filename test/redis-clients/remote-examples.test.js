@@ -47,7 +47,9 @@ it('ioredis writes through Sentinel discovery', async () => {
 });
 
 it.skipIf(LACKS_VENV)('Celery sends a task through Sentinel discovery', async () => {
-  const source = codeBlocks('docs/reference/redis-clients.md', 'python').join('');
+  const source = codeBlocks('docs/redis/connecting.md', 'python')
+    .filter((block) => block.includes('timeouts'))
+    .join('');
   await run([VENV_PYTHON, '-c'], `${source}app.send_task("send")`, {
     REDIS_PASSWORD: shopPassword,
   });

@@ -12,7 +12,7 @@ USER = os.environ.get("REDIS_USER", "default")
 SERVICE_URL = "rediss://{}:{REDIS_PASSWORD}@{SERVICE}:6379?ssl_ca_certs={CA_FILE}&ssl_cert_reqs=required"
 MOVE_ALL = "while redis.call('rpoplpush', KEYS[1], KEYS[2]) do end"
 
-# These are the settings that docs/reference/redis-clients.md recommends.
+# These are the settings that docs/redis/connecting.md recommends.
 TIMEOUTS = {
     "socket_connect_timeout": 5,
     "socket_keepalive": True,

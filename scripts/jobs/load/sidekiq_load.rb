@@ -10,7 +10,7 @@ MOVE_ALL = "while redis.call('rpoplpush', KEYS[1], KEYS[2]) do end"
 $stdout.sync = true
 Sidekiq.logger.level = Logger::ERROR
 Redis.silence_deprecations = true
-# The last two are the settings that docs/reference/redis-clients.md recommends.
+# The last two are the settings that docs/redis/connecting.md recommends.
 Sidekiq.redis = {
   url: ENV.fetch('REDIS_URL') { "rediss://#{ENV['REDIS_USER']}:#{ENV.fetch('REDIS_PASSWORD')}@#{ENV.fetch('SERVICE')}:6379" },
   ssl_params: { ca_file: ENV['CA_FILE'] },

@@ -60,7 +60,7 @@ func round(client *redis.Client, locks *redsync.Redsync, key string) {
 
 func main() {
 	options := must(redis.ParseURL(os.Getenv("REDIS_URL")))
-	// These are the settings that docs/reference/redis-clients.md recommends.
+	// These are the settings that docs/redis/connecting.md recommends.
 	options.MaxRetries = -1
 	options.ReadTimeout = 30 * time.Second
 	client := redis.NewClient(options)

@@ -45,7 +45,7 @@ public class RedissonFlow {
   public static void main(String[] args) {
     try {
       Config config = new Config();
-      // These are the settings that docs/reference/redis-clients.md recommends.
+      // These are the settings that docs/redis/connecting.md recommends.
       config.useSingleServer()
           .setAddress(System.getenv("REDIS_URL"))
           .setRetryAttempts(0)

@@ -4,7 +4,7 @@
 require 'sidekiq'
 require 'sidekiq/api'
 
-# These are the settings that docs/reference/redis-clients.md recommends. Sidekiq itself reads REDIS_URL.
+# These are the settings that docs/redis/connecting.md recommends. Sidekiq itself reads REDIS_URL.
 Sidekiq.redis = { reconnect_attempts: 0, timeout: 30 } unless ENV.key?('DEFAULT_SETTINGS')
 # This client takes no database from the URL of a Unix socket.
 Sidekiq.redis = { db: ENV['REDIS_URL'][/\d+$/].to_i } if ENV.key?('DEFAULT_SETTINGS')
