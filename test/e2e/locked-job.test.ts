@@ -198,7 +198,7 @@ it.runIf(HAS_SCRIPT)(
 );
 
 it("the guide's cron recipe runs a short job once, and the other hosts stay silent", async () => {
-  const recipe = codeBlocks('docs/node/shell-jobs.md', 'sh').find((block) =>
+  const recipe = codeBlocks('docs/node/coordination.md', 'sh').find((block) =>
     block.includes('once'),
   )!;
   const host = 'sh job $LOCK 1h sh -c "echo ran >> trace"; echo $? >> statuses';
