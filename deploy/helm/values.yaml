@@ -12,6 +12,7 @@ imagePullSecrets: []
 secret: ''
 
 # The name of the StatefulSet, with which all other names begin. Default: the release's name.
+# It has at most 45 characters. Set it if the chart is a dependency of another.
 fullnameOverride: ''
 
 # 1, 3 or 5 nodes.
@@ -19,10 +20,11 @@ replicas: 3
 # Confirms that you have run `omnikv member remove` for the pods that a lower `replicas` stops.
 membersRemoved: false
 
+# The requests of a node. The memory is also its limit.
 cpu: 500m
 # A node derives from this how much data it accepts. With less than 512Mi, the kernel may kill it.
 memory: 1Gi
-# Kubernetes cannot change these two in an existing StatefulSet.
+# The volume of a node. Kubernetes cannot change these two in an existing StatefulSet.
 storage: 10Gi
 storageClass: ''
 # Further environment variables of the nodes, for example {NODE_OPTIONS: --max-old-space-size=4096}.
@@ -30,11 +32,14 @@ env: {}
 
 tls:
   # Set this to false inside a service mesh that encrypts the Redis connections.
+  # The nodes always use TLS among themselves.
   enabled: true
-  # A Secret with tls.crt and tls.key. Default: a certificate from the cluster's own authority.
+  # A Secret with tls.crt and tls.key for the name RELEASE-redis, as from cert-manager. A renewal
+  # needs no restart. Default: a certificate from the cluster's own authority.
   secret: ''
 
-# Admits the clients of a Redis Cluster.
+# Admits the clients of a Redis Cluster. They dial the pods by their names, such as
+# RELEASE-0.RELEASE.NAMESPACE.svc, which a tls.secret must cover.
 clusterMode: false
 
 # machines: each node needs a machine of its own, and different zones are preferred.

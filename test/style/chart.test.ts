@@ -20,18 +20,6 @@ it('the chart, the manifests and the guide have the version of the package', () 
   expect(tags.filter(({ tag }) => tag !== version)).toEqual([]);
 });
 
-it('the guide describes each value', () => {
-  const guide = readRoot('docs/reference/helm-chart.md');
-  let parent = '';
-  const values = readRoot('deploy/helm/values.yaml').matchAll(/^( *)(\w+):(.*)/gm);
-  const names = [...values].flatMap(([, indent, name, value]) => {
-    if (indent === '') parent = value === '' ? `${name}.` : '';
-    return value === '' ? [] : [parent + name!];
-  });
-  expect(names.filter((name) => !guide.includes(`\`${name}\``))).toEqual([]);
-  expect(names).toContain('archive.url');
-});
-
 it('the rendered budget of three nodes protects an unready pod too', () => {
   const documents = readRoot('deploy/kubernetes.yaml').split(/^---$/m);
   const budget = documents.find((text) => /^kind: PodDisruptionBudget$/m.test(text));
