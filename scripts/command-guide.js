@@ -75,7 +75,14 @@ function countSaid() {
 }
 
 const said = countSaid();
-const isShared = (name, text) => (said.get(`${name}\n${text}`) ?? 0) > FEW;
+
+/** Only an option's most common description is shared, so that the top of the page has one row for it. */
+function isShared(name, text) {
+  const [commonest] = [...said]
+    .filter(([key, times]) => key.startsWith(`${name}\n`) && times > FEW)
+    .sort(([, a], [, b]) => b - a);
+  return commonest?.[0] === `${name}\n${text}`;
+}
 
 /** The first line of a description is prose, and any further lines are shell commands. */
 function descriptionOf({ description }) {
@@ -126,7 +133,9 @@ function sharedTable() {
   const [{ flags }] = commands.values();
   const { dir, json } = flags;
   const { url } = commands.get('status').flags;
-  const many = [...said].filter(([, times]) => times > FEW).map(([key]) => key.split('\n'));
+  const many = [...said.keys()]
+    .map((key) => key.split('\n'))
+    .filter(([name, text]) => isShared(name, text));
   return table(
     [
       [`--dir ${dir.helpValue}`, dir.description],
