@@ -27,6 +27,8 @@ import type { Output } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
 
 export interface SaveContext {
+  /** The command that has replaced the keys, if it is the running one. */
+  readonly name?: 'import' | 'undo';
   readonly flags: KeyFileFlags & SaveFlags & { readonly timeout: number };
   readonly key: EncryptionKey | undefined;
   readonly cluster: ClusterLocation;
@@ -80,11 +82,10 @@ async function saveReplaced(id: string, context: SaveContext): Promise<Saved> {
   const saved = await runStep(output, 'saving the replaced keys', () => write(file, id, context));
   if (context.key === undefined && file.endsWith('.age'))
     output.warn(`${printable(file)} is not encrypted, despite its name: that needs --key-file`);
-  output.line(
-    saved === 0
-      ? `no key was overwritten or removed, so ${printable(file)} holds none`
-      : `saved the ${counted(saved, 'previous key')} in ${printable(file)}`,
-  );
+  if (saved > 0) output.line(`saved the ${counted(saved, 'previous key')} in ${printable(file)}`);
+  // An empty file is the usual result of an undo, whose last line names the file anyway.
+  else if (context.name !== 'undo')
+    output.line(`no key was overwritten or removed, so ${printable(file)} holds none`);
   if (!isBucketUrl(file)) await warnIfGitWouldAdd(output, file, "the cluster's data");
   return { saved, file };
 }
