@@ -1,6 +1,7 @@
 /** `omnikv undo` takes a flush back from the files of the nodes, on a cluster that has prepared nothing. */
 
 import { existsSync, rmSync, truncateSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -173,12 +174,12 @@ describe('on one node', () => {
   );
 
   it('asks the archive for a later flush that the nodes lack, and without one does not claim success', async () => {
-    const repeatAfterForgetting = async (meanwhile: () => Promise<unknown>) => {
+    const repeatAfterForgetting = async (meanwhile: () => Promise<unknown>, ...flags: string[]) => {
       await redis.pipeline().mset('a', '1', 'b', '2').flushall().exec();
       await onTerminal(cluster, 'y\n', ['undo'], undefined, killedAt('replaced all keys'));
       await meanwhile();
       await cluster.ok('undo', '--forget', '--yes');
-      return await cluster.run(['undo']);
+      return await cluster.run(['undo', ...flags]);
     };
     const unknown = await repeatAfterForgetting(() => redis.flushall());
     expect(unknown.stderr).toMatch(/OMNIKV_PARTLY_DONE/);
@@ -194,10 +195,20 @@ describe('on one node', () => {
     expect(none.status, none.stderr).toBe(0);
     expect(none.stderr).not.toContain('not known');
 
-    const unreadable = await repeatAfterForgetting(async () => {
-      await archiver.stop('SIGTERM');
-      rmSync(cluster.path('archive'), { recursive: true });
-    });
+    const behind = await repeatAfterForgetting(
+      async () => {
+        await archiver.stop('SIGTERM');
+        await redis.flushall();
+      },
+      '--wait',
+      '1s',
+    );
+    expect(behind.stderr).toMatch(/OMNIKV_PARTLY_DONE/);
+    expect(behind.stderr).toContain('the archive is behind');
+
+    const unreadable = await repeatAfterForgetting(() =>
+      rm(cluster.path('archive'), { recursive: true }),
+    );
     expect(unreadable.status, unreadable.stderr).toBe(0);
     expect(unreadable.stderr).toContain('it is not known whether');
     await cluster.ok('backup', '--no-archive');
@@ -250,4 +261,41 @@ describe('on one node', () => {
     await cluster.ok('restart');
     expect(await refusal()).toContain(reason);
   });
+});
+
+describe('beside a cache', () => {
+  useCluster(1);
+
+  it('undoes a small flush amid hundreds of larger ones, and keeps its newer jobs', async () => {
+    const clearCache = async (): Promise<void> => {
+      for (let count = 0; count < 210; count++)
+        await redis.pipeline().select(1).setrange('page', 2_000, 'x').flushdb().select(0).exec();
+    };
+    await clearCache();
+    await redis.lpush('queue:mail', jobOf('old'));
+    await redis.flushdb();
+    await redis.lpush('queue:mail', jobOf('new'));
+    await clearCache();
+    await cluster.ok('restart');
+    expect(await refusal()).toContain('1 key in database 0');
+    await cluster.ok(...(await proposal('--db', '0')), '--keep-jobs');
+    expect(await redis.lrange('queue:mail', 0, -1)).toEqual([jobOf('new'), jobOf('old')]);
+    await redis.del('queue:mail', 'queues');
+  });
+
+  it.each([2, -2])(
+    'ages TTLs by the leader if its own clock is off by %i hours, and names an empty file once',
+    async (hours) => {
+      await cluster.ok('undo', '--forget', '--yes');
+      await redis.set('session', 'ada', 'EX', 1_800);
+      await redis.flushdb();
+      const preload = `const { now } = Date; Date.now = () => now() + ${hours * 3_600_000};`;
+      const flags = ['--import', `data:text/javascript,${encodeURIComponent(preload)}`];
+      const { stdout, status } = await onTerminal(cluster, 'y\n', ['undo'], undefined, flags);
+      expect(status, stdout).toBe(0);
+      expect(stdout).not.toMatch(/expired|clock/);
+      expect(stdout.match(/replaced-\S+\.omnikv/g), stdout).toHaveLength(1);
+      expect(await redis.ttl('session')).toSatisfy((ttl: number) => ttl > 0 && ttl <= 1_800);
+    },
+  );
 });

@@ -7,15 +7,17 @@ import { ROOT } from '../style/sources.js';
 import { cliEnvironment } from '../support/cli.js';
 import { holdAt } from '../support/held-command.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { takeSnapshots } from '../support/undo-cluster.js';
 import { until } from '../support/until.js';
 import { CHAIN_IN_CHORD, CHORD_SIZE, sidekiqJob } from '../tools/undo/job-states.js';
 
 const RELEASE_0_7 = '0a76e47eb7b02af386054a9667513829b2ce677a';
+const RELEASE_0_8 = '5d88333b85c9296ba603c1c75f4418da28b55836';
 
-async function startOldCluster(nodeCount: number) {
+async function startOldCluster(nodeCount: number, release = RELEASE_0_7) {
   const script = pathToFileURL(join(ROOT, 'scripts/support/built-commit.js')).href;
   const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
-  const program = join(builtCommit(RELEASE_0_7), 'bin/run.js');
+  const program = join(builtCommit(release), 'bin/run.js');
   const cluster = new TempCluster('c');
   onTestFinished(() => cluster.dispose());
   const options = { cwd: cluster.directory, env: cliEnvironment(), extendEnv: false };
@@ -118,4 +120,52 @@ it('finishes an undo that 0.7.0 has left interrupted', async () => {
   await redis('SET', 'bull:idle:id', '7');
   await expectResumed(await interruptAt('carried', '../archive'), 'chain', 'carried');
   expect([...(await contents()), await redis('LLEN', 'celery')]).toEqual(['kept', '3', '1']);
+}, 900_000);
+
+it('the kept flushes of 0.8.0 go on after the upgrade, and after a rollback', async () => {
+  const { cluster, old, redis } = await startOldCluster(1, RELEASE_0_8);
+  const current = (...words: string[]) => cluster.ok(...words);
+  const flush = async (db: string, value: string): Promise<string> => {
+    await redis('-n', db, 'SET', 'key', value);
+    await redis('-n', db, 'FLUSHDB');
+    const { undoableFlush } = await cluster.json('status');
+    return String((undoableFlush as { index: number }).index);
+  };
+  const clearCache = () =>
+    execa('redis-cli', ['-s', 'run/redis.sock', '-n', '1'], {
+      cwd: cluster.directory,
+      input: 'SETRANGE page 500 x\nFLUSHDB\n'.repeat(210),
+    });
+  /** After a snapshot, only the record and the kept files know of the flushes. */
+  const switchTo = async (release: typeof old | typeof current): Promise<void> => {
+    await takeSnapshots(cluster, [1]);
+    await cluster.ok('stop');
+    await release('start', '--timeout', '120s');
+  };
+  const large = 'x'.repeat(5_000);
+  const [second, third] = [await flush('2', large), await flush('3', large)];
+
+  await switchTo(current);
+  const fourth = await flush('4', 'small');
+  await flush('5', large);
+  await clearCache();
+  await current('undo', '--db', '5', '--dry-run');
+  await current('undo', '--before', second, '--yes');
+  expect(await redis('-n', '2', 'GET', 'key')).toBe(large);
+  expect((await old('undo', '--db', '4', '--dry-run')).stderr).toContain('to bring back');
+
+  await switchTo(old);
+  for (const index of [fourth, third]) await old('undo', '--before', index, '--yes');
+  expect([await redis('-n', '3', 'GET', 'key'), await redis('-n', '4', 'GET', 'key')]).toEqual([
+    large,
+    'small',
+  ]);
+  await expect(old('undo', '--db', '2', '--dry-run')).rejects.toThrow('was undone at');
+
+  // 0.8.0 omits this flush, so the earlier one must not pass for the latest after the next upgrade.
+  await flush('5', 'small');
+  await clearCache();
+  await switchTo(current);
+  const { status, stderr } = await cluster.run(['undo', '--db', '5', '--dry-run']);
+  expect([status, stderr]).toEqual([64, expect.stringContaining('may not be the latest')]);
 }, 900_000);

@@ -33,6 +33,7 @@ interface Options {
   fileSystem?: MemoryFileSystem;
   keptLogBytes?: number;
   keepForUndoMs?: number;
+  keepForUndoBytes?: number;
   segmentBytes?: number;
   hasArchive?: boolean;
 }

@@ -167,18 +167,23 @@ async function openRdb(input: Input, context: SourceContext): Promise<ImportData
 /** `flushed` is set if the state is opened to undo the flush that has ended it. */
 export async function openState(
   format: string,
-  context: StoreContext & { readonly flushed?: Flushed | undefined },
+  context: StoreContext & {
+    readonly flushed?: Flushed | undefined;
+    /** The time at which TTLs are checked. Default: this host's. */
+    readonly leaderMs?: number;
+  },
   open: () => Promise<StateSource>,
 ): Promise<ImportData> {
   const { flags, output } = context;
   rejectFlags(flags, FILE_FLAGS, 'a text file');
   const keys = new StateKeys(
     await open(),
-    flags['keep-deadlines'] === true ? undefined : Date.now(),
+    flags['keep-deadlines'] === true ? undefined : (context.leaderMs ?? Date.now()),
     context.flushed,
   );
   const data = await openStore(keys, format, context);
-  if (context.flushed === undefined) noteAgeing(output, keys, 'will not be imported');
+  const wording = context.leaderMs === undefined ? {} : { clockOwner: 'the leader' };
+  if (context.flushed === undefined) noteAgeing(output, keys, 'will not be imported', wording);
   else noteExpired(output, keys);
   return withSavedSelection(data, keys.notes);
 }

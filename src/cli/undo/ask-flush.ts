@@ -4,6 +4,7 @@ import { advice, again } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import {
   objectionTo,
+  objectionToList,
   proposeFlushes,
   remainingOf,
   targetOf,
@@ -16,7 +17,7 @@ import { askForLine, canAsk } from '../terminal/ask.js';
 import { runStep } from '../terminal/progress.js';
 import { flushToJson, noteFlushes } from './render-flushes.js';
 import { entriesCommand } from './undo-archive.js';
-import { needOf, type UndoContext } from './undo-context.js';
+import { clusterTimeOf, needOf, type UndoContext } from './undo-context.js';
 
 export async function chooseRecent(past: Past, context: UndoContext): Promise<UndoTarget> {
   const { flags, output } = context;
@@ -34,12 +35,14 @@ export async function chooseRecent(past: Past, context: UndoContext): Promise<Un
   const hasPerson = canAsk(output) && flags.yes !== true;
   const mayGoOn = hasPerson || (!hasChoice && flags['dry-run'] === true);
   const refusal =
+    objectionToList(proposal, past, need) ??
     (hasChoice ? undefined : objectionTo(last, past, need)) ??
     (mayGoOn ? undefined : needsMoment(hasChoice ? fresh : [last], past, context));
   const hasOthers = listed.some(
     (flush) => flush !== last && remainingOf(flush, flags.db).length > 0,
   );
-  if (refusal !== undefined || hasOthers) noteFlushes(output, listed, past);
+  if (refusal !== undefined || hasOthers)
+    noteFlushes(output, listed, past, await clusterTimeOf(context));
   if (refusal !== undefined)
     throw new AnsweredError(refusal, { flushes: listed.map((flush) => flushToJson(flush, past)) });
   const flush = hasChoice ? await askWhich(listed, past, context) : last;

@@ -7,7 +7,7 @@ import { ask, canAsk } from '../terminal/ask.js';
 import type { JsonObject } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
 import { noteFlushes } from './render-flushes.js';
-import { accessOf, type UndoContext } from './undo-context.js';
+import { accessOf, clusterTimeOf, type UndoContext } from './undo-context.js';
 
 const SHOWN_COUNT = 10;
 
@@ -19,7 +19,7 @@ export async function runForget(context: UndoContext): Promise<JsonObject> {
   const { records } = nodes;
   const { flushes } = records;
   const shown = flushes.slice(-SHOWN_COUNT).map((flush) => markFlush(flush, records.changes));
-  if (shown.length > 0) noteFlushes(output, shown, nodes);
+  if (shown.length > 0) noteFlushes(output, shown, nodes, await clusterTimeOf(context));
   const what = `${flushes.length} ${flushes.length === 1 ? 'flush' : 'flushes'}`;
   if (flags['dry-run'] === true) {
     output.line(`would forget ${what}`);

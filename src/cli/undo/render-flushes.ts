@@ -14,14 +14,19 @@ import { counted } from '../terminal/counted.js';
 import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
 
 /** The numbers in the first column are the answers to the question which flush to undo. */
-export function noteFlushes(output: Output, flushes: readonly MarkedFlush[], past: Past): void {
+export function noteFlushes(
+  output: Output,
+  flushes: readonly MarkedFlush[],
+  past: Past,
+  nowMs: number,
+): void {
   if (output.isJson) return;
   const rows = flushes.map((flush, at) => {
     const { timeMs, databases, keyCount, index } = flush;
     const keys = keyCount === undefined ? '' : `${counted(keyCount, 'key')} in `;
     const facts = [
       formatTime(timeMs),
-      ageOf(flush),
+      ageOf(flush, nowMs),
       nameFlusher(flush),
       keys + nameDatabases(databases),
     ];
@@ -31,14 +36,18 @@ export function noteFlushes(output: Output, flushes: readonly MarkedFlush[], pas
   for (const row of renderTable(rows)) output.note(`  ${row}`, { isCommand: true });
 }
 
-export function noteTarget(output: Output, { past, flush, databases, changes }: UndoTarget): void {
+export function noteTarget(
+  output: Output,
+  { past, flush, databases, changes }: UndoTarget,
+  nowMs: number,
+): void {
   if (flush === undefined) return;
   const flusher = flush.credential === LOCAL ? 'a local client' : nameFlusher(flush);
   output.note(
-    `${flusher} flushed ${nameDatabases(flush.databases)} at ${formatTime(flush.timeMs)}, ${ageOf(flush)}`,
+    `${flusher} flushed ${nameDatabases(flush.databases)} at ${formatTime(flush.timeMs)}, ${ageOf(flush, nowMs)}`,
   );
   warnAboutLater(output, flush, databases, changes ?? []);
-  const gap = past.gapAfter(flush);
+  const gap = past.gapAfter({ ...flush, databases });
   if (gap !== undefined) output.note(`${gap}, so no newer job can be kept`);
 }
 
@@ -60,8 +69,8 @@ function marksOf(flush: MarkedFlush, past: Past): string[] {
   return past.doubtAbout(flush) === undefined ? [] : ['perhaps undone'];
 }
 
-function ageOf({ timeMs }: Flush): string {
-  return `${formatDuration(Math.max(0, Date.now() - timeMs))} ago`;
+function ageOf({ timeMs }: Flush, nowMs: number): string {
+  return `${formatDuration(Math.max(0, nowMs - timeMs))} ago`;
 }
 
 /** A second undo of the same flush would take back the writes since the first one. */

@@ -119,7 +119,9 @@ async function reportLaterFlush(
     : `it is not known whether another flush came after it: ${later.reason}`;
   const message = `the earlier undo is finished, but ${problem}`;
   // Since 0.7.0, a script can finish an undo whose archive has become unreadable.
-  if (moment.kind !== 'latest' || (!isFound && (await archiveLocations(context)).length > 0)) {
+  const isUnreadable =
+    !isFound && later.isArchiveIncomplete !== true && (await archiveLocations(context)).length > 0;
+  if (moment.kind !== 'latest' || isUnreadable) {
     output.warn(message);
     return;
   }

@@ -1,8 +1,10 @@
 /** What all steps of `omnikv undo` share. */
 
+import { errorIdOf } from '../../core/base/errors.js';
 import type { ReachedCluster } from '../../core/management/cluster/index.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import type { Moment } from '../../core/tools/archive/index.js';
+import { clusterExchange, readTime } from '../../core/tools/redis-transfer/index.js';
 import type { Need, NodeAccess } from '../../core/tools/undo/index.js';
 import type { ReplacementFlags, SourceFlags } from '../base/import-flags.js';
 import type { SaveContext } from '../operations/save-replaced.js';
@@ -26,4 +28,19 @@ export function needOf({ moment, flags }: UndoContext): Need {
 
 export function accessOf({ client, nodeClient, flags, interruption }: UndoContext): NodeAccess {
   return { client, nodeClient, deadlineMs: flags.timeout, signal: interruption.signal };
+}
+
+/** Returns the leader's Unix time. The leader has dated the flushes and the TTLs, so this host's clock must not age them. */
+export async function clusterTimeOf({
+  client,
+  flags,
+  interruption: { signal },
+}: UndoContext): Promise<number> {
+  try {
+    return await readTime(clusterExchange(client, { deadlineMs: flags.timeout, signal }));
+  } catch (error) {
+    // A dry run from an archive succeeds without a leader.
+    if (flags['dry-run'] !== true || signal.aborted || errorIdOf(error) === undefined) throw error;
+    return Date.now();
+  }
 }

@@ -2,7 +2,7 @@
 
 import { advice, again } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
-import { printable } from '../../core/base/text.js';
+import { formatDuration, printable } from '../../core/base/text.js';
 import { importInstead } from '../../core/tools/archive/index.js';
 import { narrow, type ImportData } from '../../core/tools/import/index.js';
 import {
@@ -23,11 +23,13 @@ import type { JsonObject } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
 import { noteMoment } from '../views/render-archive.js';
 import { chooseRecent } from './ask-flush.js';
-import { flushToJson, noteTarget } from './render-flushes.js';
+import { caution, flushToJson, noteTarget } from './render-flushes.js';
 import { openOwnArchive } from './undo-archive.js';
-import { accessOf, needOf, type UndoContext } from './undo-context.js';
+import { accessOf, clusterTimeOf, needOf, type UndoContext } from './undo-context.js';
 
 export type { UndoContext, UndoTarget };
+
+const NOTABLE_SKEW_MS = 60_000;
 
 export interface UndoSource {
   readonly data: ImportData;
@@ -73,7 +75,9 @@ export async function openUndoSource(
     output,
     interruption: { signal },
   } = context;
-  noteTarget(output, target);
+  const leaderMs = await clusterTimeOf(context);
+  noteTarget(output, target, leaderMs);
+  if (context.moment.kind === 'at') warnOfSkew(leaderMs, context);
   const { past, flush, databases } = target;
   const source = await runStep(output, 'reading the earlier keys', () =>
     flush === undefined ? past.stateAt(context.moment) : stateBefore(past, flush),
@@ -84,7 +88,7 @@ export async function openUndoSource(
     flush: flush === undefined ? null : flushToJson(flush, past),
     ...noteMoment(output, source, { isKnown: flush !== undefined }),
   };
-  const state = await openState('archive', { flags, output, signal, flushed }, () =>
+  const state = await openState('archive', { flags, output, signal, flushed, leaderMs }, () =>
     Promise.resolve(source),
   );
   // Only a function library can be an obstacle here, and only the undo of everything replaces those.
@@ -93,7 +97,7 @@ export async function openUndoSource(
     const rest = importInstead(past.location!, { 'skip-unsupported': true });
     throw new OmnikvError(
       'OMNIKV_INVALID_VALUE',
-      'a part of that state cannot be copied; nothing was replaced',
+      'a function library of that moment cannot be copied; nothing was replaced',
       {
         suggestions: [advice`To bring back the rest: ${rest}`],
       },
@@ -105,6 +109,16 @@ export async function openUndoSource(
     state: source.stateMachine,
     answer: { ...answer, databases: data.scope.databases },
   };
+}
+
+function warnOfSkew(leaderMs: number, { output }: UndoContext): void {
+  const skewMs = Date.now() - leaderMs;
+  if (Math.abs(skewMs) < NOTABLE_SKEW_MS) return;
+  const skew = `${formatDuration(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
+  caution(
+    output,
+    `this machine's clock is ${skew} the leader's, which shifts a time such as "10m ago"`,
+  );
 }
 
 /** A flush leaves the other databases and all function libraries alone, and so does its undo. */

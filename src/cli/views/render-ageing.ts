@@ -12,11 +12,11 @@ interface AgedKeys {
   readonly fields: FieldCounts;
 }
 
-const CLOCK_IS_BEHIND = "this machine's clock is earlier than the data, so no TTL was shortened";
+const CLOCK_IS_BEHIND = 'clock is earlier than the data, so no TTL was shortened';
 
 /** The undo of a flush mentions TTLs only if some have ended. */
 export function noteExpired(output: Output, { ageing, overdueKeyCount, fields }: AgedKeys): void {
-  if (ageing.isClockBehind) output.warn(CLOCK_IS_BEHIND);
+  if (ageing.isClockBehind) output.warn(`the leader's ${CLOCK_IS_BEHIND}`);
   const counts = Object.entries({ key: overdueKeyCount, 'hash field': fields.overdueCount });
   const expired = counts.flatMap(([noun, count]) => (count > 0 ? counted(count, noun) : []));
   if (expired.length > 0)
@@ -30,7 +30,7 @@ export function noteAgeing(
   output: Output,
   { ageing, expiringKeyCount, overdueKeyCount, fields }: AgedKeys,
   fate: string,
-  { hasFlag } = { hasFlag: true },
+  { hasFlag = true, clockOwner = 'this machine' } = {},
 ): void {
   const shares: string[] = [];
   if (expiringKeyCount > 0)
@@ -39,7 +39,7 @@ export function noteAgeing(
     shares.push(`${fields.overdueCount} of ${counted(fields.expiringCount, 'hash field')}`);
   if (shares.length === 0) return;
   if (ageing.isClockBehind) {
-    output.warn(CLOCK_IS_BEHIND);
+    output.warn(`${clockOwner}'s ${CLOCK_IS_BEHIND}`);
   } else if (ageing.ageMs > 0) {
     const expired = `${shares.join(' and ')} with a TTL expired in that time`;
     const consequence =

@@ -135,7 +135,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y52',
     edits: [
       {
-        file: 'src/core/io/storage/kept/flush-files.ts',
+        file: 'src/core/io/storage/kept/undo-files.ts',
         find: 'this.#record.skipTo(snapshotIdx);',
         replace: '',
       },
@@ -149,8 +149,8 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y51',
     edits: [
       {
-        file: 'src/core/io/storage/kept/plan-flush-files.ts',
-        find: 'totalBytes + sizeBytes > diskBytes',
+        file: 'src/core/io/storage/kept/plan-undo-files.ts',
+        find: 'this.#totalBytes + sizeBytes > diskBytes',
         replace: 'false',
       },
     ],
@@ -163,7 +163,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y53',
     edits: [
       {
-        file: 'src/core/io/storage/kept/flush-files.ts',
+        file: 'src/core/io/storage/kept/undo-files.ts',
         find: ' && change.index >= forgottenIdx()',
         replace: '',
       },

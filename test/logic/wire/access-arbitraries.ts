@@ -284,8 +284,13 @@ export const accessResponse: fc.Arbitrary<ServerReplyBody> = fc.oneof(
       appliedIdx: uint,
       forgottenIdx: uint,
       changes: few(uint.map((index) => changeAt(index))),
-      known: few(fc.record({ fromIdx: uint, toIdx: uint })),
+      known: few(
+        fc
+          .tuple(uint, uint)
+          .map((ends) => ({ fromIdx: Math.min(...ends), toIdx: Math.max(...ends) })),
+      ),
       omittedIdx: uint,
+      spared: few(fc.record({ db: fc.nat(15), omittedIdx: fc.nat() })),
       kept: few(
         fc.record({ index: uint, snapshotIdx: uint, untilMs: uint, hasLaterLog: fc.boolean() }),
       ),

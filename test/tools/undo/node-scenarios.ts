@@ -11,6 +11,7 @@ import {
   markFlush,
   NodesPast,
   objectionTo,
+  objectionToList,
   proposeFlushes,
   stateBefore,
 } from '../../../src/core/tools/undo/index.js';
@@ -46,6 +47,7 @@ function flushedCluster() {
     changes: [flush],
     known: [{ fromIdx: index, toIdx: appliedIdx }],
     omittedIdx: 0,
+    spared: [],
     kept: [{ index, snapshotIdx: 0, untilMs: 1_001, hasLaterLog: true }],
     snapshotIdx: appliedIdx,
   };
@@ -121,8 +123,8 @@ export async function saysWhatIsGone(): Promise<void> {
   await assert.rejects(objectionOf(older), /before 0.8.0/);
   await assert.rejects(objectionOf({}, { forgottenIdx: index + 1 }), /forget/);
   const short = { kept: [{ ...whole.kept[0]!, hasLaterLog: false }] };
-  assert.match((await pastOf(short)).records.gapAfter(index)!, /dropped some of the writes/);
-  assert.equal((await pastOf(short, {})).records.gapAfter(index), undefined);
+  assert.match((await pastOf(short)).records.gapAfter(index, [0])!, /dropped some of the writes/);
+  assert.equal((await pastOf(short, {})).records.gapAfter(index, [0]), undefined);
 }
 
 export async function replaysEveryEntryOrFails(): Promise<void> {
@@ -163,4 +165,55 @@ export function recognisesTheOtherSource(): void {
   }
   for (const reader of [0, 2])
     assert.equal(isUndone(reader, { history: 1, index: 15, isOfEarlierLog: true }), true);
+}
+
+export async function heedsOmissionsByDatabase(): Promise<void> {
+  const { index, appliedIdx, flush, pastOf } = flushedCluster();
+  const need = { ...NEED, db: 0 };
+  const selection = { databases: [0], prefix: '', isNativeOnly: false };
+  const exchange = {
+    ...flush,
+    index: index + 1,
+    change: 'replaced',
+    replacement: { id: 'undo', plan: JSON.stringify({ command: '', selection }) },
+  } as const;
+  const resultOf = async (...nodes: KeptFlushes['spared'][]) => {
+    const past = await pastOf(
+      ...nodes.map((spared) => ({
+        changes: [flush, exchange],
+        omittedIdx: appliedIdx - 1,
+        spared,
+      })),
+    );
+    const proposal = await proposeFlushes(past, need);
+    return {
+      isProposed: objectionToList(proposal, past, need) === undefined,
+      keepsJobs: past.gapAfter(proposal.listed[0]!) === undefined,
+      laterFlush: (await flushAfterExchange(past, 'undo', 0)).kind,
+    };
+  };
+  const doubtful = { isProposed: false, keepsJobs: false, laterFlush: 'unknown' };
+  assert.deepEqual(await resultOf([]), doubtful);
+  assert.deepEqual(await resultOf([{ db: 1, omittedIdx: 0 }]), doubtful);
+  assert.deepEqual(await resultOf([], [{ db: 0, omittedIdx: 0 }]), {
+    isProposed: true,
+    keepsJobs: true,
+    laterFlush: 'none',
+  });
+}
+
+export async function listsEachDatabase(): Promise<void> {
+  const { flush, pastOf } = flushedCluster();
+  const changes = Array.from({ length: 30 }, (_, index) => ({
+    ...flush,
+    index,
+    timeMs: index * 3_600_000,
+    databases: [index < 4 ? 0 : 1],
+    sizeBytes: [1, 5, 2, 1][index] ?? 100,
+  }));
+  const { listed } = await proposeFlushes(await pastOf({ changes }), NEED);
+  assert.deepEqual(
+    listed.slice(0, 4).map(({ index }) => index),
+    [1, 3, 4, 20],
+  );
 }

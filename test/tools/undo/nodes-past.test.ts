@@ -3,6 +3,8 @@ import { expect, it } from 'vitest';
 import { StateKeys } from '../../../src/core/tools/import/index.js';
 import type { StateSource } from '../../../src/core/tools/backup/index.js';
 import {
+  heedsOmissionsByDatabase,
+  listsEachDatabase,
   placesTheFlushOrDoubts,
   proposesOnlyWhatIsKnown,
   recognisesTheOtherSource,
@@ -23,6 +25,11 @@ it(
   'finds a flush after an interrupted undo despite a gap, or says that it cannot know',
   placesTheFlushOrDoubts,
 );
+it(
+  'doubts a flush only if a later one of its own database may have been omitted (Y58)',
+  heedsOmissionsByDatabase,
+);
+it("lists each database's latest and largest flush beside the last ten", listsEachDatabase);
 it('says what the nodes have dropped or forgotten', saysWhatIsGone);
 
 it('counts a TTL that had not started from the time of the flush', async () => {

@@ -69,6 +69,7 @@ export const SERVER_FIELDS: readonly ConfigField[] = [
   serverField('allow_network_disk', 'storage', 'true or false'),
   serverField('keep_for_archive_bytes', 'storage', `${WHOLE} of bytes from 0`),
   serverField('keep_for_undo_ms', 'storage', `${WHOLE} from 0 to ${MAX_KEEP_FOR_UNDO_MS}`),
+  serverField('keep_for_undo_bytes', 'storage', `${WHOLE} of bytes from 0`),
   serverField('listen', 'network', ALLOWED_ADDRESS),
   serverField('advertise', 'network', ALLOWED_ADDRESS),
   serverField('zone', 'network', `${ALLOWED_ZONE}, or "" for none`),

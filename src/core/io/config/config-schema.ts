@@ -56,6 +56,7 @@ const serverFields = z.strictObject({
   sync: z.optional(z.enum(['always', 'never'])),
   keepForArchiveBytes: z.optional(z.int().check(z.gte(0))),
   keepForUndoMs: z.optional(z.int().check(z.gte(0), z.lte(MAX_KEEP_FOR_UNDO_MS))),
+  keepForUndoBytes: z.optional(z.int().check(z.gte(0))),
   allowNetworkDisk: z.optional(z.boolean()),
   httpListen: z.optional(z.string().check(z.stringFormat('address', isHttpAddress))),
   listen: z.optional(z.string()),
@@ -73,6 +74,7 @@ export interface ServerOptions {
   readonly sync?: 'always' | 'never' | undefined;
   readonly keepForArchiveBytes?: number | undefined;
   readonly keepForUndoMs?: number | undefined;
+  readonly keepForUndoBytes?: number | undefined;
   readonly allowNetworkDisk?: boolean | undefined;
   readonly httpListen?: string | undefined;
   readonly listen?: string | undefined;

@@ -31,6 +31,8 @@ export interface NodeConfig {
   readonly keptLogBytes?: number | undefined;
   /** How long to keep the state before a flush. Undefined for the default. */
   readonly keepForUndoMs?: number | undefined;
+  /** The bound on the files for an undo, apart from each database's latest flush (Y51). */
+  readonly keepForUndoBytes?: number | undefined;
   /** `never` skips fdatasync: a power cut can then lose acknowledged data. */
   readonly sync: 'always' | 'never';
   /**
@@ -83,6 +85,7 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
     redisWorkLimit: file.server.redisWorkLimit,
     keptLogBytes: file.server.keepForArchiveBytes,
     keepForUndoMs: file.server.keepForUndoMs,
+    keepForUndoBytes: file.server.keepForUndoBytes,
     // An absent value leaves the digest as earlier releases compute it.
     countsDowntime: file.server.countDowntime === false ? false : undefined,
     zone: file.server.zone === '' ? undefined : file.server.zone,

@@ -55,15 +55,17 @@ export type Timing = Pick<NodeConfig, 'tickMs'> &
 export interface StorageSettings {
   readonly sync?: 'always' | 'never';
   readonly segmentBytes?: number;
+  readonly keepForUndoBytes?: number;
 }
 
 export function renderNodeFile(options: RenderNodeFileOptions): string {
-  const { sync, segmentBytes } = options.storage ?? {};
+  const { sync, segmentBytes, keepForUndoBytes } = options.storage ?? {};
   const { zone, leaderPriority } = options.placement ?? {};
   const settings: Readonly<Record<string, string | undefined>> = {
     zone: zone === undefined ? undefined : `"${zone}"`,
     leader_priority: leaderPriority?.toString(),
     segment_bytes: segmentBytes === undefined ? undefined : String(segmentBytes),
+    keep_for_undo_bytes: keepForUndoBytes?.toString(),
     sync: sync === undefined ? undefined : `"${sync}"`,
     ...(options.like && settingsOf(options.like)),
     ...(options.timing && timingSettings(options.timing)),
@@ -101,6 +103,7 @@ function settingsOf(config: NodeConfig) {
     allow_network_disk: isNetworkDiskAllowed ? 'true' : undefined,
     keep_for_archive_bytes: config.keptLogBytes?.toString(),
     keep_for_undo_ms: config.keepForUndoMs?.toString(),
+    keep_for_undo_bytes: config.keepForUndoBytes?.toString(),
     work_limit: redisWorkLimit?.toString(),
   };
 }

@@ -202,7 +202,12 @@ export class PersistentStorage<T> implements Storage<T> {
     return repair;
   }
 
-  #openKeptLog({ ports, keptLogBytes, keepForUndoMs }: PersistentStorageOptions<T>): KeptLog {
+  #openKeptLog({
+    ports,
+    keptLogBytes,
+    keepForUndoMs,
+    keepForUndoBytes,
+  }: PersistentStorageOptions<T>): KeptLog {
     const { identity, log, path, flushRecord } = this.#data;
     const options = {
       path,
@@ -213,6 +218,7 @@ export class PersistentStorage<T> implements Storage<T> {
       found: log.kept,
       record: flushRecord,
       keepMs: keepForUndoMs ?? DEFAULT_KEEP_FOR_UNDO_MS,
+      keepBytes: keepForUndoBytes,
       state: () => this.#state,
       live: log.paths,
       maxBytes: keptLogBytes ?? DEFAULT_KEPT_LOG_BYTES,

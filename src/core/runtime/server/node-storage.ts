@@ -52,6 +52,7 @@ export async function openNodeStorage(
     ports: options.disk?.wrap(real.ports) ?? real.ports,
     keptLogBytes: config.keptLogBytes,
     keepForUndoMs: config.keepForUndoMs,
+    keepForUndoBytes: config.keepForUndoBytes,
     logOptions: new LogOptions({ segmentBytes, sync }),
   });
   adoptMembershipFile(nodeFileSystem, { from: `${path}.members.json`, dataPath: path });

@@ -24,8 +24,9 @@ export interface Flush extends Pick<
 > {
   /** The databases that had keys before this entry emptied them. */
   readonly databases: readonly number[];
-  /** The number of those keys, which only the nodes record. */
+  /** The number and the size of those keys, which only the nodes record. */
   readonly keyCount?: number;
+  readonly sizeBytes?: number;
 }
 
 /** A flush, a swap or a replacement of one database. */

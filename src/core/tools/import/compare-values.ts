@@ -3,6 +3,7 @@
 import { bytesOfValue } from '../../logic/kv/redis/native-keys.js';
 import {
   DatabaseReader,
+  readTime,
   RejectionError,
   type Exchange,
   type KeyFacts,
@@ -38,7 +39,12 @@ export async function compareValues(
   for await (const keys of exists === undefined ? [] : groupsOf(data, exists)) {
     const reader = new DatabaseReader(cluster, keys[0]![0]!.db);
     const facts = await reader.factsOf(keys.map(([first]) => first!.key));
-    const results = await Promise.all(keys.map((key, at) => isEqual(reader, key, facts[at])));
+    // The leader turns a deadline into a TTL by its own clock.
+    const hasDeadline = keys.some((key) => key.at(-1)!.expiresAtMs !== undefined);
+    const nowMs = hasDeadline ? await readTime(cluster) : 0;
+    const results = await Promise.all(
+      keys.map((key, at) => isEqual(reader, key, facts[at], nowMs)),
+    );
     for (const [at, [first]] of keys.entries()) {
       if (results[at]!) unchangedCount += 1;
       else changed.add(first!);
@@ -81,10 +87,11 @@ async function isEqual(
   reader: DatabaseReader,
   pieces: WholeKey,
   facts: KeyFacts | undefined,
+  nowMs: number,
 ): Promise<boolean> {
   const last = pieces.at(-1)!;
   const { type } = last.content;
-  if (facts?.type !== type || !hasSameExpiry(last, facts)) return false;
+  if (facts?.type !== type || !hasSameExpiry(last, facts, nowMs)) return false;
   // `readKey` does not return the expiries of fields.
   if (pieces.some(({ content }) => hasFieldTtls(content))) return false;
   const expected = pieces.flatMap(({ content }) => elementsOf(content));
@@ -103,8 +110,8 @@ async function isEqual(
   return found.length === expected.length && found.every((each, at) => each === expected[at]);
 }
 
-function hasSameExpiry({ ttlMs, expiresAtMs }: KeyPiece, facts: KeyFacts): boolean {
-  const leftMs = expiresAtMs === undefined ? ttlMs : expiresAtMs - Date.now();
+function hasSameExpiry({ ttlMs, expiresAtMs }: KeyPiece, facts: KeyFacts, nowMs: number): boolean {
+  const leftMs = expiresAtMs === undefined ? ttlMs : expiresAtMs - nowMs;
   if (leftMs === undefined || facts.ttlMs === undefined) return leftMs === facts.ttlMs;
   return Math.abs(leftMs - facts.ttlMs) <= DEADLINE_TOLERANCE_MS;
 }

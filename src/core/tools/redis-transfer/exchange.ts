@@ -40,3 +40,11 @@ export function accepted<Value>(
     throw errorOfRejection(`the leader has rejected ${feature}`, error);
   }
 }
+
+/** Returns the server's Unix time in milliseconds. */
+export async function readTime(exchange: Exchange): Promise<number> {
+  const [answer] = await exchange(0, [['TIME']]);
+  if (answer instanceof RejectionError) throw errorOfRejection('cannot read the time', answer);
+  const [seconds, microseconds] = answer as readonly string[];
+  return Number(seconds) * 1_000 + Math.floor(Number(microseconds) / 1_000);
+}

@@ -13,6 +13,7 @@ export { DatabaseReader, scanCommand, scanKeys, type KeyFacts } from './database
 export {
   accepted,
   errorOfRejection,
+  readTime,
   RejectionError,
   type Answer,
   type Exchange,

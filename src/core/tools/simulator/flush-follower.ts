@@ -12,7 +12,11 @@ import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
 import { NO_OBSERVER } from '../../logic/kv/state-observer.js';
 import type { ServerReplyBody } from '../../logic/wire/client-messages.js';
-import type { KeptFlushes, RecordedChange } from '../../logic/wire/kept-flushes.js';
+import {
+  omittedIdxOf,
+  type KeptFlushes,
+  type RecordedChange,
+} from '../../logic/wire/kept-flushes.js';
 import type { RequestOf } from '../../logic/wire/requests.js';
 import type { Prng } from './base/prng.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
@@ -28,7 +32,7 @@ export class FlushFollower {
   readonly #prng: Prng;
   /** Applies the decided log without snapshots or restarts, to find its changes. */
   readonly #model = new KvStateMachine();
-  readonly #changes: Pick<RecordedChange, 'index' | 'change'>[] = [];
+  readonly #changes: (Pick<RecordedChange, 'index' | 'change'> & { readonly db: number })[] = [];
 
   constructor(world: World, prng: Prng) {
     this.#world = world;
@@ -37,7 +41,11 @@ export class FlushFollower {
       ...NO_OBSERVER,
       onEffect: (index, effect) => {
         if ((effect.kind === 'clear' || effect.kind === 'swap') && effect.db < REDIS_DATABASES)
-          this.#changes.push({ index, change: effect.kind === 'clear' ? 'flushed' : 'swapped' });
+          this.#changes.push({
+            index,
+            db: effect.db,
+            change: effect.kind === 'clear' ? 'flushed' : 'swapped',
+          });
       },
     });
   }
@@ -56,7 +64,8 @@ export class FlushFollower {
     if (queue.nowUs < untilUs) queue.after(POLL_US, () => this.pollUntil(untilUs));
   }
 
-  #checkRecord({ pid }: SimulatedNode, { changes, known, omittedIdx }: KeptFlushes): void {
+  #checkRecord({ pid }: SimulatedNode, record: KeptFlushes): void {
+    const { changes, known } = record;
     const { invariants, marks } = this.#world;
     for (const entry of invariants.decided.slice(this.#model.appliedIdx)) {
       const command = decodeCommand(entry);
@@ -66,8 +75,11 @@ export class FlushFollower {
     const recorded = new Set(changes.map(({ index, change }) => `${index} ${change}`));
     if (recorded.size < changes.length)
       throw new InvariantViolation(60, `node ${pid} has recorded a change twice`);
-    for (const { index, change } of this.#changes) {
-      if (recorded.has(`${index} ${change}`) || (change === 'flushed' && index < omittedIdx))
+    for (const { index, db, change } of this.#changes) {
+      if (
+        recorded.has(`${index} ${change}`) ||
+        (change === 'flushed' && index < omittedIdxOf(record, db))
+      )
         continue;
       if (known.some(({ fromIdx, toIdx }) => fromIdx <= index && index < toIdx))
         throw new InvariantViolation(60, `node ${pid} has not recorded entry ${index}`);

@@ -16,6 +16,7 @@ export {
   earlierUndoOf,
   nameDatabases,
   objectionTo,
+  objectionToList,
   proposeFlushes,
   remainingOf,
   targetAt,

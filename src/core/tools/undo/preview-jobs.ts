@@ -64,7 +64,7 @@ export async function previewJobs(request: PreviewRequest): Promise<JobPreview> 
     if (!canCarry) return listing;
     return { ...listing, jobs: [...(await findOwnKeys(listing.jobs, databases, state)).keys()] };
   };
-  const gap = interval && past.gapAfter(interval.flush);
+  const gap = interval && past.gapAfter({ ...interval.flush, databases: interval.databases });
   // The nodes record flushes and undos apart from their log, but an archive's gap can hide them.
   const doubt = past.location === undefined ? interval && past.doubtAbout(interval.flush) : gap;
   const hasAllChanges = doubt === undefined;

@@ -102,6 +102,8 @@ export interface PersistentStorageOptions<T> extends PersistentStorageSettings<T
   readonly keptLogBytes?: number | undefined;
   /** How long to keep the state before a flush. Default: `DEFAULT_KEEP_FOR_UNDO_MS`. */
   readonly keepForUndoMs?: number | undefined;
+  /** The bound on the files for an undo, apart from each database's latest flush (Y51). */
+  readonly keepForUndoBytes?: number | undefined;
   /**
    * Whether to copy arguments and results, for callers that may modify them. omnikv's own nodes
    * never modify them.

@@ -10,12 +10,17 @@ import { crc32 } from '../../../base/codec/checksum.js';
 import { decodeAll } from '../../../base/codec/decoded.js';
 import { list, optional, record, uint } from '../../../base/codec/fields.js';
 import { MAX_RECORDED_CHANGES } from '../../../base/limits.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
 import {
   knownRangesField,
+  MAX_KNOWN_RANGES,
+  omittedIdxOf,
   recordedChangeField,
-  type KeptFlushes,
+  withSpared,
+  type Coverage,
   type RecordedChange,
 } from '../../../logic/wire/kept-flushes.js';
+import { hasFiles, largestFirst, lastOfEach, rankFlushes } from './rank-flushes.js';
 
 /** The files from which the state before a flush can be replayed. */
 export interface FlushBase {
@@ -33,37 +38,39 @@ export interface RecordRow {
   base: FlushBase | undefined;
 }
 
-interface Stored {
+interface Stored extends Omit<Coverage, 'spared'> {
   readonly version: number;
   readonly rows: readonly RecordRow[];
-  readonly known: KeptFlushes['known'];
-  readonly omittedIdx: number;
 }
 
+/** 0.8.0 deletes a record of any other version, and with it the kept files. */
 const VERSION = 1;
 const CHECKSUM_BYTES = 4;
 
-const storedField = record<Stored>({
-  version: uint,
-  rows: list(
-    record<RecordRow>({
-      change: recordedChangeField,
-      sinceMs: uint,
-      base: optional(
-        record<FlushBase>({ snapshotIdx: uint, firstSeq: uint, lastSeq: optional(uint) }),
-      ),
-    }),
-    MAX_RECORDED_CHANGES,
-  ),
-  known: knownRangesField,
-  omittedIdx: uint,
-});
+const storedField = withSpared(
+  record<Stored>({
+    version: uint,
+    rows: list(
+      record<RecordRow>({
+        change: recordedChangeField,
+        sinceMs: uint,
+        base: optional(
+          record<FlushBase>({ snapshotIdx: uint, firstSeq: uint, lastSeq: optional(uint) }),
+        ),
+      }),
+      MAX_RECORDED_CHANGES,
+    ),
+    known: knownRangesField,
+    omittedIdx: uint,
+  }),
+);
 
-export class FlushRecord {
+export class FlushRecord implements Coverage {
   rows: RecordRow[] = [];
-  /** See `KeptFlushes`. The last range grows as entries are applied. */
+  /** The last range grows as entries are applied. */
   known: { fromIdx: number; toIdx: number }[] = [];
   omittedIdx = 0;
+  spared: Coverage['spared'] = [];
   /** A restarted node applies the entries below this index again. */
   #restoredIdx = 0;
 
@@ -74,22 +81,24 @@ export class FlushRecord {
       return undefined;
     const decoded = decodeAll(body, (reader) => storedField.read(reader));
     if (!decoded.ok || decoded.value.version !== VERSION) return undefined;
-    const { rows, known, omittedIdx } = decoded.value;
+    const { rows, known, omittedIdx, spared } = decoded.value;
     const result = new FlushRecord();
     // The record can be ahead of the log, whose entries are applied before their sync.
     result.known = known
       .map(({ fromIdx, toIdx }) => ({ fromIdx, toIdx: Math.min(toIdx, logEndIdx) }))
-      .filter(({ fromIdx, toIdx }) => fromIdx <= toIdx);
+      .filter(({ fromIdx, toIdx }) => fromIdx <= toIdx)
+      .slice(-MAX_KNOWN_RANGES);
     result.#restoredIdx = result.known.at(-1)?.toIdx ?? 0;
     result.rows = rows.filter(({ change }) => change.index < result.#restoredIdx);
     result.omittedIdx = omittedIdx;
+    result.spared = spared;
     return result;
   }
 
   encode(seed: number): Uint8Array {
-    const { rows, known, omittedIdx } = this;
+    const { rows, known, omittedIdx, spared } = this;
     const writer = new ByteWriter(new Uint8Array(256));
-    storedField.write(writer, { version: VERSION, rows, known, omittedIdx });
+    storedField.write(writer, { version: VERSION, rows, known, omittedIdx, spared });
     const body = writer.finish();
     const bytes = new Uint8Array(CHECKSUM_BYTES + body.length);
     bytes.set(body, CHECKSUM_BYTES);
@@ -122,7 +131,7 @@ export class FlushRecord {
   skipTo(snapshotIdx: number): void {
     if (snapshotIdx <= (this.known.at(-1)?.toIdx ?? Infinity)) return;
     this.known.push({ fromIdx: snapshotIdx, toIdx: snapshotIdx });
-    if (this.known.length > MAX_RECORDED_CHANGES) this.known.shift();
+    if (this.known.length > MAX_KNOWN_RANGES) this.known.shift();
   }
 
   /** Returns the snapshots that the flushes below this index need. */
@@ -145,23 +154,25 @@ export class FlushRecord {
     return true;
   }
 
-  /**
-   * Omits a flush if most rows are flushes, and otherwise the oldest other change.
-   * Flushes without files go first, then those that removed least, and of equal ones the later,
-   * so that a repeat does not displace the first.
-   */
+  /** Omits a flush if most rows are flushes, and otherwise the oldest other change. */
   #omitOne(): void {
     const flushes = this.rows.filter(({ change }) => change.change === 'flushed');
-    const dropped = flushes.slice(0, -1).filter(({ base }) => base === undefined);
-    const candidates = dropped.length > 0 ? dropped : flushes.slice(0, -1);
     const omitted =
       2 * flushes.length > this.rows.length
-        ? candidates.reduce((a, b) => (a.change.sizeBytes < b.change.sizeBytes ? a : b))
+        ? leastNeeded(flushes)
         : this.rows.find(({ change }) => change.change !== 'flushed')!;
     this.rows = this.rows.filter((row) => row !== omitted);
-    const { change, index } = omitted.change;
-    if (change === 'flushed') this.omittedIdx = Math.max(this.omittedIdx, index + 1);
-    else this.#forgetBefore(index + 1);
+    if (omitted.change.change === 'flushed') this.#noteOmission(omitted.change);
+    else this.#forgetBefore(omitted.change.index + 1);
+  }
+
+  #noteOmission({ index, databases }: RecordedChange): void {
+    const all = Array.from({ length: REDIS_DATABASES }, (_, db) => ({
+      db,
+      omittedIdx: Math.max(omittedIdxOf(this, db), databases.includes(db) ? index + 1 : 0),
+    }));
+    this.omittedIdx = Math.max(this.omittedIdx, index + 1);
+    this.spared = all.filter(({ omittedIdx }) => omittedIdx < this.omittedIdx);
   }
 
   #forgetBefore(index: number): void {
@@ -169,6 +180,16 @@ export class FlushRecord {
       .filter(({ toIdx }) => toIdx >= index)
       .map(({ fromIdx, toIdx }) => ({ fromIdx: Math.max(fromIdx, index), toIdx }));
   }
+}
+
+/**
+ * Flushes without files go first. A database's latest flush stays even without files, or an older one
+ * would pass for it.
+ */
+function leastNeeded(flushes: readonly RecordRow[]): RecordRow {
+  const latest = lastOfEach(flushes);
+  const dropped = flushes.filter((flush) => !hasFiles(flush) && !latest.has(flush));
+  return (dropped.length > 0 ? largestFirst(dropped) : rankFlushes(flushes)).at(-1)!;
 }
 
 /** A flush without a time may be of any age, as in the log that an upgraded node replays. */

@@ -2,14 +2,14 @@
 
 import type { Scheduler } from '../../platform/ports/index.js';
 import { BackgroundCalls } from '../directory/background-calls.js';
-import { FlushFiles, type FlushFilesOptions } from './flush-files.js';
+import { UndoFiles, type UndoFilesOptions } from './undo-files.js';
 import { KeptReader, type KeptReaderOptions } from './kept-reader.js';
 import { KeptSegments, type KeptSegmentsOptions } from './kept-segments.js';
 
 export interface KeptLog {
   readonly segments: KeptSegments;
   /** @internal */
-  readonly flushes: FlushFiles;
+  readonly flushes: UndoFiles;
   readonly reader: KeptReader;
   /**
    * The disk space of all kept files.
@@ -27,7 +27,7 @@ export interface KeptLog {
 
 export function openKeptLog(
   options: Omit<
-    KeptSegmentsOptions & KeptReaderOptions & FlushFilesOptions,
+    KeptSegmentsOptions & KeptReaderOptions & UndoFilesOptions,
     'calls' | 'segments' | 'hasFlush' | 'chooseForUndo'
   >,
   scheduler: Scheduler,
@@ -39,7 +39,7 @@ export function openKeptLog(
     hasFlush: () => !options.record.isEmpty,
     chooseForUndo: (kept) => flushes.choose(kept),
   });
-  const flushes: FlushFiles = new FlushFiles({ ...options, calls, segments });
+  const flushes: UndoFiles = new UndoFiles({ ...options, calls, segments });
   const reader = new KeptReader({ ...options, calls, segments: () => segments.list() });
   return {
     segments,

@@ -11,7 +11,7 @@ import { BackgroundCalls } from '../directory/background-calls.js';
 import { logPathOf, requireSnapshots } from '../directory/data-directory.js';
 import type { DiskReserve } from '../directory/disk-reserve.js';
 import type { DirectoryIdentity } from '../format/identity.js';
-import type { FlushFiles } from '../kept/flush-files.js';
+import type { UndoFiles } from '../kept/undo-files.js';
 import { LogTrimmer, type LogTrimmerOptions, type Trim } from './log-trimmer.js';
 import type { StoragePorts } from '../format/persistent-storage-config.js';
 import { SnapshotFiles } from './snapshot-files.js';
@@ -33,7 +33,7 @@ export interface SnapshotKeeperOptions extends Pick<
    */
   readonly areSnapshotsRequired: boolean;
   readonly reserve: DiskReserve;
-  readonly flushes: Pick<FlushFiles, 'snapshotBegins' | 'adoptSnapshot'>;
+  readonly flushes: Pick<UndoFiles, 'snapshotBegins' | 'adoptSnapshot'>;
   /** Returns what the current state of the log allows to be removed. */
   readonly covered: () => Trim;
 }

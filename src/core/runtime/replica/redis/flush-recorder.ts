@@ -1,7 +1,7 @@
 /** Tells the storage of each applied entry that flushes, swaps or replaces a database (Y50, Y52). */
 
 import { MAX_RECORDED_TEXT_LENGTH } from '../../../base/limits.js';
-import type { FlushFiles } from '../../../io/storage/kept/flush-files.js';
+import type { UndoFiles } from '../../../io/storage/kept/undo-files.js';
 import { forgottenFlushIdxOf } from '../../../logic/kv/archive-state.js';
 import { REDIS_DATABASES, REPLACEMENT_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import { flusherOf, flushTimeOf, type Flusher } from '../../../logic/kv/redis/flush-note.js';
@@ -19,12 +19,12 @@ interface Pending {
 }
 
 export class FlushRecorder {
-  readonly #files: FlushFiles;
+  readonly #files: UndoFiles;
   readonly #stateMachine: StateMachine;
   readonly #wallMs: () => number;
   #pending: Pending | undefined;
 
-  constructor(files: FlushFiles, stateMachine: StateMachine, wallMs: () => number) {
+  constructor(files: UndoFiles, stateMachine: StateMachine, wallMs: () => number) {
     this.#files = files;
     this.#stateMachine = stateMachine;
     this.#wallMs = () => Math.max(0, Math.floor(wallMs()));

@@ -146,6 +146,10 @@ export class ArchivePast implements Past {
     return undefined;
   }
 
+  omitsFlushAfter(): boolean {
+    return false;
+  }
+
   /** The archive shows only the flushes in the ranges that it can restore. */
   lossOf(): undefined {
     return undefined;

@@ -2,6 +2,7 @@
 
 import { advice, again } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
+import { lastOfEachDatabase } from '../../../logic/wire/kept-flushes.js';
 import {
   formatTime,
   importBackup,
@@ -41,16 +42,46 @@ export async function proposeFlushes(past: Past, { moment, db }: Need): Promise<
     db,
   });
   if (flushes.length === 0) throw past.noFlush(db);
-  // Many small flushes must not push the one that did the harm out of the list.
-  const largest = nearby.reduce((a, b) => ((b.keyCount ?? 0) >= (a.keyCount ?? 0) ? b : a));
+  // Routine flushes must not push the one that did the harm out of the list.
+  const notable = new Set([
+    ...lastOfEachDatabase(flushes, (flush) => selectedOf(flush, db)),
+    ...largestOf(flushes, db),
+    ...largestOf(nearby, db),
+  ]);
   const shown = flushes.filter(
-    (flush, at) => flush === largest || at >= flushes.length - LISTED_COUNT,
+    (flush, at) => notable.has(flush) || at >= flushes.length - LISTED_COUNT,
   );
   const listed = shown.map((flush) => markFlush(flush, changes));
   const isRepeated = listed
     .slice(0, -1)
     .some((flush, at) => nearby.includes(shown[at]!) && isOpen(flush, db));
   return { listed, isRepeated, changes, hasGap };
+}
+
+/** Returns each database's largest flush, and of equal ones the first. An archive knows no sizes. */
+function largestOf(flushes: readonly Flush[], db: number | undefined): Set<Flush> {
+  const ascending = flushes
+    .filter(({ sizeBytes }) => sizeBytes !== undefined)
+    .sort((a, b) => a.sizeBytes! - b.sizeBytes! || b.index - a.index);
+  return lastOfEachDatabase(ascending, (flush) => selectedOf(flush, db));
+}
+
+/** Returns an error if the last listed flush may not be the latest one, which a node of 0.8.0 can omit (Y58). */
+export function objectionToList(
+  { listed }: Proposal,
+  past: Past,
+  { db }: Need,
+): OmnikvError | undefined {
+  const last = listed.at(-1)!;
+  if (!past.omitsFlushAfter(last, db)) return undefined;
+  const message = `${describeFlush(last)} may not be the latest one, because the nodes have dropped some of many later flushes; nothing was replaced`;
+  const anyway = again({ before: last.index, 'keep-jobs': false, yes: false });
+  return new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: [
+      advice`If you mean that flush, go back to before it, and lose every write since: ${anyway}`,
+      advice`To go back to a backup file: ${importBackup('FILE')}`,
+    ],
+  });
 }
 
 /**

@@ -46,11 +46,18 @@ export async function choosePast(need: Need, sources: Sources): Promise<Past> {
   nodes.fallBack = (index, error) => archivedState(index, error, sources);
   const wanted = await candidatesIn(nodes, need);
   const kept = wanted.filter((flush) => nodes.lossOf(flush) === undefined);
+  const last = kind === 'latest' ? wanted.at(-1) : undefined;
   if (kept.length === 0) {
     const archive = await reachArchive(need, sources);
     // An archive that lacks the last flush would propose an older one (Y33).
-    const last = kind === 'latest' ? wanted.at(-1) : undefined;
     return archive !== undefined && (last === undefined || archive.has(last)) ? archive : nodes;
+  }
+  if (last !== undefined && nodes.omitsFlushAfter(last, need.db)) {
+    // An archive knows the latest flush only if it has no gap after that flush.
+    const archive = await tryArchive(need, sources, true);
+    const found = await archive?.recentFlushes({ db: need.db });
+    const latest = found?.flushes.at(-1);
+    return latest !== undefined && archive!.gapAfter(latest) === undefined ? archive! : nodes;
   }
   const hasGap = kept.some((flush) => nodes.gapAfter(flush) !== undefined);
   if (archiveRole === 'fallback' && !hasGap && kept.length === wanted.length) return nodes;

@@ -46,7 +46,7 @@ export function obstacleToCarrying(
   const change = changes.find((each) => each.change !== 'flushed');
   if (change !== undefined)
     return `database ${change.db} was ${change.change} at ${formatTime(change.timeMs)}, after the flush`;
-  return past.gapAfter(flush, exchange);
+  return past.gapAfter({ ...flush, databases }, exchange);
 }
 
 export function cannotCarry(obstacle: string, outcome: string): OmnikvError {

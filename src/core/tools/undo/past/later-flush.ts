@@ -10,7 +10,12 @@ import { isBefore } from './undone-flushes.js';
 export type LaterFlush =
   | { readonly kind: 'none' }
   | { readonly kind: 'found'; readonly flush: Flush }
-  | { readonly kind: 'unknown'; readonly reason: string };
+  | {
+      readonly kind: 'unknown';
+      readonly reason: string;
+      /** Set if an archive was readable, but has a gap or ends too early. */
+      readonly isArchiveIncomplete?: boolean;
+    };
 
 /** Decides whether the last flush follows the exchange of the replacement with this id. */
 export async function flushAfterExchange(
@@ -29,7 +34,10 @@ export async function flushAfterExchange(
   const reason = past.location === undefined ? past.doubtAbout(last) : past.gapAfter(last);
   if (reason !== undefined) return { kind: 'unknown', reason };
   // The changes after the flush are complete, so an exchange that they lack came before it.
-  return last === flush ? { kind: 'found', flush } : { kind: 'none' };
+  if (last === flush) return { kind: 'found', flush };
+  return past.omitsFlushAfter(last, db)
+    ? { kind: 'unknown', reason: 'the nodes have dropped some of many later flushes' }
+    : { kind: 'none' };
 }
 
 /** Asks the nodes, and the archive if they do not know. A source that fails counts as not knowing. */
@@ -45,9 +53,19 @@ export async function findLaterFlush(
   // The search of an archive can take long, and a user who named a moment has asked for no flush.
   if (later.kind !== 'unknown' || need.moment.kind !== 'latest') return later;
   try {
-    const archive = await tryArchive(need, { ...sources, archiveRole: 'fallback' }, true);
-    if (archive === undefined) return later;
-    return await step('searching for flushes', () => flushAfterExchange(archive, id, need.db));
+    const found = await sources.openArchive(true);
+    if (found === undefined) return later;
+    const archive = await tryArchive(
+      need,
+      { ...sources, openArchive: () => Promise.resolve(found) },
+      true,
+    );
+    if (found.past.histories.length === 0) return later;
+    const result: LaterFlush =
+      archive === undefined
+        ? { kind: 'unknown', reason: `${later.reason}, and the archive is behind` }
+        : await step('searching for flushes', () => flushAfterExchange(archive, id, need.db));
+    return result.kind === 'unknown' ? { ...result, isArchiveIncomplete: true } : result;
   } catch (error) {
     return asUnknown(error);
   }

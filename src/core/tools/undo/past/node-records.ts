@@ -1,10 +1,11 @@
 /** Merges what the nodes have recorded about recent flushes. Each knows only the entries that it has applied itself. */
 
 import { formatDuration } from '../../../base/text.js';
-import type {
-  FlushDropReason,
-  KeptFlushes,
-  RecordedChange,
+import {
+  omittedIdxOf,
+  type FlushDropReason,
+  type KeptFlushes,
+  type RecordedChange,
 } from '../../../logic/wire/kept-flushes.js';
 import { flushesOf, type DatabaseChange, type Flush } from '../../archive/index.js';
 import { LIVE_HISTORY } from './past.js';
@@ -14,7 +15,8 @@ export type NodeAnswer = KeptFlushes | 'older' | 'silent';
 
 const LOSSES: Readonly<Record<FlushDropReason, string>> = {
   disk: 'the nodes have dropped its keys for lack of disk space',
-  limit: 'the nodes have dropped its keys to stay within keep_for_archive_bytes',
+  limit:
+    'the nodes have dropped its keys to stay within keep_for_archive_bytes or keep_for_undo_bytes',
   missing: 'the files with its keys were deleted or damaged',
   olderLeader: 'the leader at that time was older than 0.8.0',
 };
@@ -44,10 +46,10 @@ export class NodeRecords {
       .filter(({ index }) => index >= this.#forgottenIdx);
     const distinct = new Map(recorded.map((each) => [`${each.index} ${each.change}`, each]));
     this.changes = [...distinct.values()].sort((a, b) => a.index - b.index).flatMap(changesOf);
-    this.flushes = flushesOf(this.changes).map((flush) => ({
-      ...flush,
-      keyCount: distinct.get(`${flush.index} flushed`)!.keyCount,
-    }));
+    this.flushes = flushesOf(this.changes).map((flush) => {
+      const { keyCount, sizeBytes } = distinct.get(`${flush.index} flushed`)!;
+      return { ...flush, keyCount, sizeBytes };
+    });
   }
 
   /** Whether no undo or swap after this entry can have been missed (Y58). */
@@ -58,12 +60,17 @@ export class NodeRecords {
     );
   }
 
-  /** Whether the flushes after this entry are all listed too. */
-  isCompleteAfter(index: number): boolean {
-    const ranges = this.#all.flatMap(({ known, omittedIdx }) =>
-      known.map(({ fromIdx, toIdx }) => ({ fromIdx: Math.max(fromIdx, omittedIdx), toIdx })),
-    );
-    return this.#cover(index + 1, ranges);
+  /** Whether the flushes of these databases after this entry are all listed too. */
+  isCompleteAfter(index: number, databases: readonly number[]): boolean {
+    return databases.every((db) => {
+      const ranges = this.#all.flatMap((record) =>
+        record.known.map(({ fromIdx, toIdx }) => ({
+          fromIdx: Math.max(fromIdx, omittedIdxOf(record, db)),
+          toIdx,
+        })),
+      );
+      return this.#cover(index + 1, ranges);
+    });
   }
 
   lossOf(index: number): string | undefined {
@@ -75,8 +82,8 @@ export class NodeRecords {
     return [loss, ...this.describeSilence()].join(', and ');
   }
 
-  gapAfter(index: number): string | undefined {
-    if (!this.isCompleteAfter(index))
+  gapAfter(index: number, databases: readonly number[]): string | undefined {
+    if (!this.isCompleteAfter(index, databases))
       return 'the nodes do not know all that has followed the flush';
     const hasLog = ({ kept, appliedIdx }: KeptFlushes): boolean =>
       appliedIdx >= this.appliedIdx && kept.some((each) => each.index <= index && each.hasLaterLog);
@@ -104,7 +111,7 @@ export class NodeRecords {
       keepMs > 0 && `a flush expires after ${formatDuration(keepMs)}`,
       this.#forgottenIdx > 0 && 'an admin has made them forget earlier flushes',
       this.#all.some(({ omittedIdx }) => omittedIdx > this.#forgottenIdx) &&
-        'they have dropped the smallest of many flushes',
+        'they have dropped some of many flushes',
       [...this.answers.values()].includes('older') && 'nodes before 0.8.0 keep none',
     ];
     return [...bounds.filter((each) => each !== false), ...this.describeSilence()];

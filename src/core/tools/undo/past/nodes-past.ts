@@ -17,9 +17,17 @@ import {
   type RecentFlushes,
 } from '../../archive/index.js';
 import { downloadSnapshot, memorySource, nextTurn, readOpenSnapshot } from '../../backup/index.js';
+import { ALL_DATABASES } from '../../redis-transfer/index.js';
 import { askNodes, type NodeAccess } from './ask-nodes.js';
 import { NodeRecords } from './node-records.js';
-import { LIVE_HISTORY, type Entry, type FlushSearch, type OnEntry, type Past } from './past.js';
+import {
+  LIVE_HISTORY,
+  type Entry,
+  type FlushSearch,
+  type OnEntry,
+  type Past,
+  type ScopedEntry,
+} from './past.js';
 
 type Snapshot = ReturnType<NodeRecords['snapshotsBefore']>[number];
 
@@ -78,12 +86,18 @@ export class NodesPast implements Past {
     ].join(', and ');
   }
 
+  omitsFlushAfter({ index }: Entry, db: number | undefined): boolean {
+    const databases = db === undefined ? ALL_DATABASES : [db];
+    // `doubtAbout` reports a part of the log that the nodes have missed.
+    return this.#records.isKnownAfter(index) && !this.#records.isCompleteAfter(index, databases);
+  }
+
   lossOf({ index }: Entry): string | undefined {
     return this.#records.lossOf(index);
   }
 
-  gapAfter({ index }: Entry): string | undefined {
-    return this.#records.gapAfter(index);
+  gapAfter({ index, databases = ALL_DATABASES }: ScopedEntry): string | undefined {
+    return this.#records.gapAfter(index, databases);
   }
 
   /** A file can be damaged or vanish at any time, so this tries every snapshot of every node (Y59). */

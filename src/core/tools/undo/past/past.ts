@@ -1,4 +1,7 @@
-/** What an undo needs to know about a cluster's past. Its archive can tell, and so can its nodes. */
+/**
+ * A *past* is a source of a cluster's earlier states and flushes: either its archive, or the files that
+ * its nodes have kept. An undo reads both through this interface.
+ */
 
 import type { OmnikvError } from '../../../base/errors.js';
 import type {
@@ -11,7 +14,10 @@ import type {
 
 export type Entry = Pick<Flush, 'history' | 'index'>;
 
-/** An archive numbers its histories from 1. The nodes have only the log that they run on, which is this one (Y57). */
+/** An entry, and the databases whose later changes matter to the caller. By default, all do. */
+export type ScopedEntry = Entry & Partial<Pick<Flush, 'databases'>>;
+
+/** The number of the log that the nodes run on, which is their only history. An archive numbers its histories from 1 (Y57). */
 export const LIVE_HISTORY = 0;
 
 export interface Past {
@@ -28,10 +34,12 @@ export interface Past {
   changesAfter(entry: Entry): Promise<DatabaseChange[]>;
   /** Says why an undo of the flush may be missing from those changes, if the past can tell. */
   doubtAbout(flush: Entry): string | undefined;
+  /** Whether a full record may have omitted a flush of this database, or of any, after the entry (Y52). */
+  omitsFlushAfter(entry: Entry, db: number | undefined): boolean;
   /** Says why the state before a flush is gone, or returns undefined if it is there. */
   lossOf(flush: Flush): string | undefined;
   /** Says what is missing between a flush and `end` or the present, or returns undefined if nothing is. */
-  gapAfter(flush: Entry, end?: Entry): string | undefined;
+  gapAfter(flush: ScopedEntry, end?: Entry): string | undefined;
   /** Rebuilds a state in memory. */
   stateAt(moment: Moment): Promise<ArchiveSource>;
   /** Passes on the entries below `toIdx` in order, and stops early at the first one that is missing. */

@@ -30,7 +30,7 @@ export function markFlush(flush: Flush, changes: readonly DatabaseChange[]): Mar
   };
 }
 
-/** What an undo records about the state to which it goes back, so that both kinds of past can place it (Y57). */
+/** What an undo records about the state to which it goes back, in a form that both the archive and the nodes' records can place in their log (Y57). */
 export function originOf({ history, snapshotIdx: index }: ArchiveSource, past: Past): Origin {
   return { history, index, isOfEarlierLog: history !== past.histories.at(-1) || undefined };
 }

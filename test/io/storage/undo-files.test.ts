@@ -51,7 +51,7 @@ it('a time of 0 keeps nothing, and removes what was kept', async () => {
   expect(leftOf(run)).toEqual([[], [30], false]);
 });
 
-it('the later log goes first, and an undo stays recorded across that gap (Y52)', async () => {
+it('an undo stays recorded after the node has dropped the log that contains it (Y52)', async () => {
   const first = await flushed({ keptLogBytes: 0 });
   expect(await first.readAll()).toEqual(expect.arrayContaining(numbers(6, 11)));
   expect(first.flushes.describe().kept).toMatchObject([{ index: 10, hasLaterLog: false }]);

@@ -26,9 +26,9 @@ import {
   type KeptSegments,
   type KeptSegmentsOptions,
 } from './kept-segments.js';
-import { planFlushFiles } from './plan-flush-files.js';
+import { planUndoFiles } from './plan-undo-files.js';
 
-export interface FlushFilesOptions extends Omit<
+export interface UndoFilesOptions extends Omit<
   KeptSegmentsOptions,
   'found' | 'hasFlush' | 'chooseForUndo'
 > {
@@ -37,6 +37,8 @@ export interface FlushFilesOptions extends Omit<
   readonly path: string;
   readonly seed: number;
   readonly keepMs: number;
+  /** If set, this bound replaces `maxBytes`, and exempts each database's latest flush instead of the largest ones. */
+  readonly keepBytes: number | undefined;
   readonly record: FlushRecord;
   readonly segments: Pick<KeptSegments, 'release' | 'forgetDeleted'>;
   readonly state: () => { readonly snapshotIdx: number; readonly decidedIdx: number };
@@ -52,8 +54,8 @@ export interface FlushOwner {
 /** Every status asks about the files, so the disk is checked at most this often. */
 const CHECK_INTERVAL_MS = 1_000;
 
-export class FlushFiles {
-  readonly #options: FlushFilesOptions;
+export class UndoFiles {
+  readonly #options: UndoFilesOptions;
   readonly #record: FlushRecord;
   /** The sizes of the snapshots that only a flush needs, by index. */
   readonly #snapshots = new Map<number, number>();
@@ -72,7 +74,7 @@ export class FlushFiles {
   #saving: 'idle' | 'busy' | 'again' = 'idle';
   #hasWarned = false;
 
-  constructor(options: FlushFilesOptions) {
+  constructor(options: UndoFilesOptions) {
     this.#options = options;
     this.#record = options.record;
     const { snapshotIdx, decidedIdx } = options.state();
@@ -148,14 +150,15 @@ export class FlushFiles {
   /** Returns the segments that must stay, and gives up the flushes and snapshots that do not fit. */
   choose(kept: readonly KeptSegment[]): ReadonlySet<number> {
     if (this.#record.isEmpty && this.#seqs.size + this.#snapshots.size === 0) return this.#seqs;
-    const { maxBytes, spareBytes } = this.#options;
+    const { keepBytes, maxBytes, spareBytes } = this.#options;
     this.#useCurrentSnapshot();
-    const { seqs, dropped } = planFlushFiles(this.#flushes, {
+    const { seqs, dropped } = planUndoFiles(this.#record.rows, {
       segments: new Map(kept.map(({ seq, sizeBytes }) => [seq, sizeBytes])),
       firstLiveSeq: this.#firstLiveSeq(),
       snapshots: this.#snapshots,
       diskBytes: Math.max(0, KEPT_LOG_SHARE * (spareBytes() ?? Infinity)),
-      maxBytes,
+      maxBytes: keepBytes ?? maxBytes,
+      exempt: keepBytes === undefined ? 'largest' : 'latest',
     });
     for (const [flush, reason] of dropped) this.#drop(flush, reason);
     for (const [idx, sizeBytes] of this.#snapshots)
@@ -185,6 +188,7 @@ export class FlushFiles {
       changes: record.rows.map(({ change }) => change),
       known: record.known.map((range) => ({ ...range })),
       omittedIdx: record.omittedIdx,
+      spared: record.spared,
       kept: this.#flushes.map((flush) => this.#describeFlush(flush)),
       snapshotIdx: state().snapshotIdx,
     };
