@@ -11,7 +11,7 @@ import {
 import { counted } from '../cli/terminal/counted.js';
 import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.js';
 import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.js';
-import { warnIfGitWouldAdd } from '../cli/base/git-warning.js';
+import { warnIfPublishable } from '../cli/base/publish-guard.js';
 import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { parseRetention, parseSize } from '../cli/base/units.js';
@@ -161,7 +161,7 @@ export default class Backup extends ClusterCommand {
       this.output.line(
         `${args.file}: ${summary}${/\.gz(?:\.age)?$/.test(file) ? ' before compression' : ''}`,
       );
-    if (!isPiped && key === undefined) await this.#warnOfGit(file);
+    if (!isPiped && key === undefined) await this.#guard(file, 'data');
     this.output.success({ ...report });
   }
 
@@ -210,7 +210,7 @@ export default class Backup extends ClusterCommand {
       onEvent: (event) => renderArchiveEvent(this.output, event),
       onClusterError: 'enrolment' in source ? outageIfLockedOut : undefined,
     };
-    if (options.key === undefined) await this.#warnOfGit(`${directory}/`);
+    if (options.key === undefined) await this.#guard(directory, 'archive');
     const logger = {
       info: (event: string) => this.output.note(CREDENTIAL_NOTES[event] ?? event),
       warn: (_event: string, fields = {}) =>
@@ -223,9 +223,8 @@ export default class Backup extends ClusterCommand {
     this.output.success({ directory });
   }
 
-  async #warnOfGit(location: string): Promise<void> {
-    if (!isBucketUrl(location))
-      await warnIfGitWouldAdd(this.output, location, "the cluster's data");
+  async #guard(location: string, kind: 'data' | 'archive'): Promise<void> {
+    if (!isBucketUrl(location)) await warnIfPublishable(this.output, location, kind);
   }
 
   /** As for `run --members`, the parents of the directory are not searched. */

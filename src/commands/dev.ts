@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, integer, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
+import { warnIfPublishable } from '../cli/base/publish-guard.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { clusterModeFlag } from '../cli/base/gateway-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
@@ -149,9 +149,11 @@ export default class Dev extends BaseCommand {
         onCreated: (directory) => this.#noteRedisFiles(directory),
         onWarning: (text) => this.#notes.warn(text),
       },
-      (server) => {
+      async (server) => {
+        if (flags.dir !== undefined)
+          await warnIfPublishable(this.#notes, server.cluster.layout.directory, 'cluster');
         this.#announce(server, { isServer, isTemporary: flags.dir === undefined });
-        return this.#during(server, faults, () =>
+        await this.#during(server, faults, () =>
           isServer ? this.#awaitEnd(server) : this.#runCommand(server, command),
         );
       },
@@ -187,7 +189,6 @@ export default class Dev extends BaseCommand {
     { isServer, isTemporary }: Record<'isServer' | 'isTemporary', boolean>,
   ): void {
     const { directory } = cluster.layout;
-    if (!isTemporary) warnIfDockerWouldCopy(this.#notes, directory);
     const nodeCount = cluster.pids.length;
     const ready = `omnikv is ready at ${url} (${counted(nodeCount, 'node')}, no password)`;
     const data = isTemporary

@@ -5,7 +5,7 @@ import { advice, launch, omnikv, START_NEW_NODE, startNodes } from '../core/base
 import { backupFlags, backupOfFlags } from '../cli/backup/backup-flags.js';
 import { warnOfOldArchive } from '../cli/backup/old-archive.js';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
+import { warnIfPublishable } from '../cli/base/publish-guard.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
@@ -123,7 +123,7 @@ export default class Init extends BaseCommand {
     }
     const warning = network && (await loopbackWarning(network));
     if (warning !== undefined) this.output.note(warning);
-    warnIfDockerWouldCopy(this.output, report.directory);
+    await warnIfPublishable(this.output, report.directory, 'cluster');
     const redisNote = redisFilesNote(report.directory, workingDirectory());
     if (redisNote !== undefined) this.output.note(redisNote);
     if (report.movedTo !== undefined) this.output.note(`the old data is in ${report.movedTo}`);

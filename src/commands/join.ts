@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { string as argument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
+import { warnIfPublishable } from '../cli/base/publish-guard.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
@@ -97,7 +97,7 @@ export default class Join extends BaseCommand {
     if (warning !== undefined) this.output.note(warning);
     if (network !== undefined) warnOfTakenAddress(this.output, report, network);
     const joined = renderJoin(this.output, report);
-    warnIfDockerWouldCopy(this.output, report.directory);
+    await warnIfPublishable(this.output, report.directory, 'cluster');
     this.output.success({ ...joined, ...(await setUpGateway(this.output, report, plan)) });
   }
 }

@@ -6,7 +6,7 @@ import { boolean, string } from '@oclif/core/flags';
 import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.js';
 import { warnOfOldArchive } from '../cli/backup/old-archive.js';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { warnIfDockerWouldCopy } from '../cli/base/docker-warning.js';
+import { warnIfPublishable } from '../cli/base/publish-guard.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
@@ -147,7 +147,7 @@ export default class Restore extends BaseCommand {
     const access = { ...kept, ...report.holders, authorityMatch, droppedNext };
     const fields = report.archived && noteMoment(this.output, report.archived);
     const shown = this.#show(report.made, report.node, access, isAwaited);
-    warnIfDockerWouldCopy(this.output, report.made.directory);
+    await warnIfPublishable(this.output, report.made.directory, 'cluster');
     this.output.success({ ...shown, ...fields, sources: report.ends.map(sourceEndToJson) });
   }
 

@@ -103,6 +103,18 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
     expect(await packed()).toEqual(['config/app.json']);
   });
 
+  it('packs no file of a cluster in a subdirectory', async () => {
+    const [port] = await freePorts(1);
+    await run(`${exec} omnikv init --dir var/kv --nodes 1 --listen 127.0.0.1:${port}`);
+    for (const file of ['config/app.json', 'replaced-1.omnikv']) write(`var/kv/${file}`, '{}');
+    for (const more of [{}, { files: ['var'] }]) {
+      writeManifest(more);
+      await run(pack);
+      const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+      expect(listing.match(/(?<=^package\/var\/kv\/).*/gm)).toEqual(['config/app.json']);
+    }
+  });
+
   if (name !== 'bun') return;
 
   it('is told that the nodes need Node.js', async () => {

@@ -27,7 +27,7 @@ import {
   resolveLocation,
   type EncryptionKey,
 } from '../../core/tools/object-store/index.js';
-import { warnIfGitWouldAdd } from '../base/git-warning.js';
+import { warnIfPublishable } from '../base/publish-guard.js';
 import type { Output } from '../terminal/output.js';
 
 export interface BackupChange {
@@ -50,7 +50,7 @@ export async function prepareBackup(
   const apply = async (): Promise<boolean> => {
     if (!storeBackupConfig(cluster, config)) return false;
     if (!isBucketUrl(config.location) && config.keyFile === undefined)
-      await warnIfGitWouldAdd(output, `${config.location}/`, "the cluster's data");
+      await warnIfPublishable(output, config.location, 'archive');
     if (usesEnvironment(config) && process.env.AWS_SECRET_ACCESS_KEY)
       output.warn(
         'omnikv does not store AWS_SECRET_ACCESS_KEY, so every start needs it again, unless --backup-credentials-file names a file that has it',

@@ -69,7 +69,6 @@ export { fetchRenewedFile, renewCredentials } from './renewal/renew-credentials.
 export { findSuccessor, moveToSuccessor } from './renewal/find-successor.js';
 export { reachesQuorum, withCredential } from './with-credential.js';
 export { logRedisFiles, redisFilesNote } from './directory/redis-files.js';
-export { dockerWarning } from './directory/ignore-files.js';
 export type { StopOutcome } from './companions/companion-process.js';
 export {
   awaitArchiver,

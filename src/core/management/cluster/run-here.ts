@@ -21,7 +21,7 @@ import type { Companion, Restart } from '../../base/companion.js';
 import { isBackupConfigured } from './directory/archiver-record.js';
 import { ensureDirectory } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
-import { hideFromPackages } from './directory/ignore-files.js';
+import { refreshIgnoreFiles } from './directory/ignore-files.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
 import { requireValid } from './directory/validate-cluster.js';
 import { ignoreSuccessor } from './ignore-successor.js';
@@ -175,7 +175,7 @@ async function prepare(cluster: Cluster, pid: number): Promise<void> {
   }
   const isAnyNodeRunning = nodes.some(({ process }) => process.kind !== 'down');
   ensureDirectory(fileSystem, layout.runDirectory);
-  hideFromPackages(layout);
+  refreshIgnoreFiles(layout);
   await prepareSocketDirectory(cluster, { isAnyNodeRunning });
   // A single node has no other copy to disagree with, and a volume that is attached to another
   // machine looks like a copy.

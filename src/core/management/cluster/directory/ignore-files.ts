@@ -1,10 +1,13 @@
 /**
  * Keeps a cluster's files out of commits, npm packages and images. An application may have a `config/`
  * or a `data/` of its own there, so the patterns name omnikv's files, and not those directories.
+ *
+ * Each section of `templates/gitignore` is added to a file once, so that the user can edit it. A pattern
+ * therefore reaches existing clusters only in a new section, whose heading no release has written.
  */
 
 import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import { packagePath } from '../../../base/package-path.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
@@ -12,114 +15,135 @@ import { removeIfEmpty } from './cluster-files.js';
 
 type Place = Pick<ClusterLayout, 'directory'>;
 
+type Section = readonly [heading: string, ...patterns: string[]];
+
 const SUBDIRECTORIES = ['config', 'data', 'logs', 'run', 'tls'];
 /** A nested file that omnikv has created hides itself, so that a clone gets no empty `data/`. */
-const ITSELF = '/.gitignore\n';
+const ITSELF = '/.gitignore';
 /** `Dockerfile.dockerignore` takes the place of `.dockerignore` for that one file. */
-const DOCKER_IGNORE = /\.(?:docker|container)ignore$/;
-const DOCKERFILE = /(?:^|\.)(?:Docker|Container)file(?:\.|$)/;
+export const DOCKER_IGNORE = /\.(?:docker|container)ignore$/;
 
 export function isIgnoreFile(name: string): boolean {
   return name === '.gitignore' || name === '.npmignore';
 }
 
 export function writeIgnoreFiles(place: Place): void {
-  append(join(place.directory, '.gitignore'), readPatterns());
-  hideFromPackages(place);
+  append(join(place.directory, '.gitignore'), readSections());
+  refreshIgnoreFiles(place);
 }
 
 /**
+ * Covers the tools that a project has begun to use, and the patterns that a release has added.
+ *
  * npm disregards a project's `.gitignore` if it has an `.npmignore` or a list of `files`, but heeds
  * nested ones. No `.npmignore` is ever created, because it would turn off the `.gitignore` beside it.
  */
-export function hideFromPackages({ directory }: Place): void {
-  const names = namesIn(directory);
+export function refreshIgnoreFiles({ directory }: Place): void {
+  const [names, sections] = [namesIn(directory), readSections()];
+  const isNested = projectsAround(dirname(directory)).some((each) =>
+    existsSync(join(each, 'package.json')),
+  );
   for (const name of names) {
-    if (name === '.npmignore' || DOCKER_IGNORE.test(name))
-      append(join(directory, name), readPatterns());
+    const path = join(directory, name);
+    // A user who has removed the heading has chosen to do without the patterns.
+    if (name === '.gitignore' && !textOf(path).includes(sections[0]![0])) continue;
+    if (isIgnoreFile(name) || DOCKER_IGNORE.test(name)) append(path, sections);
+    if (isIgnoreFile(name) && isNested) repeatForYarn(path, sections);
   }
   if (!names.includes('package.json')) return;
   for (const subdirectory of SUBDIRECTORIES) {
     const path = join(directory, subdirectory);
-    const patterns = patternsBelow(subdirectory);
-    const existing = namesIn(path).filter(isIgnoreFile);
-    for (const name of existing) append(join(path, name), patterns);
-    if (existing.length === 0) append(join(path, '.gitignore'), patterns + ITSELF);
+    const below = sectionsBelow(subdirectory);
+    if (!namesIn(path).some(isIgnoreFile))
+      append(join(path, '.gitignore'), [[...below[0]!, ITSELF]]);
+    for (const name of namesIn(path).filter(isIgnoreFile)) {
+      append(join(path, name), below);
+      repeatForYarn(join(path, name), below);
+    }
   }
 }
 
 /** Removes the file, unless the user has written any of it. */
 export function removeGitIgnore({ directory }: Place): void {
-  removeIfEqual(join(directory, '.gitignore'), readPatterns());
+  removeIfOwn(join(directory, '.gitignore'), readSections());
 }
 
 /** Also removes the directories that this leaves empty. `keepsData` spares the file in `data/`. */
 export function removeNestedIgnores({ directory }: Place, keepsData: boolean): void {
   for (const name of SUBDIRECTORIES) {
-    const path = join(directory, name);
-    if (keepsData && name === 'data') continue;
-    if (removeIfEqual(join(path, '.gitignore'), patternsBelow(name) + ITSELF)) removeIfEmpty(path);
+    const path = join(directory, name, '.gitignore');
+    if ((keepsData && name === 'data') || !linesOf(textOf(path)).includes(ITSELF)) continue;
+    if (removeIfOwn(path, sectionsBelow(name))) removeIfEmpty(dirname(path));
   }
 }
 
-/**
- * Warns if an image could contain the cluster. Docker reads no nested ignore files, so this also
- * checks the directory of the command, if the cluster is below it. omnikv edits no file there.
- */
-export function dockerWarning({ directory }: Place, workingDirectory: string): string | undefined {
-  for (const context of [directory, workingDirectory]) {
-    const [names, inner] = [namesIn(context), relative(context, directory)];
-    const [top = ''] = inner.split(sep);
-    if (top === '..' || !names.some((name) => DOCKERFILE.test(name))) continue;
-    const hiding = inner === '' ? [headingOf(readPatterns())] : [inner, top, '*', '**'];
-    const isHidden = names
-      .filter((name) => DOCKER_IGNORE.test(name))
-      .flatMap((name) => textOf(join(context, name)).split('\n'))
-      .some((line) => hiding.includes(line.trim().replaceAll(/^(?:\*\*|\.)?\/|\/\**$/g, '')));
-    if (isHidden) continue;
-    const remedy = inner === '' ? "copy omnikv's section of .gitignore to" : `add ${inner} to`;
-    return `the Dockerfile could copy the cluster's data and keys into an image: ${remedy} ${join(context, '.dockerignore')}`;
-  }
-  return undefined;
+/** Returns the path and its ancestors. The root is left out, because files there belong to no project. */
+export function projectsAround(path: string): string[] {
+  return dirname(path) === path ? [] : [path, ...projectsAround(dirname(path))];
 }
 
-function readPatterns(): string {
-  return readFileSync(packagePath('templates/gitignore'), 'utf8');
+function readSections(): Section[] {
+  const sections = readFileSync(packagePath('templates/gitignore'), 'utf8').split(/^(?=#)/m);
+  return sections.map(linesOf).map(([heading, ...patterns]) => [heading!, ...patterns]);
 }
 
-function headingOf(patterns: string): string {
-  return patterns.slice(0, patterns.indexOf('\n'));
-}
-
-function patternsBelow(subdirectory: string): string {
-  const [heading, ...lines] = readPatterns().split('\n');
-  const below = lines.filter((line) => line.startsWith(`/${subdirectory}/`));
-  const anchored = below.map((line) => line.slice(subdirectory.length + 1));
-  // Yarn treats a leading slash as the root of the package, and only Yarn understands `./`.
-  return [heading, ...anchored, ...anchored.map((line) => `.${line}`), ''].join('\n');
-}
-
-/** The patterns are added once, so that the user can edit them below their heading. */
-function append(path: string, patterns: string): void {
-  attempt(() => {
-    const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
-    if (text.includes(headingOf(patterns))) return;
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    appendFileSync(path, text === '' ? patterns : `\n${patterns}`, { mode: 0o600 });
+function sectionsBelow(subdirectory: string): Section[] {
+  return readSections().map(([heading, ...patterns]) => {
+    const below = patterns.filter((line) => line.startsWith(`/${subdirectory}/`));
+    return [heading, ...below.map((line) => line.slice(subdirectory.length + 1))];
   });
 }
 
-function removeIfEqual(path: string, text: string): boolean {
-  if (textOf(path) !== text) return false;
+/** Yarn treats a leading slash as the root of the package, and only Yarn understands `./`. */
+function forYarn([heading, ...patterns]: Section): Section {
+  return [`${heading} (for Yarn)`, ...patterns.map((line) => `.${line}`)];
+}
+
+function repeatForYarn(path: string, sections: readonly Section[]): void {
+  const lines = linesOf(textOf(path));
+  append(
+    path,
+    sections.map(([heading, ...patterns]) =>
+      forYarn([heading, ...patterns.filter((each) => lines.includes(each))]),
+    ),
+  );
+}
+
+/** Adds the sections that the file lacks, without the patterns that it lists, negates or has commented out. */
+function append(path: string, sections: readonly Section[]): void {
+  attempt(() => {
+    const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
+    const lines = linesOf(text);
+    const mentioned = new Set(lines.map((line) => line.replace(/^[#!]\s*/, '')));
+    const added = sections.flatMap(([heading, ...patterns]) => {
+      const missing = patterns.filter((each) => !mentioned.has(each));
+      return lines.includes(heading) || missing.length === 0 ? [] : [heading, ...missing];
+    });
+    if (added.length === 0) return;
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    appendFileSync(path, `${text === '' ? '' : '\n'}${added.join('\n')}\n`, { mode: 0o600 });
+  });
+}
+
+function removeIfOwn(path: string, sections: readonly Section[]): boolean {
+  const own = new Set([...sections, ...sections.map(forYarn), ITSELF].flat());
+  const lines = linesOf(textOf(path));
+  if (lines[0] !== sections[0]![0] || !lines.every((line) => own.has(line))) return false;
   attempt(() => rmSync(path));
   return true;
 }
 
-function textOf(path: string): string {
+function linesOf(text: string): string[] {
+  return text.split(/\s*\n/).filter((line) => line !== '');
+}
+
+/** Returns an empty string if the file cannot be read. */
+export function textOf(path: string): string {
   return attempt(() => readFileSync(path, 'utf8')) ?? '';
 }
 
-function namesIn(directory: string): string[] {
+/** Returns no names if the directory cannot be listed. */
+export function namesIn(directory: string): string[] {
   return attempt(() => readdirSync(directory)) ?? [];
 }
 

@@ -27,7 +27,7 @@ import {
   writing,
 } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
-import { hideFromPackages } from '../directory/ignore-files.js';
+import { refreshIgnoreFiles } from '../directory/ignore-files.js';
 import { loadSpawner, type Detached } from './spawn-detached.js';
 
 /**
@@ -65,7 +65,7 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
   const spawn = await loadSpawner();
   const server = await findServer(cluster);
   // The project may have gained its package.json or an ignore file since the cluster was created.
-  hideFromPackages(layout);
+  refreshIgnoreFiles(layout);
   removeIfThere(fileSystem, layout.failureFile(pid));
   removeIfThere(fileSystem, layout.runFile(pid));
   ensureDirectory(fileSystem, dirname(loggerFile));
