@@ -53,6 +53,8 @@ export const DEFAULT_KEEP_FOR_UNDO_MS = 24 * 60 * 60 * 1_000;
 export const MAX_KEEP_FOR_UNDO_MS = 365 * DEFAULT_KEEP_FOR_UNDO_MS;
 /** The states before this many flushes may exceed `keep_for_archive_bytes` (Y51). */
 export const UNBOUNDED_FLUSH_COUNT = 2;
+/** The `keep_for_undo_bytes` of `omnikv dev` with temporary data, which is often stored in memory. */
+export const DEV_KEEP_FOR_UNDO_BYTES = 32 * MiB;
 /** A node records this many flushes, swaps and replacements, and omits a longer description (Y52). */
 export const MAX_RECORDED_CHANGES = 200;
 export const MAX_RECORDED_TEXT_LENGTH = 2_048;

@@ -11,7 +11,7 @@ import * as z from 'zod/mini';
 import { advice, omnikv, stopNodes as stopAdvice } from '../../base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { parseJson } from '../../base/json.js';
-import { DEFAULT_START_TIMEOUT_MS } from '../../base/limits.js';
+import { DEFAULT_START_TIMEOUT_MS, DEV_KEEP_FOR_UNDO_BYTES } from '../../base/limits.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { PROCESS } from '../../io/config/run-file.js';
 import { machine } from '../../io/platform/machine.js';
@@ -86,7 +86,11 @@ async function withTemporary(nodeCount: number, use: Use): Promise<void> {
   let reaper: Reaper | undefined;
   try {
     reaper = await spawnReaper(directory);
-    const storage = { segmentBytes: TEST_SEGMENT_BYTES, sync: 'never' } as const;
+    const storage = {
+      segmentBytes: TEST_SEGMENT_BYTES,
+      sync: 'never',
+      keepForUndoBytes: DEV_KEEP_FOR_UNDO_BYTES,
+    } as const;
     await initCluster({ directory, nodeCount, mode: 'new', storage });
     await use(findCluster({ directory }));
   } finally {
