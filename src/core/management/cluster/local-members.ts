@@ -5,7 +5,6 @@
  * The data of a removed node is moved aside and never deleted (P10).
  */
 
-import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 
 import { encodeAddressesFile, readAddressesFile } from '../../io/config/addresses-file.js';
@@ -18,13 +17,13 @@ import { nodeRandom } from '../../io/platform/node/node-random.js';
 import { createJoiningDirectory, readMembershipFile } from '../../io/storage/index.js';
 import {
   listIfThere,
-  readIfThere,
   removeIfThere,
   writeFileAtomically,
   writing,
 } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { moveAside } from './directory/move-aside.js';
+import { portTakerOf } from './directory/port-taker.js';
 import { forgetNode, inspectNode } from './processes/node-process.js';
 import { standingOf } from '../admin/nodes/current-members.js';
 import type { NodeProvisioner } from '../admin/members/change-members.js';
@@ -190,15 +189,6 @@ function noteReplaced(cluster: Cluster, pid: number, old: number | undefined): v
   const path = layout.replacesFile(pid);
   if (withPortsOf(cluster, pid, old) === undefined) removeIfThere(fileSystem, path);
   else writeFileAtomically(fileSystem, path, new TextEncoder().encode(`${old}\n`));
-}
-
-function portTakerOf({ fileSystem, layout, pids }: Cluster, old: number): number | undefined {
-  const parse = (bytes: Uint8Array): number => Number(new TextDecoder().decode(bytes));
-  return pids.findLast((pid) => {
-    const path = layout.replacesFile(pid);
-    // Unlike a read, this check does not throw for the broken disk of a node that is to be replaced.
-    return existsSync(path) && readIfThere(fileSystem, path, parse) === old;
-  });
 }
 
 /** A new node needs the addresses of the nodes on other hosts before it has a log. */

@@ -61,6 +61,8 @@ export interface NodeDetails {
   readonly failure?: NodeFailure | undefined;
   /** The configuration file has changed since the node started. */
   readonly isConfigChanged: boolean;
+  /** The node that gets this node's ports when an unfinished `member replace` ends. */
+  readonly replacedBy?: number | undefined;
   /** False if the node's disk is lost or not mounted. */
   readonly hasData: boolean;
   /** Other users can write the data, because its file system has no permissions. */

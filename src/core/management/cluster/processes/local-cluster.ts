@@ -15,6 +15,7 @@ import { connectToCluster } from '../directory/connect-to-cluster.js';
 import { nodeConfigOf } from '../directory/file-cache.js';
 import { findCluster, type Cluster, type FindClusterOptions } from '../directory/find-cluster.js';
 import { knownMembership, networkOf } from '../directory/cluster-network.js';
+import { portTakerOf } from '../directory/port-taker.js';
 import { membersByFiles } from '../directory/stored-membership.js';
 import { validateCluster } from '../directory/validate-cluster.js';
 import { inspectNode, type NodeProcess } from './node-process.js';
@@ -77,6 +78,16 @@ async function validConfigOf(cluster: Cluster, pid: number) {
   }
 }
 
+/** The status must not fail because of a file that only refines its advice. */
+function readableTakerOf(cluster: Cluster, pid: number): number | undefined {
+  try {
+    return portTakerOf(cluster, pid);
+  } catch (error) {
+    if (!(error instanceof OmnikvError)) throw error;
+    return undefined;
+  }
+}
+
 async function detailsOf(
   cluster: Cluster,
   { pid, status, problem }: NodeAnswer,
@@ -95,6 +106,7 @@ async function detailsOf(
     problem: (process.kind === 'stale' ? process.problem : problem) ?? config.problem,
     failure: process.kind === 'down' ? await findFailure(cluster, pid) : undefined,
     isConfigChanged: config.isChanged,
+    replacedBy: readableTakerOf(cluster, pid),
     hasData: fileSystem.status(`${data}/IDENTITY`) !== undefined,
     isDataOpenToAll: process.kind === 'running' && isWritableByOthers,
   };

@@ -134,12 +134,18 @@ export const joining: Reading = ({ overview }) =>
     return { nodes: [pid], sentence: `node ${pid} is not a member yet`, actions: [action] };
   });
 
-export const removed: Reading = ({ overview }) =>
+export const removed: Reading = ({ overview, status }) =>
   overview.outsiders.flatMap(({ pid, standing, isRemote }) => {
     if (standing !== 'removed') return [];
-    const remove = advice`to stop it and move its data aside: ${omnikv`member remove ${pid}`}`;
+    // A removal would leave the new node on ports that firewalls and clients do not know.
+    const isReplaced = status.nodes.some(
+      (node) => node.pid === pid && node.replacedBy !== undefined,
+    );
+    const action = isReplaced
+      ? advice`if its replacement was interrupted, repeat it: ${omnikv`member replace ${pid}`}`
+      : advice`repeat the interrupted change, or stop the node and move its data aside: ${omnikv`member remove ${pid}`}`;
     const sentence = `node ${pid} is no longer a member`;
-    return { nodes: [pid], sentence, actions: isRemote ? [] : [remove] };
+    return { nodes: [pid], sentence, actions: isRemote ? [] : [action] };
   });
 
 export const problem: Reading = ({ status }) =>
