@@ -144,6 +144,8 @@ export async function signalProcess(
     return true;
   } catch (error) {
     if (hasCode(error, 'ESRCH')) return false;
+    // macOS reports EPERM for a group that has only zombies left.
+    if ((await machine.processes.inspect(identity)) === undefined) return false;
     const message = `process ${osPid} cannot be signalled: ${String(error)}`;
     throw new OmnikvError('OMNIKV_IO', message, {
       suggestions: ['The node belongs to another user: run the command as that user.'],
