@@ -1,5 +1,3 @@
-import { dirname } from 'node:path';
-
 import { machine } from './machine.js';
 import { nodeFileSystem } from './node/node-file-system.js';
 
@@ -7,5 +5,5 @@ import { nodeFileSystem } from './node/node-file-system.js';
 export async function isDirectoryHeld(path: string): Promise<boolean> {
   const status = nodeFileSystem.status(path);
   if (status === undefined) return false;
-  return (await machine.readHeldDirectories(dirname(path))).isHeld(status.identity);
+  return (await machine.readHeldDirectories([path])).isHeld(status.identity);
 }

@@ -39,8 +39,8 @@ export interface Machine {
   readonly processes: ProcessTable;
   readonly processList: ProcessList;
   readonly guard: DirectoryGuard;
-  /** Finds the processes that hold the data directories in `parent`. */
-  readHeldDirectories(parent: string): Promise<HeldDirectories>;
+  /** Finds the processes that hold these data directories. Rejects if one of them is unreadable. */
+  readHeldDirectories(paths: readonly string[]): Promise<HeldDirectories>;
   /**
    * Creates the direct I/O files for one log. Returns undefined if the system has no direct I/O.
    */
@@ -98,8 +98,8 @@ const linux: Machine = {
   processes: linuxProcesses,
   processList: linuxProcessList,
   guard: linuxDirectoryGuard,
-  async readHeldDirectories(parent) {
-    const tables = [readAbstractGuards(), await readNamedGuards(namedGuard, parent)];
+  async readHeldDirectories(paths) {
+    const tables = [readAbstractGuards(), await readNamedGuards(namedGuard, paths)];
     return {
       isEmpty: tables.every((table) => table.isEmpty),
       heldBy: (osPid) => tables.flatMap((table) => table.heldBy(osPid)),
@@ -136,7 +136,7 @@ function createPortable(): Machine {
     processes,
     processList: portableProcessList,
     guard,
-    readHeldDirectories: (parent) => readNamedGuards(guard, parent),
+    readHeldDirectories: (paths) => readNamedGuards(guard, paths),
     newDirectFiles: () => undefined,
     largeFiles: undefined,
     maxSocketPathBytes: MAX_PORTABLE_SOCKET_PATH_BYTES,

@@ -245,7 +245,7 @@ async function refuseRunning(path: string): Promise<void> {
       ],
     });
   }
-  const held = await machine.readHeldDirectories(dirname(path));
+  const held = await machine.readHeldDirectories([path]);
   if (!held.isHeld(status.identity)) return;
   // The --dir of a restore names the new cluster, which is not the one to save or to stop.
   const directory = dirname(dirname(path));

@@ -1,10 +1,7 @@
 /**
- * Finds the processes that hold the data directories in `parent`, from their guards: the socket
+ * Finds the processes that hold the given data directories, from their guards: the socket
  * files with which a process locks a directory (D36).
  */
-
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
 
 import type { HeldDirectories } from '../ports/held-directories.js';
 import { nodeFileSystem } from '../node/node-file-system.js';
@@ -12,10 +9,10 @@ import type { NamedDirectoryGuard } from './directory-guard.js';
 
 export async function readNamedGuards(
   guard: NamedDirectoryGuard,
-  parent: string,
+  paths: readonly string[],
 ): Promise<HeldDirectories> {
   const holders = new Map<string, readonly number[]>();
-  for (const path of directoriesIn(parent)) {
+  for (const path of paths) {
     const status = nodeFileSystem.status(path);
     if (status?.kind !== 'directory') continue;
     const owners = await guard.holders(status.identity, path);
@@ -31,13 +28,4 @@ export async function readNamedGuards(
     heldBy: (osPid) => [...holders].filter(([, of]) => of.includes(osPid)).map(([held]) => held),
     isHeld: (identity) => holders.has(identity),
   };
-}
-
-/** Returns an empty list if `parent` is missing or unreadable. */
-function directoriesIn(parent: string): readonly string[] {
-  try {
-    return readdirSync(parent).map((name) => join(parent, name));
-  } catch {
-    return [];
-  }
 }

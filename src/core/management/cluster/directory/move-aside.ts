@@ -60,8 +60,9 @@ export function moveAside(
   const configTarget = join(target, 'config');
   const isMarker = (name: string) => (name === basename(layout.clusterFile) ? 0 : 1);
   const names = [...configNames].sort((a, b) => isMarker(a) - isMarker(b));
+  // If data/ is a disk of its own, its lost+found belongs to the file system, and only root may move it.
   const data = listIfThere(fileSystem, layout.dataDirectory).filter(
-    (name) => !isSetAside(name) && !isIgnoreFile(name) && isData(name),
+    (name) => name !== 'lost+found' && !isSetAside(name) && !isIgnoreFile(name) && isData(name),
   );
   const moves: Move[] = [
     ...names.map((name) => ({

@@ -6,6 +6,7 @@
  * or, if the data directory is gone, the process that was started as that node.
  */
 
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { HeldDirectories } from '../../../io/platform/ports/held-directories.js';
@@ -29,7 +30,7 @@ export async function searchProcess(
   pid: number,
 ): Promise<SearchResult | undefined> {
   const path = cluster.layout.nodeDataDirectory(pid);
-  const held = await readHeld(cluster);
+  const held = await readHeld(cluster, pid);
   if (held.isEmpty) return undefined;
   for (const node of await machine.processes.nodes()) {
     const result = classify(cluster, { node, pid }, held);
@@ -38,7 +39,7 @@ export async function searchProcess(
   const data = identityOf(cluster, path);
   if (data === undefined || !held.isHeld(data)) return undefined;
   // Check again, because a node may have exited between listing the locks and the processes.
-  if (!(await readHeld(cluster)).isHeld(data)) return undefined;
+  if (!(await readHeld(cluster, pid)).isHeld(data)) return undefined;
   const problem = `${path} is open in a process that is not a node of this cluster, or not yours`;
   return { kind: 'other', osPid: undefined, problem };
 }
@@ -50,7 +51,7 @@ export async function checkHolder(
   osPid: number,
 ): Promise<SearchResult | undefined> {
   const node = await machine.processes.nodeOf(osPid);
-  return node && classify(cluster, { node, pid }, await readHeld(cluster));
+  return node && classify(cluster, { node, pid }, await readHeld(cluster, pid));
 }
 
 function classify(
@@ -82,8 +83,33 @@ function classify(
   };
 }
 
-async function readHeld({ layout }: PlacedCluster): Promise<HeldDirectories> {
-  return await machine.readHeldDirectories(layout.dataDirectory);
+/** Rejects if the data of node `pid` is unreadable, or without `pid`, the data of any node. */
+async function readHeld({ layout }: PlacedCluster, pid?: number): Promise<HeldDirectories> {
+  return await readHeldIn(layout.dataDirectory, (name) =>
+    pid === undefined ? /^node\d+$/.test(name) : name === `node${pid}`,
+  );
+}
+
+/**
+ * A node's directory may have been renamed while it runs, so the directories that are not required
+ * are examined too. They are skipped if they are unreadable, as the `lost+found` of a disk is.
+ */
+async function readHeldIn(
+  parent: string,
+  isRequired: (name: string) => boolean,
+): Promise<HeldDirectories> {
+  const names = (listIfReadable(parent) ?? []).filter(
+    (name) => isRequired(name) || listIfReadable(join(parent, name)) !== undefined,
+  );
+  return await machine.readHeldDirectories(names.map((name) => join(parent, name)));
+}
+
+function listIfReadable(directory: string): readonly string[] | undefined {
+  try {
+    return readdirSync(directory);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Whether a node's process was started for this cluster directory, under whatever path. */
@@ -120,7 +146,7 @@ export async function findNodesByDirectory(): Promise<ReadonlyMap<string, readon
 }
 
 async function holdsData(osPid: number, directory: string): Promise<boolean> {
-  const held = await machine.readHeldDirectories(join(directory, 'data'));
+  const held = await readHeldIn(join(directory, 'data'), () => false);
   return held.heldBy(osPid).length > 0;
 }
 
