@@ -3,9 +3,12 @@
  * CPU-bound tests never starve a real cluster. test/README.md says where a test belongs.
  */
 
+import { realpathSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defineConfig } from 'vitest/config';
+import { defaultExclude, defineConfig } from 'vitest/config';
 
+import { IS_LINUX } from './scripts/support/processes.js';
 import { bugBankPlugin } from './test/bugbank/mutant-plugin.js';
 import { bindImports } from './test/support/bind-imports.js';
 import { SLOW_PURE, SLOW_SYSTEM } from './test/support/slow-files.js';
@@ -53,6 +56,10 @@ const LATE_OPTIMIZER = join(import.meta.dirname, 'test/support/late-optimizer.cj
 // an empty program takes. The tests start thousands of processes and never leave the machine.
 delete process.env.NODE_EXTRA_CA_CERTS;
 
+// Tests compare real paths, and bind sockets in the temporary directory. On macOS, that directory is
+// behind a symbolic link, and its path takes half of the length that a socket may have.
+process.env.TMPDIR = realpathSync(IS_LINUX ? tmpdir() : '/tmp');
+
 const globalSetup = ['test/support/build-dist.ts'];
 
 const WITH_PROCESSES = {
@@ -67,6 +74,7 @@ export default defineConfig({
   // For the dashboard's page; tsconfig.page.json tells the compiler the same.
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   test: {
+    exclude: [...defaultExclude, ...(IS_LINUX ? [] : ['test/io/platform/linux/**'])],
     // Some tests check what is written to standard output.
     disableConsoleIntercept: true,
     // These only catch hangs: a machine that is ten times slower must pass as well.

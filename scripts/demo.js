@@ -9,7 +9,8 @@
  */
 
 import { connectTo, readAll } from './support/cluster-client.js';
-import { createSandbox, processesOf, withCleanup } from './support/omnikv.js';
+import { createSandbox, withCleanup } from './support/omnikv.js';
+import { processesOf } from './support/processes.js';
 
 const PUT_COUNT = 1_000;
 const CONCURRENCY = 16;
@@ -144,7 +145,7 @@ async function run(sandbox) {
   await step(sandbox, 'omnikv status');
   await step(sandbox, 'omnikv stop');
 
-  const left = await processesOf(sandbox.directory);
+  const left = processesOf(sandbox.directory);
   if (left.length > 0) throw new Difference(`still running: ${left.map((p) => p.osPid).join()}`);
 }
 

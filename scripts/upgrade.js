@@ -20,7 +20,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { builtCommit, resolveCommit } from './support/built-commit.js';
 import { underCheckedLoad } from './support/checked-load.js';
 import { startJobLoad } from './support/job-load.js';
-import { createSandbox, killIfAlive, processesOf, withCleanup } from './support/omnikv.js';
+import { createSandbox, killIfAlive, withCleanup } from './support/omnikv.js';
+import { processesOf } from './support/processes.js';
 import { readOptions } from './support/options.js';
 import { connectToGateway, startQueueLoad, startRedisLoad } from './support/redis-load.js';
 
@@ -99,7 +100,7 @@ async function withFurtherGateway(sandbox, bin, work) {
   try {
     return await work(path);
   } finally {
-    for (const { osPid } of await processesOf(path)) killIfAlive(osPid, 'SIGTERM');
+    for (const { osPid } of processesOf(path)) killIfAlive(osPid, 'SIGTERM');
     await exited;
   }
 }

@@ -10,7 +10,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Prng } from '../../build/src/core/tools/simulator/base/prng.js';
-import { createSandbox, killIfAlive, processesOf } from '../support/omnikv.js';
+import { createSandbox, killIfAlive } from '../support/omnikv.js';
+import { processesOf } from '../support/processes.js';
 import { Disk, mountCloningFileSystem } from './disk.js';
 import { Load } from './load.js';
 
@@ -72,15 +73,15 @@ function inBackground(...words) {
   return command;
 }
 
-async function signalAll(signal) {
-  const processes = await processesOf(sandbox.directory);
+function signalAll(signal) {
+  const processes = processesOf(sandbox.directory);
   for (const { osPid } of processes) killIfAlive(osPid, signal);
   return processes;
 }
 
 /** A command may have started a node meanwhile. A dying process keeps its files open until it is gone. */
 async function killAll() {
-  const killed = await signalAll('SIGKILL');
+  const killed = signalAll('SIGKILL');
   if (killed.length === 0) return;
   await until(() => killed.every(({ osPid }) => !existsSync(`/proc/${osPid}`)), 'the killed nodes');
   await killAll();
@@ -93,7 +94,7 @@ async function killAll() {
 async function cutPower(command) {
   if (command?.error !== undefined) throw command.error;
   load.checkWriters();
-  if (prng.chance(0.5)) await signalAll('SIGSTOP');
+  if (prng.chance(0.5)) signalAll('SIGSTOP');
   load.stopCounting();
   if (isWritingSnapshot()) counts.cutsInSnapshots += 1;
   await disk.cut();
@@ -138,17 +139,15 @@ async function duringStart() {
   const [late, ...quorum] = prng.shuffle(configuredPids());
   await startAndCheck(...quorum);
   const command = inBackground('start', late);
-  await until(async () => command.hasEnded || (await isRunning(late)), `node ${late}`);
+  await until(() => command.hasEnded || isRunning(late), `node ${late}`);
   load.start();
   await someWrites(60, command);
   if (!command.hasEnded) counts.cutsInStarts += 1;
   await cutPower(command);
 }
 
-async function isRunning(pid) {
-  return (await processesOf(sandbox.directory)).some(({ command }) =>
-    command.includes(`--node ${pid} `),
-  );
+function isRunning(pid) {
+  return processesOf(sandbox.directory).some(({ command }) => command.includes(`--node ${pid} `));
 }
 
 /** The manual promises that the same command completes an interrupted change. */

@@ -13,7 +13,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Prng } from '../../build/src/core/tools/simulator/base/prng.js';
 import { underCheckedLoad } from '../support/checked-load.js';
 import { connectTo, readAll } from '../support/cluster-client.js';
-import { createSandbox, processesOf, socketsOf, withCleanup } from '../support/omnikv.js';
+import { createSandbox, socketsOf, withCleanup } from '../support/omnikv.js';
+import { processesOf } from '../support/processes.js';
 import { readOptions } from '../support/options.js';
 
 const options = readOptions({
@@ -72,7 +73,7 @@ async function run(sandbox) {
     stored = await requireKept(sandbox, stored);
   }
   await sandbox.ok(['stop']);
-  const left = [...(await processesOf(sandbox.directory)), ...(await socketsOf(sandbox.directory))];
+  const left = [...processesOf(sandbox.directory), ...(await socketsOf(sandbox.directory))];
   if (left.length > 0) throw new Error(`left behind: ${JSON.stringify(left)}`);
   return counts;
 }

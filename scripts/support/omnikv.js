@@ -4,10 +4,12 @@
  */
 
 import { spawn } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, readdir, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, readdir, realpath, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+
+import { processesOf } from './processes.js';
 
 const BIN = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
 
@@ -25,7 +27,8 @@ const BIN = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
  * @param {string} name @returns {Promise<Sandbox>}
  */
 export async function createSandbox(name) {
-  const parent = await mkdtemp(join(tmpdir(), 'omnikv-'));
+  // A node's command line has the real path, and macOS reaches its temporary directory through a link.
+  const parent = await realpath(await mkdtemp(join(tmpdir(), 'omnikv-')));
   const directory = join(parent, name);
   await mkdir(directory);
   const run = (args, bin = BIN) => runCommand([bin, ...args], directory);
@@ -47,7 +50,7 @@ export async function createSandbox(name) {
     },
     remove: async () => {
       await run(['destroy', '--yes']);
-      for (const { osPid } of await processesOf(directory)) killIfAlive(osPid);
+      for (const { osPid } of processesOf(directory)) killIfAlive(osPid);
       await rm(parent, { recursive: true, force: true });
     },
   };
@@ -79,23 +82,6 @@ async function textOf(stream) {
   const chunks = [];
   for await (const chunk of stream) chunks.push(chunk);
   return Buffer.concat(chunks).toString('utf8');
-}
-
-/** Finds the processes whose command line names this directory. @param {string} directory */
-export async function processesOf(directory) {
-  const found = [];
-  for (const name of await readdir('/proc')) {
-    if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;
-    try {
-      const words = (await readFile(`/proc/${name}/cmdline`, 'utf8')).split('\0');
-      if (words.some((word) => word === directory || word.startsWith(`${directory}/`))) {
-        found.push({ osPid: Number(name), command: words.join(' ').trim() });
-      }
-    } catch {
-      // The process has exited meanwhile.
-    }
-  }
-  return found;
 }
 
 /** Lists the socket files in `run/`, and the bound sockets under the directory. @param {string} directory */

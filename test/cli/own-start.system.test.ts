@@ -10,8 +10,9 @@ import { afterReaping } from '../../src/cli/base/own-start.js';
 const CHILD = 999_999_999;
 
 it('reaps a child that exits after the restart, and then runs the program with its words', async () => {
-  const program = `const { existsSync } = require('node:fs');
-    console.log(JSON.stringify([existsSync('/proc/' + process.env.CHILD), process.argv.slice(1)]))`;
+  const program = `let isThere = true;
+    try { process.kill(process.env.CHILD, 0); } catch ({ code }) { isThere = code !== 'ESRCH'; }
+    console.log(JSON.stringify([isThere, process.argv.slice(1)]))`;
   const unusual = ['two words', '', '$HOME "*"'];
   const words = afterReaping(CHILD, [process.execPath, '-e', program, ...unusual]);
   const quoted = words.map((word, at) => (word === String(CHILD) ? '"$CHILD"' : `"\${${at + 1}}"`));

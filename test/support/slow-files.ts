@@ -1,6 +1,6 @@
 /**
- * The files that `npm run test:slow` runs, because they would take `npm test` beyond five minutes.
- * CI runs both commands.
+ * The files that `npm run test:slow` runs, because they would take `npm test` beyond five minutes,
+ * or need more than it may ask for. CI runs both commands.
  */
 
 /** The sweeps over seeds, crash states and mutants, and each other in-process file that takes over four seconds. */
@@ -54,8 +54,19 @@ export const SLOW_PURE = [
   'test/tools/undo/carry-jobs.test.ts',
 ];
 
+/** `npm test` must pass without root, and with only the programs that `.ci/as-user` provides. */
+const WITH_FURTHER_NEEDS = [
+  'test/io/platform/linux/guard-names.system.test.ts', // perl
+  'test/io/platform/processes.system.test.ts', // ps
+  'test/logic/rdb/servers.system.test.ts', // redis-server
+  'test/management/cluster/other-user.system.test.ts', // root
+  'test/system/disk-order.test.ts', // strace
+  'test/tools/object-store/bucket-network.system.test.ts', // openssl
+];
+
 /** The longest files with real processes. The README's journeys and the comparisons with Redis stay in `npm test`. */
 export const SLOW_SYSTEM = [
+  ...WITH_FURTHER_NEEDS,
   'test/io/platform/directory-guard.system.test.ts',
   'test/io/transport/tls.system.test.ts',
   'test/logic/machine/replicate.system.test.ts',
@@ -66,6 +77,7 @@ export const SLOW_SYSTEM = [
   'test/runtime/client/sockets.system.test.ts',
   'test/system/self-replacement.test.ts',
   'test/system/server.test.ts',
+  'test/system/unreadable-folders.test.ts',
   'test/tools/archive/archive.system.test.ts',
   'test/tools/archive/continue-archive.system.test.ts',
   'test/tools/object-store/bucket-behaviours.system.test.ts',

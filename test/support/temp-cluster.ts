@@ -5,10 +5,11 @@
  * its command line, by pid and never by name.
  */
 
-import { mkdtempSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { processesOf } from '../../scripts/support/processes.js';
 import { envelopeOf, runCli } from './cli.js';
 import type { CliOptions, CliResult, Envelope } from './cli.js';
 import { patiently } from './patient-timeout.js';
@@ -100,21 +101,8 @@ export class TempCluster {
 
   /** Processes that name this directory in their command line. */
   livingProcesses(): number[] {
-    return readdirSync('/proc')
-      .filter((name) => /^\d+$/.test(name))
-      .map(Number)
-      .filter((osPid) => osPid !== process.pid && isNode(osPid, this.root));
-  }
-}
-
-function isNode(osPid: number, root: string): boolean {
-  try {
-    const words = readFileSync(`/proc/${osPid}/cmdline`, 'utf8').split('\0');
-    return (
-      words.some((word) => word.startsWith(root)) &&
-      words.some((word) => word.includes('server/main'))
-    );
-  } catch {
-    return false;
+    return processesOf(this.root)
+      .filter(({ command }) => command.includes('server/main'))
+      .map(({ osPid }) => osPid);
   }
 }

@@ -7,6 +7,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
 
+import { IS_LINUX } from '../../../scripts/support/processes.js';
 import { linuxProcesses, parseProcessStat } from '../../../src/core/io/platform/linux/processes.js';
 import { parseRows, PortableProcesses } from '../../../src/core/io/platform/portable/processes.js';
 import type { ProcessIdentity } from '../../../src/core/io/platform/ports/processes.js';
@@ -33,9 +34,9 @@ async function startNode(...words: readonly string[]): Promise<number> {
 const portable = new PortableProcesses();
 
 describe.each([
-  ['as /proc shows it', linuxProcesses],
-  ['as ps shows it', portable],
-])('a process %s', (_, processes) => {
+  ...(IS_LINUX ? [{ source: '/proc', processes: linuxProcesses }] : []),
+  { source: 'ps', processes: portable },
+])('a process as $source shows it', ({ processes }) => {
   it('is found while exactly this process lives (S5)', async () => {
     const self = processes.current();
     expect(await processes.inspect(self)).toMatchObject({ isStopped: false, nodePid: undefined });
@@ -48,10 +49,13 @@ describe.each([
     for (const other of others) expect(await processes.inspect(other)).toBeUndefined();
   });
 
-  it('does not match an identity that the other adapter recorded, even with the same pid', async () => {
-    const others = processes === portable ? linuxProcesses : portable;
-    expect(await processes.inspect(others.current())).toBeUndefined();
-  });
+  it.runIf(IS_LINUX)(
+    'does not match an identity that the other adapter recorded, even with the same pid',
+    async () => {
+      const others = processes === portable ? linuxProcesses : portable;
+      expect(await processes.inspect(others.current())).toBeUndefined();
+    },
+  );
 
   it('is identified from its start, leads a process group, and shows when it is paused', async () => {
     const starting = startNode('--dir', '/a b/ö', '--node', '7', '--place', '1:2', '--ipc');
@@ -136,8 +140,13 @@ describe("parsing the system's process information", () => {
   });
 });
 
-it('a process that could not read the boot id is still found by its pid and start time', async () => {
-  const self = { ...linuxProcesses.current(), bootId: 'unknown' };
-  expect(await linuxProcesses.inspect(self)).toBeDefined();
-  expect(await linuxProcesses.inspect({ ...self, startTime: self.startTime + 1 })).toBeUndefined();
-});
+it.runIf(IS_LINUX)(
+  'a process that could not read the boot id is still found by its pid and start time',
+  async () => {
+    const self = { ...linuxProcesses.current(), bootId: 'unknown' };
+    expect(await linuxProcesses.inspect(self)).toBeDefined();
+    expect(
+      await linuxProcesses.inspect({ ...self, startTime: self.startTime + 1 }),
+    ).toBeUndefined();
+  },
+);

@@ -6,6 +6,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 
+import { processesOf } from '../../../scripts/support/processes.js';
 import {
   discardCluster,
   pauseNodes,
@@ -60,12 +61,11 @@ describe('discarding a cluster', () => {
 
   it('stops nodes that are just starting, even if run/ and config/ are gone', async () => {
     const fake = await running({}, { 1: 'silent', 2: 'silent', 3: 'silent' });
-    const started = await processesStartedIn(fake.cluster);
-    expect(started).toHaveLength(3);
+    expect(await processesStartedIn(fake.cluster)).toHaveLength(3);
+    expect(processesOf(fake.directory)).toHaveLength(3);
     for (const name of ['run', 'config']) rmSync(join(fake.directory, name), { recursive: true });
     await discardCluster(fake.directory);
-    const alive = started.filter(({ osPid }) => existsSync(`/proc/${osPid}/exe`));
-    expect(alive).toEqual([]);
+    expect(processesOf(fake.directory)).toEqual([]);
     expect(existsSync(fake.directory)).toBe(false);
   });
 

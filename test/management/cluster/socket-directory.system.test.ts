@@ -34,7 +34,7 @@ const used = new Set<string>();
 
 beforeEach(async () => {
   runtimeDirectory = realpathSync(mkdtempSync(join(tmpdir(), 'rt-')));
-  const environment = { ...FAKE_ENVIRONMENT, runtimeDirectory };
+  const environment = { ...FAKE_ENVIRONMENT, temporaryDirectory: '/tmp', runtimeDirectory };
   fake = await FakeCluster.create({ nodeCount: 1, below: `${'tief/'.repeat(40)}ü ö`, environment });
   used.add(fake.cluster.layout.socketDirectory);
 });
