@@ -8,6 +8,7 @@ import { resolve } from 'node:path';
 import { boolean } from '@oclif/core/flags';
 import { omnikv } from '../core/base/advice/index.js';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { checkStoppedArchive } from '../cli/backup/stopped-archive.js';
 import {
   destroyCluster,
   finishDestroy,
@@ -54,7 +55,11 @@ export default class Destroy extends ClusterCommand {
     if (stillMembers.length > 0)
       this.output.note(`destroying ${nodesWithHosts(pids, hostsOf(cluster))}`);
     const report = await this.step('destroying the cluster', async (onStep) => {
-      return await destroyCluster(cluster, { onStep });
+      return await destroyCluster(cluster, {
+        onStep,
+        isArchiveComplete: async (archiver, stopped) =>
+          (await checkStoppedArchive(cluster, archiver, stopped)).kind === 'complete',
+      });
     });
     if (stillMembers.length > 0) {
       const remove = `member remove ${stillMembers.join(',')}`;

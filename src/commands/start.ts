@@ -3,7 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { boolean, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { advice, omnikv, stopNodes } from '../core/base/advice/index.js';
-import { ensureArchiver, stopChosenArchiver, type ArchiverStart } from '../cli/backup/archiver.js';
+import {
+  ensureArchiver,
+  stopChosenArchiver,
+  type ArchiverStart,
+  type ReportArchive,
+} from '../cli/backup/archiver.js';
 import { backupFlags, backupOfFlags } from '../cli/backup/backup-flags.js';
 import {
   ClusterCommand,
@@ -23,6 +28,7 @@ import { noteNoneDown, renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError, reasonOf } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
+import { allPids } from '../core/management/admin/index.js';
 import {
   completeRescue,
   findArchiver,
@@ -241,7 +247,7 @@ export default class Start extends ClusterCommand {
   }
 
   async #foreground(
-    cluster: Cluster,
+    cluster: LocalCluster,
     pids: readonly number[],
     gateway: StartedGateway | undefined,
     archiver: ArchiverStart,
@@ -250,11 +256,12 @@ export default class Start extends ClusterCommand {
     this.interruption.begin();
     const ownsArchiver = (await findArchiver(cluster)) === undefined;
     let archiving: Promise<void> | undefined;
+    let reportArchive: ReportArchive | undefined;
     const stopCompanions = async () => {
       if (gateway?.outcome === 'started') await stopGateway(cluster);
       // A trial on a dead mount must not delay the nodes (Y64). A late archiver exits with this process.
       await Promise.race([archiving, sleep(ARCHIVER_START_MS, undefined, { ref: false })]);
-      if (ownsArchiver) await stopChosenArchiver(this.output, cluster, 'implied');
+      if (ownsArchiver) reportArchive = await stopChosenArchiver(this.output, cluster, 'implied');
     };
     await runInForeground(cluster, {
       pids,
@@ -267,6 +274,12 @@ export default class Start extends ClusterCommand {
         archiving = this.#tryArchiver(cluster, start);
       },
       beforeStop: stopCompanions,
+      afterStop: async (report) => {
+        await reportArchive?.({
+          report,
+          isWholeCluster: report.nodes.length === allPids(cluster).length,
+        });
+      },
     });
     this.interruption.end();
   }

@@ -35,26 +35,29 @@ export default class Stop extends ClusterCommand {
         this.output,
         await stopChosenGateway(directory, choice, flags.timeout),
       );
-      const archiver = await stopChosenArchiver(
+      const reportArchive = await stopChosenArchiver(
         this.output,
         directory,
         stopsAllNodes && choice.archiver === 'no' ? 'implied' : choice.archiver,
         flags.timeout,
       );
-      return { ...gateway, ...archiver };
+      return { gateway, reportArchive };
     };
     if (!choice.hasNodes) {
-      this.output.success(await stopCompanions());
+      const { gateway, reportArchive } = await stopCompanions();
+      this.output.success({ ...gateway, ...(await reportArchive()) });
       return;
     }
     const cluster = this.findCluster(flags);
     const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'all' });
+    const isWholeCluster = pids.length === allPids(cluster).length;
     // The gateway needs the nodes for the commands in progress, and the archiver for their writes.
-    const companions = await stopCompanions(pids.length === allPids(cluster).length);
+    const { gateway, reportArchive } = await stopCompanions(isWholeCluster);
     const report = await this.step(`stopping ${nameNodes(pids)}`, async (onStep) => {
       return await stopNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });
-    renderStop(this.output, report, companions);
-    if (pids.length < allPids(cluster).length) await this.noteLostQuorum(cluster);
+    const archive = await reportArchive({ report, isWholeCluster });
+    renderStop(this.output, report, { ...gateway, ...archive });
+    if (!isWholeCluster) await this.noteLostQuorum(cluster);
   }
 }

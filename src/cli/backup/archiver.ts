@@ -3,7 +3,7 @@
  * from its nodes, and changes the exit status only if the command names the backup (Y64).
  */
 
-import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
+import { advice, omnikv, startNodes, type Advice } from '../../core/base/advice/index.js';
 import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import type { BackupConfig } from '../../core/io/config/backup-config.js';
@@ -17,10 +17,12 @@ import {
   stopArchiver,
   type Cluster,
   type StartedArchiver,
+  type StopReport,
 } from '../../core/management/cluster/index.js';
 import type { Choice } from '../base/process-choice.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
+import { checkStoppedArchive, type StoppedArchive } from './stopped-archive.js';
 
 export interface ArchiverStart {
   /** The settings of `--backup`. */
@@ -151,16 +153,31 @@ function render(output: Output, started: StartedArchiver, location: string | nul
   return { backup: { outcome, osPid, location, state, problem: failure?.message ?? null } };
 }
 
-/** The nodes must still run, so that the archiver can fetch the last writes. */
+/** What a command has done to the nodes, after it has stopped the archiver. */
+interface StoppedNodes {
+  readonly report: StopReport;
+  /** False if other nodes, here or on other hosts, may go on serving. */
+  readonly isWholeCluster: boolean;
+}
+
+/** Says what the archive holds, and resolves to the fields for the command's JSON result. */
+export type ReportArchive = (nodes?: StoppedNodes) => Promise<JsonObject>;
+
+/**
+ * The nodes must still run, so that the archiver can fetch the last writes. Call the returned
+ * function after they have stopped.
+ */
 export async function stopChosenArchiver(
   output: Output,
   cluster: Cluster,
   choice: Choice,
   timeoutMs?: number,
-): Promise<JsonObject> {
+): Promise<ReportArchive> {
   const running = choice === 'no' ? undefined : await findArchiver(cluster);
-  if (choice !== 'named' && running?.isSupervised !== false) return {};
-  if (running?.isSupervised === true) {
+  if (choice === 'no' || (choice !== 'named' && !running && !isBackupConfigured(cluster)))
+    return () => Promise.resolve({});
+  const isSupervised = running?.isSupervised === true;
+  if (isSupervised && choice === 'named') {
     throw new OmnikvError(
       'OMNIKV_USAGE',
       'the archiver belongs to omnikv run, which would start it again',
@@ -169,19 +186,57 @@ export async function stopChosenArchiver(
       },
     );
   }
-  try {
-    const { outcome, isComplete } = await runStep(output, 'archiving the last writes', () =>
-      stopArchiver(cluster, timeoutMs),
+  const stop = () =>
+    runStep(output, 'archiving the last writes', () => stopArchiver(cluster, timeoutMs)).catch(
+      (error: unknown) => {
+        if (!(error instanceof OmnikvError) || choice === 'named') throw error;
+        warn(output, `the archiver has not stopped: ${error.message}`);
+        return 'failed' as const;
+      },
     );
-    if (running === undefined) output.note('the archiver was already down');
-    else output.line(`archiver ${outcome}${isComplete ? '; the archive is up to date' : ''}`);
-    if (running !== undefined && running.state !== 'standby' && !isComplete)
-      warn(output, 'the archive may lack the last writes until the archiver runs again');
-    return { backup: { outcome, isComplete } };
-  } catch (error) {
-    if (!(error instanceof OmnikvError) || choice === 'named') throw error;
-    warn(output, `the archiver has not stopped: ${error.message}`);
-    return { backup: { outcome: 'failed', isComplete: false } };
+  // A supervised archiver stops with its node.
+  const outcome = running === undefined ? 'alreadyDown' : isSupervised ? 'stopped' : await stop();
+  return async (nodes) => {
+    const hasStoppedNodes = nodes?.report.nodes.some((node) => node.outcome !== 'alreadyDown');
+    if (running === undefined && hasStoppedNodes !== true) {
+      if (choice !== 'named') return {};
+      output.note('the archiver was already down');
+      return { backup: { outcome, isComplete: false } };
+    }
+    const stopped = nodes?.isWholeCluster === true ? nodes.report : undefined;
+    const archive = await checkStoppedArchive(cluster, running, stopped);
+    const until = archive.untilMs === undefined ? null : new Date(archive.untilMs).toJSON();
+    if (archive.kind === 'complete') {
+      const state = stopped ? 'is up to date' : `has the writes up to ${until ?? 'this stop'}`;
+      output.line(`archiver ${outcome}; the archive ${state}`);
+    } else {
+      if (outcome === 'stopped' || outcome === 'killed') output.line(`archiver ${outcome}`);
+      if (running?.state !== 'standby' || stopped)
+        warn(output, describeLack(archive, until), [howToComplete(nodes)]);
+    }
+    const missing = archive.kind === 'behind' && { missingEntries: archive.entryCount };
+    return { backup: { outcome, isComplete: archive.kind === 'complete', until, ...missing } };
+  };
+}
+
+function howToComplete(nodes: StoppedNodes | undefined): Advice {
+  return nodes?.isWholeCluster === true
+    ? advice`to complete the archive, start the cluster without its clients, and then stop it again: ${startNodes()}`
+    : advice`to continue the archive: ${nodes ? startNodes() : omnikv`start backup`}`;
+}
+
+function describeLack(
+  archive: Exclude<StoppedArchive, { kind: 'complete' }>,
+  until: string | null,
+): string {
+  const writes = until === null ? 'the last writes' : `the last writes, after ${until}`;
+  switch (archive.kind) {
+    case 'empty':
+      return 'the archive has no state to restore';
+    case 'behind':
+      return `the archive lacks ${writes} (${archive.entryCount} of the nodes' log entries)`;
+    case 'unconfirmed':
+      return `the archive may lack ${writes}: ${archive.reason}`;
   }
 }
 

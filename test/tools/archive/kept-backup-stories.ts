@@ -47,7 +47,7 @@ export function goesOnWithInvalidSettings(): Promise<void> {
 export async function isCompleteOnlyWithLeader(): Promise<void> {
   const world = new ArchivedWorld();
   let completeCount = 0;
-  const onComplete = () => (completeCount += 1);
+  const onEnd = (_: unknown, isComplete: boolean) => (completeCount += Number(isComplete));
   const cluster = { ...world.cluster };
   const writeAndVanish = (): void => {
     world.put('unseen', '1');
@@ -56,9 +56,9 @@ export async function isCompleteOnlyWithLeader(): Promise<void> {
     };
   };
   try {
-    await world.follow(() => world.put('seen', '1'), { onComplete });
+    await world.follow(() => world.put('seen', '1'), { onEnd });
     assert.equal(completeCount, 1);
-    await world.follow(writeAndVanish, { cluster, onComplete });
+    await world.follow(writeAndVanish, { cluster, onEnd });
     assert.equal(completeCount, 1);
   } finally {
     world.dispose();

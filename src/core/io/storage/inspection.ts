@@ -83,9 +83,12 @@ export interface InspectionOptions {
  * Yields the contents of the log, holding one segment in memory at a time. If a running node
  * removes the next segment after a snapshot, this continues with the oldest remaining one. Damage
  * is yielded as a final `problem` item. Throws OMNIKV_DATA_MISSING, OMNIKV_UNSUPPORTED_FORMAT or an
- * I/O error.
+ * I/O error. With `fromIdx`, the segments that have only earlier entries are skipped.
  */
-export function* inspectLog(options: InspectionOptions): Generator<InspectedItem, void> {
+export function* inspectLog(
+  options: InspectionOptions,
+  fromIdx = 0,
+): Generator<InspectedItem, void> {
   const { fileSystem } = options;
   const path = withoutTrailingSlash(options.path);
   const logPath = logPathOf(path);
@@ -96,7 +99,12 @@ export function* inspectLog(options: InspectionOptions): Generator<InspectedItem
     const identity = readIdentity({ fileSystem, path });
     let names = list();
     let walk = new LogWalk(identity);
-    for (let at = 0; at < names.length; at++) {
+    // The log was shorter than `fromIdx` when this segment began, so no earlier one has a wanted entry.
+    const firstAt = Math.max(
+      0,
+      names.findLastIndex(({ firstIdx }) => firstIdx < fromIdx),
+    );
+    for (let at = firstAt; at < names.length; at++) {
       const name = names[at]!;
       file = `${logPath}/${name.file}`;
       const bytes = readUnlessGone(fileSystem, file, () => list()[0]!.seq > name.seq);
@@ -107,7 +115,7 @@ export function* inspectLog(options: InspectionOptions): Generator<InspectedItem
         continue;
       }
       const segment = at === names.length - 1 ? 'last' : 'notLast';
-      const last = yield* inspectSegment(walk, { bytes, file, name, segment });
+      const last = yield* inspectSegment(walk, { bytes, file, name, segment }, firstAt === 0);
       if (last.kind === 'problem') return;
     }
     const { snapshotIdx } = walk.state;
@@ -158,6 +166,7 @@ export function problemOf(error: unknown, file: string): LogProblem | undefined 
 function* inspectSegment(
   walk: LogWalk,
   segment: SegmentBytes,
+  isWholeLog: boolean,
 ): Generator<InspectedItem, InspectedItem> {
   const { bytes, file } = segment;
   const { seq, firstIdx, firstLsn } = walk.enter(segment);
@@ -170,7 +179,7 @@ function* inspectSegment(
       items.push(recordItem(segment, scanned, { replayed, state: walk.state }));
     });
     walk.checkSegment(file, end.offset);
-    if (segment.segment === 'last') walk.checkLog(file, end.offset);
+    if (isWholeLog && segment.segment === 'last') walk.checkLog(file, end.offset);
   } catch (error) {
     failure = error;
   }

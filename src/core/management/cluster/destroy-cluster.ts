@@ -16,6 +16,7 @@ import {
   configuredLocation,
   findArchiver,
   readArchiverRecord,
+  type ArchiverRecord,
 } from './directory/archiver-record.js';
 import { withCliLock } from './directory/cli-lock.js';
 import type { OnStep } from '../admin/nodes/managed-cluster.js';
@@ -26,7 +27,7 @@ import { listSetAside } from './directory/move-aside.js';
 import { checkRemoval, planRemoval, removeAll } from './directory/removal-plan.js';
 import { removeSocketDirectory } from './directory/socket-directory.js';
 import { inspectNodes, isLive } from './processes/node-process.js';
-import { stopNodes } from './processes/stop-nodes.js';
+import { stopNodes, type StopReport } from './processes/stop-nodes.js';
 import { stopGateway } from './redis/gateway-process.js';
 
 export interface DestroyReport {
@@ -39,9 +40,15 @@ export interface DestroyReport {
   readonly archive?: { readonly location: string; readonly isComplete: boolean };
 }
 
+interface DestroyOptions {
+  readonly onStep?: OnStep | undefined;
+  /** Called while the stopped nodes still have their files. Without it, no archive counts as complete. */
+  readonly isArchiveComplete?: (archiver: ArchiverRecord, stopped: StopReport) => Promise<boolean>;
+}
+
 export async function destroyCluster(
   cluster: Cluster,
-  options: { readonly onStep?: OnStep | undefined } = {},
+  options: DestroyOptions = {},
 ): Promise<DestroyReport> {
   const { layout, pids } = cluster;
   checkRemoval(await planRemoval(cluster));
@@ -53,7 +60,8 @@ export async function destroyCluster(
   const archiver = await findArchiver(cluster);
   if (archiver?.isSupervised === false) await stopArchiver(cluster).catch(() => undefined);
   const stopped = await stopNodes(cluster, { pids, onStep: options.onStep });
-  const isComplete = archiver !== undefined && readArchiverRecord(cluster)?.isComplete === true;
+  const isComplete =
+    archiver !== undefined && (await options.isArchiveComplete?.(archiver, stopped)) === true;
   const keptPaths = await withCliLock(cluster, { ...options, anyUser: true }, async () => {
     // A concurrent destroy has already removed the cluster.
     if (cluster.fileSystem.status(layout.clusterFile) === undefined) return [];

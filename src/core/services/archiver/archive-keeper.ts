@@ -60,7 +60,7 @@ export class ArchiveKeeper {
   readonly #options: KeeperOptions;
   #progress: ArchiverProgress = { state: 'waiting' };
   #pauseMs = CHECK_MS;
-  #isComplete = false;
+  #atStop: Pick<ArchiverProgress, 'isComplete' | 'end'> = { isComplete: false };
   #client: Client | undefined;
 
   constructor(options: KeeperOptions) {
@@ -82,7 +82,7 @@ export class ArchiveKeeper {
       }
     } while (await pause(this.#pauseMs, signal));
     this.#client?.close();
-    this.#report({ ...this.#progress, isComplete: this.#isComplete });
+    this.#report({ ...this.#progress, ...this.#atStop });
   }
 
   async #takeTurn(config: BackupConfig): Promise<void> {
@@ -115,7 +115,9 @@ export class ArchiveKeeper {
         onLeaseWait: () => this.#report({ state: 'standby' }),
         onOpen: () => this.#report({ state: 'starting' }),
         onAnchor: (sinceIdx) => this.#options.logger.info('members-anchored', { sinceIdx }),
-        onComplete: () => (this.#isComplete = isLastTurn),
+        onEnd: (end, isComplete) => {
+          if (isLastTurn) this.#atStop = { isComplete, end };
+        },
       });
     } catch (error) {
       if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_DATA_IN_USE') throw error;

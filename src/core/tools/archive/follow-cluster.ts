@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { AssertionCounter } from '../../base/assert.js';
 import { OmnikvError, reasonOf } from '../../base/errors.js';
+import type { ArchiveEnd } from '../../management/cluster/directory/archiver-record.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
 import { anchorNewMembers } from './anchor-members.js';
@@ -29,8 +30,11 @@ export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
   readonly outdatedPlaces?: RealClusterOptions['outdatedPlaces'];
   /** Called once the archiver is the archive's writer. */
   readonly onOpen?: () => void;
-  /** Called at a stop, if every write that was acknowledged before it can be restored (Y65). */
-  readonly onComplete?: () => void;
+  /**
+   * Called at a stop, if the store can be listed. `isComplete` says whether every write that was
+   * acknowledged before the stop can be restored (Y65).
+   */
+  readonly onEnd?: (end: ArchiveEnd | null, isComplete: boolean) => void;
   /** Called after the empty write that follows a change of members. */
   readonly onAnchor?: (sinceIdx: number) => void;
   readonly clocks?: Pick<Host, 'wallMs' | 'uptimeMs'>;
@@ -102,7 +106,10 @@ export async function runArchiver(
     keys: options.key && archiveKeysOf(store, options.key, storeCalls.signal),
     host: { ...realHost(stopping), ...options.clocks },
   };
-  const lease = store.kind === 'bucket' ? new BucketLease(context) : directoryLock(store.location);
+  const lease =
+    store.kind === 'bucket'
+      ? new BucketLease(context)
+      : directoryLock(store.location);
   const archiver = new Archiver(context, lease);
   const assertions = new AssertionCounter();
   let lastReport: Promise<void> | undefined;
@@ -118,7 +125,11 @@ export async function runArchiver(
   await runTask(archiver.followLog()).catch(fail);
   const stoppedAtMs = context.host.nowMs();
   if (!failed.signal.aborted) await runTask(archiver.finish()).catch(fail);
-  if (!failed.signal.aborted && archiver.isCompleteAt(stoppedAtMs)) options.onComplete?.();
+  if (!failed.signal.aborted && options.onEnd && (await runTask(archiver.relist()).catch(fail))) {
+    const last = context.catalog.contents.ranges.at(-1);
+    const end = last === undefined ? null : { idx: last.toIdx, timeMs: last.toMs };
+    options.onEnd(end, archiver.isCompleteAt(stoppedAtMs));
+  }
   const isLate = storeCalls.signal.aborted;
   // A lease that cannot be released only makes the next writer wait.
   await runTask(lease.release()).catch(() => undefined);
@@ -145,7 +156,8 @@ async function openArchiveStore({ location, onEvent }: FollowOptions) {
     if (!isSaid) onEvent({ kind: 'problem', message });
     isSaid = true;
   };
-  return await openStore(location, { retryMs: STORE_RETRY_MS, onVersionKept });
+  const store = await openStore(location, { retryMs: STORE_RETRY_MS, onVersionKept });
+  return store;
 }
 
 function abortAfter(signal: AbortSignal, delayMs: number): AbortController {

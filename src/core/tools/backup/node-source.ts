@@ -113,6 +113,33 @@ export async function readLogEnd({ path, state }: StoppedNode) {
   return { fromIdx, decidedIdx, checksums, timeMs };
 }
 
+/**
+ * Counts the accepted entries from `fromIdx` on that match, and those that a snapshot has replaced.
+ * Only the segments with these entries are read.
+ */
+export async function countEntriesFrom(
+  path: string,
+  fromIdx: number,
+  options: { readonly matches: (entry: Uint8Array) => boolean; readonly signal?: AbortSignal },
+): Promise<number> {
+  const others = new Set<number>();
+  let last = EMPTY_STATE;
+  for await (const { record, state } of recordsOf(path, fromIdx)) {
+    options.signal?.throwIfAborted();
+    last = state;
+    for (const operation of record.kind === 'batch' ? record.operations : []) {
+      if (operation.kind !== 'appendOnPrefix') continue;
+      for (const [at, entry] of operation.entries.entries()) {
+        const idx = operation.fromIdx + at;
+        if (idx < fromIdx || options.matches(entry)) others.delete(idx);
+        else others.add(idx);
+      }
+    }
+  }
+  const kept = [...others].filter((idx) => last.compactedIdx <= idx && idx < last.acceptedIdx);
+  return Math.max(0, last.acceptedIdx - fromIdx) - kept.length;
+}
+
 export interface StoppedNode {
   readonly path: string;
   readonly clusterId: string;
@@ -185,8 +212,8 @@ export function newestOf(nodes: readonly StoppedNode[]): StoppedNode {
 type LogRecord = Extract<InspectedItem, { kind: 'record' }>;
 
 /** Yields every log record. A torn tail is normal after a crash; any other damage throws. */
-async function* recordsOf(path: string): AsyncGenerator<LogRecord, void> {
-  for (const item of inspectLog({ fileSystem, path })) {
+async function* recordsOf(path: string, fromIdx = 0): AsyncGenerator<LogRecord, void> {
+  for (const item of inspectLog({ fileSystem, path }, fromIdx)) {
     if (item.kind === 'problem') throw damaged(item.what);
     if (item.kind === 'segment') await nextTurn();
     if (item.kind === 'record') yield item;

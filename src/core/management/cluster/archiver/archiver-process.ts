@@ -15,11 +15,7 @@ import {
 } from '../companions/companion-process.js';
 import type { PlacedCluster } from '../directory/companion-record.js';
 import type { Cluster } from '../directory/find-cluster.js';
-import {
-  findArchiver,
-  readArchiverRecord,
-  type ArchiverRecord,
-} from '../directory/archiver-record.js';
+import { findArchiver, type ArchiverRecord } from '../directory/archiver-record.js';
 
 const POLL_MS = 50;
 
@@ -34,12 +30,6 @@ export const ARCHIVER: CompanionKind<ArchiverRecord> = {
 };
 
 export type StartedArchiver = Started<ArchiverRecord>;
-
-export interface StoppedArchiver {
-  readonly outcome: StopOutcome;
-  /** False if the archive may lack writes that were acknowledged before the stop (Y65). */
-  readonly isComplete: boolean;
-}
 
 /** Resolves once the process runs. It reads its settings itself, and reports a mistake in its record. */
 export function startArchiver(
@@ -80,9 +70,7 @@ export async function awaitArchiver(
 export async function stopArchiver(
   cluster: PlacedCluster,
   timeoutMs?: number,
-): Promise<StoppedArchiver> {
+): Promise<StopOutcome> {
   const record = await findArchiver(cluster);
-  if (record === undefined) return { outcome: 'alreadyDown', isComplete: false };
-  const outcome = await stopCompanion(record, timeoutMs);
-  return { outcome, isComplete: readArchiverRecord(cluster)?.isComplete === true };
+  return record === undefined ? 'alreadyDown' : await stopCompanion(record, timeoutMs);
 }

@@ -13,12 +13,20 @@ import {
 } from '../../admin/nodes/managed-cluster.js';
 import { readRecord, writeRecord, type PlacedCluster } from './companion-record.js';
 
+/** The latest state that an archive can restore, which has the entries below `idx`. */
+export interface ArchiveEnd {
+  readonly idx: number;
+  readonly timeMs: number;
+}
+
 export interface ArchiverProgress {
   readonly state: ArchiverState;
   /** Why the state is `failing`, or why it is still `starting`. */
   readonly failure?: FailureFile | undefined;
   /** Set at an orderly stop, unless this archiver has left acknowledged writes behind. */
   readonly isComplete?: boolean | undefined;
+  /** What a listing showed at that stop, or null if nothing can be restored. Release 0.8.0 omits it. */
+  readonly end?: ArchiveEnd | null | undefined;
 }
 
 export interface ArchiverRecord extends ProcessIdentity, ArchiverProgress {
@@ -32,6 +40,7 @@ const FILE = z.extend(PROCESS, {
   state: z.catch(z.enum(ARCHIVER_STATES), 'starting'),
   failure: z.catch(z.optional(FAILURE_FILE), undefined),
   isComplete: z.optional(z.boolean()),
+  end: z.optional(z.nullable(z.object({ idx: z.int(), timeMs: z.int() }))),
   isSupervised: z.boolean(),
   hasInheritedSecret: z.boolean(),
 });

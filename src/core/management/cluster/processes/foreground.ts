@@ -19,7 +19,7 @@ import {
   type StartOptions,
   type StartReport,
 } from './start-nodes.js';
-import { stopNodes } from './stop-nodes.js';
+import { stopNodes, type StopReport } from './stop-nodes.js';
 import { recordExit } from './node-failure.js';
 
 export interface ForegroundOptions extends StartOptions {
@@ -29,6 +29,7 @@ export interface ForegroundOptions extends StartOptions {
   readonly onReady?: ((report: StartReport) => void) | undefined;
   /** Awaited before the nodes are stopped. */
   readonly beforeStop?: (() => Promise<void>) | undefined;
+  readonly afterStop?: ((report: StopReport) => Promise<void>) | undefined;
 }
 
 /**
@@ -54,7 +55,8 @@ export async function runInForeground(cluster: Cluster, options: ForegroundOptio
     try {
       await options.beforeStop?.();
     } finally {
-      await stopNodes(cluster, { pids: spawned, onStep });
+      const report = await stopNodes(cluster, { pids: spawned, onStep });
+      await options.afterStop?.(report);
     }
   }
 }

@@ -21,6 +21,7 @@ import {
   type Pointer,
 } from '../model/names.js';
 import { describeCold } from '../model/plan-thaw.js';
+import { firstNeededName } from '../model/plan-upkeep.js';
 import type { Lease, Task } from '../model/ports.js';
 import { encodeFirst, VERSION_MARK } from '../model/records.js';
 import type { Context } from './context.js';
@@ -166,6 +167,15 @@ export class Archiver {
     while (this.#isFollowing() && (yield* this.#copy()));
     this.#copier.close();
     yield* this.#copier.store();
+  }
+
+  /** Lists the store again, which may have lost objects since the last listing. Returns false if that fails. */
+  *relist(): Task<boolean> {
+    const { catalog } = this.#context;
+    const from = firstNeededName(catalog.contents);
+    if (!this.#isOpen || !(yield* this.#attempt('list', catalog.refresh(from)))) return false;
+    // Whatever has removed one object may have removed older ones too.
+    return this.#isRestorable() || (yield* this.#attempt('list', catalog.refresh()));
   }
 
   /** Whether the store can restore every write that was acknowledged before that monotonic time. */
