@@ -22,7 +22,7 @@ import { DEFAULT_KEEP } from '../core/io/config/backup-config.js';
 import { detectSupervision } from '../core/io/platform/supervisor.js';
 import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { isRemote, withCredential } from '../core/management/cluster/index.js';
+import { isRemote, storeMountPoint, withCredential } from '../core/management/cluster/index.js';
 import {
   archiverNameOf,
   continueArchive,
@@ -110,6 +110,10 @@ export default class Backup extends ClusterCommand {
       description: 'make the nodes forget the archive FILE, or all archives, and turn --backup off',
       exclusive: ['follow', ...FOLLOW_FLAGS],
     }),
+    'accept-disk': boolean({
+      description: 'let the archiver of FILE stop waiting for its disk, and begin a new archive',
+      exclusive: ['follow', 'no-archive', ...FOLLOW_FLAGS],
+    }),
     ...keyFileFlag(),
     ...bucketFlags(),
     timeout: snapshotTimeoutFlag(),
@@ -123,6 +127,10 @@ export default class Backup extends ClusterCommand {
       return;
     }
     if (args.file === undefined) throw usageError('backup', 'FILE is missing');
+    if (flags['accept-disk']) {
+      this.#acceptDisk(resolveLocation(args.file), flags);
+      return;
+    }
     applyBucketFlags(flags, args.file);
     const isPiped = isStandardOutput(args.file);
     if (flags.follow && isPiped) throw usageError('backup', '--follow needs a directory');
@@ -163,6 +171,15 @@ export default class Backup extends ClusterCommand {
       );
     if (!isPiped && key === undefined) await this.#guard(file, 'data');
     this.output.success({ ...report });
+  }
+
+  #acceptDisk(location: string, flags: DirectoryFlags): void {
+    const { layout } = this.reachCluster(flags);
+    const mountPoint = layout && storeMountPoint(layout, location, undefined);
+    if (mountPoint === undefined)
+      throw usageError('backup', `no archiver of this directory expects a disk for ${location}`);
+    this.output.line(`the archiver no longer waits for a disk at ${mountPoint}`);
+    this.output.success({ location, mountPoint });
   }
 
   async #forget(name: string | undefined, flags: FollowFlags): Promise<void> {

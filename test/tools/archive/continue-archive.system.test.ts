@@ -1,10 +1,11 @@
 /** The archiver of a restored cluster stays in its own place, whatever a lifecycle rule deletes (Y37). */
 
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../../bench/processes.js';
 import { findCluster } from '../../../src/core/management/cluster/directory/find-cluster.js';
-import { continueArchive } from '../../../src/core/tools/archive/index.js';
+import { checkBackup, continueArchive } from '../../../src/core/tools/archive/index.js';
 import { type ArchiveEvent, PACE } from '../../../src/core/tools/archive/write/context.js';
 import { MockBucket } from '../../support/mock-bucket.js';
 import { useS3Endpoint } from '../../support/s3-server.js';
@@ -39,11 +40,11 @@ async function expiredBucket() {
   return { bucket, place, pointer: `${place}.successor` };
 }
 
-function startArchiver(pace = PACE): readonly ArchiveEvent[] {
+function startArchiver(pace = PACE, place = LOCATION): readonly ArchiveEvent[] {
   const events: ArchiveEvent[] = [];
   const stop = new AbortController();
   const running = continueArchive(location(), {
-    location: LOCATION,
+    location: place,
     maxBytes: Infinity,
     keepMs: 86_400_000,
     timeoutMs: 60_000,
@@ -98,4 +99,16 @@ it("names an earlier cluster's archive once it is older than --keep, until it is
   ]);
   bucket.objects.delete(old);
   await until(async () => (await notes()).length === 0, 'the note to end');
+});
+
+it('accepts a directory with only its own folder, and stores the pointer again after a removal', async () => {
+  const { clusterId, layout } = location();
+  const place = cluster.path('archive');
+  const pointer = `${place}/${clusterId}.successor`;
+  mkdirSync(`${place}/${clusterId}`, { recursive: true });
+  writeFileSync(`${place}/${clusterId}/0000000000000001.lease`, 'released');
+  await checkBackup(layout, { location: place });
+  await untilEvent(startArchiver({ ...PACE, listMs: 100 }, place), 'current');
+  renameSync(place, `${place}.removed`);
+  await until(() => existsSync(pointer), 'the pointer to return');
 });

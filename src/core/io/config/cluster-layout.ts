@@ -75,6 +75,8 @@ export class ClusterLayout {
   readonly gatewayName: string;
   /** The settings of the archiver. If this file exists, `start` and `run` keep one running. */
   readonly backupConfigFile: string;
+  /** The mount points of the archives that have their own file system. */
+  readonly backupDisksFile: string;
   /** Names the archiver's process, and says what it does or how it has ended. */
   readonly backupRunFile: string;
   readonly backupLogFile: string;
@@ -107,6 +109,7 @@ export class ClusterLayout {
     this.legacyRedisReportFile = `${this.redisReportFile}.json`;
     this.redisLogFile = join(this.logDirectory, `${this.gatewayName}.log`);
     this.backupConfigFile = join(this.configDirectory, 'backup.toml');
+    this.backupDisksFile = join(this.configDirectory, 'backup.disks');
     this.backupRunFile = join(this.runDirectory, 'backup.state');
     this.backupLogFile = join(this.logDirectory, 'backup.log');
     this.#fileSystem = options.fileSystem;

@@ -82,3 +82,4 @@ export {
   findArchiver,
   isBackupConfigured,
 } from './directory/archiver-record.js';
+export { storeMountPoint } from './directory/backup-disks.js';

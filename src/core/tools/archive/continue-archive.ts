@@ -10,6 +10,7 @@ import type { ClusterLocation } from '../../management/cluster/directory/find-cl
 import { failureOf } from '../object-store/store.js';
 import { followCluster } from './follow-cluster.js';
 import type { Pointer } from './model/names.js';
+import { mountGuardFor } from './mount-guard.js';
 import { OutdatedPlaces } from './outdated-places.js';
 import { hasArchive, placeBelow, storePointer } from './successor-places.js';
 import { ForeignArchiveError } from './write/archiver.js';
@@ -20,7 +21,8 @@ type Options = Parameters<typeof followCluster>[1];
 const RETRY_MS = 2_000;
 
 /** Like `followCluster`, but uses `LOCATION/CLUSTER-ID` if a predecessor's archive is at the location. */
-export async function continueArchive(cluster: ClusterLocation, options: Options): Promise<void> {
+export async function continueArchive(cluster: ClusterLocation, given: Options): Promise<void> {
+  const options = { ...given, mountGuard: mountGuardFor(cluster, given.location) };
   const { location, signal, onEvent } = options;
   const own = { clusterId: cluster.clusterId, isBeside: false };
   const place = placeBelow(location, own.clusterId);
@@ -42,6 +44,7 @@ export async function continueArchive(cluster: ClusterLocation, options: Options
     );
   }
   await persist(async () => {
+    await options.mountGuard?.check();
     await storePointer(location, own, { signal });
     for (const clusterId of earlier)
       await storePointer(placeBelow(location, clusterId), { ...own, isBeside: true }, { signal });
@@ -53,10 +56,19 @@ export async function continueArchive(cluster: ClusterLocation, options: Options
   const beside = { ...options, signal: ended.signal };
   const loops = [keepPointer(own, beside), watchOutdated(outdated, beside)];
   const outdatedPlaces = (): readonly string[] => outdated.locations;
-  await followCluster(cluster, { ...options, location: place, outdatedPlaces }).finally(() =>
-    ended.abort(),
-  );
-  await Promise.all(loops);
+  let renewing: Promise<void> | undefined;
+  const onOwnEvent: Options['onEvent'] = (event) => {
+    // If the whole location was removed, a new snapshot follows, which readers find only by the pointer.
+    if (event.kind === 'snapshot') renewing = renewPointer(own, beside);
+    onEvent(event);
+  };
+  await followCluster(cluster, {
+    ...options,
+    location: place,
+    outdatedPlaces,
+    onEvent: onOwnEvent,
+  }).finally(() => ended.abort());
+  await Promise.all([...loops, renewing]);
 }
 
 /** Resolves to undefined if the signal aborts. */
@@ -65,8 +77,12 @@ async function hasOwnPlace(
   options: Options,
 ): Promise<boolean | undefined> {
   const { location, signal } = options;
+  const list = async (): Promise<boolean> => {
+    await options.mountGuard?.check();
+    return await hasArchive(placeBelow(location, cluster.clusterId), { signal });
+  };
   const check = (): Promise<boolean> =>
-    hasArchive(placeBelow(location, cluster.clusterId), { signal }).catch((error: unknown) => {
+    list().catch((error: unknown) => {
       if (failureOf(error) === 'unavailable') throw error;
       // The archiver reports a wrong setting, and a policy may allow the listing of the location alone.
       return false;
@@ -82,12 +98,19 @@ async function hasOwnPlace(
 
 /** Stores the pointer again after a lifecycle rule has expired it, until the signal aborts. */
 async function keepPointer(pointer: Pointer, options: Options): Promise<void> {
-  const { location, signal, onEvent, pace = PACE } = options;
-  while (await sleep(pace.listAllMs, true, { signal }).catch(() => false)) {
-    await storePointer(location, pointer, { signal }).catch((error: unknown) => {
-      const message = `the pointer to this cluster's archive cannot be stored: ${reasonOf(error)}`;
-      if (!signal.aborted) onEvent({ kind: 'problem', message });
-    });
+  const { signal, pace = PACE } = options;
+  while (await sleep(pace.listAllMs, true, { signal }).catch(() => false))
+    await renewPointer(pointer, options);
+}
+
+async function renewPointer(pointer: Pointer, options: Options): Promise<void> {
+  const { location, signal, onEvent, mountGuard } = options;
+  try {
+    await mountGuard?.check();
+    await storePointer(location, pointer, { signal });
+  } catch (error) {
+    const message = `the pointer to this cluster's archive cannot be stored: ${reasonOf(error)}`;
+    if (!signal.aborted) onEvent({ kind: 'problem', message });
   }
 }
 

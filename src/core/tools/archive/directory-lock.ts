@@ -10,6 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { withIo } from '../../io/storage/format/storage-errors.js';
 import { storeError } from '../object-store/directory-store.js';
 import type { Lease } from './model/ports.js';
+import type { MountGuard } from './mount-guard.js';
 import { awaited } from './real-store.js';
 import { rejectForeign, unusable } from './write/archiver.js';
 import { inUse } from './write/bucket-lease.js';
@@ -17,6 +18,7 @@ import { inUse } from './write/bucket-lease.js';
 const LOCK_STALE_MS = 3_000;
 const LOCK_UPDATE_MS = 1_000;
 const LOCK_POLL_MS = 50;
+const CLUSTER_ID = /^[\da-f]{32}$/;
 
 const ignore = (): void => undefined;
 
@@ -26,11 +28,18 @@ export function requireArchiveDirectory(directory: string): void {
     const status = statSync(directory, { throwIfNoEntry: false });
     if (status?.isDirectory() === false)
       throw unusable(`${directory} is a file, and an archive is a directory`);
-    if (status !== undefined) rejectForeign(directory, readdirSync(directory));
+    if (status === undefined) return;
+    // The folder of a restored cluster can lack its pointer, which that cluster's archiver stores again (Y37).
+    const entries = readdirSync(directory, { withFileTypes: true });
+    const others = entries.filter((entry) => !entry.isDirectory() || !CLUSTER_ID.test(entry.name));
+    rejectForeign(
+      directory,
+      others.map(({ name }) => name),
+    );
   });
 }
 
-export function directoryLock(directory: string): Lease {
+export function directoryLock(directory: string, mountGuard?: MountGuard): Lease {
   requireArchiveDirectory(directory);
   // proper-lockfile would make a file that exceeds `ulimit -f` end the process, not only its write.
   process.off('SIGXFSZ', ignore).on('SIGXFSZ', ignore);
@@ -38,6 +47,8 @@ export function directoryLock(directory: string): Lease {
   return {
     *hold() {
       try {
+        // Taking the lock creates the directory.
+        if (mountGuard !== undefined) yield* awaited(mountGuard.check());
         // A lock that was deleted with the archive is taken again, unless another writer has it.
         release ??= yield* awaited(lock(directory, () => (release = undefined)));
       } catch (error) {

@@ -13,6 +13,7 @@ import { anchorNewMembers } from './anchor-members.js';
 import { archiveIdOf } from './archive-id.js';
 import { directoryLock } from './directory-lock.js';
 import type { ArchivedCluster, Host } from './model/ports.js';
+import type { MountGuard } from './mount-guard.js';
 import { Catalog } from './read/catalog.js';
 import { RealCluster, type RealClusterOptions } from './real-cluster.js';
 import { archiveKeysOf, archiveStoreOf, awaited, runTask } from './real-store.js';
@@ -35,6 +36,7 @@ export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
    * acknowledged before the stop can be restored (Y65).
    */
   readonly onEnd?: (end: ArchiveEnd | null, isComplete: boolean) => void;
+  readonly mountGuard?: MountGuard | undefined;
   /** Called after the empty write that follows a change of members. */
   readonly onAnchor?: (sinceIdx: number) => void;
   readonly clocks?: Pick<Host, 'wallMs' | 'uptimeMs'>;
@@ -109,7 +111,7 @@ export async function runArchiver(
   const lease =
     store.kind === 'bucket'
       ? new BucketLease(context)
-      : directoryLock(store.location);
+      : directoryLock(store.location, options.mountGuard);
   const archiver = new Archiver(context, lease);
   const assertions = new AssertionCounter();
   let lastReport: Promise<void> | undefined;
@@ -149,7 +151,7 @@ export async function runArchiver(
   failed.signal.throwIfAborted();
 }
 
-async function openArchiveStore({ location, onEvent }: FollowOptions) {
+async function openArchiveStore({ location, onEvent, mountGuard }: FollowOptions) {
   let isSaid = false;
   const onVersionKept = (): void => {
     const message = `the bucket of ${location} keeps deleted objects as versions, so --keep and --max-size free no space unless a lifecycle rule expires noncurrent versions`;
@@ -157,7 +159,7 @@ async function openArchiveStore({ location, onEvent }: FollowOptions) {
     isSaid = true;
   };
   const store = await openStore(location, { retryMs: STORE_RETRY_MS, onVersionKept });
-  return store;
+  return mountGuard?.protect(store) ?? store;
 }
 
 function abortAfter(signal: AbortSignal, delayMs: number): AbortController {

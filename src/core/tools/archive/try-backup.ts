@@ -10,6 +10,7 @@ import { checkBackup, setVariables } from './backup-access.js';
 import { readPredecessors } from './continue-archive.js';
 import { pointersIn } from './model/names.js';
 import type { ArchiveStore } from './model/ports.js';
+import { mountGuardFor } from './mount-guard.js';
 import { Catalog } from './read/catalog.js';
 import { archiveStoreOf, runTask } from './real-store.js';
 import { hasArchive, placeBelow } from './successor-places.js';
@@ -27,6 +28,7 @@ export async function tryBackup(
   onProgress: () => void,
 ): Promise<void> {
   const { key, variables } = await checkBackup(cluster.layout, config);
+  await mountGuardFor(cluster, config.location)?.check();
   const resetVariables = setVariables(variables);
   try {
     const fullError = await tryWriting(config).catch((error: unknown) => {

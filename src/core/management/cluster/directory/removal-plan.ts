@@ -51,6 +51,7 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
     ...keyFiles,
     ...named(dataDirectory, /^node\d+\.members\.json(?:\.tmp)?$/),
     ...named(configDirectory, /^(?:(?:redis|backup)\.toml(?:\.\d+\.tmp)?|gateway\.password)$/),
+    ...named(configDirectory, /^backup\.disks(?:\.\d+\.tmp)?$/),
     ...named(runDirectory, /^redis\d*\.(?:sock|report(?:\.json)?|json(?:\.\d+\.tmp)?)$/),
     ...named(logDirectory, /^(?:node\d+|redis\d*|backup)\.log(?:\.1)?$/),
     ...named(runDirectory, /^node\d+\.(?:sock|starved|(?:spawn\.|failure\.|supervisor\.)?json.*)$/),

@@ -1,0 +1,136 @@
+/**
+ * Keeps an archiver from beginning a new archive under the mount point of a disk that is absent.
+ *
+ * To the archiver, the missing disk is an outage of the store: it reports the problem, the nodes keep
+ * their log, and the same history continues after the mount. The guard remembers a mount point and
+ * not a device number, because that number can change with each mount.
+ */
+
+import { readdir, realpath, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+
+import { advice, omnikv, renderAdvice } from '../../base/advice/index.js';
+import {
+  readMountPoints,
+  storeMountPoint,
+} from '../../management/cluster/directory/backup-disks.js';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
+import { storeError } from '../object-store/directory-store.js';
+import { isBucketUrl } from '../object-store/index.js';
+import { StoreError, type ObjectStore } from '../object-store/store.js';
+import { isOnNodesDisk } from './shared-disk.js';
+
+interface Disk {
+  readonly device: number;
+  readonly mountPoint: string;
+  /** False for the root file system, and for that of the nodes. */
+  readonly isSeparate: boolean;
+}
+
+export function mountGuardFor(cluster: ClusterLocation, location: string): MountGuard | undefined {
+  return isBucketUrl(location) ? undefined : new MountGuard(cluster, location);
+}
+
+export class MountGuard {
+  readonly #cluster: ClusterLocation;
+  readonly #location: string;
+  #disk: Disk | undefined;
+  /** The mount point while the file lacks it, as on a full disk or without a cluster directory. */
+  #unsaved: string | undefined;
+
+  constructor(cluster: ClusterLocation, location: string) {
+    this.#cluster = cluster;
+    this.#location = location;
+  }
+
+  /** Throws a `StoreError` while the archive's disk is absent. */
+  async check(): Promise<void> {
+    const { mountPoint, isSeparate } = await this.#findDisk().catch((error: unknown) => {
+      throw storeError(`listing ${this.#location}`, error);
+    });
+    const expected = this.#unsaved ?? this.#recorded();
+    // An unmounted disk can also uncover a third file system, such as /run under /run/media/disk.
+    const isUncovered = !isSeparate || expected?.startsWith(`${mountPoint}/`) === true;
+    if (expected !== undefined && isUncovered && !(await this.#hasSnapshot()))
+      throw this.#unmounted(expected);
+    const current = isSeparate ? mountPoint : undefined;
+    if (current !== expected || this.#unsaved !== undefined) this.#record(current);
+  }
+
+  /** Reads are checked too, or the objects on an absent disk would count as lost. */
+  protect(store: ObjectStore): ObjectStore {
+    const check = (): Promise<void> => this.check();
+    return {
+      location: store.location,
+      kind: store.kind,
+      put: (name, content, options) => check().then(() => store.put(name, content, options)),
+      list: (options) => check().then(() => store.list(options)),
+      scan: (visit, options) => check().then(() => store.scan(visit, options)),
+      delete: (name, options) => check().then(() => store.delete(name, options)),
+      async *get(name, options) {
+        await check();
+        yield* store.get(name, options);
+      },
+    };
+  }
+
+  async #findDisk(): Promise<Disk> {
+    const { path, device } = await nearestExisting(this.#location);
+    if (device === this.#disk?.device) return this.#disk;
+    let mountPoint = await realpath(path);
+    while (mountPoint !== '/' && (await stat(dirname(mountPoint))).dev === device)
+      mountPoint = dirname(mountPoint);
+    const isSeparate =
+      device !== (await stat('/')).dev && isOnNodesDisk(this.#cluster, path) !== true;
+    return (this.#disk = { device, mountPoint, isSeparate });
+  }
+
+  /** An archive that was moved has a snapshot. A log object may come from a put that raced the unmount. */
+  async #hasSnapshot(): Promise<boolean> {
+    const places = [this.#location, join(this.#location, this.#cluster.clusterId)];
+    const names = await Promise.all(places.map((place) => readdir(place).catch(() => [])));
+    return names.flat().some((name) => name.endsWith('.snapshot'));
+  }
+
+  #recorded(): string | undefined {
+    const { layout } = this.#cluster;
+    try {
+      return layout && readMountPoints(layout).get(this.#location);
+    } catch {
+      // The backup must go on while the nodes' disk fails.
+      return undefined;
+    }
+  }
+
+  #record(mountPoint: string | undefined): void {
+    const { layout } = this.#cluster;
+    this.#unsaved = mountPoint;
+    if (layout === undefined) return;
+    try {
+      storeMountPoint(layout, this.#location, mountPoint);
+      this.#unsaved = undefined;
+    } catch {
+      // The next check tries again.
+    }
+  }
+
+  /** The nodes pass on only the message, so it includes the advice. */
+  #unmounted(mountPoint: string): StoreError {
+    const { layout } = this.#cluster;
+    const accept =
+      layout === undefined || this.#unsaved !== undefined
+        ? 'restart the archiver'
+        : omnikv`backup ${this.#location} --accept-disk --dir ${layout.directory}`;
+    const text = advice`the archive's disk is not mounted at ${mountPoint}. Mount it, or begin a new archive on the disk that is there now: ${accept}`;
+    return new StoreError('unavailable', renderAdvice(text));
+  }
+}
+
+async function nearestExisting(path: string): Promise<{ path: string; device: number }> {
+  try {
+    return { path, device: (await stat(path)).dev };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    return await nearestExisting(dirname(path));
+  }
+}
