@@ -136,14 +136,18 @@ describe('a snapshot that the owner of a log saves', () => {
     },
   );
 
-  it('must be saved one at a time, and be newer than the one that the log names', async () => {
+  it('is saved one at a time, and may be repeated or outdated, as offers are', async () => {
     expect(await log.loadSnapshot()).toBeUndefined();
     const refused: unknown = expect.objectContaining({ code: 'OMNIKV_INVALID_INPUT' });
     const first = log.saveSnapshot(3, entry('state'));
     await expect(log.saveSnapshot(4, entry('state'))).rejects.toEqual(refused);
-    await first;
+    expect(await log.saveSnapshot(3, entry('state'))).toEqual(await first);
     name();
-    await expect(log.saveSnapshot(3, entry('state'))).rejects.toEqual(refused);
+    expect(await log.saveSnapshot(3, entry('state'))).toEqual(await first);
+    await expect(log.saveSnapshot(3, entry('other'))).rejects.toEqual(refused);
+    await expect(log.saveSnapshot(0, entry('state'))).rejects.toEqual(refused);
+    await log.saveSnapshot(2, entry('older'));
+    expect([log.hasSnapshot(2), (await log.loadSnapshot())?.info]).toEqual([false, await first]);
     await log.saveSnapshot(4, entry('state'));
   });
 

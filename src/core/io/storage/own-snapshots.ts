@@ -29,31 +29,43 @@ export interface SavedSnapshot {
 
 export class OwnSnapshots {
   readonly #store: SnapshotStore;
-  #isSaving = false;
+  #saving: { readonly info: SnapshotInfo; readonly written: Promise<void> } | undefined;
 
   constructor(store: SnapshotStore) {
     this.#store = store;
   }
 
-  async save(snapshotIdx: LogIndex, bytes: Uint8Array): Promise<SnapshotInfo> {
-    if (this.#isSaving) {
-      throw new OmnikvError('OMNIKV_INVALID_INPUT', 'one snapshot is saved at a time');
-    }
-    this.#isSaving = true;
-    try {
-      const writer = this.#store.create(snapshotIdx);
-      for (let at = 0; at < bytes.length; at += PART_BYTES) {
-        const part = bytes.subarray(at, at + PART_BYTES);
-        await ended((done) => writer.write(part, done));
-      }
-      await ended((done) => writer.write(trailerOf(bytes), done));
-      await ended((done) => writer.finish(done));
-    } finally {
-      this.#isSaving = false;
-    }
+  /**
+   * `namedIdx` is the index of the snapshot that the log refers to. Peers repeat their offers, so a
+   * program may save one snapshot twice, or save one that the log has passed meanwhile.
+   */
+  async save(snapshotIdx: LogIndex, bytes: Uint8Array, namedIdx: LogIndex): Promise<SnapshotInfo> {
     const info = infoOf(snapshotIdx, bytes);
-    this.#store.reserve(info.sizeBytes);
+    if (snapshotIdx < namedIdx) return info;
+    if (snapshotIdx === namedIdx) {
+      if (isSameSnapshot(info, (await this.load(namedIdx)).info)) return info;
+      const message = `the log already has a different snapshot of ${namedIdx} entries`;
+      throw new OmnikvError('OMNIKV_INVALID_INPUT', message);
+    }
+    this.#saving ??= {
+      info,
+      written: this.#write(snapshotIdx, bytes).finally(() => (this.#saving = undefined)),
+    };
+    if (!isSameSnapshot(info, this.#saving.info))
+      throw new OmnikvError('OMNIKV_INVALID_INPUT', 'one snapshot is saved at a time');
+    await this.#saving.written;
     return info;
+  }
+
+  async #write(snapshotIdx: LogIndex, bytes: Uint8Array): Promise<void> {
+    const writer = this.#store.create(snapshotIdx);
+    for (let at = 0; at < bytes.length; at += PART_BYTES) {
+      const part = bytes.subarray(at, at + PART_BYTES);
+      await ended((done) => writer.write(part, done));
+    }
+    await ended((done) => writer.write(trailerOf(bytes), done));
+    await ended((done) => writer.finish(done));
+    this.#store.reserve(bytes.length);
   }
 
   async load(snapshotIdx: LogIndex): Promise<SavedSnapshot> {
@@ -80,7 +92,11 @@ function ended(start: (done: SnapshotDone) => void): Promise<void> {
   });
 }
 
-function infoOf(snapshotIdx: LogIndex, bytes: Uint8Array): SnapshotInfo {
+export function isSameSnapshot(a: SnapshotInfo, b: SnapshotInfo): boolean {
+  return a.snapshotIdx === b.snapshotIdx && a.digest === b.digest && a.sizeBytes === b.sizeBytes;
+}
+
+export function infoOf(snapshotIdx: LogIndex, bytes: Uint8Array): SnapshotInfo {
   const digest = crc32(bytes);
   return { snapshotIdx, layout: VERSION, digest, chunkCount: 1, sizeBytes: bytes.length };
 }

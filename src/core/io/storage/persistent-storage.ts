@@ -275,19 +275,19 @@ export class PersistentStorage<T> implements Storage<T> {
    * reading it back. Pass the result to `OmniPaxos.compact` to remove those entries and free their
    * disk space. The bytes are copied during the call.
    *
-   * Rejects with OMNIKV_INVALID_INPUT if another save is in progress, or if `snapshotIdx` is not
-   * above that of the current snapshot. Rejects with OMNIKV_DISK_FULL if the snapshot does not fit;
-   * the log then remains usable.
+   * Saving the current snapshot again, or an older one, stores nothing. Rejects with
+   * OMNIKV_INVALID_INPUT if a different snapshot is being saved, or is the current one at this index.
+   * Rejects with OMNIKV_DISK_FULL if the snapshot does not fit; the log then remains usable.
    */
   async saveSnapshot(snapshotIdx: LogIndex, bytes: Uint8Array): Promise<SnapshotInfo> {
     this.#refuseWhenClosed();
     const namedIdx = this.#state.snapshotIdx;
-    if (!Number.isSafeInteger(snapshotIdx) || snapshotIdx <= namedIdx) {
-      const message = `the snapshot index ${snapshotIdx} must be an integer above the current one, ${namedIdx}`;
+    if (!Number.isSafeInteger(snapshotIdx) || snapshotIdx < 1) {
+      const message = `the snapshot index ${snapshotIdx} must be an integer of at least 1`;
       throw new OmnikvError('OMNIKV_INVALID_INPUT', message);
     }
     this.#isTrimmedAtOnce = true;
-    return await this.#ownSnapshots.save(snapshotIdx, copyBytes(bytes));
+    return await this.#ownSnapshots.save(snapshotIdx, copyBytes(bytes), namedIdx);
   }
 
   /**

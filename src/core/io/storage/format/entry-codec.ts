@@ -39,7 +39,7 @@ export function copyingCodec<T>(codec: EntryCodec<T>): EntryCodec<T> {
 
 function invalidEntry(message: string): OmnikvError {
   return new OmnikvError('OMNIKV_INVALID_ENTRY', message, {
-    suggestions: ['Pass your own codec to the storage: { encode, decode }.'],
+    suggestions: ['Pass your own codec to the storage: withStopSigns({ encode, decode }).'],
   });
 }
 
