@@ -36,18 +36,28 @@ export async function rustProgram(): Promise<RateProgram> {
 export async function compareCore(
   other: RateProgram,
   rounds: Pick<Rounds, 'count'>,
+  clusterName?: string,
 ): Promise<Comparison[]> {
   const own = checkoutProgram('omnikv', ROOT);
   const comparisons: Comparison[] = [];
   for (const { what, batchSize, entryCount, atLeast } of LOADS) {
     const rateOf =
-      ({ command: [file, ...args] }: RateProgram) =>
+      ({ command: [file, ...args] }: RateProgram, ...more: string[]) =>
       async (): Promise<number> =>
-        Number((await execa(file, [...args, String(batchSize), String(entryCount)])).stdout);
+        Number(
+          (await execa(file, [...args, String(batchSize), String(entryCount), ...more])).stdout,
+        );
     const title = `The log library in memory, ${what}`;
     const goal = other.hasGoal ? { atLeast } : undefined;
     comparisons.push(
-      await compare(title, '/s', other.name, [rateOf(own), rateOf(other)], rounds, goal),
+      await compare(
+        title,
+        '/s',
+        other.name,
+        [rateOf(own, clusterName ?? ''), rateOf(other)],
+        rounds,
+        goal,
+      ),
     );
   }
   return comparisons;

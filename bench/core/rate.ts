@@ -2,8 +2,9 @@
  * Three servers of the public library in one thread, over `MemoryStorage`. rust/src/main.rs has the
  * same workload.
  *
- * `node rate.js CHECKOUT BATCH_SIZE ENTRY_COUNT` prints the entries per second that all three
- * servers decide. Each measurement needs its own process, because V8 specialises code for a load.
+ * `node rate.js CHECKOUT BATCH_SIZE ENTRY_COUNT [CLUSTER_NAME]` prints the entries per second that
+ * all three servers decide.
+ * Each measurement needs its own process, because V8 specialises code for a load.
  */
 
 import type * as Library from '../../src/core/index.js';
@@ -14,17 +15,17 @@ interface KeyValue {
   readonly value: bigint;
 }
 
-type Server = Library.OmniPaxos<KeyValue>;
+type Server = Library.NamedOmniPaxos<KeyValue>;
 
 const PIDS = [1, 2, 3];
-const [checkoutPath = '', batchSizeText, entryCountText] = process.argv.slice(2);
+const [checkoutPath = '', batchSizeText, entryCountText, clusterName = ''] = process.argv.slice(2);
 const url = moduleUrl(checkoutPath, 'core/index.js');
 const { MemoryStorage, OmniPaxosConfig } = (await import(url)) as typeof Library;
 
 function newServer(pid: number): Server {
   const peers = PIDS.filter((other) => other !== pid);
   const config = new OmniPaxosConfig({ configurationId: 1, pid, peers });
-  return config.build(new MemoryStorage<KeyValue>());
+  return config.build(new MemoryStorage<KeyValue>(), clusterName === '' ? {} : { clusterName });
 }
 
 /** Delivers each server's messages once, and returns their number. */

@@ -24,6 +24,7 @@ export {
   OmniPaxos,
   OmniPaxosConfig,
   type BuildOptions,
+  type NamedOmniPaxos,
   type ServerOptions,
 } from './entry-points/library/omnipaxos.js';
 export {
@@ -41,6 +42,19 @@ export {
 } from './base/errors.js';
 export type { Configuration, FlexibleQuorum, Membership } from './base/membership.js';
 export { encodeMessage, MessageReader } from './entry-points/library/message-stream.js';
+export type { Decided, TakeOptions } from './entry-points/library/decided-cursor.js';
+export type { SnapshotOptions } from './entry-points/library/named/auto-snapshots.js';
+export type {
+  ClusterMessage,
+  ControlMessage,
+  Hello,
+  HelloReply,
+  ServerReport,
+  SnapshotChunk,
+  SnapshotRequest,
+} from './entry-points/library/named/control-messages.js';
+export type { ClusterOptions } from './entry-points/library/named/named-server.js';
+export { isStopSign, withStopSigns } from './entry-points/library/stop-sign-codec.js';
 export { PersistentStorage } from './entry-points/library/library.js';
 export type {
   Ballot,

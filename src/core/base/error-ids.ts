@@ -512,7 +512,7 @@ const registry = {
   OMNIKV_HISTORY_GONE: {
     exit: EXIT.notFound,
     meaning:
-      'No node has the changes since that index any more, or the index belongs to another cluster.',
+      'No node has the changes since that index any more, or the index belongs to another cluster. In the log library, the entries were trimmed or compacted.',
     next: advice`Start again from the current state, with ${omnikv`watch PREFIX --state`}.`,
     inProgram: 'Read the current state again. watch({ isFromState: true }) does that by itself.',
   },

@@ -66,3 +66,6 @@ export const RENEWAL_REPEAT_MS = 60_000;
 export const RENEWAL_CALL_TIMEOUT_MS = 5_000;
 /** How long `rescue` waits by default until the cluster serves, which includes loading its data. */
 export const RESCUE_TIMEOUT_MS = 300_000;
+
+/** The longest `clusterName` of the log library. */
+export const MAX_CLUSTER_NAME_BYTES = 256;

@@ -97,3 +97,8 @@ export const MAX_SNAPSHOT_PIECES_IN_FLIGHT = 8;
 
 /** A node closes a snapshot file that a client has not read from for this long. */
 export const SNAPSHOT_DOWNLOAD_IDLE_MS = 30_000;
+
+/** A server of the log library takes a snapshot after this many entries, unless told otherwise. */
+export const DEFAULT_SNAPSHOT_ENTRIES = 10_000;
+/** The library reads a snapshot with one system call, which returns less than 2 GiB. */
+export const MAX_LIBRARY_SNAPSHOT_BYTES = 2_000 * MiB;

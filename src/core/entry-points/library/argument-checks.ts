@@ -2,6 +2,9 @@
 
 import { OmnikvError } from '../../base/errors.js';
 import { isObject } from '../../base/json.js';
+import { MAX_CLUSTER_NAME_BYTES } from '../../base/limits.js';
+import { isClusterName } from './named/control-messages.js';
+import type { ClusterOptions } from './named/named-server.js';
 
 export function checkStorage(storage: unknown): void {
   if (hasMethod(storage, 'submit')) return;
@@ -30,10 +33,38 @@ export function checkDecoded(message: unknown): void {
     throw mistake('malformed message: it is still bytes; decode it first, as MessageReader does');
 }
 
+export function checkIndex(idx: number | undefined, name: string): void {
+  if (idx === undefined || (Number.isSafeInteger(idx) && idx >= 0)) return;
+  throw mistake(`${name} must be an integer of at least 0`);
+}
+
+/** Returns the validated options, or undefined if the server has no name. */
+export function clusterOptionsOf(options: object): ClusterOptions | undefined {
+  const { clusterName, snapshots } = options as Partial<ClusterOptions>;
+  if (clusterName === undefined) {
+    if (snapshots === undefined) return undefined;
+    throw mistake('the option snapshots needs the option clusterName');
+  }
+  if (!isClusterName(clusterName))
+    throw mistake(
+      `clusterName must be a string of 1 to ${MAX_CLUSTER_NAME_BYTES} bytes, without control characters`,
+    );
+  if (snapshots === undefined) return { clusterName };
+  if (!hasMethod(snapshots, 'save') || !hasMethod(snapshots, 'restore'))
+    throw mistake('snapshots needs the functions save and restore');
+  // Otherwise this mistake would show only at a restart or a transfer, long after the first start.
+  if (Object.prototype.toString.call(snapshots.restore) === '[object AsyncFunction]')
+    throw mistake('snapshots.restore must be synchronous');
+  const { everyEntries = 1 } = snapshots;
+  if (everyEntries !== Infinity && (!Number.isSafeInteger(everyEntries) || everyEntries < 1))
+    throw mistake('snapshots.everyEntries must be an integer of at least 1');
+  return { clusterName, snapshots };
+}
+
 function hasMethod(value: unknown, name: string): boolean {
   return typeof (value as Record<string, unknown> | undefined)?.[name] === 'function';
 }
 
-function mistake(message: string): OmnikvError {
+export function mistake(message: string): OmnikvError {
   return new OmnikvError('OMNIKV_INVALID_INPUT', message);
 }

@@ -17,6 +17,10 @@ import {
   FRAME_KIND,
   FrameReader,
 } from '../../logic/wire/index.js';
+import { plainStopSigns, type StopSigns } from '../../logic/omnipaxos/model/stop-sign.js';
+import { decodeControlMessage, encodeControlMessage } from './named/control-codec.js';
+import { isControlMessage, type ClusterMessage } from './named/control-messages.js';
+import { checkStopSign, STOP_SIGNS_OF_SENDER } from './stop-sign-codec.js';
 
 /** An upper bound on the framing bytes of one entry. */
 const ENTRY_OVERHEAD_BYTES = 8;
@@ -26,12 +30,18 @@ const MAX_ENTRIES_BYTES = MAX_PEER_FRAME_BYTES - 1_024;
  * Encodes a message for the connection to `message.to`. The bytes include their own length, so a
  * stream needs no separators.
  *
- * Throws `OMNIKV_INVALID_ENTRY` if the codec rejects an entry, or if the entries do not fit in one
- * message. That can happen if the storage's `sizeOf` reports less than their encoded size.
+ * Throws `OMNIKV_INVALID_ENTRY` if the codec rejects an entry or alters a stop sign, or if the
+ * entries do not fit in one message. The latter can happen if the storage's `sizeOf` reports less
+ * than their encoded size.
  */
-export function encodeMessage<T>(message: Message<T>, codec: EntryCodec<T>): Uint8Array {
+export function encodeMessage<T>(message: ClusterMessage<T>, codec: EntryCodec<T>): Uint8Array {
+  if (isControlMessage(message)) return encodeControlMessage(message);
+  const stopSigns = (STOP_SIGNS_OF_SENDER.get(message.body) ?? plainStopSigns()) as StopSigns<T>;
   let entriesBytes = 0;
   const body = mapEntries(message.body, (entry) => {
+    const stopSign = stopSigns.of(entry);
+    if (stopSign !== undefined)
+      checkStopSign(stopSign, stopSigns, () => codec.decode(copyBytes(codec.encode(entry))));
     // A codec may reuse its output buffer.
     const bytes = copyBytes(codec.encode(entry));
     entriesBytes += bytes.length + ENTRY_OVERHEAD_BYTES;
@@ -41,8 +51,11 @@ export function encodeMessage<T>(message: Message<T>, codec: EntryCodec<T>): Uin
   return encodePeerMessage({ ...message, body });
 }
 
-/** Decodes the messages in a connection's byte stream, however it is split into chunks. */
-export class MessageReader<T> {
+/**
+ * Decodes the messages in a connection's byte stream, however it is split into chunks. To inspect the
+ * messages of servers with a `clusterName`, create a `MessageReader<T, ClusterMessage<T>>`.
+ */
+export class MessageReader<T, Read extends ClusterMessage<T> = Message<T>> {
   readonly #codec: EntryCodec<T>;
   readonly #frames = new FrameReader(MAX_PEER_FRAME_BYTES);
 
@@ -59,23 +72,27 @@ export class MessageReader<T> {
    * be used after that: close the connection and reconnect with a new reader. The protocol
    * tolerates the lost messages.
    */
-  push(chunk: Uint8Array): Message<T>[] {
+  push(chunk: Uint8Array): Read[] {
     // The frame reader keeps its input, and decoded entries may be views of it.
     this.#frames.push(copyBytes(chunk));
-    const messages: Message<T>[] = [];
+    const messages: Read[] = [];
     for (;;) {
       const frame = this.#frames.next();
       if (frame === undefined) return messages;
       if (frame.kind === 'error') throw noMessage(frame.error.reason);
-      messages.push(this.#decode(frame.frameKind, frame.body));
+      messages.push(this.#decode(frame.frameKind, frame.body) as Read);
     }
   }
 
-  #decode(frameKind: number, bytes: Uint8Array): Message<T> {
+  #decode(frameKind: number, bytes: Uint8Array): ClusterMessage<T> {
     if (frameKind !== FRAME_KIND.peerMessage)
       throw noMessage('the frame is not a protocol message');
     const message = decodePeerMessage(bytes);
-    if (!message.ok) throw noMessage(message.error.reason);
+    if (!message.ok) {
+      const control = decodeControlMessage(bytes);
+      if (control.ok) return control.value;
+      throw noMessage((control.error.isUnsupported ? message : control).error.reason);
+    }
     try {
       const body = mapEntries(message.value.body, (entry) => this.#codec.decode(entry));
       return { ...message.value, body };

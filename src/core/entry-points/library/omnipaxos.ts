@@ -4,7 +4,8 @@
  * The protocol keeps references to its inputs and returns references to its state. That suits
  * omnikv's own nodes, which never mutate a value. A program may reuse a buffer or edit a result, so
  * these subclasses copy every value in both directions. They also add the field names of earlier
- * releases, and what the pure protocol cannot do: flushing the storage and writing a log file.
+ * releases, and what the pure protocol cannot do: flushing the storage, writing a log file and
+ * warning of mistakes. The folder named/ has what the option `clusterName` adds.
  */
 
 /* eslint-disable eslint-js/no-restricted-syntax -- Subclasses keep every method that needs no copy, and its documentation. */
@@ -25,7 +26,8 @@ import {
   type Pid,
   type StoragePosition,
 } from '../../logic/omnipaxos/model/ballot.js';
-import { areEntriesEqual } from '../../logic/omnipaxos/model/entry-equality.js';
+import { malformedField } from '../../logic/omnipaxos/model/message-check.js';
+import { plainStopSigns, type StopSigns } from '../../logic/omnipaxos/model/stop-sign.js';
 import type { SnapshotInfo, SnapshotOffer } from '../../logic/omnipaxos/model/messages.js';
 import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
 import {
@@ -36,14 +38,33 @@ import {
 } from '../../logic/omnipaxos/omnipaxos.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import type { FileSystem } from '../../io/platform/ports/index.js';
-import { copyEntryValue, copyValue } from '../../io/storage/format/copy-value.js';
-import { MemoryStorage } from '../../io/storage/memory-storage.js';
+import { copyValue } from '../../io/storage/format/copy-value.js';
 import { PersistentStorage } from '../../io/storage/persistent-storage.js';
 import type { NodeLogger } from '../../runtime/embedded/replicated-node.js';
-import { checkAwaited, checkDecoded, checkLogger, checkStorage } from './argument-checks.js';
+import {
+  checkAwaited,
+  checkDecoded,
+  checkIndex,
+  checkLogger,
+  checkStorage,
+  clusterOptionsOf,
+  mistake,
+} from './argument-checks.js';
 import { copyEntries, copyMessage, type Copy, type EntryCopying } from './copy-message.js';
+import { DecidedCursor, type Decided, type TakeOptions } from './decided-cursor.js';
 import { FlushWatch } from './flush-watch.js';
-import { loggingObserver, openServerLog, printWarning } from './server-log.js';
+import { MistakeWatch } from './mistake-watch.js';
+import {
+  isControlMessage,
+  malformedControlField,
+  type ClusterMessage,
+  type ControlMessage,
+} from './named/control-messages.js';
+import { NamedServer, type ClusterOptions } from './named/named-server.js';
+import type { ServerContext } from './named/server-context.js';
+import { copyOptions, entryCopier, messageCopying } from './protocol-options.js';
+import { loggingObserver, openServerLog, printWarning, warningOnce } from './server-log.js';
+import { STOP_SIGNS_OF_SENDER } from './stop-sign-codec.js';
 
 /** Additional options for `OmniPaxosConfig.build`. */
 export interface BuildOptions<T> extends ProtocolBuildOptions<T> {
@@ -59,6 +80,12 @@ export interface ServerOptions<T> extends OmniPaxosOptions<T> {
   readonly loggerFilePath?: string | undefined;
 }
 
+/** A server with a `clusterName`. It differs from `OmniPaxos` only in the type of its messages. */
+export interface NamedOmniPaxos<T> extends Omit<OmniPaxos<T>, 'takeOutgoingMessages'> {
+  /** Returns and removes the messages that are safe to send now. Send each one to its `to`. */
+  takeOutgoingMessages(): ClusterMessage<T>[];
+}
+
 /** Loading a configuration calls only these two methods. */
 type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> &
   Partial<Record<keyof FileSystem, unknown>>;
@@ -69,6 +96,7 @@ type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> &
  * ```ts
  * omniPaxos.tick(); // every 10 ms
  * for (const message of omniPaxos.takeOutgoingMessages()) send(message);
+ * for (const item of omniPaxos.takeDecided()) if (item.kind === 'entry') apply(item.entry);
  * // and whenever a message arrives: omniPaxos.handleIncoming(message)
  * ```
  *
@@ -85,18 +113,26 @@ export class OmniPaxos<T> extends Protocol<T> {
   readonly #copying: EntryCopying<T>;
   readonly #flushWatch: FlushWatch<T>;
   readonly #logger: NodeLogger | undefined;
+  readonly #pid: Pid;
+  readonly #ownStopSigns: StopSigns<T> | undefined;
+  readonly #mistakes: MistakeWatch<T>;
+  readonly #cursor: DecidedCursor<T>;
+  readonly #named: NamedServer<T> | undefined;
+  readonly #controlMessages: ControlMessage[] = [];
+  #ticks = 0;
 
   /** Throws `OMNIKV_CONFIG_CHANGED` if the data was written under another membership. */
   constructor(options: ServerOptions<T>, storage: Storage<T>) {
     checkStorage(storage);
     checkLogger(options.logger);
     const { pid, electionTickTimeout = DEFAULT_ELECTION_TICK_TIMEOUT } = options;
+    const clusterOptions = clusterOptionsOf(options);
+    const stopSigns = options.stopSigns ?? plainStopSigns<T>();
     const logger = openServerLog(options);
     const copyEntry = entryCopier(storage);
-    super(copyOptions(options, copyEntry), storage, logger && loggingObserver(logger));
+    super(copyOptions(options, storage), storage, logger && loggingObserver(logger));
     this.#copyArgument = copyEntry;
-    // Any other storage, including a subclass, may change its entries or give them to the program.
-    this.#copying = { copyEntry, canShare: storage.constructor === MemoryStorage };
+    this.#copying = messageCopying(storage, stopSigns);
     // A storage on disk decodes a new object for every read.
     this.#copyResult = storage instanceof PersistentStorage ? (entry) => entry : copyEntry;
     this.#flushWatch = new FlushWatch(storage, electionTickTimeout, (message) => {
@@ -109,10 +145,79 @@ export class OmniPaxos<T> extends Protocol<T> {
       decidedIdx: super.getDecidedIdx(),
       acceptedIdx: super.getAcceptedIdx(),
     });
+    this.#pid = pid;
+    this.#ownStopSigns = options.stopSigns;
+    const context = this.#newContext(storage, electionTickTimeout);
+    // With an equality of the program's own, equal entries may have different fields.
+    const isComparable = (entry: T): boolean =>
+      options.isEqualEntry === undefined && stopSigns.of(entry) === undefined;
+    this.#mistakes = new MistakeWatch(context);
+    this.#named = clusterOptions && new NamedServer(context, clusterOptions, isComparable);
+    this.#cursor = new DecidedCursor(this, stopSigns, this.#named?.snapshots);
+  }
+
+  #newContext(storage: Storage<T>, timeoutTicks: number): ServerContext<T> {
+    const pid = this.#pid;
+    return {
+      pid,
+      server: this,
+      storage,
+      timeoutTicks,
+      nowTicks: () => this.#ticks,
+      warn: warningOnce(pid, this.#logger),
+      send: (to, body) => {
+        const configurationId = super.getConfiguration()?.configurationId ?? 0;
+        this.#controlMessages.push({ configurationId, from: pid, to, body });
+      },
+      compact: (snapshot, compactedIdx) => this.#compact(snapshot, compactedIdx),
+      installSnapshot: (from, offer, configuration) => this.#install(from, offer, configuration),
+    };
+  }
+
+  /**
+   * Yields what has been decided since the last call, in order. After a restart, it begins again with
+   * the snapshot or the first entry. An item counts as taken once it is yielded, even if your code
+   * then throws. Apply all taken items before you call this again, because that call may save your state.
+   *
+   * Throws OMNIKV_HISTORY_GONE at entries that were trimmed, unless the options allow for them.
+   */
+  takeDecided(options: TakeOptions = {}): Generator<Decided<T>, void, undefined> {
+    if (typeof options !== 'object')
+      throw mistake('takeDecided takes options, such as { fromIdx }');
+    checkIndex(options.fromIdx, 'fromIdx');
+    return this.#cursor.take(options);
+  }
+
+  /** Asks `takeDecided` to take the next snapshot early. It needs the option `snapshots`. */
+  snapshot(): void {
+    const snapshots = this.#named?.snapshots;
+    if (snapshots === undefined) throw mistake('snapshot needs the option snapshots of build');
+    snapshots.request();
+  }
+
+  /**
+   * Discards this server's entries below `idx`, by default as many as possible, and returns the index
+   * at which its log will begin. It needs the option `clusterName`, and a log without snapshots.
+   *
+   * Throws OMNIKV_MEMBERS_BEHIND, which names the servers, unless every member and active joiner has
+   * confirmed these entries, and `takeDecided` has yielded them if you use it.
+   */
+  trim(idx?: LogIndex): LogIndex {
+    checkIndex(idx, 'the argument of trim');
+    this.#rejectWithSnapshots('trim');
+    const trimmer = this.#named?.trimmer;
+    if (trimmer === undefined) throw mistake('trim needs the option clusterName of build');
+    return trimmer.trim(idx, this.#cursor.readIdx);
+  }
+
+  override get quietTicks(): number {
+    return Math.min(super.quietTicks, this.#named?.quietTicks ?? Infinity);
   }
 
   override tick(): void {
     super.tick();
+    this.#ticks += 1;
+    this.#named?.tick();
     this.#flushWatch.tick(this.hasUnflushed);
   }
 
@@ -129,12 +234,53 @@ export class OmniPaxos<T> extends Protocol<T> {
     return super.appendNow(copyEntries(entries, this.#copyArgument));
   }
 
-  override handleIncoming(message: Message<T> | LegacyMessage<T>): void {
+  override handleIncoming(message: ClusterMessage<T> | LegacyMessage<T>): void {
     checkDecoded(message);
-    super.handleIncoming(copyMessage(message, this.#copying, 'incoming'));
+    const copy = copyMessage(message as Message<T>, this.#copying, 'incoming');
+    // Every entry causes these three kinds, so they take the shortest path.
+    const kind = (copy as Partial<Message<T>> | undefined)?.body?.kind;
+    const isFrequent = kind === 'acceptDecide' || kind === 'accepted' || kind === 'decide';
+    if (isFrequent && this.#named?.handshake.admits(copy.from) !== false)
+      super.handleIncoming(copy);
+    else this.#handleOther(copy);
+  }
+
+  #handleOther(message: ClusterMessage<T>): void {
+    const named = this.#named;
+    const isControl = isControlMessage(message);
+    // The protocol validates only the messages that reach it.
+    if (isControl || named !== undefined) {
+      const field = (isControl ? malformedControlField : malformedField)(message, () => undefined);
+      if (field !== undefined) throw mistake(`malformed message: ${field}`);
+      const isForUs = message.to === this.#pid && message.from !== this.#pid;
+      if (isControl) {
+        if (isForUs) named?.handle(message);
+        return;
+      }
+      if (isForUs) named?.handshake.heard(message.from);
+      if (isForUs && named?.handshake.admits(message.from) === false) return;
+    }
+    super.handleIncoming(message);
+    const { from, to, body } = message;
+    if (body.kind === 'heartbeatRequest') this.#mistakes.noteHeartbeat(message, body.decidedIdx);
+    if (body.kind !== 'snapshotOffer' || to !== this.#pid) return;
+    named?.handleOffer(from, body);
+    this.#mistakes.noteOffer(body, named?.isGettingSnapshot === true);
+  }
+
+  #rejectWithSnapshots(method: string): void {
+    if (this.#named?.snapshots === undefined) return;
+    throw mistake(
+      `with the option snapshots, the server compacts its own log: do not call ${method}`,
+    );
   }
 
   override compact(snapshot: SnapshotInfo, compactedIdx?: LogIndex): void {
+    this.#rejectWithSnapshots('compact');
+    this.#compact(snapshot, compactedIdx);
+  }
+
+  #compact(snapshot: SnapshotInfo, compactedIdx?: LogIndex): void {
     super.compact(copyValue(snapshot), compactedIdx);
     const { snapshotIdx } = snapshot;
     this.#logger?.info('log-compacted', { snapshotIdx, compactedIdx: this.getCompactedIdx() });
@@ -145,6 +291,11 @@ export class OmniPaxos<T> extends Protocol<T> {
     offer: SnapshotOffer,
     configuration?: Configuration,
   ): boolean {
+    this.#rejectWithSnapshots('installSnapshot');
+    return this.#install(from, offer, configuration);
+  }
+
+  #install(from: Pid, offer: SnapshotOffer, configuration?: Configuration): boolean {
     const isInstalled = super.installSnapshot(from, copyValue(offer), copyValue(configuration));
     const { snapshotIdx } = offer.snapshot;
     if (isInstalled) this.#logger?.info('snapshot-installed', { from, snapshotIdx });
@@ -156,7 +307,11 @@ export class OmniPaxos<T> extends Protocol<T> {
     const messages = super.takeOutgoingMessages();
     for (let at = 0; at < messages.length; at++)
       messages[at] = copyMessage(messages[at]!, this.#copying, 'outgoing');
-    return messages;
+    if (this.#ownStopSigns !== undefined)
+      for (const { body } of messages) STOP_SIGNS_OF_SENDER.set(body, this.#ownStopSigns);
+    if (this.#controlMessages.length === 0) return messages;
+    // Only a server with a name has control messages, and `build` gives it the wider type.
+    return [...this.#controlMessages.splice(0), ...messages] as Message<T>[];
   }
 
   override takeEvents(): ProtocolEvent[] {
@@ -225,59 +380,13 @@ export class OmniPaxosConfig extends ProtocolConfig {
     return new OmniPaxosConfig(readConfigFile({ fileSystem, path }).options);
   }
 
+  /** Builds a server with a `clusterName`, which also sends control messages. */
+  override build<T>(
+    storage: Storage<T>,
+    options: BuildOptions<T> & ClusterOptions,
+  ): NamedOmniPaxos<T>;
+  override build<T>(storage: Storage<T>, options?: BuildOptions<T>): OmniPaxos<T>;
   override build<T>(storage: Storage<T>, options: BuildOptions<T> = {}): OmniPaxos<T> {
     return new OmniPaxos<T>(Object.assign({}, this, options), storage);
   }
-}
-
-function entryCopier<T>(storage: Storage<T>): Copy<T> {
-  if (storage.copyEntry === undefined) return copyEntryValue;
-  return (entry) => {
-    try {
-      return storage.copyEntry?.(entry) as T;
-    } catch (error) {
-      // Pass an unstorable entry through, so that the protocol rejects it with a more precise
-      // error.
-      if (!canStore(storage, entry)) return entry;
-      throw error;
-    }
-  };
-}
-
-function canStore<T>(storage: Storage<T>, entry: T): boolean {
-  try {
-    storage.sizeOf(entry);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-/** Reads field by field, because the options may be getters of a class. */
-function copyOptions<T>(options: OmniPaxosOptions<T>, copyEntry: Copy<T>) {
-  const { isEqualEntry } = options;
-  return {
-    configurationId: options.configurationId,
-    pid: options.pid,
-    peers: [...options.peers],
-    isJoining: options.isJoining,
-    flexibleQuorum: copyValue(options.flexibleQuorum),
-    leaderPriority: options.leaderPriority,
-    electionTickTimeout: options.electionTickTimeout,
-    resendMessageTickTimeout: options.resendMessageTickTimeout,
-    flushBatchTickTimeout: options.flushBatchTickTimeout,
-    batchSize: options.batchSize,
-    isEqualEntry: isEqualEntry && acceptingCopies(isEqualEntry, copyEntry),
-    stopSigns: options.stopSigns,
-    areMessagesChecked: options.areMessagesChecked,
-  } satisfies Record<keyof OmniPaxosOptions<T>, unknown>;
-}
-
-/**
- * Wraps a program's equality function. One that compares by identity cannot recognise a copy, so
- * such entries are compared by content instead.
- */
-function acceptingCopies<T>(isEqual: (a: T, b: T) => boolean, copyEntry: Copy<T>) {
-  return (a: T, b: T): boolean =>
-    isEqual(a, b) || (!isEqual(a, copyEntry(a)) && areEntriesEqual(a, b));
 }

@@ -50,6 +50,17 @@ export function loggingObserver(logger: Logger): ProtocolObserver {
   };
 }
 
+/** Returns a function that prints and logs each distinct warning once. */
+export function warningOnce(pid: number, logger: Logger | undefined): (message: string) => void {
+  const given = new Set<string>();
+  return (message) => {
+    if (given.has(message)) return;
+    given.add(message);
+    printWarning(pid, message);
+    logger?.warn('warning', { message });
+  };
+}
+
 /** `process.emitWarning` prints later, so a loop that never yields would never show it. */
 export function printWarning(pid: number, message: string): void {
   // Unlike process.stderr, the console survives a closed pipe.

@@ -62,6 +62,7 @@ export class OmniPaxos<T> {
   readonly #prepareMessages = (): void => this.#configurations.part.prepareMessages();
   readonly #checkIncoming = (entries: readonly T[]): void => this.#log.measureIncoming(entries);
   #failure: unknown;
+  #haltError: OmnikvError | undefined;
 
   /** Throws `OMNIKV_CONFIG_CHANGED` if the data was written under another membership. */
   constructor(options: OmniPaxosOptions<T>, storage: Storage<T>, observer?: ProtocolObserver) {
@@ -394,8 +395,13 @@ export class OmniPaxos<T> {
    * continue with the entries that follow it. Returns false, and changes nothing, if the snapshot
    * is no longer needed.
    *
-   * `configuration` is the one from the last effective stop sign in the snapshot, if any. Your
-   * state machine can track it, because it sees every stop sign.
+   * The offer comes in a `snapshotOffered` event with `isNeeded`. Fetch the result of that server's
+   * `loadSnapshot()` over your own network. If it is the offered one, pass it to `saveSnapshot` and
+   * call this method; otherwise wait for the next offer.
+   *
+   * `configuration` is the one from the last effective stop sign in the snapshot, and is required
+   * once the members have changed. Store the result of `getConfiguration()` in each snapshot, at a
+   * moment when you have applied every decided entry.
    */
   installSnapshot(from: Pid, offer: SnapshotOffer, configuration?: Configuration): boolean {
     let isInstalled = false;
@@ -404,6 +410,27 @@ export class OmniPaxos<T> {
       isInstalled = this.#configurations.installSnapshot(from, offer, configuration);
     });
     return isInstalled;
+  }
+
+  /**
+   * Writes the decided index now, and returns the position at which it is durable.
+   *
+   * @internal
+   */
+  storeDecidedIdx(): StoragePosition {
+    this.#input(() => this.#log.storeDecidedIdx());
+    return this.#log.lastPosition;
+  }
+
+  /**
+   * Stops the instance permanently. This call and every later input throw `error`.
+   *
+   * @internal
+   */
+  haltWith(error: OmnikvError): never {
+    this.#failure = error;
+    this.#haltError = error;
+    throw error;
   }
 
   /** Returns and removes the messages that are safe to send now. Send each one to its `to`. */
@@ -559,6 +586,7 @@ export class OmniPaxos<T> {
   #assertAlive(): void {
     const cause = this.#storage.failure ?? this.#failure;
     if (cause === undefined) return;
+    if (this.#haltError !== undefined) throw this.#haltError;
     // Report OMNIKV_IO only if the storage failed. Any other failure is a bug.
     const isOfStorage = this.#storage.failure !== undefined || errorIdOf(cause) === 'OMNIKV_IO';
     const code = isOfStorage ? 'OMNIKV_IO' : 'OMNIKV_INTERNAL';

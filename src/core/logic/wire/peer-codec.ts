@@ -41,7 +41,10 @@ import { beginFrame, endFrame, FRAME_KIND, type CheckedTail } from './frame.js';
 type Body = MessageBody<Uint8Array>;
 type Kind = Body['kind'];
 
-/** Codes are never reused. An unknown code is a decoding error (D4, N10). */
+/**
+ * Codes are never reused. An unknown code is a decoding error (D4, N10). The codes from 64 on belong
+ * to the library's control messages, which nodes never send.
+ */
 const kind = oneOf<Kind>(
   {
     prepare: 1,

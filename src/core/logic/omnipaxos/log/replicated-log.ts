@@ -384,6 +384,10 @@ export class ReplicatedLog<T> {
     ]);
   }
 
+  storeDecidedIdx(): void {
+    this.#submit([this.#decidedOperation()]);
+  }
+
   /** Advances decidedIdx in memory only. The next batch with entries persists it (P6). */
   decide(idx: LogIndex): void {
     if (idx <= this.#decidedIdx) return;

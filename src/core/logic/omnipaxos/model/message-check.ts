@@ -27,7 +27,7 @@ interface Scope {
 
 /** Returns the path of the first invalid field, '' if the value itself is invalid, or undefined. */
 type Check = (value: unknown, scope: Scope) => string | undefined;
-type Shape<Value> = { readonly [Field in keyof Required<Omit<Value, 'kind'>>]: Check };
+export type Shape<Value> = { readonly [Field in keyof Required<Omit<Value, 'kind'>>]: Check };
 type Shapes = {
   readonly [Kind in MessageBody<unknown>['kind']]: Shape<
     Extract<MessageBody<unknown>, { readonly kind: Kind }>
@@ -36,8 +36,8 @@ type Shapes = {
 
 const ITSELF = '';
 
-const count: Check = (value) => (isCount(value) ? undefined : ITSELF);
-const pid: Check = (value) => (isPid(value) ? undefined : ITSELF);
+export const count: Check = (value) => (isCount(value) ? undefined : ITSELF);
+export const pid: Check = (value) => (isPid(value) ? undefined : ITSELF);
 const flag: Check = (value) => (typeof value === 'boolean' ? undefined : ITSELF);
 
 /** Rejects a ballot of a later configuration, which would beat every ballot of this one (E1). */
@@ -112,30 +112,38 @@ const SHAPES: Shapes = {
   },
 };
 
-const BODIES = new Map<unknown, Check>(
-  Object.entries(SHAPES).map(([kind, shape]) => [
-    kind,
-    inside<Readonly<Record<string, unknown>>>(shape),
-  ]),
-);
+/** Returns a function like `malformedField` for the kinds of message in `shapes`. */
+export function messageCheck(
+  shapes: Readonly<Record<string, Readonly<Record<string, Check>>>>,
+): typeof malformedField {
+  const bodies = new Map<unknown, Check>(
+    Object.entries(shapes).map(([kind, shape]) => [
+      kind,
+      inside<Readonly<Record<string, unknown>>>(shape),
+    ]),
+  );
+  const checkMessage = inside<Message<unknown>>({
+    configurationId: count,
+    from: pid,
+    to: pid,
+    body: (value, scope) => {
+      const check = isObject(value) ? bodies.get(value.kind) : undefined;
+      return check === undefined ? 'kind' : check(value, scope);
+    },
+  });
+  return (message, checkEntries) => {
+    const configurationId = isObject(message) ? (message.configurationId as number) : 0;
+    const path = checkMessage(message, { configurationId, checkEntries });
+    return path === ITSELF ? 'the message' : path;
+  };
+}
 
-const ENVELOPE: Shape<Message<unknown>> = {
-  configurationId: count,
-  from: pid,
-  to: pid,
-  body: (value, scope) => {
-    const check = isObject(value) ? BODIES.get(value.kind) : undefined;
-    return check === undefined ? 'kind' : check(value, scope);
-  },
-};
-const checkMessage = inside<Message<unknown>>(ENVELOPE);
+const checkByTable = messageCheck(SHAPES);
 
 /** Returns the path of the first invalid field, such as `body.ballot.pid`, or undefined if none. */
 export function malformedField(message: unknown, checkEntries: EntriesCheck): string | undefined {
   if (isValidFrequentMessage(message, checkEntries)) return undefined;
-  const configurationId = isObject(message) ? (message.configurationId as number) : 0;
-  const path = checkMessage(message, { configurationId, checkEntries });
-  return path === ITSELF ? 'the message' : path;
+  return checkByTable(message, checkEntries);
 }
 
 /**
@@ -171,7 +179,7 @@ function canStore(list: readonly unknown[], checkEntries: EntriesCheck): boolean
 }
 
 /** Checks an object's fields. Paths are built only on failure. */
-function inside<Value>(shape: Shape<Value>): Check {
+export function inside<Value>(shape: Shape<Value>): Check {
   const fields = Object.entries<Check>(shape);
   return (value, scope) => {
     if (!isObject(value)) return ITSELF;
@@ -183,7 +191,11 @@ function inside<Value>(shape: Shape<Value>): Check {
   };
 }
 
-function optional(check: Check): Check {
+export function satisfying(isValid: (value: unknown) => boolean): Check {
+  return (value) => (isValid(value) ? undefined : ITSELF);
+}
+
+export function optional(check: Check): Check {
   return (value, scope) => (value === undefined ? undefined : check(value, scope));
 }
 
@@ -191,6 +203,6 @@ function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-function isPid(value: unknown): boolean {
+export function isPid(value: unknown): boolean {
   return isCount(value) && value <= MAX_PID;
 }

@@ -1,0 +1,87 @@
+/** Warns of the mistakes that the protocol's own messages reveal. It sends and drops nothing. */
+
+import type { LogIndex, Pid } from '../../logic/omnipaxos/model/ballot.js';
+import type { SnapshotOffer } from '../../logic/omnipaxos/model/messages.js';
+import type { Message } from '../compat/messages.js';
+import type { ServerContext } from './named/server-context.js';
+
+/** A warning needs evidence from this many election timeouts, so that a stray message causes none. */
+const MISTAKE_TIMEOUTS = 10;
+/** A program that transfers snapshots itself needs some time for that. */
+const SNAPSHOT_TIMEOUTS = 50;
+
+const NO_SNAPSHOT =
+  'it cannot catch up without a snapshot, and none has been installed. Unless your program is still ' +
+  'transferring one for installSnapshot, build all servers with the options clusterName and snapshots';
+
+export class MistakeWatch<T> {
+  readonly #context: ServerContext<T>;
+  readonly #evidence = new Map<string, { readonly count: number; readonly atTick: number }>();
+  /** A configuration that a peer is in, and an index by which this server must have entered it. */
+  #later: { readonly configurationId: number; readonly decidedIdx: LogIndex } | undefined;
+  #waitingAtIdx: LogIndex | undefined;
+
+  constructor(context: ServerContext<T>) {
+    this.#context = context;
+  }
+
+  /** `decidedIdx` is that of the sender. */
+  noteHeartbeat({ from, to, configurationId }: Message<T>, decidedIdx: LogIndex): void {
+    const { pid, server } = this.#context;
+    const ours = server.getConfiguration();
+    if (to !== pid) {
+      // A joining server may have taken over the address of the member that it replaces.
+      if (ours?.members.includes(pid) === true && ours.members.includes(to))
+        this.#suspect(
+          'it keeps getting messages for other servers, and ignores them. Send each message to its message.to',
+        );
+    } else if (ours === undefined || configurationId > ours.configurationId)
+      this.#noteLaterConfiguration(configurationId, decidedIdx);
+    else if (configurationId < ours.configurationId && ours.sinceIdx === 0)
+      this.#suspect(
+        `server ${from} has the configurationId ${configurationId} instead of ${ours.configurationId}. The first members must all start with the same one`,
+      );
+    else if (
+      from > ours.lastPid ||
+      (configurationId === ours.configurationId && !ours.members.includes(from))
+    )
+      this.#suspectStranger(from, ours.members);
+  }
+
+  noteOffer({ isAnswer, snapshot }: SnapshotOffer, isGettingSnapshot: boolean): void {
+    const decidedIdx = this.#context.server.getDecidedIdx();
+    if (!isAnswer || snapshot.snapshotIdx <= decidedIdx) return;
+    if (isGettingSnapshot || decidedIdx !== this.#waitingAtIdx) this.#evidence.delete(NO_SNAPSHOT);
+    this.#waitingAtIdx = decidedIdx;
+    this.#suspect(NO_SNAPSHOT, SNAPSHOT_TIMEOUTS);
+  }
+
+  /** A server that is merely behind enters the configuration before it reaches the peer's index. */
+  #noteLaterConfiguration(configurationId: number, decidedIdx: LogIndex): void {
+    const { server } = this.#context;
+    const ownId = server.getConfiguration()?.configurationId ?? 0;
+    if (this.#later === undefined || this.#later.configurationId <= ownId)
+      this.#later = { configurationId, decidedIdx };
+    if (server.getDecidedIdx() < this.#later.decidedIdx) return;
+    this.#suspect(
+      `it has the entries of a peer in configuration ${this.#later.configurationId}, but has not entered that configuration. ` +
+        'Either it started with another configurationId, installSnapshot got no configuration, a codec altered the stop sign, ' +
+        'or its peers list it as a first member although it has isJoining. Correct that, and replace this server under a new pid',
+    );
+  }
+
+  #suspectStranger(from: Pid, members: readonly Pid[]): void {
+    this.#suspect(
+      `server ${from} acts as a member, but the members here are ${members.join(', ')}, so the two may decide different entries. ` +
+        'The first members must all list each other as peers, and a later one needs isJoining',
+    );
+  }
+
+  #suspect(warning: string, timeouts = MISTAKE_TIMEOUTS): void {
+    const { nowTicks, timeoutTicks, warn } = this.#context;
+    const { count, atTick } = this.#evidence.get(warning) ?? { count: 0, atTick: -Infinity };
+    if (nowTicks() - atTick < timeoutTicks) return;
+    this.#evidence.set(warning, { count: count + 1, atTick: nowTicks() });
+    if (count + 1 >= timeouts) warn(warning);
+  }
+}

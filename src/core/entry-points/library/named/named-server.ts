@@ -1,0 +1,81 @@
+/** Connects the parts that the option `clusterName` adds to a server, and routes their messages. */
+
+import type { Pid } from '../../../logic/omnipaxos/model/ballot.js';
+import type { SnapshotOffer } from '../../../logic/omnipaxos/model/messages.js';
+import { AutoSnapshots, type SnapshotOptions } from './auto-snapshots.js';
+import type { ControlMessage } from './control-messages.js';
+import { Handshake } from './handshake.js';
+import type { ServerContext } from './server-context.js';
+import { SnapshotReceiver } from './snapshot-receiver.js';
+import { SnapshotSender } from './snapshot-sender.js';
+import { isTrim, StoredSnapshot } from './stored-snapshot.js';
+import { Trimmer } from './trimmer.js';
+
+/** The options with which servers exchange messages beside those of the protocol. */
+export interface ClusterOptions {
+  /**
+   * The same name on all servers of one cluster, and on no others. Servers with a name compare their
+   * settings, notice lost data, and can `trim`. All their peers need omnikv 0.9 or later.
+   */
+  readonly clusterName: string;
+  /** Lets the server take snapshots, compact its log, and send the snapshots to its peers. */
+  readonly snapshots?: SnapshotOptions | undefined;
+}
+
+export class NamedServer<T> {
+  readonly handshake: Handshake<T>;
+  /** A server has either automatic snapshots or a trimmer. */
+  readonly snapshots: AutoSnapshots<T> | undefined;
+  readonly trimmer: Trimmer<T> | undefined;
+  readonly #stored: StoredSnapshot<T>;
+  readonly #sender: SnapshotSender<T>;
+  readonly #receiver: SnapshotReceiver<T>;
+
+  constructor(
+    context: ServerContext<T>,
+    { clusterName, snapshots }: ClusterOptions,
+    isComparable: (entry: T) => boolean,
+  ) {
+    this.handshake = new Handshake(context, clusterName, isComparable);
+    this.#stored = new StoredSnapshot(context, { isAutomatic: snapshots !== undefined });
+    this.#sender = new SnapshotSender(context, this.#stored);
+    this.#receiver = new SnapshotReceiver(context, this.#stored);
+    const parts = { handshake: this.handshake, stored: this.#stored, sender: this.#sender };
+    if (snapshots === undefined) this.trimmer = new Trimmer(context, parts);
+    else this.snapshots = new AutoSnapshots(context, parts, snapshots);
+  }
+
+  get quietTicks(): number {
+    return this.#stored.isBusy || this.#receiver.isActive ? 0 : this.handshake.quietTicks;
+  }
+
+  /** This includes the pause after a failed attempt, which has a warning of its own. */
+  get isGettingSnapshot(): boolean {
+    return !this.#stored.canSave || this.#receiver.isProgressing;
+  }
+
+  tick(): void {
+    this.#stored.tick();
+    this.#sender.tick();
+    this.#receiver.tick();
+    this.snapshots?.tick();
+    this.trimmer?.tick();
+    this.handshake.tick();
+  }
+
+  handle({ from, body }: ControlMessage): void {
+    if (body.kind === 'hello' || body.kind === 'helloReply') this.handshake.handle(from, body);
+    if (!this.handshake.heard(from).isAdmitted) return;
+    if (body.kind === 'hello') this.#sender.noteProgress(from, body.decidedIdx);
+    else if (body.kind === 'snapshotRequest') this.#sender.handleRequest(from, body);
+    else if (body.kind === 'snapshotChunk') this.#receiver.handleChunk(from, body);
+  }
+
+  handleOffer(from: Pid, offer: SnapshotOffer): void {
+    // A trim must not replace a program's state, and a state is useless without `restore`.
+    const isUsable = isTrim(offer.snapshot)
+      ? this.#stored.isSupported && this.trimmer?.hasProgramSnapshot === false
+      : this.snapshots !== undefined;
+    if (isUsable) this.#receiver.handleOffer(from, offer);
+  }
+}

@@ -1,0 +1,20 @@
+import type { Pid } from '../../../logic/omnipaxos/model/ballot.js';
+import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
+import type { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.js';
+import type { ControlBody } from './control-messages.js';
+
+/** What the parts of a library server share. */
+export interface ServerContext<T> {
+  readonly pid: Pid;
+  readonly server: OmniPaxos<T>;
+  readonly storage: Storage<T>;
+  /** The election timeout, in which the parts measure their own timeouts. */
+  readonly timeoutTicks: number;
+  readonly nowTicks: () => number;
+  /** Prints each distinct warning once. */
+  readonly warn: (message: string) => void;
+  readonly send: (to: Pid, body: ControlBody) => void;
+  /** The server's own methods of these names reject a program that has the option `snapshots`. */
+  readonly compact: OmniPaxos<T>['compact'];
+  readonly installSnapshot: OmniPaxos<T>['installSnapshot'];
+}

@@ -1,0 +1,195 @@
+/**
+ * The snapshot that the log refers to. This class saves and loads it, one call at a time. The result
+ * of a call takes effect in `tick`, so that a server changes only during its inputs (Z11).
+ */
+
+import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
+import type { Configuration } from '../../../base/membership.js';
+import { copyBytes } from '../../../io/storage/format/copy-value.js';
+import { MemoryStorage } from '../../../io/storage/memory-storage.js';
+import { infoOf, isSameSnapshot, type SavedSnapshot } from '../../../io/storage/own-snapshots.js';
+import { PersistentStorage } from '../../../io/storage/persistent-storage.js';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
+import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.js';
+import { storedStateOf } from '../../../logic/omnipaxos/model/storage-port.js';
+import type { ServerContext } from './server-context.js';
+
+type SnapshotMethods = Pick<PersistentStorage<unknown>, 'saveSnapshot' | 'loadSnapshot'>;
+
+/**
+ * The configuration at a snapshot's index, or undefined if the members had never changed. A storage
+ * holds only the latest configuration, so that of an older snapshot is `unknown` after a restart.
+ */
+export type SnapshotConfiguration = Configuration | undefined | 'unknown';
+
+/** A trim is stored as a snapshot with these bytes. */
+export const TRIM_BYTES = new TextEncoder().encode('\0omnikv: trimmed\0');
+
+/** After a failed attempt, no snapshot is saved for this many election timeouts. */
+const RETRY_TIMEOUTS = 20;
+
+/** Methods on `MemoryStorage` could collide with those of a subclass, and would need the event loop. */
+const IN_MEMORY = new WeakMap<object, SavedSnapshot>();
+
+export function isTrim(info: SnapshotInfo): boolean {
+  return isSameSnapshot(info, infoOf(info.snapshotIdx, TRIM_BYTES));
+}
+
+export class StoredSnapshot<T> {
+  /** Undefined if there is no snapshot, if it is not loaded yet, or if the program manages it. */
+  info: SnapshotInfo | undefined;
+  configuration: SnapshotConfiguration;
+  readonly #context: ServerContext<T>;
+  readonly #methods: SnapshotMethods | undefined;
+  #isOpen = false;
+  #bytes: Uint8Array | undefined;
+  #isBusy = false;
+  #finish: (() => void) | undefined;
+  #retryAtTick = 0;
+
+  /** Unless snapshots are automatic, this class manages only trims. */
+  constructor(context: ServerContext<T>, { isAutomatic }: { readonly isAutomatic: boolean }) {
+    const { storage, server } = context;
+    this.#context = context;
+    if ('saveSnapshot' in storage && 'loadSnapshot' in storage)
+      this.#methods = storage as SnapshotMethods;
+    if (isAutomatic) this.requireSupport();
+    const { snapshotIdx } = storedStateOf(storage);
+    this.#isOpen = snapshotIdx === 0;
+    if (this.#isOpen) return;
+    this.#load((saved) => {
+      this.#isOpen = true;
+      if (!isAutomatic && (saved === undefined || !isTrim(saved.info))) return;
+      if (saved?.info.snapshotIdx !== snapshotIdx) this.#haltWithout(snapshotIdx);
+      this.info = saved.info;
+      this.configuration = this.configurationAt(snapshotIdx);
+      this.#bytes = saved.bytes;
+      // The protocol offers a snapshot only once it has its description.
+      context.compact(saved.info, server.getCompactedIdx());
+    });
+  }
+
+  get idx(): LogIndex {
+    return this.info?.snapshotIdx ?? 0;
+  }
+  /** False until the snapshot of an earlier run has been read. */
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+  get isSupported(): boolean {
+    return this.#methods !== undefined || this.#context.storage.constructor === MemoryStorage;
+  }
+  get canSave(): boolean {
+    return !this.#isBusy && this.#context.nowTicks() >= this.#retryAtTick;
+  }
+
+  requireSupport(): void {
+    if (this.isSupported) return;
+    const message = 'snapshots and trim need a storage with saveSnapshot and loadSnapshot';
+    throw new OmnikvError('OMNIKV_INVALID_INPUT', message);
+  }
+
+  configurationAt(idx: LogIndex): SnapshotConfiguration {
+    const current = this.#context.server.getConfiguration();
+    if (current === undefined || current.sinceIdx === 0) return undefined;
+    return current.sinceIdx <= idx ? current : 'unknown';
+  }
+
+  /** Returns the snapshot's bytes, or undefined while they are being loaded. */
+  read(): Uint8Array | undefined {
+    const { info } = this;
+    if (info === undefined || this.#bytes !== undefined || this.#isBusy) return this.#bytes;
+    this.#load((saved) => {
+      if (saved === undefined || !isSameSnapshot(saved.info, info)) this.#haltWithout(this.idx);
+      this.#bytes = saved.bytes;
+    });
+    return this.#bytes;
+  }
+
+  /** Frees the memory of the bytes, and leaves the last result of `read` to its caller. */
+  release(): void {
+    this.#bytes = undefined;
+  }
+
+  /**
+   * Saves a copy of the bytes. Once that is durable, `record` makes the log refer to it, or returns
+   * false if the log no longer needs it.
+   */
+  save(
+    { info, bytes }: SavedSnapshot,
+    configuration: SnapshotConfiguration,
+    record: () => boolean,
+  ): void {
+    const adopt = (): boolean => {
+      if (!record()) return false;
+      this.info = info;
+      this.configuration = configuration;
+      this.#bytes = undefined;
+      return true;
+    };
+    const copy = this.#unshared(bytes);
+    if (this.#methods !== undefined)
+      this.#start(this.#methods.saveSnapshot(info.snapshotIdx, copy), adopt);
+    else if (adopt()) IN_MEMORY.set(this.#context.storage, { info, bytes: copy });
+  }
+
+  postponeSaving(): void {
+    this.#retryAtTick = this.#context.nowTicks() + RETRY_TIMEOUTS * this.#context.timeoutTicks;
+  }
+
+  tick(): void {
+    const finish = this.#finish;
+    if (finish === undefined) return;
+    this.#finish = undefined;
+    this.#isBusy = false;
+    finish();
+  }
+
+  #load(done: (saved: SavedSnapshot | undefined) => void): void {
+    // A storage of the program's own may compute its digests in another way.
+    const describe = (saved: SavedSnapshot | undefined): void =>
+      done(
+        saved && {
+          info: infoOf(saved.info.snapshotIdx, saved.bytes),
+          bytes: this.#unshared(saved.bytes),
+        },
+      );
+    if (this.#methods === undefined) describe(IN_MEMORY.get(this.#context.storage));
+    else this.#start(this.#methods.loadSnapshot(), describe);
+  }
+
+  /** Only a `PersistentStorage` is known to keep no reference to the bytes that it gets or returns. */
+  #unshared(bytes: Uint8Array): Uint8Array {
+    return this.#context.storage instanceof PersistentStorage ? bytes : copyBytes(bytes);
+  }
+
+  #start<Result>(call: Promise<Result>, done: (result: Result) => void): void {
+    this.#isBusy = true;
+    Promise.resolve(call).then(
+      (result) => (this.#finish = () => done(result)),
+      (error: unknown) => (this.#finish = () => this.#handleFailure(error)),
+    );
+  }
+
+  #handleFailure(cause: unknown): void {
+    const { server, warn } = this.#context;
+    const code = errorIdOf(cause) ?? 'OMNIKV_IO';
+    if (code !== 'OMNIKV_DISK_FULL' || !this.#isOpen) {
+      const message = `the storage cannot save or load a snapshot: ${reasonOf(cause)}`;
+      server.haltWith(new OmnikvError(code, message, { cause }));
+    }
+    warn('a snapshot does not fit on the disk. Free some space; the server keeps trying');
+    this.postponeSaving();
+  }
+
+  #haltWithout(snapshotIdx: LogIndex): never {
+    const message = `the log refers to a snapshot of ${snapshotIdx} entries, which the storage does not return`;
+    const suggestions = ['Let loadSnapshot return the snapshot that state().snapshotIdx names.'];
+    return this.#context.server.haltWith(
+      new OmnikvError('OMNIKV_DATA_MISSING', message, { suggestions }),
+    );
+  }
+}
