@@ -1,6 +1,11 @@
 // One server of a replicated key-value store. main.ts starts three, and carries their messages.
 
-import { OmniPaxosConfig, PersistentStorage, PersistentStorageConfig, type Message } from 'omnikv';
+import {
+  OmniPaxosConfig,
+  PersistentStorage,
+  PersistentStorageConfig,
+  type ClusterMessage,
+} from 'omnikv';
 
 export interface KeyValue {
   readonly key: string;
@@ -10,15 +15,16 @@ export interface Report {
   readonly isLeader: boolean;
   readonly store: ReadonlyMap<string, bigint>;
 }
-export type Input = { readonly message: Message<KeyValue> } | { readonly put: KeyValue };
-export type Output = { readonly message: Message<KeyValue> } | { readonly report: Report };
+export type Input = { readonly message: ClusterMessage<KeyValue> } | { readonly put: KeyValue };
+export type Output = { readonly message: ClusterMessage<KeyValue> } | { readonly report: Report };
 
 const [pid, mode] = process.argv.slice(2);
 const storageConfig = new PersistentStorageConfig<KeyValue>().setPath(`data/node${pid}`);
 const storage = await (mode === 'recover'
   ? PersistentStorage.open(storageConfig)
   : PersistentStorage.create(storageConfig));
-const omniPaxos = OmniPaxosConfig.withToml(`config/node${pid}.toml`).build(storage);
+const config = OmniPaxosConfig.withToml(`config/node${pid}.toml`);
+const omniPaxos = config.build(storage, { clusterName: 'tutorial' });
 if (mode === 'recover') omniPaxos.failRecovery();
 
 function send(output: Output): void {
@@ -41,9 +47,9 @@ setInterval(() => {
   omniPaxos.tick();
   for (const message of omniPaxos.takeOutgoingMessages()) send({ message });
   const reportedIdx = appliedIdx;
-  for (const { key, value } of omniPaxos.readDecided(appliedIdx)) {
-    store.set(key, value);
-    appliedIdx += 1;
+  for (const item of omniPaxos.takeDecided()) {
+    if (item.kind === 'entry') store.set(item.entry.key, item.entry.value);
+    appliedIdx = item.nextIdx;
   }
   // Reports share the channel with the protocol's messages, so needless ones could delay an election.
   const isLeader = omniPaxos.status().isServing;

@@ -31,12 +31,13 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(() => fs.rmSync(project, { recursive: true, force: true }));
 
-it("the page's program prints what its comments say, writes its log, and exits", async () => {
-  fs.mkdirSync(join(project, 'config'));
-  fs.writeFileSync(join(project, 'config/node2.toml'), codeBlocks(PAGE, 'toml').join(''));
+it("the page's program prints what its comments say, writes its log, and does not block init", async () => {
+  fs.mkdirSync(join(project, 'store'));
+  fs.writeFileSync(join(project, 'store/node2.toml'), codeBlocks(PAGE, 'toml').join(''));
   const comments = [...program.matchAll(/console\.log\(.*\/\/ (.*)$/gm)].map(([, line]) => line);
   expect((await runNode(built('store.mjs'))).split('\n')).toEqual(comments);
-  expect(fs.readFileSync(join(project, 'logs/node2.log'), 'utf8')).toContain('"recovering"');
+  expect(fs.readFileSync(join(project, 'store/logs/node2.log'), 'utf8')).toContain('"recovering"');
+  await runNode('node_modules/omnikv/bin/run.js', 'init', '--nodes', '3');
 });
 
 it('the example prints what the page shows, whichever server leads', async () => {

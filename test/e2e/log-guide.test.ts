@@ -1,0 +1,121 @@
+/** The complete server of the log's guide, as processes in a project that has installed the package. */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { freePorts } from '../../bench/processes.js';
+import { ROOT } from '../style/sources.js';
+import { codeBlocks } from '../support/console-examples.js';
+import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.js';
+import { sweep } from '../support/sweep.js';
+import { until } from '../support/until.js';
+
+/** The first snapshot has 10,000 orders, which makes 10 MB or 100 MB. */
+const DETAILS = 'x'.repeat(sweep({ part: 1_000, whole: 10_000 }));
+const project = fs.mkdtempSync(join(tmpdir(), 'omnikv-log-guide-'));
+const started: Server[] = [];
+
+class Server {
+  readonly lines = new Set<string>();
+  readonly child;
+  readonly closed;
+  errors = '';
+
+  constructor(args: string, cwd = project) {
+    this.child = spawn(process.execPath, [join(project, 'server.mjs'), ...args.split(' ')], {
+      cwd,
+    });
+    this.closed = once(this.child, 'close');
+    createInterface(this.child.stdout).on('line', (line) => this.lines.add(line));
+    this.child.stderr.on('data', (bytes) => (this.errors += bytes));
+    this.child.stdin.on('error', () => undefined);
+    started.push(this);
+  }
+
+  type(line: string) {
+    this.child.stdin.write(`${line}\n`);
+  }
+
+  find(start: string) {
+    return [...this.lines].findLast((line) => line.startsWith(start));
+  }
+
+  async prints(start: string, meanwhile?: () => void) {
+    const isPrinted = () => {
+      if (this.find(start) !== undefined) return true;
+      meanwhile?.();
+      return false;
+    };
+    await until(isPrinted, () => `"${start}": ${this.errors.slice(-500)}`);
+  }
+
+  async kill() {
+    this.child.kill('SIGKILL');
+    await this.closed;
+  }
+}
+
+beforeAll(async () => {
+  await installInProject(await packCopy(join(project, 'copy')), project);
+  fs.symlinkSync(join(ROOT, 'node_modules/@types'), join(project, 'node_modules/@types'));
+  const source = codeBlocks('docs/embed/replicated-log.md', 'ts')[0]!;
+  expect(source).toContain('7000 + id');
+  const ports = `[${(await freePorts(4)).join()}][id - 1]`;
+  fs.writeFileSync(join(project, 'server.mts'), source.replace('7000 + id', ports));
+  const args = '--strict --target es2023 --module nodenext --types node --skipLibCheck server.mts';
+  await runAsUser(
+    process.execPath,
+    [join(ROOT, 'node_modules/typescript-native/bin/tsc'), ...args.split(' ')],
+    project,
+  );
+}, 600_000);
+
+afterAll(async () => {
+  await Promise.all(started.map((server) => server.kill()));
+  fs.rmSync(project, { recursive: true, force: true });
+});
+
+it('a server that has missed a snapshot and a change of members catches up while the others write', async () => {
+  const [one, two, three, four] = [1, 2, 3, 4].map((pid) => new Server(`${pid} create`)) as [
+    Server,
+    Server,
+    Server,
+    Server,
+  ];
+  one.type('lamp 4500');
+  for (const server of started) await server.prints('1: lamp');
+  await one.kill();
+  await three.prints('members 1 3 4', () =>
+    [two, three].forEach((server) => server.type('members 1 3 4')),
+  );
+  let count = 1;
+  const write = () => three.type(`order${++count} ${DETAILS}`);
+  const hasSnapshot = (pid: number) =>
+    fs
+      .readdirSync(join(project, `orders-${pid}`), { recursive: true })
+      .some((name) => String(name).endsWith('.snap'));
+  while (count < 10_500 || ![3, 4].every(hasSnapshot)) {
+    for (let batch = 0; batch < 250; batch++) write();
+    await four.prints(`${count}: `);
+  }
+  await two.kill();
+
+  const elsewhere = new Server('1', join(project, 'copy'));
+  await elsewhere.closed;
+  expect(elsewhere.errors).toContain('OMNIKV_DATA_MISSING');
+
+  const returned = new Server('1');
+  await returned.prints('restored ', write);
+  await returned.prints('members 1 3 4');
+  // The next order needs the vote of the returned server.
+  await four.kill();
+  write();
+  for (const server of [returned, three]) await server.prints(`${count}: `);
+  expect(returned.find(`${count}: `)).toBe(three.find(`${count}: `));
+  for (const { errors } of started) expect(errors).not.toContain('omnikv: server');
+}, 600_000);
