@@ -75,7 +75,7 @@ const MODULES = {
   'gateway-simulator': { imports: ['client', 'kv', 'redis-commands/batch', 'redis-gateway/(gateway|model)', 'simulator'], types: ['redis-commands/model', 'redis-gateway', 'wire'], node: ['stream', 'timers'] },
   archiver:  { imports: ['archive', 'cluster', 'config', 'object-store/index', 'platform'], types: ['client', 'wire'], node: ['events', 'fs', 'util'] },
   dashboard: { imports: ['admin', 'client', 'cluster', 'job-queues', 'kv/model', 'platform', 'redis-commands/model/glob', 'redis-transfer', 'survey'], node: ANY, packages: ['execa', 'zod'] },
-  testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', OWN_PROGRAMS, REAL_TIME, WITHOUT_EXECA], node: ANY },
+  testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'omnipaxos/model', 'simulator', 'storage/memory-storage', OWN_PROGRAMS, REAL_TIME, WITHOUT_EXECA], types: ['storage'], node: ANY },
   development: { imports: ['cluster', 'config', 'platform', 'redis-gateway/index', 'testing/(spawn-reaper|test-directory)', 'transport/port'], node: ['fs'], packages: ['zod'] },
 
   cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'founding', 'gateway-simulator', 'import', 'kv', 'load', 'object-store', 'platform', 'rescue', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'undo', 'wire', BALLOT], node: ANY, packages: ['@oclif/core', 'execa'] },

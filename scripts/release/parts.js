@@ -49,7 +49,10 @@ const SWEEPS = {
     programs: ['redis-server', 'ip', 'nft'],
   },
   capacity: { pattern: /^long\/.*(redis-|memory|cost|too-many)/, programs: ['redis-server'] },
-  processes: { pattern: /^(long|e2e|compat)\//, programs: ['redis-server', 'chromium'] },
+  processes: {
+    pattern: /^(long(?!\/sqlite)|e2e|compat)\//,
+    programs: ['redis-server', 'chromium'],
+  },
   redis: {
     pattern: /redis|lua|rdb/,
     programs: ['redis-server', 'redis-server-7.2', 'redis-server-8'],

@@ -10,7 +10,7 @@
  * acceptedRound never decrease.
  */
 
-import { assert } from '../../../base/assert.js';
+import { assert, AssertionError } from '../../../base/assert.js';
 import { MAX_INFLIGHT_BYTES } from '../../../base/limits.js';
 import type { Configuration } from '../../../base/membership.js';
 import {
@@ -103,7 +103,7 @@ export class ReplicatedLog<T> {
       acceptedIdx: this.#acceptedIdx,
     });
     this.#lastStopSign = this.#stopSignBefore(this.#acceptedIdx);
-    const undecided = storage.entries(this.#decidedIdx, this.#acceptedIdx);
+    const undecided = this.entries(this.#decidedIdx, this.#acceptedIdx);
     this.#undecided.append(this.measure(undecided).sizes);
     assert(
       compareBallots(this.#promise, this.#acceptedRound) >= 0,
@@ -234,7 +234,16 @@ export class ReplicatedLog<T> {
 
   entries(fromIdx: LogIndex, toIdx: LogIndex, maxBytes?: number): readonly T[] {
     if (fromIdx >= toIdx) return [];
-    return this.#storage.entries(fromIdx, toIdx, maxBytes, 'byReference');
+    const entries = this.#storage.entries(fromIdx, toIdx, maxBytes, 'byReference');
+    // The storage may be a user's. An extra entry could pass for a decided one, and a missing entry
+    // would shift all later ones on a follower.
+    const count = toIdx - fromIdx;
+    const minCount = maxBytes === undefined || maxBytes === Infinity ? count : 1;
+    if (entries.length >= minCount && entries.length <= count) return entries;
+    throw new AssertionError(
+      `the storage returned ${entries.length} entries for the range [${fromIdx}, ${toIdx}); ` +
+        'if it is your own, test it with storageContract from omnikv/testing',
+    );
   }
 
   /** Returns up to `maxBytes` of entries starting at `fromIdx`, but at least one entry. */

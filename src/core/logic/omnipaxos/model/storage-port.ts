@@ -7,7 +7,7 @@
  * position: the number of the last batch that was fully written before a successful fdatasync
  * began.
  *
- * Every implementation must pass `test/support/storage-contract.ts`.
+ * Every implementation must pass `storageContract` from `omnikv/testing`.
  */
 
 import type { Configuration, Membership } from '../../../base/membership.js';
