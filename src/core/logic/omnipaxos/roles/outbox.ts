@@ -6,7 +6,12 @@
  * `WAITS_FOR` determines the position for each kind.
  */
 
-import type { ConfigurationId, Pid, StoragePosition } from '../model/ballot.js';
+import {
+  compareBallots,
+  type ConfigurationId,
+  type Pid,
+  type StoragePosition,
+} from '../model/ballot.js';
 import type { Message, MessageBody } from '../model/messages.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import { WAITS_FOR, type Wait } from '../model/waits-for.js';
@@ -22,6 +27,22 @@ interface OutboxOptions<T> {
     ReplicatedLog<T>,
     'lastPosition' | 'ownBallotPosition' | 'fetchedPosition' | 'durablePosition'
   >;
+}
+
+/** The messages that are repeated until they are answered, and that carry or fetch entries. */
+type Retried<T> = Extract<
+  MessageBody<T>,
+  { kind: 'prepare' | 'promise' | 'prepareRequest' | 'decidedRequest' }
+>;
+
+function isRetried<T>(body: MessageBody<T>): body is Retried<T> {
+  const { kind } = body;
+  return (
+    kind === 'prepare' ||
+    kind === 'promise' ||
+    kind === 'prepareRequest' ||
+    kind === 'decidedRequest'
+  );
 }
 
 export class Outbox<T> {
@@ -41,7 +62,7 @@ export class Outbox<T> {
     const { configurationId } = this;
     const { pid } = this.#options;
     const after = this.#positionOf(WAITS_FOR[body.kind]);
-    if (body.kind === 'decidedRequest') this.#dropWaitingRequest(to);
+    if (isRetried(body)) this.#dropSuperseded(to, body, after);
     this.#held.push({ after, message: { configurationId, from: pid, to, body } });
   }
 
@@ -62,15 +83,19 @@ export class Outbox<T> {
   }
 
   /**
-   * Drops a held DecidedRequest before another is queued. Retries would otherwise pile up while the
-   * disk stalls, and each would fetch the same decided entries (X12).
+   * Drops the held messages that `next` makes needless, which is as safe as losing them on the
+   * network. Retries would otherwise pile up while the disk stalls, and each would move the same
+   * entries (L8, X12).
    */
-  #dropWaitingRequest(to: Pid): void {
+  #dropSuperseded(to: Pid, next: Retried<T>, nextAfter: StoragePosition): void {
     const { durablePosition } = this.#options.log;
     this.#held = this.#held.filter(({ after, message }) => {
-      return (
-        after <= durablePosition || message.to !== to || message.body.kind !== 'decidedRequest'
-      );
+      const { body } = message;
+      if (after <= durablePosition || message.to !== to || body.kind !== next.kind) return true;
+      if (body.kind === 'decidedRequest' || next.kind === 'decidedRequest') return false;
+      // Within one ballot, keep a message that can leave earlier. On a slow disk with steady writes,
+      // each retry would otherwise postpone it again.
+      return after < nextAfter && compareBallots(body.ballot, next.ballot) >= 0;
     });
   }
 
