@@ -215,7 +215,7 @@ async function runNetworkExample(line: string) {
   writeFileSync(networked.path('invitation.txt'), String(invitation));
   const filled = line
     .replace('INVITATION', String(invitation))
-    .replace('0.0.0.0:', `${HOST}:`)
+    .replace(/0\.0\.0\.0:\d+/, `${HOST}:${(await freePorts(1)).join()}`)
     .replace('db2', HOST)
     .replace(/[0-9a-f]{16}$/, String(id));
   return await networked.run(filled.split(' ').slice(1));

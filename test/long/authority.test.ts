@@ -267,7 +267,7 @@ it('rotates three nodes that share a directory, and destroy removes all keys', a
   const drill = new RotationDrill('127.0.0.74');
   onTestFinished(() => drill.dispose());
   const { db1 } = drill;
-  await db1.ok('init', '--nodes', '3', '--listen', `${drill.host}:16664`);
+  await db1.ok('init', '--nodes', '3', '--listen', `${drill.host}:${(await freePorts(1))[0]}`);
   await db1.ok('start');
   await drill.startJobs();
   for (const words of [['rotate'], SWITCH, ['switch', '--back'], SWITCH, ['finish'], ['rotate']])
