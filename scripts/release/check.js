@@ -6,6 +6,7 @@
  * npm run test:release -- gate                  the parts that must pass on the final source
  * npm run test:release -- --again               only the files without a valid result
  * npm run test:release -- --again --list        names those files, and runs nothing
+ * npm run test:release -- --record              writes the finished parts' records to commit, and runs nothing
  */
 
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -16,21 +17,40 @@ import { execa } from 'execa';
 import { printSummary, readResults } from '../../.ci/results.js';
 import { inRoot } from '../build/files.js';
 import { batchesOf, resultsOf } from './batches.js';
-import { currentTests, forgetResults, keepResults } from './kept-results.js';
-import { PARTS, VITEST } from './parts.js';
+import {
+  currentTests,
+  forgetResults,
+  keepResults,
+  mayBeShort,
+  recordResults,
+} from './kept-results.js';
+import { PARTS, programsOf, VITEST } from './parts.js';
 import { providePrograms } from './programs.js';
-import { FAILED, GATE, openParts } from './validity.js';
-import { readSource, recordTree } from './working-tree.js';
+import { FAILED, GATE, groupBy, openParts } from './validity.js';
+import { readSource, recordedReleases, recordTree, sourceCommitsAfter } from './working-tree.js';
 
 const USAGE = 64;
 const UNAVAILABLE = 69;
 const INTERRUPTED = 130;
-const FLAGS = ['--again', '--list'];
+const FLAGS = ['--again', '--list', '--record'];
 /** The projects whose tests may load the libraries in test/redis-clients/. */
 const USE_LIBRARIES = ['e2e', 'long', 'redis-clients', 'portable'];
 const REPORTERS = ['default', 'json', inRoot('scripts/release/end-reporter.js')];
-const run = execa({ stdio: 'inherit', reject: false });
+const CONTAINED = inRoot('scripts/release/contained.js');
 let isInterrupted = false;
+let running;
+
+/** contained.js interrupts the command when its input closes, and explains `reset`. */
+function run(command, { env, reset = '', reject = false }) {
+  const options = { env, reject, detached: true, stdio: ['pipe', 'inherit', 'inherit'] };
+  running = execa(process.execPath, [CONTAINED, reset, ...command], options);
+  return running;
+}
+
+function interrupt() {
+  isInterrupted = true;
+  running?.stdin.end();
+}
 
 function exit(status, lines) {
   process.stderr.write(`${lines.join('\n')}\n`);
@@ -50,15 +70,21 @@ function readArguments(given) {
   }
   const named = [...new Set(words.filter((word) => known.includes(word)))];
   const parts = named.length > 0 ? named : known;
-  return { parts, isAgain: words.includes('--again'), isList: words.includes('--list') };
+  return {
+    parts,
+    isAgain: words.includes('--again'),
+    isList: words.includes('--list'),
+    isRecord: words.includes('--record'),
+  };
 }
 
-async function runVitest(part, batch, path) {
+async function runVitest(part, batch, path, isShort) {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-release-'));
   const [report, endReport] = [join(directory, 'report.json'), join(directory, 'end.json')];
   const env = {
     PATH: path,
     OMNIKV_SWEEPS: PARTS[part].sweeps,
+    OMNIKV_SHORT_TURN: isShort ? String(recordedReleases('.').length) : '',
     OMNIKV_PROPERTY_SEED: '1',
     OMNIKV_END_REPORT: endReport,
   };
@@ -70,7 +96,7 @@ async function runVitest(part, batch, path) {
     ...new Set(batch.map(({ project }) => `--project=${project}`)),
     ...batch.map(({ file }) => file),
   ];
-  const { exitCode, signal } = await run('node', [VITEST, 'run', ...words], { env });
+  const { exitCode, signal } = await run(['node', VITEST, 'run', ...words], { env });
   const end = existsSync(endReport) ? JSON.parse(readFileSync(endReport, 'utf8')) : undefined;
   const results = readResults(report, part);
   rmSync(directory, { recursive: true });
@@ -78,10 +104,14 @@ async function runVitest(part, batch, path) {
   return resultsOf(files, { status: exitCode ?? signal, end, results });
 }
 
-async function runCommand(line) {
-  const [program, ...words] = line.split(' ');
-  const { failed, shortMessage, durationMs } = await run(program, words);
-  const failures = failed ? [{ name: line, message: shortMessage }] : [];
+async function runCommand(line, path, reset) {
+  const { failed, exitCode, signal, durationMs } = await run(line.split(' '), {
+    env: { PATH: path },
+    reset,
+  });
+  const failures = failed
+    ? [{ name: line, message: `The command failed (${exitCode ?? signal}).` }]
+    : [];
   return { file: line, seconds: durationMs / 1_000, passed: failed ? 0 : 1, failures, skips: [] };
 }
 
@@ -89,40 +119,43 @@ async function runPart(part, tests, path) {
   const { commands, reset } = PARTS[part];
   const { stdout: node } = await execa({ env: { PATH: path } })`node --version`;
   const first = readSource('.');
-  if (reset !== undefined) await runCommand(reset);
+  if (reset !== undefined) await runCommand(reset, path, reset);
   for (const batch of batchesOf(tests)) {
     if (isInterrupted) break;
     // The commands between two resets share what the first one has built.
-    const { commit, tree, version } = reset === undefined ? readSource('.') : first;
+    const source = reset === undefined ? readSource('.') : first;
+    const { commit, tree, version } = source;
+    const isShort = mayBeShort(part, source);
+    if (isShort) console.log(`${part} is shortened: its subject is as in the previous release.`);
     const results = commands
-      ? [await runCommand(batch[0].file)]
-      : await runVitest(part, batch, path);
+      ? [await runCommand(batch[0].file, path, reset)]
+      : await runVitest(part, batch, path, isShort);
     // An interrupted test has neither passed nor failed.
     if (isInterrupted) break;
     // A file that was edited meanwhile may have been tested in either state.
-    const facts = { commit, trees: [...new Set([tree, recordTree('.')])], version, node };
+    const facts = { commit, trees: [...new Set([tree, recordTree('.')])], version, node, isShort };
     keepResults(
       part,
       results.map((result, at) => ({ ...result, ...facts, isRepeat: batch[at].reason === FAILED })),
     );
   }
-  if (reset !== undefined) await runCommand(reset);
+  if (reset !== undefined) await runCommand(reset, path, reset);
 }
 
 async function runTests(tests, isAgain) {
   const provided = new Map();
   for (const part of new Set(tests.map((test) => test.part))) {
-    provided.set(part, await providePrograms(PARTS[part].programs));
+    provided.set(part, await providePrograms(programsOf(part)));
   }
   const missing = new Set([...provided.values()].flatMap((each) => each.missing));
   if (missing.size > 0) exit(UNAVAILABLE, [...missing]);
   if (tests.some(({ project }) => USE_LIBRARIES.includes(project))) {
-    await run('node', ['scripts/redis-clients.js', '--python'], { reject: true });
+    await run(['node', 'scripts/redis-clients.js', '--python'], { reject: true });
   }
   if (!isAgain) for (const part of provided.keys()) forgetResults(part);
-  // Ctrl-C ends the running test, and its part must still be reset after that.
+  // A signal ends the running test, and its part must still be reset after that.
   // The listener must stay registered: execa re-raises a signal that has no other listener.
-  process.on('SIGINT', () => (isInterrupted = true));
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, interrupt);
   for (const [part, { path }] of provided) {
     const ofPart = tests.filter((test) => test.part === part);
     await runPart(part, ofPart, path);
@@ -150,14 +183,46 @@ function stepOf(name, tests) {
   return { name, seconds: secondsOf(current), results, failures };
 }
 
+/** These results still count, because only a person can tell which parts a commit concerns. */
+function printLaterCommits(tests, source) {
+  const older = tests.filter(
+    ({ reason, result }) => reason === undefined && String(result.trees) !== source.tree,
+  );
+  for (const group of groupBy(older, ({ result }) => result.commit)) {
+    const commits = sourceCommitsAfter('.', group[0].result.commit);
+    if (commits.length === 0) continue;
+    const parts = [...new Set(group.map(({ part }) => part))].join(', ');
+    const title = `\n${parts} passed before these commits. Repeat a part if CONTRIBUTING.md names it for one of them:`;
+    console.log([title, ...commits].join('\n  '));
+  }
+}
+
+/** The gate gets no record, because committing one would change the source that the gate has tested. */
+function recordFinished(tests) {
+  const finished = groupBy(tests, ({ part }) => part).filter((group) =>
+    group.every(({ part, reason }) => reason === undefined && !GATE.includes(part)),
+  );
+  if (finished.length === 0) exit(1, ['None of these parts is finished and outside the gate.']);
+  const paths = finished.map((group) =>
+    recordResults(
+      group[0].part,
+      group.map(({ result }) => result),
+    ),
+  );
+  console.log(['Commit these files before the gate runs:', ...paths].join('\n  '));
+}
+
 /** Returns whether `parts` have passed. The last line says whether the whole check has. */
-function report(parts, tests) {
+async function report(parts) {
+  const source = readSource('.');
+  const tests = await currentTests(source);
   const ofPart = (name) => tests.filter(({ part }) => part === name);
   const hasPassed = printSummary(parts.map((name) => stepOf(name, ofPart(name))));
   for (const { file, part, result, reason } of tests) {
     if (reason !== undefined || !result.isRepeat) continue;
     console.log(`${file} (${part}) failed, and then passed unchanged. Find the cause.`);
   }
+  printLaterCommits(tests, source);
   const open = openParts(tests);
   if (open.length > 0) console.log(['\nA release still needs', ...open].join('\n'));
   console.log(
@@ -169,15 +234,16 @@ function report(parts, tests) {
 }
 
 process.chdir(inRoot());
-const { parts, isAgain, isList } = readArguments(process.argv.slice(2));
+const { parts, isAgain, isList, isRecord } = readArguments(process.argv.slice(2));
 const all = await currentTests(readSource('.'));
 const tests = parts.flatMap((name) => all.filter(({ part }) => part === name));
 const selected = isAgain ? tests.filter(({ reason }) => reason !== undefined) : tests;
 for (const { part, file, reason } of isList ? selected : []) {
   console.log(`${part.padEnd(13)} ${file}${isAgain ? `: ${reason}` : ''}`);
 }
-printPlan(selected, tests.length - selected.length);
-if (!isList) {
+if (isRecord) recordFinished(tests);
+else printPlan(selected, tests.length - selected.length);
+if (!isList && !isRecord) {
   if (selected.length > 0) await runTests(selected, isAgain);
-  process.exitCode = report(parts, await currentTests(readSource('.'))) ? 0 : 1;
+  process.exitCode = (await report(parts)) ? 0 : 1;
 }

@@ -12,15 +12,27 @@ const HAS_SWEEP = /\bsweep\(|\bIS_WHOLE_SWEEP\b|\/(crash-checks|host-cluster)\.j
 
 /**
  * A file belongs to the first part whose pattern matches its path below test/, so that a new file
- * always runs, and runs once. `programs` are names from programs.js.
+ * always runs, and runs once. `programs` are names from programs.js. A part with a `subject` is
+ * shortened if none of those paths has changed since the previous release.
  */
 const SWEEPS = {
   'power-cuts': {
     pattern: /^long\/power-cuts/,
     programs: ['mkfs.ext4', 'mkfs.xfs', 'mkfs.btrfs'],
+    subject: ['src/core/io/storage', 'src/core/io/platform', 'scripts/power-cuts'],
   },
   explore: { pattern: /^long\/explore/, programs: [] },
-  seeds: { pattern: /^tools\/simulator\/.*seeds/, programs: [] },
+  seeds: {
+    pattern: /^tools\/simulator\/.*seeds/,
+    programs: [],
+    subject: [
+      'src/core/logic/omnipaxos',
+      'src/core/logic/kv',
+      'src/core/logic/machine',
+      'src/core/runtime/replica',
+      'src/core/runtime/client/dispatch',
+    ],
+  },
   simulator: { pattern: /^(tools\/simulator\/|long\/bugbank)/, programs: [] },
   backups: {
     pattern:
@@ -60,21 +72,25 @@ const SWEEPS = {
   core: { pattern: /./, programs: [] },
 };
 
-const NPM_TEST = { sweeps: 'part', projects: ['pure', 'slow', 'system', 'slow-system'] };
-const PROGRAMS_OF_NPM_TEST = ['redis-server', 'strace', 'cc', 'openssl'];
-
 /**
  * For each part: the programs that it needs, and the size of its sweeps. A part with `projects` runs
  * all files of those Vitest projects. A part with `commands` runs those, and its `reset` before and after them.
+ * Every part runs on the Node.js of the image, unless it names another `node`.
  */
 export const PARTS = {
   ci: { programs: [], commands: ['bash .ci/run', 'npm run typecheck:tests'] },
   ...Object.fromEntries(
-    Object.entries(SWEEPS).map(([name, { programs }]) => [name, { programs, sweeps: 'whole' }]),
+    Object.entries(SWEEPS).map(([name, part]) => [name, { ...part, sweeps: 'whole' }]),
   ),
   portable: { programs: ['cc'], sweeps: 'whole', projects: ['portable'] },
-  'node-24': { ...NPM_TEST, programs: ['node-24', ...PROGRAMS_OF_NPM_TEST] },
-  'node-26': { ...NPM_TEST, programs: ['node-26', ...PROGRAMS_OF_NPM_TEST] },
+  'node-26': {
+    node: 'node-26',
+    programs: ['redis-server', 'strace', 'cc', 'openssl'],
+    sweeps: 'part',
+    projects: ['pure', 'slow', 'system', 'slow-system'],
+    // The bug bank tests the tests, which one version of Node.js is enough for.
+    omits: ['test/bugbank/bank.test.ts'],
+  },
   soak: { programs: [], commands: ['npm run soak -- seeds --minutes 30'] },
   lab: {
     programs: [],
@@ -84,10 +100,17 @@ export const PARTS = {
   },
 };
 
+export function programsOf(part) {
+  const { node = 'node-24', programs } = PARTS[part];
+  return [node, ...programs];
+}
+
 export const VITEST = 'node_modules/vitest/vitest.mjs';
 
 function partsOf(file, project) {
-  const whole = Object.keys(PARTS).filter((name) => PARTS[name].projects?.includes(project));
+  const whole = Object.keys(PARTS).filter(
+    (name) => PARTS[name].projects?.includes(project) && !PARTS[name].omits?.includes(file),
+  );
   const isBeyondCi = project === 'long' || HAS_SWEEP.test(readFileSync(inRoot(file), 'utf8'));
   if (project === 'portable' || !isBeyondCi) return whole;
   const below = file.slice('test/'.length);

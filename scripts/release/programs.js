@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
 
 const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'omnikv-programs');
-/** Root's home is closed to the user that runs a program which rejects root. */
+/** Root's home is closed to other users, who run PostgreSQL, and Node.js in some tests. */
 const UNPRIVILEGED_CACHE = process.getuid?.() === 0 ? '/var/cache/omnikv-programs' : CACHE;
 
 /**
@@ -27,7 +27,12 @@ const PROGRAMS = {
   'mkfs.xfs': { debian: 'xfsprogs' },
   mvn: { debian: 'maven default-jdk-headless' },
   nft: { debian: 'nftables' },
-  'node-24': { conda: 'nodejs=24.16', command: 'node', check: 'node --version | grep ^v24' },
+  'node-24': {
+    conda: 'nodejs=24.16',
+    cache: UNPRIVILEGED_CACHE,
+    command: 'node',
+    check: 'node --version | grep ^v24',
+  },
   'node-26': { conda: 'nodejs=26.8', command: 'node', check: 'node --version | grep ^v26' },
   openssl: { debian: 'openssl' },
   postgres: {

@@ -10,13 +10,14 @@ export const FAILED = 'it failed';
 const ranOn = (result, tree) => String(result.trees) === tree;
 
 /** Returns why a test must run, or undefined if its `result` counts. `source` comes from `readSource`. */
-export function reasonToRun({ part, result }, source) {
+export function reasonToRun({ part, result, mayBeShort }, source) {
   if (result === undefined) return 'it has no result';
   const hasFailed = result.failures.length > 0;
   if (ranOn(result, source.tree)) return hasFailed ? FAILED : undefined;
   const commit = result.commit.slice(0, 8);
   if (hasFailed) return `it failed at ${commit}`;
   if (GATE.includes(part)) return `the source has changed since it passed at ${commit}`;
+  if (result.isShort && !mayBeShort) return 'it ran shortened, and its subject has changed since';
   if (result.version !== source.version) return 'it passed for another version';
   if (!source.history.has(result.commit)) return `it passed at ${commit}, which this branch lacks`;
   if (!ranOn(result, source.history.get(result.commit)))
@@ -24,7 +25,7 @@ export function reasonToRun({ part, result }, source) {
   return undefined;
 }
 
-function groupBy(items, keyOf) {
+export function groupBy(items, keyOf) {
   const keys = [...new Set(items.map(keyOf))];
   return keys.map((key) => items.filter((item) => keyOf(item) === key));
 }
@@ -50,6 +51,7 @@ export function recordOf(tests, source) {
     commit: commitOf(group[0]),
     node: group[0].result.node,
     seconds: Math.round(group.reduce((sum, { result }) => sum + result.seconds, 0)),
+    isShort: group.some(({ result }) => result.isShort),
     passed: group.map(({ file }) => file),
     flaky: group.filter(({ result }) => result.isRepeat).map(({ file }) => file),
   }));

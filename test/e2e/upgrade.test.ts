@@ -3,16 +3,19 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { ROOT } from '../style/sources.js';
-import { IS_WHOLE_SWEEP, sweep } from '../support/sweep.js';
-import { LOAD_PAUSE_MS } from '../support/until.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 
 const UNAVAILABLE = 69;
 const TIMEOUT_MS = 1_200_000;
 const OLDER = ['35b0596', '220eb36', '18c3494f', '38d8db21', '7d7b0918', 'da5c3d9a', '22742a1d'];
 const PREVIOUS = '0a76e47e';
 const RELEASES = IS_WHOLE_SWEEP ? [...OLDER, PREVIOUS] : [PREVIOUS];
-const WORKERS = sweep({ part: 4, whole: 16 });
-const LOAD = ['--concurrency', String(WORKERS), '--pause-ms', String(LOAD_PAUSE_MS)];
+
+/** Most users upgrade from the previous release, so only that one gets the full load. */
+function loadFor(release: string): string[] {
+  const isFull = IS_WHOLE_SWEEP && release === PREVIOUS;
+  return ['--concurrency', isFull ? '16' : '4', '--pause-ms', isFull ? '0' : '50'];
+}
 
 it.for(RELEASES)(
   'a rolling upgrade from %s fails no request, and enables the new operations',
@@ -20,7 +23,7 @@ it.for(RELEASES)(
   (release, context) => {
     const { status, stdout, stderr } = spawnSync(
       process.execPath,
-      ['scripts/upgrade.js', '--from', release, ...LOAD],
+      ['scripts/upgrade.js', '--from', release, ...loadFor(release)],
       {
         cwd: ROOT,
         encoding: 'utf8',

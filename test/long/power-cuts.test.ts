@@ -8,10 +8,10 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { ROOT } from '../style/sources.js';
 import { cliEnvironment } from '../support/cli.js';
-import { IS_WHOLE_SWEEP, sweep } from '../support/sweep.js';
+import { IS_WHOLE_SWEEP, SHORT_TURN } from '../support/sweep.js';
 import { until } from '../support/until.js';
 
-const CUTS = sweep({ part: 8, whole: 100 });
+const FILE_SYSTEMS = ['ext4', 'xfs', 'btrfs'];
 /** Each wait of the script has a deadline of its own. */
 const TIMEOUT_MS = 4 * 3_600_000;
 
@@ -44,14 +44,20 @@ async function cutPower(...args: Parameters<typeof startCuts>) {
 }
 
 describe.skipIf(process.getuid?.() !== 0)('power cuts', { timeout: TIMEOUT_MS }, () => {
-  describe.each(['ext4', 'xfs', 'btrfs'])('on %s', (fileSystem) => {
+  describe.each(FILE_SYSTEMS)('on %s', (fileSystem) => {
+    const isWhole =
+      SHORT_TURN === undefined
+        ? IS_WHOLE_SWEEP
+        : fileSystem === FILE_SYSTEMS[SHORT_TURN % FILE_SYSTEMS.length];
+    const cuts = isWhole ? 100 : 8;
+
     it('lose no acknowledged write, amid snapshots, compaction and changes of members', async () => {
-      const { summary, stderr, exitCode } = await cutPower(fileSystem, CUTS);
+      const { summary, stderr, exitCode } = await cutPower(fileSystem, cuts);
       expect(exitCode, stderr).toBe(0);
       process.stdout.write(`${fileSystem}: ${JSON.stringify(summary)}\n`);
-      expect(summary.cuts).toBeGreaterThanOrEqual(CUTS);
+      expect(summary.cuts).toBeGreaterThanOrEqual(cuts);
       // A few cuts may all miss a snapshot or a command.
-      const aims = IS_WHOLE_SWEEP ? ['cutsInSnapshots', 'cutsInChanges', 'cutsInStarts'] : [];
+      const aims = isWhole ? ['cutsInSnapshots', 'cutsInChanges', 'cutsInStarts'] : [];
       for (const name of [...aims, 'changes', 'compactedIdx']) {
         expect(summary[name], name).toBeGreaterThan(0);
       }

@@ -3,7 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { forgetResults, keepResults, keptResults } from '../../scripts/release/kept-results.js';
+import {
+  forgetResults,
+  keepResults,
+  keptResults,
+  recordResults,
+} from '../../scripts/release/kept-results.js';
 
 const [a, b] = ['a', 'b'].map((file) => ({ file, failures: [] }));
 let root;
@@ -18,6 +23,26 @@ afterEach(() => rmSync(root, { recursive: true }));
 describe('the committed results of a part', () => {
   it('count in a clone that has not run that part', () => {
     expect([keptResults('lab', root), keptResults('hosts', root)]).toEqual([{ a, b }, {}]);
+  });
+
+  it('keep the source of each passed file, the totals and the flaky files in their record', () => {
+    const facts = { commit: 'one', trees: ['tree'], version: '2.0.0', node: 'v24', isShort: true };
+    const passed = { ...facts, seconds: 3, passed: 2, failures: [] };
+    recordResults(
+      'lab',
+      [
+        { ...passed, file: 'a' },
+        { ...passed, file: 'b', isRepeat: true },
+        { ...passed, file: 'c', commit: 'two' },
+        { ...passed, file: 'd', failures: [{}] },
+      ],
+      root,
+    );
+    expect(Object.values(keptResults('lab', root))).toMatchObject([
+      { ...facts, file: 'a', seconds: 3, passed: 4, isRepeat: false },
+      { ...facts, file: 'b', seconds: 3, passed: 0, isRepeat: true },
+      { ...facts, file: 'c', commit: 'two' },
+    ]);
   });
 
   it('give way to a later failure of one file, and still count for the others', () => {

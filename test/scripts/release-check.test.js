@@ -27,6 +27,7 @@ describe('a release', () => {
     ['it failed at earlier', resultAt('earlier', { failures: [{}] })],
     ['it passed for another version', resultAt('earlier', { version: '1.0.0' })],
     ['it passed at other, which this branch lacks', resultAt('other')],
+    ['it ran shortened, and its subject has changed since', resultAt('earlier', { isShort: true })],
     ['it passed with uncommitted changes', resultAt('last', { trees: ['last-tree', 'edited'] })],
   ])('is refused for one test of a long part if %s', (reason, result) => {
     const tests = [testOf('lab', resultAt('earlier')), testOf('lab', result, 'b')];

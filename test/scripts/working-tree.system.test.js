@@ -1,10 +1,15 @@
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execaSync } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { readSource, recordTree } from '../../scripts/release/working-tree.js';
+import {
+  isUnchangedSinceRelease,
+  readSource,
+  recordTree,
+  sourceCommitsAfter,
+} from '../../scripts/release/working-tree.js';
 
 let cwd;
 const write = (name, text) => writeFileSync(join(cwd, name), text);
@@ -48,4 +53,31 @@ it('sees no change in an ignored file or in the commit of a tested edit, and kno
   const { tree, version, commit: last, history } = readSource(cwd);
   expect([tree, version]).toEqual([tested, '2.0.0']);
   expect(Object.fromEntries(history)).toEqual({ [last]: tested, [first.commit]: first.tree });
+});
+
+it('calls paths unchanged only if they exist, and are as in the latest recorded release', () => {
+  const record = (name) => mkdirSync(join(cwd, 'test/compat/releases', name), { recursive: true });
+  const isUnchanged = (...paths) => isUnchangedSinceRelease(cwd, readSource(cwd), paths);
+  record('unknown');
+  expect(isUnchanged('moved')).toBe(false);
+  record(readSource(cwd).commit.slice(0, 8));
+  write('edited', 'new');
+  expect([isUnchanged('moved'), isUnchanged('moved', 'edited'), isUnchanged('absent')]).toEqual([
+    true,
+    false,
+    false,
+  ]);
+  commit();
+  record(readSource(cwd).commit.slice(0, 8));
+  expect(isUnchanged('edited')).toBe(true);
+});
+
+it('lists the later commits that have changed the product', () => {
+  const first = readSource(cwd).commit;
+  write('edited', 'new');
+  commit();
+  expect(sourceCommitsAfter(cwd, first)).toEqual([]);
+  write('src', '');
+  commit();
+  expect(sourceCommitsAfter(cwd, first)).toHaveLength(1);
 });

@@ -41,12 +41,15 @@ import {
 } from '../../../src/core/tools/simulator/base/plan.js';
 import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
 import { MARKS } from '../../../src/core/tools/simulator/index.js';
+import { SHORT_TURN } from '../../support/sweep.js';
 
 const SEEDS_PER_TEST = 25;
 /** This many seeds hit every coverage mark. */
 const ENOUGH_SEEDS = 50;
 /** Shorter than in the command, because more seeds in the same time find more bugs. */
 const SAFETY_MS = 3_000;
+/** A shortened sweep still runs these seeds, because each has failed before. */
+const ONCE_FAILED = [87, 233, 273, 498, 511, 646, 2_625, 3_035, 3_077, 20_881];
 
 /**
  * These marks are hit once in several hundred seeds. snapshots.test.ts, here and in test/runtime/replica,
@@ -98,8 +101,13 @@ function marksFrom(first: number): readonly string[] {
 }
 
 export function describeSeeds(first: number, count: number): void {
-  describe(`seeds ${first} to ${first + count - 1}`, () => {
+  describe(`seeds ${first} to ${first + count - 1}${SHORT_TURN === undefined ? '' : ', shortened'}`, () => {
     const met = new Set<string>();
+    const missing = () => marksFrom(first).filter((mark) => !met.has(mark) && !RARE.has(mark));
+    // A shortened sweep goes beyond its third for as long as a fault has not occurred.
+    const leastCount = SHORT_TURN === undefined ? count : Math.max(ENOUGH_SEEDS, count / 3);
+    const isNeeded = (seed: number) =>
+      seed < first + leastCount || ONCE_FAILED.includes(seed) || missing().length > 0;
     for (let from = first; from < first + count; from += SEEDS_PER_TEST) {
       const to = Math.min(from + SEEDS_PER_TEST, first + count);
       it(
@@ -107,6 +115,7 @@ export function describeSeeds(first: number, count: number): void {
         { timeout: 600_000 },
         async () => {
           for (let seed = from; seed < to; seed++) {
+            if (!isNeeded(seed)) continue;
             const { verdict, marks } = await simulateSeed({
               seed: BigInt(seed),
               safetyMs: SAFETY_MS,
@@ -126,7 +135,7 @@ export function describeSeeds(first: number, count: number): void {
     afterAll(() => {
       if (count < ENOUGH_SEEDS) return;
       // A mark that is never hit shows a gap in the generators or in the marks.
-      expect(marksFrom(first).filter((mark) => !met.has(mark) && !RARE.has(mark))).toEqual([]);
+      expect(missing()).toEqual([]);
     });
   });
 }
