@@ -8,6 +8,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -113,6 +114,39 @@ it('a log that is deleted on all nodes is written again, and survives their cras
   await cluster.ok('recover');
   for (const [key, value] of Object.entries({ key: '5', during: '6', after: '7' }))
     expect(await cluster.ok('get', key)).toBe(value);
+});
+
+describe('an older copy of the last segment on all nodes (D50)', () => {
+  async function withCopies() {
+    const cluster = await started();
+    const copies = [1, 2, 3].map((pid) => {
+      const log = cluster.path(`data/node${pid}/log`);
+      const path = join(
+        log,
+        readdirSync(log).find((name) => name.endsWith('.seg'))!,
+      );
+      return { pid, path, bytes: readFileSync(path) };
+    });
+    // The value is longer than the block that a later direct write would put back.
+    await cluster.ok('put', 'long', 'x'.repeat(10_000));
+    await cluster.ok('put', 'key', '6');
+    await cluster.ok('wait', '--for', 'synced');
+    return { cluster, copies };
+  }
+
+  it('costs no write if it takes the name, and is set aside', async () => {
+    const { cluster, copies } = await withCopies();
+    for (const { path, bytes } of copies) {
+      writeFileSync(cluster.path('copy'), bytes);
+      renameSync(cluster.path('copy'), path);
+    }
+    await cluster.ok('incr', 'key');
+    await cluster.ok('stop');
+    await cluster.ok('start');
+    expect(await cluster.ok('get', 'key')).toBe('7');
+    for (const { path, bytes } of copies)
+      expect(readFileSync(`${path}.1.aside`).equals(bytes)).toBe(true);
+  });
 });
 
 describe('a loss that cannot be repaired is reported (S12)', () => {

@@ -121,6 +121,7 @@ export const EXAMPLES: Readonly<Record<FindingId, ClusterStatus>> = {
   diskLow: second({ disk: { freeBytes: 63e6, reserveBytes: 16e6 } }),
   snapshotDamaged: reports({ kind: 'snapshotDamaged', reason: 'a checksum' }),
   filesDeleted: reports({ kind: 'filesDeleted', obstacle: 'the disk is full' }),
+  filesDamaged: reports({ kind: 'filesDamaged', files: ['data/node2/log/1.seg'] }),
   filesRewritten: reports({ kind: 'filesRewritten' }),
   snapshotRewritten: reports({ kind: 'snapshotRewritten', reason: 'a checksum' }),
   nodeReplacedItself: reports({ kind: 'replacedItself', ageMs: 60_000 }),

@@ -5,6 +5,7 @@ import type * as Simulated from '../../tools/simulator/deleted-files.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const REPAIR = 'src/core/io/storage/repair/file-repair.ts';
+const RESTORER = 'src/core/io/storage/repair/file-restorer.ts';
 const SHARED = {
   takenFrom: 'D50',
   unseenBySimulator: 'no seed deletes files; test/tools/simulator/deleted-files.ts scripts that',
@@ -20,7 +21,7 @@ export const DELETED_FILE_MUTANTS: readonly Mutant[] = [
     ...SHARED,
     id: 700,
     title: 'a crash during the repair of the last segment opens as a shorter log',
-    edits: [{ file: REPAIR, find: `fileSystem.open(tailPath(), 'create').close();`, replace: '' }],
+    edits: [{ file: REPAIR, find: 'isTailAtRisk && !this.#noteDurably()', replace: 'false' }],
     kill: cutPower,
   },
   {
@@ -34,7 +35,7 @@ export const DELETED_FILE_MUTANTS: readonly Mutant[] = [
     ...SHARED,
     id: 702,
     title: 'the copy of a deleted file is not synced',
-    edits: [{ file: REPAIR, find: 'yield (done) => target.sync(done);', replace: '' }],
+    edits: [{ file: RESTORER, find: 'yield (done) => target.sync(done);', replace: '' }],
     async kill(load) {
       (await load<typeof Simulated>('test/tools/simulator/deleted-files.ts')).survivesDeletions(1);
     },
@@ -43,7 +44,7 @@ export const DELETED_FILE_MUTANTS: readonly Mutant[] = [
     ...SHARED,
     id: 703,
     title: 'the log goes on writing to the deleted segment after its repair',
-    edits: [{ file: REPAIR, find: 'replaced(file.path);', replace: '' }],
+    edits: [{ file: RESTORER, find: 'replaced(file.path);', replace: '' }],
     kill: cutPower,
   },
   {

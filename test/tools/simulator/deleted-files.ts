@@ -1,4 +1,4 @@
-/** D50 under load: files vanish on all nodes, again and again, and then the power fails. */
+/** D50 under load: files vanish or are replaced on all nodes, again and again, and then the power fails. */
 
 import assert from 'node:assert/strict';
 import { checkHistory } from '../../../src/core/tools/checker/index.js';
@@ -22,7 +22,7 @@ const WRITER = {
   isConfined: false,
 };
 
-export function survivesDeletions(seed: number): void {
+export function survivesDeletions(seed: number, { isReplacing = false } = {}): void {
   const prng = new Prng(`deleted files ${seed}`);
   const calm = calmPlan(prng.split('plan'), 3);
   const snapshots = { pointBytes: 2_048, keptBytes: 128 };
@@ -39,10 +39,17 @@ export function survivesDeletions(seed: number): void {
     const count = world.invariants.decided.length + prng.int(5, 40);
     until(() => world.invariants.decided.length > count);
   };
+  // The copy of a preallocated segment has zeros where the later records are.
+  const copyOf = (path: string, bytes: Uint8Array) =>
+    isReplacing && !path.endsWith('.tmp')
+      ? bytes.slice().fill(0, prng.pick([prng.int(0, bytes.length), bytes.length]))
+      : undefined;
   for (let round = 0; round < 6; round++) {
     decideMore();
     const share = prng.pick([0.4, 1]);
-    const repairs = world.pids.map((pid) => world.node(pid).deleteFiles(() => prng.chance(share)));
+    const repairs = world.pids.map((pid) =>
+      world.node(pid).deleteFiles(() => prng.chance(share), copyOf),
+    );
     until(() => repairs.every(({ isRepairing }) => !isRepairing));
   }
   decideMore();

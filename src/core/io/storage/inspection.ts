@@ -19,6 +19,7 @@ import {
   snapshotPathOf,
   withoutTrailingSlash,
 } from './directory/data-directory.js';
+import { readTailNote, requireNotedRecord, type NotedTail } from './directory/tail-note.js';
 import type { ReplayedRecord } from './recovery/log-replay.js';
 import { writtenEnd, type ScannedRecord, type SegmentEnd } from './recovery/log-scan.js';
 import { LogWalk, type SegmentBytes } from './recovery/log-walk.js';
@@ -97,6 +98,7 @@ export function* inspectLog(
   let file = path;
   try {
     const identity = readIdentity({ fileSystem, path });
+    const noted = readTailNote(fileSystem, path);
     let names = list();
     let walk = new LogWalk(identity);
     // The log was shorter than `fromIdx` when this segment began, so no earlier one has a wanted entry.
@@ -115,7 +117,12 @@ export function* inspectLog(
         continue;
       }
       const segment = at === names.length - 1 ? 'last' : 'notLast';
-      const last = yield* inspectSegment(walk, { bytes, file, name, segment }, firstAt === 0);
+      const last = yield* inspectSegment(
+        walk,
+        { bytes, file, name, segment },
+        firstAt === 0,
+        noted,
+      );
       if (last.kind === 'problem') return;
     }
     const { snapshotIdx } = walk.state;
@@ -167,6 +174,7 @@ function* inspectSegment(
   walk: LogWalk,
   segment: SegmentBytes,
   isWholeLog: boolean,
+  noted: NotedTail,
 ): Generator<InspectedItem, InspectedItem> {
   const { bytes, file } = segment;
   const { seq, firstIdx, firstLsn } = walk.enter(segment);
@@ -187,6 +195,7 @@ function* inspectSegment(
   yield* items;
   if (end === undefined || failure !== undefined) throw failure;
   const last = endItem(end, segment);
+  if (last.kind === 'end' && segment.segment === 'last') requireNotedRecord(noted, file, end);
   yield last;
   return last;
 }

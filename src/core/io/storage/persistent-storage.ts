@@ -148,7 +148,9 @@ export class PersistentStorage<T> implements Storage<T> {
       syncPace,
       mayBlock: sync === 'always',
       preparer: this.#preparer,
-      onNamed: (segment) => this.repair.add(segment),
+      onNamed: (segment) => this.repair.addSegment(segment),
+      onClosing: () => this.repair.segmentEnds(),
+      dataLsn: log.dataLsn,
       segment: log.segment,
       offset: log.offset,
       head: log.head,
@@ -188,8 +190,9 @@ export class PersistentStorage<T> implements Storage<T> {
       ...ports,
       logger: ports.logger,
       path,
-      tailPath: () => this.#writer.path,
-      tailSeq: () => this.#writer.seq,
+      identity: this.#data.identity,
+      recoveredLsn: log.dataLsn,
+      writer: () => this.#writer,
       suspendLog: (task) => this.#queue.suspend(task),
       replaced: (file) => {
         this.#reader.close();
@@ -198,7 +201,7 @@ export class PersistentStorage<T> implements Storage<T> {
       },
       failed: (error) => this.#fail(error),
     });
-    for (const segment of log.paths.values()) repair.add(segment);
+    for (const [segment, end] of log.ends) repair.addSegment(segment, end);
     return repair;
   }
 
@@ -458,7 +461,6 @@ export class PersistentStorage<T> implements Storage<T> {
   }
 
   async #closeFiles(): Promise<void> {
-    this.repair.close();
     try {
       this.#reader.close();
     } catch (error) {
@@ -469,6 +471,8 @@ export class PersistentStorage<T> implements Storage<T> {
       else resolve(this.#writer.abandon());
     });
     if (error !== undefined) this.#fail(error);
+    if (this.#failure === undefined) this.repair.noteCleanStop();
+    this.repair.close();
   }
 
   #handleSynced({ decidedIdx }: StoredState): void {
@@ -494,7 +498,7 @@ export class PersistentStorage<T> implements Storage<T> {
   /** The membership must be durable before the first promise, which relies on its quorums (M12). */
   #writeMembership(): void {
     try {
-      this.#membership.write();
+      if (this.#membership.write()) this.repair.rememberSmallFiles();
     } catch (error) {
       this.#fail(error);
       throw error;

@@ -8,6 +8,7 @@ import {
   elsewhere,
   omnikv,
   renderAdvice,
+  replaceNodes,
   UPGRADE_NODES,
   type Advice,
 } from '../../base/advice/index.js';
@@ -68,7 +69,8 @@ export type NodeCondition =
   | ({ readonly kind: 'memoryLow' | 'memoryFull' } & MemoryLimit)
   | { readonly kind: 'snapshotDamaged' | 'snapshotRewritten'; readonly reason: string }
   | { readonly kind: 'filesDeleted'; readonly obstacle: string | undefined }
-  | { readonly kind: 'filesRewritten' }
+  | { readonly kind: 'filesDamaged'; readonly files: readonly string[] }
+  | { readonly kind: 'filesRewritten'; readonly setAside?: readonly string[] }
   /** The message is left to the log, because every credential may read the conditions. */
   | { readonly kind: 'assertionFailed'; readonly count: number; readonly rule: string | undefined };
 
@@ -96,6 +98,8 @@ const RELATIONS: Readonly<Record<Rival['relation'], string>> = {
 };
 
 const CHOOSE_SIBLING = advice`Keep the cluster that the applications have written to, or else the one with more of the old log. Stop the other one, after you have saved its keys on its host: ${elsewhere(omnikv`export --output other.jsonl`)}`;
+
+const SAVE_DAMAGED = advice`Do not stop the node before you have saved the data from memory: ${omnikv`backup saved.omnikv`}. If a majority of the nodes is intact, replace each damaged one: ${replaceNodes()}. Otherwise run ${omnikv`stop --force`} and then ${omnikv`restore saved.omnikv --force`}`;
 
 function describeBranch(branch: Branch): string {
   const { restoredAtMs, sourceIdx, entryCount, nodeCount, gatewayCount } = branch;
@@ -138,13 +142,17 @@ const WORDINGS: { readonly [Kind in NodeCondition['kind']]: (it: ConditionOf<Kin
     remedy: 'Check the disk',
   }),
   filesDeleted: ({ obstacle }) => ({
-    text: `files of its data were deleted, and it ${obstacle === undefined ? 'is writing them again' : `cannot write them again yet (${obstacle})`}`,
+    text: `files of its data were deleted or replaced, and it ${obstacle === undefined ? 'is writing them again' : `cannot write them again yet (${obstacle})`}`,
     remedy: 'Do not stop the node, because it may have the last copy',
   }),
-  filesRewritten: () => ({
-    text: 'files of its data were deleted, and it has written them again',
+  filesDamaged: ({ files }) => ({
+    text: `it stores no more writes and cannot start again, because ${files[0]} ${files.length === 1 ? 'was' : `and ${files.length - 1} more were`} cut or overwritten`,
+    remedy: SAVE_DAMAGED,
+  }),
+  filesRewritten: ({ setAside = [] }) => ({
+    text: `files of its data were deleted or replaced, and it has written them again${setAside.length === 0 ? '' : `. The files that it found instead are now ${setAside.join(', ')}`}`,
     remedy:
-      'Keep clean-up jobs out of its data directory, whose log/ holds the data, not log messages',
+      'Keep clean-up jobs and file synchronisers out of its data directory, whose log/ holds the data, not log messages',
   }),
   assertionFailed: ({ count, rule }) => {
     const what =

@@ -82,7 +82,7 @@ export function metricsWithoutNode(isDamaged: boolean): string {
   const zeros = ['omnikv_is_ready', 'omnikv_is_leader', 'omnikv_has_quorum'].map((name) => {
     return gauge(name, '0 while the node has no usable data.', 0);
   });
-  const help = 'Whether the node has damaged data, and waits to replace itself.';
+  const help = 'Whether the node has damaged data.';
   return [...zeros, gauge('omnikv_is_damaged', help, Number(isDamaged))].join('');
 }
 

@@ -187,7 +187,9 @@ export class Replica {
     return this.#peerProgress.isReachedBy(this.#options.stateMachine.appliedIdx);
   }
 
-  get snapshots(): Pick<Snapshots, 'fetched' | 'noRoomForBytes' | 'digests'> | undefined {
+  get snapshots():
+    | Pick<Snapshots, 'verify' | 'fetched' | 'noRoomForBytes' | 'digests'>
+    | undefined {
     return this.#snapshots;
   }
 

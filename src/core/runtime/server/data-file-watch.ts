@@ -1,8 +1,10 @@
-/** Notices within a second that a segment or a snapshot was deleted, and starts its repair (D50). */
+/** Notices within a second that another program has changed a data file, and starts its repair (D50). */
 
-import { readdir } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 
 import { nodeClock } from '../../io/platform/node/node-clock.js';
+import { statusOf } from '../../io/platform/node/node-file-system.js';
+import type { FileStatus } from '../../io/platform/ports/index.js';
 import type { FileRepair } from '../../io/storage/repair/file-repair.js';
 import type { NodeCondition } from '../../logic/wire/node-conditions.js';
 
@@ -16,25 +18,42 @@ const CONNECTION_FILES = 2_048;
 
 export class DataFileWatch {
   readonly #repair: FileRepair;
+  readonly #verifySnapshot: (done: () => void) => void;
+  /** The latest check, and the latest verification of the snapshot. */
+  #checked = Promise.resolve();
+  #verified = Promise.resolve();
   #timer: NodeJS.Timeout | undefined;
   #lastRepair = { count: 0, atMs: -Infinity };
 
-  constructor(repair: FileRepair) {
+  constructor(repair: FileRepair, verifySnapshot: (done: () => void) => void) {
+    this.#verifySnapshot = verifySnapshot;
     this.#repair = repair;
   }
 
   get conditions(): NodeCondition[] {
-    const { isRepairing, obstacle } = this.#repair;
+    const { isRepairing, obstacle, damagedPaths, asidePaths } = this.#repair;
+    if (damagedPaths.length > 0) return [{ kind: 'filesDamaged', files: damagedPaths }];
     if (isRepairing) return [{ kind: 'filesDeleted', obstacle }];
     this.#noteRepairs();
     return nodeClock.nowMs() - this.#lastRepair.atMs < WARNING_MS
-      ? [{ kind: 'filesRewritten' }]
+      ? [{ kind: 'filesRewritten', setAside: asidePaths }]
       : [];
   }
 
   start(openFileLimit: number): void {
-    this.#repair.watch(Math.max(MIN_HANDLES, Math.floor((openFileLimit - CONNECTION_FILES) / 2)));
-    this.#timer = setTimeout(() => void this.#check(), CHECK_MS).unref();
+    const maxHandles = Math.max(MIN_HANDLES, Math.floor((openFileLimit - CONNECTION_FILES) / 2));
+    this.#repair.watch(maxHandles, () => {
+      this.#verified = new Promise((resolve) => this.#verifySnapshot(resolve));
+    });
+    this.#timer = setTimeout(() => void this.checkNow(), CHECK_MS).unref();
+  }
+
+  /** Resolves when `conditions` shows every change that was made to the files before this call. */
+  async checkNow(): Promise<void> {
+    this.#checked = this.#checked.then(() => this.#check());
+    await this.#checked;
+    this.#timer?.refresh();
+    await this.#verified;
   }
 
   stop(): void {
@@ -44,14 +63,14 @@ export class DataFileWatch {
 
   /** Lists the files in a pool thread, so that a stalled disk does not block the event loop (R8). */
   async #check(): Promise<void> {
-    const paths = new Set<string>();
-    for (const directory of this.#repair.directories) {
-      for (const name of await readdir(directory).catch(() => []))
-        paths.add(`${directory}/${name}`);
-    }
+    const statuses = new Map<string, FileStatus | undefined>();
+    const logNames = await readdir(this.#repair.directories[0]).catch(() => []);
+    for (const path of this.#repair.paths)
+      statuses.set(path, await stat(path, { bigint: true }).then(statusOf, () => undefined));
     if (this.#timer === undefined) return;
-    this.#timer.refresh();
-    if (this.#repair.needsCheck(paths)) this.#repair.check();
+    await new Promise<void>((resolve) => {
+      this.#repair.inspect(resolve, { logNames, statusOf: (path) => statuses.get(path) });
+    });
     this.#noteRepairs();
   }
 

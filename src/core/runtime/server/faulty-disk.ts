@@ -123,6 +123,7 @@ export class FaultyDisk {
       sync: (done) => this.#hold(() => file.sync(done)),
       syncNow: () => file.syncNow(),
       size: () => file.size(),
+      identity: () => file.identity?.(),
       close: () => file.close(),
     };
   }
@@ -134,6 +135,7 @@ export class FaultyDisk {
       writeNow: (bytes, position) => file.writeNow(bytes, position),
       fill: (position, length, done) => this.#hold(() => file.fill(position, length, done)),
       sync: (done) => file.sync(done),
+      identity: () => file.identity?.(),
       close: () => file.close(),
     };
   }

@@ -152,7 +152,10 @@ export class NodeHost {
       },
     });
     this.socketServer = this.#buildSocketServer();
-    this.dataFiles = new DataFileWatch(options.storage.repair);
+    this.dataFiles = new DataFileWatch(options.storage.repair, (done) => {
+      if (this.replica.snapshots === undefined) done();
+      else this.replica.snapshots.verify(done);
+    });
     this.#ticks = new TickDriver({
       tickMs: options.tickMs,
       clock: nodeClock,

@@ -227,13 +227,19 @@ export class ServerNode {
       scheduler: nodeScheduler,
       runDirectory: options.runDirectory,
       socketServer: this.#host.socketServer,
-      onDataGone: options.onFatal,
+      onDataGone: (error) => this.#handleDataGone(error),
     });
     this.gateway = new GatewayWatch(this.#options.layout);
     this.#watch = this.#buildWatch(observer);
     this.#zones = this.#buildZones();
     this.monitor = this.#buildMonitor(syncDurations);
     logger.info('data-opened', { ...this.#recovered });
+  }
+
+  /** If an older copy has taken the directory's place, the check makes a start reject it (D50). */
+  #handleDataGone(error: Error): void {
+    this.#storage.repair.check();
+    this.#options.onFatal(error);
   }
 
   /** Resolves to false if the node is already stopping or retiring. */

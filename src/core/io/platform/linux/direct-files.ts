@@ -135,6 +135,10 @@ class DirectLogFile implements LogFile {
     done(undefined);
   }
 
+  identity(): string | undefined {
+    return this.#file.identity?.();
+  }
+
   close(): void {
     this.#file.close();
   }

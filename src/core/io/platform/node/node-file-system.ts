@@ -75,6 +75,10 @@ export class NodeFileHandle implements FileHandle {
     return fs.fstatSync(this.#descriptor).size;
   }
 
+  identity(): string {
+    return statusOf(fs.fstatSync(this.#descriptor, { bigint: true })).identity;
+  }
+
   close(): void {
     fs.closeSync(this.#descriptor);
   }
@@ -89,6 +93,10 @@ function status(path: string): FileStatus | undefined {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
+  return statusOf(stat);
+}
+
+export function statusOf(stat: fs.BigIntStats): FileStatus {
   const kind = stat.isFile() ? 'file' : stat.isDirectory() ? 'directory' : 'other';
   return {
     kind,

@@ -23,6 +23,8 @@ export interface FileHandle {
   sync(done: (error: Error | undefined) => void): void;
   syncNow(): void;
   size(): number;
+  /** The `FileStatus.identity` of the open file, whatever its name is now. Undefined if unknown. */
+  identity?(): string | undefined;
   close(): void;
 }
 
@@ -45,6 +47,8 @@ export interface LogFile {
    * if they already are.
    */
   sync(done: (error: Error | undefined) => void): void;
+  /** See `FileHandle.identity`. */
+  identity?(): string | undefined;
   /** Must not be called while another call is in progress. */
   close(): void;
 }

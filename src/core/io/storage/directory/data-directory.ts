@@ -322,6 +322,7 @@ function directoriesIn(fileSystem: FileSystem, path: string): readonly string[] 
 }
 
 function isKnownName(name: string, isInRoot: boolean): boolean {
+  if (/\.\d+\.aside$/.test(name)) return true;
   if (!isInRoot) return /\.(seg|kept|snap|torn)$/.test(name);
   return KNOWN_NAMES.has(name) || GUARD_FILE.test(name);
 }

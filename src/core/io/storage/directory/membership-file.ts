@@ -85,12 +85,13 @@ export class MembershipFile {
     else this.#unwritten = undefined;
   }
 
-  /** Writes the file if `hold` left that to do. Call this before every write to the log. */
-  write(): void {
+  /** Writes the file and returns true if `hold` left that to do. Call this before every log write. */
+  write(): boolean {
     const holder = this.#unwritten;
-    if (holder === undefined) return;
+    if (holder === undefined) return false;
     replaceFile(this.#fileSystem, `${this.#dataPath}/${MEMBERSHIP_FILE}`, encode(holder));
     this.#unwritten = undefined;
+    return true;
   }
 }
 

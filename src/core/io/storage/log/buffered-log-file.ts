@@ -64,6 +64,10 @@ export class BufferedLogFile implements LogFile {
     else done(undefined);
   }
 
+  identity(): string | undefined {
+    return this.#handle.identity?.();
+  }
+
   close(): void {
     this.#handle.close();
   }

@@ -9,7 +9,7 @@
  */
 
 import { FILL_BYTES } from '../../../base/limits.js';
-import type { FileSystem, LogFile } from '../../platform/ports/index.js';
+import type { FileSystem, FileSystemError, LogFile } from '../../platform/ports/index.js';
 import { isMissingFile, isOutOfSpace } from '../../../base/system-error.js';
 import type { LogFiles } from './log-files.js';
 import { NEXT_SEGMENT_FILE } from '../format/segment-header.js';
@@ -37,6 +37,8 @@ interface Filling {
   readonly file: LogFile;
   filledBytes: number;
   isBusy: boolean;
+  /** The file's `changedAt` when it was complete. */
+  changedAt?: string | undefined;
 }
 
 export class SegmentPreparer {
@@ -102,11 +104,13 @@ export class SegmentPreparer {
   }
 
   #create(): LogFile {
-    const { logFiles, onDeleted } = this.#options;
+    const { fileSystem, logFiles, onDeleted } = this.#options;
     try {
       return logFiles.create(this.#path);
     } catch (error) {
-      if (!isMissingFile(error) || onDeleted?.() !== true) throw error;
+      // An earlier spare that was put back holds no data.
+      if ((error as FileSystemError).code === 'EEXIST') fileSystem.remove(this.#path);
+      else if (!isMissingFile(error) || onDeleted?.() !== true) throw error;
       return logFiles.create(this.#path);
     }
   }
@@ -114,11 +118,13 @@ export class SegmentPreparer {
   /** Fills and syncs one piece at a time, so that a log flush never waits for a whole segment. */
   #fill(spare: Filling): void {
     const left = this.#targetBytes - spare.filledBytes;
+    if ((left <= 0 || spare.changedAt !== undefined) && !this.#keepIfUntouched(spare)) return;
     if (left <= 0) {
       this.#ready(spare);
       return;
     }
     spare.isBusy = true;
+    spare.changedAt = undefined;
     const pieceBytes = Math.min(left, FILL_BYTES);
     const next = (error: Error | undefined): void => {
       spare.isBusy = false;
@@ -138,6 +144,22 @@ export class SegmentPreparer {
     spare.file.fill(spare.filledBytes, pieceBytes, (error) =>
       error !== undefined || this.#isHalted ? next(error) : spare.file.sync(next),
     );
+  }
+
+  /** Prepares another spare if the log wants one that may no longer hold only zeros (D50). */
+  #keepIfUntouched(spare: Filling): boolean {
+    try {
+      if (spare.file.identity?.() === undefined) return true;
+      const changedAt = this.#options.fileSystem.status(this.#path)?.changedAt;
+      spare.changedAt ??= changedAt;
+      if (changedAt === spare.changedAt) return true;
+      this.#discard();
+    } catch (error) {
+      this.#giveUp(error as Error);
+      return false;
+    }
+    this.start();
+    return false;
   }
 
   #ready({ file, filledBytes }: Filling): void {

@@ -42,6 +42,15 @@ export interface OpenSegment {
   readonly sizeBytes: number;
 }
 
+/** Where the durable records of a segment end. */
+export interface RecordsEnd {
+  readonly offset: number;
+  /** Where the last record begins. In a segment without records, this equals `offset`. */
+  readonly lastOffset: number;
+  /** The checksum of the last record's header, which depends on all earlier records. */
+  readonly headerCrc: number;
+}
+
 export interface SegmentWriterOptions {
   readonly fileSystem: FileSystem;
   readonly logPath: string;
@@ -55,8 +64,11 @@ export interface SegmentWriterOptions {
   readonly onDeleted?: () => boolean;
   /** Called as soon as a new segment has its name. */
   readonly onNamed?: (path: string) => void;
+  /** Called in a switch, just before the current segment is closed. */
+  readonly onClosing?: () => void;
   readonly segment: OpenSegment;
-  /** The first free offset of `segment`. */
+  readonly dataLsn: number;
+  /** The first free offset of `segment`, which ends with a Mark that has no body. */
   readonly offset: number;
   readonly head: LogHead;
 }
@@ -71,7 +83,11 @@ export class SegmentWriter {
   #segment: OpenSegment;
   #offset: number;
   #durableEnd: number;
+  #lastOffset: number;
+  #dataLsn: number;
   #head: LogHead;
+  /** How many spares in a row had lost their path. */
+  #misplacedCount = 0;
 
   constructor(options: SegmentWriterOptions) {
     this.#options = options;
@@ -79,6 +95,8 @@ export class SegmentWriter {
     this.#segment = options.segment;
     this.#offset = options.offset;
     this.#durableEnd = options.offset;
+    this.#lastOffset = options.offset - RECORD_HEADER_BYTES;
+    this.#dataLsn = options.dataLsn;
     this.#head = options.head;
   }
 
@@ -93,6 +111,21 @@ export class SegmentWriter {
   /** The offset up to which the current segment is durable. */
   get durableEnd(): number {
     return this.#durableEnd;
+  }
+
+  get end(): RecordsEnd {
+    const headerCrc = this.#head.prevHeaderCrc;
+    return { offset: this.#durableEnd, lastOffset: this.#lastOffset, headerCrc };
+  }
+
+  /** The number of the last durable Batch record, or 1. A log loses nothing with later records. */
+  get dataLsn(): number {
+    return this.#dataLsn;
+  }
+
+  /** False if the segment's path has no file, or one with another inode number than the open one. */
+  isInPlace(): boolean {
+    return this.#hasItsPath(this.#segment);
   }
 
   get durableLsn(): number {
@@ -147,6 +180,9 @@ export class SegmentWriter {
         const { nextLsn, prevHeaderCrc } = head;
         this.#head = { nextLsn, prevHeaderCrc, syncedLsn: nextLsn - 1 };
         this.#durableEnd = this.#offset;
+        const last = drafts[drafts.length - 1]!;
+        this.#lastOffset = this.#offset - recordBytes(last);
+        if (last.type === 'batch') this.#dataLsn = nextLsn - 1;
       }
       done(error);
     });
@@ -154,7 +190,7 @@ export class SegmentWriter {
 
   /**
    * Switches to a new segment with space for `requiredBytes` of records plus the Marks. If the
-   * prepared file was deleted, the segment may stay the same, and the caller must switch again.
+   * prepared file was deleted or replaced, the segment may stay, and the caller must switch again.
    */
   switchSegment(requiredBytes: number, firstIdx: number, switched: Done): void {
     const done: Done = (error) => {
@@ -209,6 +245,20 @@ export class SegmentWriter {
     }
   }
 
+  #hasItsPath({ file, path }: PreparedSegment): boolean {
+    const identity = file.identity?.();
+    return identity === undefined || identity === this.#options.fileSystem.status(path)?.identity;
+  }
+
+  /**
+   * The rename of a replaced spare would give the segment's name to a file that never receives the
+   * records (D50). If the next spare differs too, the file system has no stable inode numbers.
+   */
+  #rejects(prepared: PreparedSegment): boolean {
+    this.#misplacedCount = this.#hasItsPath(prepared) ? 0 : this.#misplacedCount + 1;
+    return this.#misplacedCount === 1;
+  }
+
   #isRepaired(error: unknown): boolean {
     return isMissingFile(error) && this.#options.onDeleted?.() === true;
   }
@@ -256,6 +306,7 @@ export class SegmentWriter {
         done(error);
         return;
       }
+      this.#options.onClosing?.();
       const closeError = this.#closeFile();
       if (closeError !== undefined) {
         done(closeError);
@@ -264,6 +315,7 @@ export class SegmentWriter {
       this.#segment = { seq, path, file, sizeBytes };
       this.#offset = SEGMENT_HEADER_BYTES;
       this.#durableEnd = SEGMENT_HEADER_BYTES;
+      this.#lastOffset = SEGMENT_HEADER_BYTES;
       done(undefined);
     };
     this.#beginStep();
@@ -279,6 +331,10 @@ export class SegmentWriter {
           return;
         }
         try {
+          if (this.#rejects(prepared)) {
+            done(this.#closeFile(file));
+            return;
+          }
           fileSystem.rename(prepared.path, path);
         } catch (renameError) {
           done(this.#isRepaired(renameError) ? this.#closeFile(file) : (renameError as Error));

@@ -11,7 +11,7 @@ import { OmnikvError } from '../../../base/errors.js';
 import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { FileSystem, FileSystemError, Logger } from '../../platform/ports/index.js';
 import { logPathOf } from '../directory/data-directory.js';
-import { readTailNote } from '../directory/tail-note.js';
+import { readTailNote, requireNotedRecord } from '../directory/tail-note.js';
 import { EntryIndex } from '../log/entry-index.js';
 import { recordSeed, type DirectoryIdentity } from '../format/identity.js';
 import { recoverKept, type KeptSegment } from '../kept/kept-segments.js';
@@ -21,8 +21,12 @@ import { writtenEnd, type ScannedRecord, type SegmentEnd } from './log-scan.js';
 import { LogWalk } from './log-walk.js';
 import { rewriteTail, saveTornBytes } from './tail-rewrite.js';
 import type { LogHead } from '../format/record.js';
-import { parseSegmentFileName, type SegmentName } from '../format/segment-header.js';
-import type { OpenSegment } from '../log/segment-writer.js';
+import {
+  parseSegmentFileName,
+  SEGMENT_HEADER_BYTES,
+  type SegmentName,
+} from '../format/segment-header.js';
+import type { OpenSegment, RecordsEnd } from '../log/segment-writer.js';
 import { corruptData, dataMissing, withIo } from '../format/storage-errors.js';
 
 export interface RecoveryOptions {
@@ -43,6 +47,10 @@ export interface RecoveredLog {
   readonly index: EntryIndex;
   /** Paths of all segments by sequence number. */
   readonly paths: Map<number, string>;
+  /** Where the records of each segment ended before the last one was rewritten, by path. */
+  readonly ends: ReadonlyMap<string, RecordsEnd>;
+  /** See `SegmentWriter.dataLsn`. */
+  readonly dataLsn: number;
   readonly kept: readonly KeptSegment[];
   readonly segment: OpenSegment;
   readonly offset: number;
@@ -58,7 +66,7 @@ export interface RecoveredLog {
  */
 export function listSegments(fileSystem: FileSystem, path: string): readonly SegmentName[] {
   // The note is read first, because a running node may begin another segment at any time.
-  const notedSeq = readTailNote(fileSystem, path);
+  const notedSeq = readTailNote(fileSystem, path).seq;
   return segmentsAmong(listLog(fileSystem, path), path, notedSeq);
 }
 
@@ -118,10 +126,13 @@ export function recoverLog(options: RecoveryOptions): RecoveredLog {
   const { fileSystem, path, identity } = options;
   const logPath = logPathOf(path);
   const files = withIo(logPath, 'listing', () => listLog(fileSystem, path));
-  const names = segmentsAmong(files, path, readTailNote(fileSystem, path));
+  const noted = readTailNote(fileSystem, path);
+  const names = segmentsAmong(files, path, noted.seq);
   const walk = new LogWalk(identity);
   const index = new EntryIndex();
   const paths = new Map<number, string>();
+  const ends = new Map<string, RecordsEnd>();
+  let dataLsn = 1;
   let tail: Tail | undefined;
   for (const name of names) {
     const file = `${logPath}/${name.file}`;
@@ -131,22 +142,27 @@ export function recoverLog(options: RecoveryOptions): RecoveredLog {
     const isLast = name === names.at(-1);
     const segment = { bytes, file, name, segment: isLast ? 'last' : 'notLast' } as const;
     walk.enter(segment);
+    let lastOffset = SEGMENT_HEADER_BYTES;
     const end = walk.read(segment, (record, replayed) => {
       indexRecord(index, replayed, name.seq, record);
+      lastOffset = record.offset;
+      if (replayed.kind === 'batch') dataLsn = record.header.lsn;
     });
     if (end.decision !== 'endOfLog' && end.decision !== 'tornTail') {
       throw corruptData(file, end.offset, describeEnd(end));
     }
     walk.checkSegment(file, end.offset);
     if (isLast) walk.checkLog(file, end.offset);
+    ends.set(file, { offset: end.offset, lastOffset, headerCrc: end.position.prevHeaderCrc });
     tail = { name, file, bytes, end };
   }
   if (tail === undefined) throw dataMissing(path, 'log/ holds no segment');
+  requireNotedRecord(noted, tail.file, tail.end);
   const { state } = walk;
   options.onValidated(state);
   const all = files.map((file) => `${logPath}/${file}`);
   const kept = withIo(logPath, 'listing', () => recoverKept(fileSystem, all, names[0]!.seq));
-  return { state, index, paths, kept, ...reopenTail(options, tail, state) };
+  return { state, index, paths, ends, dataLsn, kept, ...reopenTail(options, tail, state) };
 }
 
 interface Tail {

@@ -1,105 +1,164 @@
 /**
- * Restores the segments and snapshots that were deleted under a running node (D50).
+ * Notices files that were deleted, replaced, cut or overwritten under a running node (D50).
  *
- * A deleted file stays readable through an open handle, so this class keeps one for every file that
- * the next start needs. A repair copies the bytes back, which restores the promise and the undecided
- * entries exactly. The log confirms no write from the detection until the copies are durable.
+ * Invariant: once a check has seen such a file, the next start finds every confirmed write or rejects
+ * the log. The steps are therefore in this order:
+ * 1. The log is suspended, and confirms no write until all files are intact and durable again.
+ * 2. The tail note is synced, so that recovery rejects an older copy of the last segment.
+ * 3. Each file is copied from its open handle, which restores the promise and the undecided entries
+ *    exactly. Without an intact handle the log stays suspended, and the node lives on, because its
+ *    memory may hold the last copy of the data.
  */
 
-import { FILL_BYTES } from '../../../base/limits.js';
 import { isMissingFile, isOutOfSpace, isShortage } from '../../../base/system-error.js';
-import type { FileHandle, FileSystem, Logger, Scheduler } from '../../platform/ports/index.js';
-import { dataMissing } from '../format/storage-errors.js';
-import { BackgroundCalls, removing, type DiskCall } from '../directory/background-calls.js';
-import { logPathOf, parentOf, snapshotPathOf } from '../directory/data-directory.js';
-import { TailNote } from '../directory/tail-note.js';
+import type { FileHandle, FileStatus, Scheduler } from '../../platform/ports/index.js';
+import { parseSegmentFileName } from '../format/segment-header.js';
+import { corruptData, dataMissing } from '../format/storage-errors.js';
+import { BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
+import { logPathOf, snapshotPathOf } from '../directory/data-directory.js';
+import { TailNote, type NotedTail } from '../directory/tail-note.js';
+import type { RecordsEnd } from '../log/segment-writer.js';
+import { requireSegmentInPlace } from './closed-segment.js';
+import { FIRST_SAMPLE, sampleOf } from './file-contents.js';
+import { FileRestorer, type FileRestorerOptions } from './file-restorer.js';
+import { NeededFiles, stampOf, type NeededFile } from './needed-files.js';
 import { watchOwnership, type Ownership } from './ownership.js';
+import { SmallFiles } from './small-files.js';
 
-export interface FileRepairOptions {
-  readonly fileSystem: FileSystem;
+export interface FileRepairOptions extends Pick<
+  FileRestorerOptions,
+  'fileSystem' | 'logger' | 'identity' | 'writer' | 'replaced'
+> {
   readonly scheduler: Scheduler;
-  readonly logger: Logger | undefined;
   /** The data directory. */
   readonly path: string;
-  /** The segment that the log is writing. */
-  readonly tailPath: () => string;
-  readonly tailSeq: () => number;
+  /** The last record with data that recovery has made durable. */
+  readonly recoveredLsn: number;
   /** Runs `task` once no write is in flight. The log writes and confirms nothing until `resume`. */
   readonly suspendLog: (task: (resume: () => void) => void) => void;
-  /** Called when a copy has the name of the deleted file, whose handles are then obsolete. */
-  readonly replaced: (path: string) => void;
   /** Called with an error that must stop the storage (D17). */
   readonly failed: (error: Error) => void;
 }
 
-interface NeededFile {
-  readonly path: string;
-  handle: FileHandle | undefined;
-  isDeleted: boolean;
+/** What the directory held a moment ago. It only selects the files that are examined. */
+export interface Listing {
+  readonly logNames: readonly string[];
+  readonly statusOf: (path: string) => FileStatus | undefined;
 }
 
 export class FileRepair {
-  /** The number of repairs that have finished. */
+  /** The number of finished repairs that have changed a file. */
   repairCount = 0;
   /** Why the current repair cannot go on. The next check tries again. */
   obstacle: string | undefined;
   readonly #options: FileRepairOptions;
   readonly #calls: BackgroundCalls;
-  /** The files by path, oldest first. */
-  readonly #files = new Map<string, NeededFile>();
+  readonly #files: NeededFiles;
+  readonly #smallFiles: SmallFiles;
+  readonly #restorer: FileRestorer;
+  readonly #tailNote: TailNote;
+  #notedLsn: number;
   /** Undefined unless the files are watched. */
   #ownership: (() => Ownership) | undefined;
-  #tailNote: TailNote | undefined;
-  #freeHandles = 0;
-  /** The file whose handle a copy is reading, so that it must not be closed. */
-  #source: NeededFile | undefined;
+  #snapshotChanged: (() => void) | undefined;
+  /** The segment that a trim has released, and is removing. */
+  #trimmed: string | undefined;
   /** The callbacks that wait for the current repair, or undefined if no repair is running. */
   #waiters: (() => void)[] | undefined;
+  /** The callbacks of `inspect` that wait for the current attempt. */
+  readonly #inspections: (() => void)[] = [];
+  #hasChangedFiles = false;
   #awaitsRetry = false;
   #isClosing = false;
+  /** A shutdown has no next check, so it repeats at once an attempt that a deletion has disturbed. */
+  #closingRetries = 3;
 
   constructor(options: FileRepairOptions) {
+    const { fileSystem, path, identity } = options;
     this.#options = options;
     this.#calls = new BackgroundCalls(options.scheduler);
+    this.#files = new NeededFiles(fileSystem, (step) => this.#try(step));
+    this.#smallFiles = new SmallFiles(fileSystem, path, identity);
+    this.#tailNote = new TailNote(fileSystem, path);
+    this.#notedLsn = options.recoveredLsn;
+    this.#restorer = new FileRestorer({
+      ...options,
+      calls: this.#calls,
+      files: this.#files,
+      requireOwnership: () => this.#requireOwnership(),
+      snapshotChanged: () => this.#snapshotChanged?.(),
+    });
   }
 
-  get directories(): readonly string[] {
+  get directories(): readonly [log: string, snapshots: string] {
     return [logPathOf(this.#options.path), snapshotPathOf(this.#options.path)];
+  }
+
+  /** The paths that a `Listing` must cover. */
+  get paths(): readonly string[] {
+    return [...this.#smallFiles.paths, ...this.#files.all.map(({ path }) => path)];
   }
 
   get isRepairing(): boolean {
     return this.#waiters !== undefined;
   }
 
-  /** Opens the newest `maxHandles` files. Before this call, nothing is checked or repaired. */
-  watch(maxHandles: number): void {
+  /** The segments that were cut or overwritten, and of which the node has no intact copy. */
+  get damagedPaths(): readonly string[] {
+    return this.#files.all.filter(({ loss }) => loss?.kind === 'damaged').map(({ path }) => path);
+  }
+
+  get asidePaths(): readonly string[] {
+    return this.#restorer.asidePaths;
+  }
+
+  /** Opens the newest `maxHandles` files. Before this call, nothing is repaired. */
+  watch(maxHandles: number, snapshotChanged?: () => void): void {
     if (this.#ownership !== undefined) return;
-    this.#ownership = watchOwnership(this.#options.fileSystem, this.#options.path);
-    this.#freeHandles = maxHandles;
-    for (const file of this.#files.values()) this.#open(file);
-    const { fileSystem, path } = this.#options;
-    this.#try(() => (this.#tailNote = new TailNote(fileSystem, path)));
+    const { fileSystem, path, identity, writer } = this.#options;
+    this.#ownership = watchOwnership(fileSystem, path, identity.dirId);
+    this.#snapshotChanged = snapshotChanged;
+    this.#files.hold(maxHandles);
+    const tail = this.#files.get(writer().path)!;
+    this.#try(() => (tail.sample = sampleOf(tail.handle, writer().durableEnd)));
+    this.rememberSmallFiles();
+    this.#try(() => this.#tailNote.open());
     this.noteTail();
+  }
+
+  /** Must be called after the storage has created `members.json`. */
+  rememberSmallFiles(): void {
+    if (this.#ownership !== undefined) this.#try(() => this.#findDamagedSmallFiles());
   }
 
   /** Lets recovery miss the last segment even if no check has. The segment's name must be durable. */
   noteTail(): void {
-    this.#try(() => this.#tailNote?.write(this.#options.tailSeq()));
+    this.#try(() => this.#tailNote.write({ seq: this.#options.writer().seq, lsn: this.#notedLsn }));
   }
 
-  /** Notes that the next start may need the file that now has this name. */
-  add(path: string): void {
-    this.release(path);
-    const file = { path, handle: undefined, isDeleted: false };
-    this.#files.set(path, file);
-    if (this.#ownership !== undefined) this.#open(file);
+  /** Notes a segment that the next start needs. A new one has no `end` yet. */
+  addSegment(path: string, end?: RecordsEnd): void {
+    this.#files.add({ path, kind: 'segment', end, sample: end ? undefined : FIRST_SAMPLE });
   }
 
-  /** Must be called before the storage itself removes or renames the file. */
+  /** Notes that the next start may need the snapshot that now has this name. */
+  addSnapshot(path: string): void {
+    this.#files.add({ path, kind: 'snapshot' });
+  }
+
+  /** Must be called before the storage itself removes or renames a snapshot. */
   release(path: string): void {
-    const file = this.#files.get(path);
-    this.#files.delete(path);
-    if (file !== undefined && file !== this.#source) this.#close(file);
+    this.#files.release(path);
+  }
+
+  /** Must be called before the storage removes or renames a segment, one at a time. */
+  beginTrim(path: string): void {
+    this.#files.release(path);
+    this.#trimmed = path;
+  }
+
+  endTrim(): void {
+    this.#trimmed = undefined;
   }
 
   /** The handle is valid until the caller returns. */
@@ -107,20 +166,28 @@ export class FileRepair {
     return this.#files.get(path)?.handle;
   }
 
-  /** Whether `check` has work to do, if these are the paths in `directories`. */
-  needsCheck(paths: ReadonlySet<string>): boolean {
-    return this.isRepairing || [...this.#files.keys()].some((path) => !paths.has(path));
+  /** Must be called after the last write to a segment, and before the writer closes it. */
+  segmentEnds(): void {
+    if (this.#calls.hasEnded) return;
+    const writer = this.#options.writer();
+    this.#files.get(writer.path)!.end = writer.end;
+    this.#try(() => {
+      if (this.#ownership === undefined) requireSegmentInPlace(this.#options, writer);
+      else if (!writer.isInPlace()) this.check();
+    });
   }
 
   /**
-   * Starts a repair if files are missing. Returns false if the files are not watched, or if the
-   * directory is no longer this node's. The node's own watchdog stops it in that case (S12).
+   * Starts a repair if files are missing or replaced. Returns false if the files are not watched, or
+   * if the directory is no longer this node's. The node's own watchdog stops it in that case (S12).
    */
   check(): boolean {
     if (this.#ownership === undefined || this.#calls.hasEnded) return false;
     try {
-      if (!this.isRepairing && this.#ownership() === 'gone') return false;
-      this.#findDeleted();
+      const ownership = this.#ownership();
+      if (ownership === 'copy') this.#noteDurably();
+      if (!this.isRepairing && (ownership === 'gone' || ownership === 'copy')) return false;
+      this.#findSuspects();
     } catch (error) {
       if (!isTemporary(error)) this.#options.failed(error as Error);
     }
@@ -128,20 +195,34 @@ export class FileRepair {
     return true;
   }
 
-  /** A step for a background task that must not run while files are missing. */
+  /**
+   * Like `check`, but also reads back what has changed, and so finds a file that was overwritten in
+   * place. With a listing that shows no change, it makes no disk call. `done` is called once any
+   * repair has ended or met an obstacle, because only then is it known whether a stop is safe.
+   */
+  inspect(done: () => void, listing?: Listing): void {
+    this.#calls.run(this.#inspecting(listing), (error) => {
+      if (error !== undefined && !isTemporary(error) && !this.#calls.hasEnded)
+        this.#options.failed(error);
+      if (this.isRepairing && !this.#awaitsRetry) this.#inspections.push(done);
+      else done();
+    });
+  }
+
+  /** A step for a background task that must not run during a repair. */
   *whenComplete(): Generator<DiskCall, void> {
-    this.check();
     if (this.isRepairing) yield (done) => this.#waiters!.push(() => done(undefined));
   }
 
-  /** Repairs what is missing before a shutdown, and halts. An obstacle now fails the storage. */
+  /** Repairs the files before a shutdown, and halts. An obstacle or damage now fails the storage. */
   async finish(lastFlush: Promise<void>, reason: Error): Promise<void> {
     this.#isClosing = true;
     this.check();
     await lastFlush;
-    this.check();
-    while (this.isRepairing) await new Promise<void>((resolve) => this.#waiters!.push(resolve));
+    if (this.#ownership === undefined) this.segmentEnds();
+    else await new Promise<void>((resolve) => this.inspect(resolve));
     this.halt(reason);
+    await new Promise<void>((resolve) => this.#calls.settle(resolve));
   }
 
   /** Starts no further disk call. */
@@ -150,14 +231,22 @@ export class FileRepair {
     if (this.#awaitsRetry) this.#attempt();
   }
 
+  /** Notes the end of a closed and synced log, so that no older copy of it opens unnoticed. */
+  noteCleanStop(): void {
+    this.#try(() => {
+      const ownership = this.#ownership?.();
+      if (ownership === 'own' || ownership === 'copy') this.#tailNote.open();
+      this.#tailNote.write(this.#tail());
+    });
+  }
+
   close(): void {
-    for (const path of this.#files.keys()) this.release(path);
-    this.#try(() => this.#tailNote?.close());
-    this.#tailNote = undefined;
+    this.#files.close();
+    this.#try(() => this.#tailNote.close());
   }
 
   /** Runs a step that the log can do without. A real disk error still stops the storage (D17). */
-  #try(step: () => void): void {
+  #try(step: () => unknown): void {
     try {
       step();
     } catch (error) {
@@ -165,64 +254,108 @@ export class FileRepair {
     }
   }
 
-  #open(file: NeededFile): void {
-    if (this.#freeHandles === 0) {
-      const files = [...this.#files.values()];
-      const oldest = files.find(({ handle, isDeleted }) => handle !== undefined && !isDeleted);
-      if (oldest === undefined) return;
-      this.#close(oldest);
-    }
-    this.#try(() => {
-      file.handle = this.#options.fileSystem.open(file.path, 'read');
-      this.#freeHandles -= 1;
-    });
+  #tail(): NotedTail {
+    const { seq, dataLsn } = this.#options.writer();
+    return { seq, lsn: dataLsn };
   }
 
-  #close(file: NeededFile): void {
-    const { handle } = file;
-    if (handle === undefined) return;
-    file.handle = undefined;
-    this.#freeHandles += 1;
+  /** Returns false if the disk has no space even for the note. */
+  #noteDurably(): boolean {
+    this.#notedLsn = this.#tail().lsn;
     try {
-      handle.close();
+      this.#tailNote.writeDurably(this.#tail());
+      return true;
     } catch (error) {
-      this.#options.failed(error as Error);
+      if (!isTemporary(error)) throw error;
+      return false;
     }
   }
 
-  /** Marks the missing files, suspends the log, and returns all files that await their copy. */
-  #findDeleted(): NeededFile[] {
-    const { fileSystem, path, logger, tailPath } = this.#options;
-    const present = this.directories.filter((each) => fileSystem.status(each) !== undefined);
-    const paths = new Set(
-      present.flatMap((each) => fileSystem.list(each).map((name) => `${each}/${name}`)),
+  *#inspecting(given: Listing | undefined): Generator<DiskCall, void> {
+    const { fileSystem, writer } = this.#options;
+    const statusOf = given?.statusOf ?? ((path: string) => fileSystem.status(path));
+    const isAmiss =
+      given === undefined ||
+      this.isRepairing ||
+      this.#straysAmong(given.logNames).length > 0 ||
+      this.#smallFiles.findDamaged(statusOf).length > 0;
+    if (isAmiss && !this.check()) return;
+    this.#files.testInodes(writer().path, writer().durableEnd);
+    for (const file of this.#files.all) {
+      if (this.#calls.hasEnded || file.isSuspect === true || !this.#files.has(file)) continue;
+      const isUnchanged =
+        file.seen !== undefined && stampOf(statusOf(file.path)) === stampOf(file.seen);
+      if (isUnchanged && !this.#restorer.hasNewRecords(file)) continue;
+      if ((yield* this.#restorer.examining(file)) || !this.#files.has(file)) continue;
+      file.isSuspect = true;
+      this.check();
+      // The directory is away, or a descriptor was lacking. The next inspection tries again.
+      if (!this.isRepairing) file.isSuspect = false;
+    }
+  }
+
+  /** A segment that is put back after its trim would leave a gap, for which recovery rejects the log. */
+  #straysAmong(names: readonly string[]): string[] {
+    return names
+      .filter((name) => parseSegmentFileName(name) !== undefined)
+      .map((name) => `${logPathOf(this.#options.path)}/${name}`)
+      .filter((path) => this.#files.get(path) === undefined && path !== this.#trimmed)
+      .sort();
+  }
+
+  #findStrays(): string[] {
+    const { fileSystem, path } = this.#options;
+    const isListable = fileSystem.status(logPathOf(path)) !== undefined;
+    return isListable ? this.#straysAmong(fileSystem.list(logPathOf(path))) : [];
+  }
+
+  #findDamagedSmallFiles(): string[] {
+    return this.#smallFiles.findDamaged((path) => this.#options.fileSystem.status(path));
+  }
+
+  /** Suspends the log if any file is amiss, and returns the segments and snapshots among those. */
+  #findSuspects(): NeededFile[] {
+    const { fileSystem, path, logger, writer } = this.#options;
+    this.#files.testInodes(writer().path, writer().durableEnd);
+    const suspects = this.#files.all.filter(
+      (file) =>
+        file.isSuspect === true || this.#files.isDisplaced(file, fileSystem.status(file.path)),
     );
-    const deleted = [...this.#files.values()].filter(
-      (file) => (file.isDeleted && file.handle !== undefined) || !paths.has(file.path),
-    );
-    if (deleted.length === 0) return deleted;
-    for (const file of deleted) file.isDeleted = true;
+    const paths = [
+      ...suspects.map((file) => file.path),
+      ...this.#findStrays(),
+      ...this.#findDamagedSmallFiles(),
+    ];
+    if (paths.length === 0) return suspects;
     this.#requireOwnership();
+    for (const file of suspects) file.isSuspect = true;
     if (!this.isRepairing) {
-      logger?.warn('storage.filesDeleted', { file: deleted[0]!.path, count: deleted.length });
+      logger?.warn('storage.filesDeleted', { file: paths[0], count: paths.length });
       const waiters: (() => void)[] = (this.#waiters = []);
       this.#options.suspendLog((resume) => {
         waiters.push(resume);
         this.#attempt();
       });
     }
-    for (const directory of this.directories.filter((each) => !present.includes(each))) {
+    // With `sync: 'never'`, the note could get ahead of a last segment that no repair syncs.
+    const isTailAtRisk = this.#isClosing || paths.includes(writer().path);
+    const isUnnoted = isTailAtRisk && !this.#noteDurably();
+    for (const directory of this.directories) {
+      if (fileSystem.status(directory) !== undefined) continue;
       fileSystem.makeDirectory(directory);
       fileSystem.syncDirectory(path);
     }
-    // A power cut can lose the note of the last segment, and without that segment the log then only
-    // looks shorter. An empty file in its place makes recovery reject the log until it is copied.
-    if (!paths.has(tailPath())) {
-      if (this.handleOf(tailPath()) === undefined) throw dataMissing(tailPath(), 'it was deleted');
-      fileSystem.open(tailPath(), 'create').close();
-      fileSystem.syncDirectory(logPathOf(path));
-    }
-    return deleted;
+    if (isUnnoted && paths.includes(writer().path)) this.#emptyTail();
+    return suspects;
+  }
+
+  /** An empty last segment needs no free block, and makes recovery reject the log without a note. */
+  #emptyTail(): void {
+    const { fileSystem, path, writer } = this.#options;
+    this.#restorer.setAside(writer().path);
+    if (fileSystem.status(writer().path) !== undefined) return;
+    fileSystem.open(writer().path, 'create').close();
+    fileSystem.syncDirectory(logPathOf(path));
   }
 
   #requireOwnership(): void {
@@ -232,91 +365,66 @@ export class FileRepair {
 
   #attempt(): void {
     this.#awaitsRetry = false;
-    this.#calls.run(this.#repairing(), (error) => {
+    this.#calls.run(this.#repairing(), (thrown) => {
       const { path, failed, logger } = this.#options;
-      if (error !== undefined && isTemporary(error) && !this.#isClosing && !this.#calls.hasEnded) {
-        this.obstacle = isOutOfSpace(error) ? 'the disk is full' : error.message;
-        this.#awaitsRetry = true;
+      this.#files.pin(undefined);
+      const error = thrown ?? this.#lossError();
+      if (this.#isClosing && isMissingFile(thrown) && this.#closingRetries-- > 0) {
+        this.#attempt();
         return;
       }
-      if (error === undefined) {
+      const canWait = !this.#isClosing && !this.#calls.hasEnded;
+      if (error !== undefined && canWait && (thrown === undefined || isTemporary(thrown))) {
+        this.obstacle = isOutOfSpace(error) ? 'the disk is full' : error.message;
+        this.#awaitsRetry = true;
+        for (const done of this.#inspections.splice(0)) done();
+        return;
+      }
+      if (error !== undefined) failed(error);
+      else if (this.#hasChangedFiles) {
         this.repairCount += 1;
         logger?.warn('storage.filesRewritten', { path });
-      } else failed(error);
+      }
       const waiters = this.#waiters ?? [];
       this.#waiters = undefined;
       this.obstacle = undefined;
-      for (const done of waiters) done();
+      this.#hasChangedFiles = false;
+      for (const done of [...waiters, ...this.#inspections.splice(0)]) done();
     });
+  }
+
+  #lossError(): Error | undefined {
+    const lost = this.#files.all.find(({ loss }) => loss !== undefined);
+    if (lost?.loss?.kind === 'missing') return dataMissing(lost.path, 'it was deleted');
+    return lost && corruptData(lost.path, 0, 'the file was cut or overwritten while the node ran');
   }
 
   *#repairing(): Generator<DiskCall, void> {
-    const { fileSystem } = this.#options;
-    for (let deleted = this.#findDeleted(); deleted.length > 0; deleted = this.#findDeleted()) {
-      const file = deleted.find(({ handle }) => handle !== undefined);
-      // A file without a handle throws ENOENT here, until an operator has put it back.
-      if (file === undefined) fileSystem.open(deleted[0]!.path, 'read').close();
-      else yield* this.#restoring(file);
-    }
-  }
-
-  *#restoring(file: NeededFile): Generator<DiskCall, void> {
-    const { fileSystem, replaced } = this.#options;
-    const temporary = `${file.path}.copy.tmp`;
-    yield (done) => this.#copy(file, temporary, done);
-    // A new snapshot may have replaced the file during the copy.
-    if (this.#files.get(file.path) !== file) {
-      yield removing(fileSystem, temporary);
-      return;
-    }
-    this.#requireOwnership();
-    fileSystem.rename(temporary, file.path);
-    fileSystem.syncDirectory(parentOf(file.path));
-    replaced(file.path);
-    // If the copy has been deleted too, this throws while the old handle is still open.
-    const handle = fileSystem.open(file.path, 'read');
-    file.handle!.close();
-    file.handle = handle;
-    file.isDeleted = false;
-  }
-
-  #copy(file: NeededFile, temporary: string, done: (error: Error | undefined) => void): void {
     const { fileSystem, path } = this.#options;
-    if (fileSystem.status(temporary) !== undefined) fileSystem.remove(temporary);
-    // A copy that filled the disk would stop other nodes that share it.
-    if (fileSystem.freeBytes(path) < file.handle!.size())
-      throw Object.assign(new Error(`no space to write ${file.path} again`), { code: 'ENOSPC' });
-    const target = fileSystem.open(temporary, 'create');
-    this.#source = file;
-    this.#calls.run(copying(file.handle!, target), (error) => {
-      this.#source = undefined;
-      if (this.#files.get(file.path) !== file) this.#close(file);
-      let failure = error;
-      try {
-        target.close();
-      } catch (closeError) {
-        failure ??= closeError as Error;
-      }
-      done(failure);
-    });
+    // A lost file is verified again only after it has changed, as when an operator has put it back.
+    const isUntried = (file: NeededFile): boolean =>
+      file.loss?.stamp !== stampOf(fileSystem.status(file.path));
+    for (
+      let file = this.#findSuspects().find(isUntried);
+      file;
+      file = this.#findSuspects().find(isUntried)
+    ) {
+      this.#files.pin(file);
+      if (yield* this.#restorer.restoring(file)) this.#hasChangedFiles = true;
+    }
+    for (const stray of this.#findStrays()) {
+      this.#hasChangedFiles = true;
+      this.#restorer.setAside(stray);
+      fileSystem.syncDirectory(logPathOf(path));
+    }
+    for (const file of this.#findDamagedSmallFiles()) {
+      this.#hasChangedFiles = true;
+      this.#smallFiles.restore(file, (damaged) => this.#restorer.setAside(damaged));
+    }
   }
 }
 
 /** A file or a directory can vanish at any step, while the deletion is still going on. */
 function isTemporary(error: unknown): boolean {
   return isOutOfSpace(error) || isMissingFile(error) || isShortage(error);
-}
-
-function* copying(source: FileHandle, target: FileHandle): Generator<DiskCall, void> {
-  const sizeBytes = source.size();
-  for (let position = 0; position < sizeBytes; position += FILL_BYTES) {
-    let piece: Uint8Array = new Uint8Array(0);
-    yield (done) =>
-      source.startRead(position, FILL_BYTES, (error, bytes) => {
-        piece = bytes;
-        done(error);
-      });
-    yield (done) => target.write(piece, position, done);
-  }
-  yield (done) => target.sync(done);
 }

@@ -75,6 +75,7 @@ export class LogTrimmer {
     const { calls, failed } = this.#options;
     calls.run(this.#removing(trim), (error) => {
       this.#isBusy = false;
+      this.#options.repair.endTrim();
       // If log/ was deleted meanwhile, the next trim removes what this one has left (D50).
       const isRepaired = isMissingFile(error) && this.#options.repair.check();
       if (error === undefined || isRepaired) this.#proceed();
@@ -86,6 +87,7 @@ export class LogTrimmer {
     const { fileSystem, logPath, segments, removing, removeSnapshotsBefore, syncLog } =
       this.#options;
     const { repair } = this.#options;
+    repair.check();
     yield* repair.whenComplete();
     if (syncLog !== undefined) yield syncLog;
     yield* removeSnapshotsBefore(snapshotIdx);
@@ -93,7 +95,7 @@ export class LogTrimmer {
     for (const [seq, file] of segments) {
       if (seq >= firstSeq) return;
       yield* repair.whenComplete();
-      repair.release(file);
+      repair.beginTrim(file);
       segments.delete(seq);
       if (!this.#options.keep(file)) yield removingFile(fileSystem, file);
       yield (done) => fileSystem.startDirectorySync(logPath, done);

@@ -53,7 +53,7 @@ export class SnapshotFiles {
     this.#directory = snapshotPathOf(options.path);
     this.#finished = new Set([options.snapshotIdx]);
     if (options.snapshotIdx > 0)
-      options.repair.add(snapshotFile(options.path, options.snapshotIdx));
+      options.repair.addSnapshot(snapshotFile(options.path, options.snapshotIdx));
   }
 
   create(snapshotIdx: LogIndex, { isNamed }: { readonly isNamed: boolean }): SnapshotWriter {

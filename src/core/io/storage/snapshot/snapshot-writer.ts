@@ -120,7 +120,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     if (isReplacing) yield removing(fileSystem, file);
     if (this.#isGivenUp()) return;
     fileSystem.rename(temporary, file);
-    this.#options.repair.add(file);
+    this.#options.repair.addSnapshot(file);
     this.#path = this.#options.isNamed ? undefined : file;
     yield (done) => fileSystem.startDirectorySync(directory, done);
     if (this.#isGivenUp()) return;

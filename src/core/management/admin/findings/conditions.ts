@@ -55,6 +55,7 @@ export const CONDITIONS = {
   electing:              { severity: 'critical', impact: 'outage',   read: leadership.electing,     alerts: ['OmnikvNoLeader'] },
   statesDiffer:          { severity: 'critical', impact: 'sickness', read: members.statesDiffer,    alerts: ['OmnikvStatesDiffer'] },
   twoClusters:           { severity: 'critical',                     read: reports.twoClusters,     alerts: ['OmnikvTwoClusters'] },
+  filesDamaged:          { severity: 'critical', impact: 'sickness', read: reports.filesDamaged,    alerts: ['OmnikvNodeDamaged'] },
 
   writesRefused:         { severity: 'critical', impact: 'noWrites', read: resources.writesRefused, alerts: ['OmnikvDiskAlmostFull'] },
   diskFull:              { severity: 'critical', impact: 'sickness', read: resources.diskFull,      alerts: ['OmnikvDiskAlmostFull'] },
@@ -92,7 +93,7 @@ export const CONDITIONS = {
   diskLow:               { severity: 'warning',  read: resources.diskLow,                alerts: ['OmnikvDiskAlmostFull'] },
   filesDeleted:          { severity: 'warning',  read: reports.filesDeleted,             alerts: { none: 'The node writes the files again at once.' } },
   filesRewritten:        { severity: 'warning',  read: reports.filesRewritten,           alerts: { none: 'The node has repaired the damage, and has lost nothing.' } },
-  snapshotDamaged:       { severity: 'warning',  read: reports.snapshotDamaged,          alerts: { none: 'The node writes a new snapshot at once.' } },
+  snapshotDamaged:       { severity: 'critical', read: reports.snapshotDamaged,          alerts: ['OmnikvNodeDamaged'] },
   snapshotRewritten:     { severity: 'warning',  read: reports.snapshotRewritten,        alerts: { none: 'The node has repaired the damage, and has lost nothing.' } },
   nodeReplacedItself:    { severity: 'warning',  read: reports.replacedItself,           alerts: ['OmnikvNodeReplacedItself'] },
   installationGone:      { severity: 'warning',  read: reports.installationGone,         alerts: { none: 'The node keeps serving, and a gateway that stays down has an alert of its own.' } },

@@ -198,6 +198,11 @@ export class Snapshots {
     this.digests.poll();
   }
 
+  /** Verifies the snapshot file now, and starts to replace it if it is damaged (D42). */
+  verify(done: () => void): void {
+    this.#scrubber.verify(done);
+  }
+
   /** See `Snapshotter.request`. */
   request(atLeastIdx: number, done: Requested['done']): void {
     const request = (): void => this.#snapshotter.request({ atLeastIdx, done });

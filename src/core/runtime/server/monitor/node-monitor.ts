@@ -354,11 +354,11 @@ export class NodeMonitor implements HealthSource {
     const { storage, syncDurations } = this.#node;
     const space = storage.diskSpace;
     out.histogram('omnikv_log_sync_duration_seconds', 'Time to sync the log.', syncDurations);
-    // Only a process that has not started its node reports 1.
     out.gauge(
       'omnikv_is_damaged',
-      'Whether the node has damaged data, and waits to replace itself.',
-      false,
+      'Whether the node has damaged data.',
+      storage.repair.damagedPaths.length > 0 ||
+        this.#node.replica.conditions.some(({ kind }) => kind === 'snapshotDamaged'),
     );
     out.gauge(
       'omnikv_self_replacement_timestamp_seconds',

@@ -284,14 +284,27 @@ export class SimulatedNode implements ObservedNode {
     this.#running = undefined;
   }
 
-  /** Deletes the chosen files of log/ and snap/, and lets the running node notice that (D50). */
-  deleteFiles(isChosen: (path: string) => boolean): FileRepair {
+  /**
+   * Deletes the chosen files of log/ and snap/, and lets the running node notice that (D50). If
+   * `replacementOf` returns bytes, a new and unsynced file with them takes the name.
+   */
+  deleteFiles(
+    isChosen: (path: string) => boolean,
+    replacementOf?: (path: string, bytes: Uint8Array) => Uint8Array | undefined,
+  ): FileRepair {
     const { opened, fileSystem } = this.#alive();
     const { repair } = opened;
     repair.watch(Infinity);
     for (const directory of repair.directories) {
       const paths = fileSystem.list(directory).map((name) => `${directory}/${name}`);
-      for (const path of paths.filter(isChosen)) fileSystem.remove(path);
+      for (const path of paths.filter(isChosen)) {
+        const bytes = replacementOf?.(path, fileSystem.readFile(path));
+        fileSystem.remove(path);
+        if (bytes === undefined) continue;
+        const copy = fileSystem.open(path, 'create');
+        copy.writeSync(bytes, 0);
+        copy.close();
+      }
       fileSystem.syncDirectory(directory);
     }
     repair.check();

@@ -54,10 +54,13 @@ export const installationGone = reported('installationGone', (pids) => {
 export const memoryFull = reported('memoryFull', (pids) => `${withVerb(pids)} out of memory`);
 export const memoryLow = reported('memoryLow', (pids) => `${withVerb(pids)} low on memory`);
 export const filesDeleted = reported('filesDeleted', (pids) => {
-  return `data files of ${nodeList(pids)} were deleted`;
+  return `data files of ${nodeList(pids)} were deleted or replaced`;
+});
+export const filesDamaged = reported('filesDamaged', (pids) => {
+  return `data files of ${nodeList(pids)} were cut or overwritten`;
 });
 export const filesRewritten = reported('filesRewritten', (pids) => {
-  return `${withVerb(pids, 'has', 'have')} rewritten deleted data files`;
+  return `${withVerb(pids, 'has', 'have')} rewritten deleted or replaced data files`;
 });
 export const snapshotDamaged = reported('snapshotDamaged', (pids) => {
   return `${withVerb(pids, 'has', 'have')} a damaged snapshot`;

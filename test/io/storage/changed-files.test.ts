@@ -1,0 +1,216 @@
+/** D50: a running log knows its files by their identity and contents, and not by their names. */
+
+import { describe, expect, it } from 'vitest';
+import { readTailNote } from '../../../src/core/io/storage/directory/tail-note.js';
+import { verifyLog } from '../../../src/core/io/storage/inspection.js';
+import { sweep } from '../../support/sweep.js';
+import { ACCIDENTS, RunningLog, runStory, TARGETS, type Story } from './changed-files.js';
+import { settle } from './deleted-files.js';
+
+const SEEDS = Array.from({ length: sweep({ part: 3, whole: 30 }) }, (_, seed) => seed);
+const CORRUPT = { code: 'OMNIKV_CORRUPT_DATA' };
+
+/** Whether the accident can destroy the only copy of a file, or take the directory from the node. */
+function mayRefuse({ target, accident }: Story): boolean {
+  if (target === 'the data directory') return accident !== 'replaced';
+  if (target === 'IDENTITY') return accident === 'deleted';
+  if (['LOCK', 'members.json', 'the spare segment'].includes(target)) return false;
+  return accident === 'overwritten' || accident === 'truncated';
+}
+
+describe.each(Object.keys(TARGETS) as Story['target'][])('%s', (target) => {
+  it.each(Object.keys(ACCIDENTS) as Story['accident'][])(
+    'is %s, and no start finds a shorter log',
+    async (accident) => {
+      for (const seed of SEEDS) {
+        const story = { target, accident, seed };
+        const allowed = mayRefuse(story) ? ['whole', 'refused'] : ['whole'];
+        expect(allowed, `seed ${seed}`).toContain(await runStory(story).catch(String));
+      }
+    },
+  );
+});
+
+it('the stories find the shorter log that a crash before the next check leaves', async () => {
+  const story = { target: 'the last segment', accident: 'replaced', isUnchecked: true } as const;
+  const runs = Array.from({ length: 8 }, (_, seed) => runStory({ ...story, seed }).catch(String));
+  expect((await Promise.all(runs)).join()).toContain('the log is shorter');
+});
+
+/** Returns a log, and a copy of its last segment that lacks one confirmed write. */
+async function withOlderTail(maxHandles?: number) {
+  const run = await new RunningLog(maxHandles).create();
+  await run.append(2);
+  const older = run.disk.take(run.tail);
+  await run.append();
+  expect(older.has(run.tail)).toBe(true);
+  return { run, older, disk: run.disk, repair: run.log.repair };
+}
+
+describe('an older copy of the last segment', () => {
+  it('is set aside under a new name each time, and outlasts a restart', async () => {
+    const { run, older, disk, repair } = await withOlderTail();
+    for (let time = 0; time < 2; time++) {
+      disk.replace(older);
+      await run.inspect();
+    }
+    await run.log.close();
+    await run.open();
+    expect(repair.asidePaths).toEqual([`${run.tail}.1.aside`, `${run.tail}.2.aside`]);
+    for (const path of repair.asidePaths) expect(disk.readFile(path)).toEqual(older.get(run.tail));
+  });
+
+  it.each(['stays', 'is deleted'])('is rejected on a full disk, if LOCK %s', async (lock) => {
+    const { run, older, disk } = await withOlderTail();
+    disk.replace(older);
+    disk.free = 0;
+    const failing = lock === 'stays' ? ['create', 'rename'] : ['write'];
+    if (lock !== 'stays') disk.delete('/data/LOCK');
+    disk.fault = ({ kind }) => (failing.includes(kind) ? 'ENOSPC' : undefined);
+    await run.inspect();
+    expect(await run.nextStart()).toBe('refused');
+    disk.free = 1e9;
+    disk.fault = () => undefined;
+    await run.inspect();
+    expect(await run.nextStart()).toBe('whole');
+  });
+
+  it('is rejected if it arrives after a clean stop', async () => {
+    const { run, older, disk } = await withOlderTail();
+    await run.log.close();
+    disk.replace(older);
+    await expect(run.open()).rejects.toThrow('replaced by an older copy');
+    expect(verifyLog({ fileSystem: disk, path: '/data' }).verdict).toBe('corrupt');
+  });
+
+  it('is repaired when the segment is closed, without a periodic check', async () => {
+    const { run, older, disk } = await withOlderTail();
+    disk.replace(older);
+    await run.append(20);
+    expect(await run.nextStart()).toBe('whole');
+  });
+
+  it('holds the writes if it is copied into the file, until the right one is back', async () => {
+    const { run, older, disk, repair } = await withOlderTail();
+    const [right, count] = [disk.take(run.tail), run.confirmedCount];
+    disk.overwrite(older);
+    await run.inspect();
+    await run.append();
+    await settle();
+    expect([repair.damagedPaths, run.confirmedCount]).toEqual([[run.tail], count]);
+    expect([run.log.failure, await run.nextStart()]).toEqual([undefined, 'refused']);
+    disk.overwrite(right);
+    await run.inspect();
+    await run.log.close();
+    expect([run.confirmedCount, await run.nextStart()]).toEqual([count + 1, 'whole']);
+  });
+
+  it.each([200, 300_000])('is noticed although %i bytes were written after it', async (size) => {
+    const run = await new RunningLog(100, 400_000).create();
+    const older = run.disk.take(run.tail);
+    await run.append(30);
+    await run.inspect();
+    // A direct write puts the last block back.
+    const right = run.disk.readFile(run.tail);
+    const from = right.findLastIndex((byte) => byte !== 0) - 4096;
+    older.get(run.tail)!.set(right.subarray(from), from);
+    run.disk.overwrite(older);
+    await run.append(1, size);
+    await run.inspect();
+    expect(run.log.repair.damagedPaths).toEqual([run.tail]);
+    await expect(run.log.close()).rejects.toMatchObject(CORRUPT);
+  });
+
+  it.each([0, 20])(
+    'is reported without a watch when the segment closes (%i writes)',
+    async (count) => {
+      const { run, older, disk } = await withOlderTail(0);
+      disk.replace(older);
+      await run.append(count);
+      expect(run.log.failure !== undefined).toBe(count > 0);
+      await expect(run.log.close()).rejects.toMatchObject(CORRUPT);
+      expect(await run.nextStart()).toBe('refused');
+    },
+  );
+});
+
+it('a program may remove its whole directory before it closes the log', async () => {
+  const { disk, log } = await new RunningLog(0).create();
+  await settle();
+  disk.delete('/data');
+  await expect(log.close()).resolves.toBeUndefined();
+});
+
+it('a damaged handle never takes the place of an intact copy', async () => {
+  const run = await new RunningLog().create();
+  const right = run.disk.take('/data');
+  for (const path of [...run.segments, ...run.named('.snap')])
+    run.disk.setBytes(path, new Uint8Array(9));
+  run.disk.replace(right);
+  await run.inspect();
+  await run.append();
+  expect([await run.nextStart(), run.named('.aside')]).toEqual(['whole', []]);
+});
+
+it('a segment without a handle is verified in place', async () => {
+  const run = await new RunningLog(2).create();
+  const first = run.segments[0]!;
+  run.disk.replace(run.disk.take(first));
+  await run.inspect();
+  expect(run.log.repair.isRepairing).toBe(false);
+  run.disk.bytesOf(first)[500]! ^= 1;
+  await run.inspect();
+  expect(run.log.repair.damagedPaths).toEqual([first]);
+});
+
+it('a snapshot that has changed in place is left to its owner, and holds no write', async () => {
+  const run = await new RunningLog().create();
+  run.disk.setBytes(run.named('.snap')[0]!, new Uint8Array(0));
+  await run.inspect();
+  await run.inspect();
+  expect([run.snapshotCheckCount, run.log.repair.isRepairing]).toEqual([1, false]);
+});
+
+it('new times on intact files cause no repair, and an idle log is not read', async () => {
+  const run = await new RunningLog().create();
+  run.disk.touchCount += 1;
+  await run.inspect();
+  run.disk.fault = ({ kind }) => (['status', 'list'].includes(kind) ? undefined : 'EIO');
+  await run.inspect();
+  expect(run.bench.warnings).toEqual([]);
+});
+
+describe.each(['call', 'check'])('inode numbers that change with each %s', (when) => {
+  it.each([100, 0])('cause no copy, and hide no replacement (%i handles)', async (maxHandles) => {
+    const run = new RunningLog(maxHandles);
+    let generation = 0;
+    run.disk.generation = () => (when === 'call' ? generation++ : generation);
+    await run.create();
+    for (let round = 0; round < 30; round++) {
+      generation += 1;
+      await run.append();
+      await run.inspect();
+    }
+    const reopened = run.bench.warnings.filter(({ event }) => event === 'storage.fileReopened');
+    expect(reopened.length).toBeLessThanOrEqual(1);
+    expect([run.log.failure, run.log.repair.repairCount]).toEqual([undefined, 0]);
+    run.disk.replace(run.disk.take(run.tail));
+    await run.append();
+    await run.log.close().catch(() => undefined);
+    expect(await run.nextStart()).toBe(maxHandles > 0 ? 'whole' : 'refused');
+  });
+});
+
+it('the notes of this release and of 0.8.0 are read, and both end with the same line', async () => {
+  const { disk, log } = await new RunningLog().create();
+  await log.close();
+  const text = new TextDecoder().decode(disk.readFile('/data/LOCK'));
+  expect(text).toMatchInlineSnapshot(`
+    "in use
+    last record 0000000000000026 7955acd3
+    last segment 0000000000000003 3b093ade
+    "
+  `);
+  disk.setBytes('/data/LOCK', new TextEncoder().encode(text.replace(/last record.*\n/, '')));
+  expect(readTailNote(disk, '/data')).toEqual({ seq: 3, lsn: 0 });
+});
