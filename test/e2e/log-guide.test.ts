@@ -110,7 +110,7 @@ it('a server that has missed a snapshot and a change of members catches up while
   expect(elsewhere.errors).toContain('OMNIKV_DATA_MISSING');
 
   const returned = new Server('1');
-  await returned.prints('restored ', write);
+  await returned.prints('restored ', () => three.find(`${count}: `) && write());
   await returned.prints('members 1 3 4');
   // The next order needs the vote of the returned server.
   await four.kill();

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { builtCommit, commitOf } from '../../bench/gate/builds.js';
 import * as current from '../../src/core/index.js';
 import { collectWarnings } from '../entry-points/library/programs.js';
+import { ROOT } from '../style/sources.js';
 
 type Stage = '0.8.0' | 'upgraded' | 'named' | 'snapshots';
 
@@ -19,7 +19,10 @@ const servers = new Map<number, Awaited<ReturnType<typeof start>>>();
 let released: typeof current;
 
 beforeAll(async () => {
-  released = await import(join(builtCommit(commitOf('5d88333b')), 'dist/esm/index.js'));
+  const { builtCommit, resolveCommit } = await import(
+    join(ROOT, 'scripts/support/built-commit.js')
+  );
+  released = await import(join(builtCommit(resolveCommit('5d88333b')), 'dist/esm/index.js'));
 }, 600_000);
 afterAll(async () => {
   for (const { storage } of servers.values()) await storage.close();
