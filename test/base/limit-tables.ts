@@ -140,6 +140,11 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
       `${count(limits.KEPT_EVENTS)}`,
       'Older events may be dropped, except the newest of each kind',
     ],
+    [
+      'Automatic snapshot of the log library',
+      `${size(limits.MAX_LIBRARY_SNAPSHOT_BYTES)}`,
+      '`OMNIKV_INVALID_INPUT` from `takeDecided`',
+    ],
   ],
   'expiry-watches-and-locks': [
     ['Item', 'Limit', 'Beyond the limit'],
