@@ -1,35 +1,6 @@
 /**
  * The snapshot format: a sequence of chunks, each of which has its own checksums and can be decoded
- * independently.
- *
- * In the layout below, `|` separates consecutive fields. The numbers under `chunk` are byte
- * offsets, and those under `body` are the values of `kind`:
- *
- *     chunk  0 body size u32 | 4 kind u8, zero 3 | 8 snapshotIdx u64 | 16 number u32
- *           20 layout u16, zero 2 | 24 body checksum u32 | 28 checksum of bytes 0 to 27 u32
- *           32 body, zero-padded to a multiple of 8
- *     body   1 head       `OMNIKVSN` | version | cluster id (16 bytes) | loggedBytes | session
- *                         limit | one-shot limit | evictedIdx + 1 | row count | first free row + 1
- *                         | optional current configuration
- *                         version 2 adds: feature level | log time | Unix time | quota or 0
- *                         version 3 adds: the access state, see kv/model/access.ts
- *                         version 4 has a boolean before the access state, which may be absent,
- *                         and which ends with the Redis users if there are any
- *                         version 6 has the replay work before that boolean
- *            2 sessions   each: id | nonce | last sequence | last committed index | optional reply
- *            3 one-shots  each: index | nonce | reply
- *            4 rows       first row | size of the records | records | for each row with data
- *                         outside its record: row - first row | optional key | optional value
- *            5 end        number of chunks | digest
- *            6 rows with expiries   size of the expiries | an f64 for each row | as kind 4
- *            7 tickets    each: id | name | limit | TTL | label | optional fence | expiry
- *            8 sparse rows   first row | see sparse-rows.ts | data outside records, as in kind 4
- *            9 Redis keys    see kv/redis/snapshot-parts.ts
- *           10 fragment   size of a body of kind 9 | a slice of it; the next slices follow at once
- *           11 rows with Unix times   size of the times | an f64 for each row | as kind 6
- *           13 staged rows   row count | first free row + 1 | kind 4, 6, 8 or 11 | as that kind
- *           20 head of a user's machine   its name | as kind 1
- *           21 state of a user's machine  a piece of text, see machine/machine-application.ts
+ * independently. FORMATS.md has the layout of each kind of chunk.
  *
  * A one-shot is a request with an idempotency key (its nonce), whose reply is kept to detect
  * retries. A row is a numbered slot of the store, with a fixed-size record for one key. A ticket is
