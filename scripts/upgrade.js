@@ -10,7 +10,7 @@
  * An upgrade from the last release also runs under BullMQ, which `node scripts/redis-clients.js` installs.
  * Every job must run exactly once.
  *
- * node scripts/upgrade.js --from 0a76e47e --concurrency 16 --pause-ms 0
+ * node scripts/upgrade.js --from 5d88333b --concurrency 16 --pause-ms 0
  */
 
 import { once } from 'node:events';
@@ -31,12 +31,21 @@ const FIRST = '35b0596';
 const SECOND = '220eb36';
 /** Release 0.2.0. Its gateway has only strings, and needs feature level 3. */
 const THIRD = '18c3494f';
-const PREVIOUS = '0a76e47e';
+const PREVIOUS = '5d88333b';
 /** The feature levels of the releases from 0.3.0 on. */
-const LEVELS = { '38d8db21': 4, '7d7b0918': 5, da5c3d9a: 6, '22742a1d': 7, [PREVIOUS]: 7 };
+const LEVELS = {
+  '38d8db21': 4,
+  '7d7b0918': 5,
+  da5c3d9a: 6,
+  '22742a1d': 7,
+  '0a76e47e': 7,
+  [PREVIOUS]: 8,
+};
 /** `restart redis` raises the level this far, and only `upgrade finish` goes further. */
 const AUTOMATIC_LEVEL = 6;
 const HIGHEST_LEVEL = 8;
+/** The releases from this level on can undo a flush without an archive. */
+const UNDO_LEVEL = 8;
 /** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
 const GATEWAY_SOCKET = 'run/redis.sock';
@@ -212,8 +221,34 @@ async function finishUpgrade(sandbox, earlier) {
   await sandbox.ok(['restart', '3']);
 }
 
+async function expectInDatabase(sandbox, db, command, expected) {
+  const gateway = connectToGateway(join(sandbox.directory, GATEWAY_SOCKET));
+  try {
+    await gateway.expect(`SELECT ${db}`, '+OK');
+    await gateway.expect(command, expected);
+  } finally {
+    gateway.close();
+  }
+}
+
+/** Flushes a database with one key. Returns a function that undoes this with the command line `bin`. */
+async function flush(sandbox, db) {
+  await expectInDatabase(sandbox, db, 'SET flushed back', '+OK');
+  await expectInDatabase(sandbox, db, 'FLUSHDB', '+OK');
+  return async (bin) => {
+    const { flushes, error } = await sandbox.json(['undo', '--db', String(db)]);
+    const kept = flushes?.find(({ databases }) => databases.includes(db));
+    if (kept === undefined)
+      throw new Error(`the flush of database ${db} is lost: ${error?.message}`);
+    await sandbox.ok(['undo', '--before', String(kept.index), '--yes'], bin);
+    await expectInDatabase(sandbox, db, 'GET flushed', 'back');
+  };
+}
+
 async function upgradeAndRollBack(sandbox, earlier) {
   const level = LEVELS[options.from];
+  const isRaised = level < HIGHEST_LEVEL;
+  const undoOlderFlush = level >= UNDO_LEVEL ? await flush(sandbox, 5) : undefined;
   await sandbox.ok(['restart', '1']);
   const unchanged = (reason) =>
     new RegExp(level < AUTOMATIC_LEVEL ? `not raised: ${reason}` : `at feature level ${level}`);
@@ -221,24 +256,31 @@ async function upgradeAndRollBack(sandbox, earlier) {
   await restartGateway(sandbox, unchanged('the leader runs an older omnikv'));
   await sandbox.ok(['leader', 'move', '1']);
   await restartGateway(sandbox, unchanged('node 2 runs an older omnikv'));
-  await expectNoFinish(sandbox, ['--yes'], /node 2, 3 runs an older omnikv/);
+  if (isRaised) await expectNoFinish(sandbox, ['--yes'], /node 2, 3 runs an older omnikv/);
   await writeLargeData(sandbox, level < 5 ? /^-.*OMNIKV_UPGRADE_PENDING/ : '+OK');
   await sandbox.ok(['restart', '--rolling']);
   await useNewOperations(sandbox);
   await sandbox.ok(['backup', 'upgraded.backup']);
   if (level >= AUTOMATIC_LEVEL) await restartGateway(sandbox, unchanged());
-  await expectNoFinish(sandbox, [], /no terminal to ask on/);
-  await expectOutput(sandbox, ['upgrade'], /A rollback is possible/);
+  if (isRaised) {
+    await expectNoFinish(sandbox, [], /no terminal to ask on/);
+    await expectOutput(sandbox, ['upgrade'], /A rollback is possible/);
+  }
   await expectCluster(sandbox, level);
 
+  // Each release reads what the other's nodes have kept, and serves it to the other's command.
+  await undoOlderFlush?.(earlier);
+  const undoNewerFlush = level >= UNDO_LEVEL ? await flush(sandbox, 6) : undefined;
   await rollBack(sandbox, earlier);
+  await undoNewerFlush?.();
 
   await sandbox.ok(['restart', '--rolling']);
   const warning = level < AUTOMATIC_LEVEL ? `[^]*this raises the feature level from ${level}` : '';
   const reached = Math.max(level, AUTOMATIC_LEVEL);
   await restartGateway(sandbox, new RegExp(`is at feature level ${reached}${warning}`));
   await expectCluster(sandbox, reached);
-  await finishUpgrade(sandbox, earlier);
+  if (isRaised) await finishUpgrade(sandbox, earlier);
+  else await expectOutput(sandbox, ['upgrade', 'finish', '--json'], /alreadyFinished/);
   await writeLargeData(sandbox, '+OK');
   await sandbox.ok(['leader', 'move']);
 }

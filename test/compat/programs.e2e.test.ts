@@ -39,6 +39,7 @@ describe.each(RELEASES)('release %s', (release) => {
   const env = {
     ...process.env,
     OMNIKV_DIR: cluster.directory,
+    OMNIKV_TEST_CLOCK: join(import.meta.dirname, 'shifted-clock.cjs'),
     ...(isForwarded ? forwardingTo(socket) : { OMNIKV_BIN: join(PACKAGE, 'bin/run.js') }),
   };
   const run = async (program: string) =>

@@ -7,8 +7,17 @@ import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 
 const UNAVAILABLE = 69;
 const TIMEOUT_MS = 1_200_000;
-const OLDER = ['35b0596', '220eb36', '18c3494f', '38d8db21', '7d7b0918', 'da5c3d9a', '22742a1d'];
-const PREVIOUS = '0a76e47e';
+const OLDER = [
+  '35b0596',
+  '220eb36',
+  '18c3494f',
+  '38d8db21',
+  '7d7b0918',
+  'da5c3d9a',
+  '22742a1d',
+  '0a76e47e',
+];
+const PREVIOUS = '5d88333b';
 const RELEASES = IS_WHOLE_SWEEP ? [...OLDER, PREVIOUS] : [PREVIOUS];
 
 /** Most users upgrade from the previous release, so only that one gets the full load. */
