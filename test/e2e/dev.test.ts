@@ -418,3 +418,9 @@ it('run --init serves the first connection that its port accepts', async () => {
   );
   expect(first.reply).toBe(':1');
 });
+
+it('bounds what it keeps for an undo only if its data is temporary', async () => {
+  const command = shell('grep ^keep_for_undo_bytes "$OMNIKV_DIR/config/node1.toml"');
+  expect((await dev(command).ended).stdout).toContain(`= ${32 * 2 ** 20}`);
+  expect(await dev(['--dir', 'kept', ...command]).ended).toMatchObject({ status: 1, stdout: '' });
+});

@@ -112,6 +112,9 @@ it.each([
   ['after', 7],
 ])('if member replace is repeated after a kill %s it stopped the new node', async (when, old) => {
   await replaceHalfway(cluster.path('db3'), old, when);
+  const { stdout, stderr } = await cluster.run(['status', ...DB3]);
+  expect(stdout + stderr).toContain(`member replace ${old}`);
+  expect(stdout + stderr).not.toContain('member remove');
   await cluster.ok('member', 'replace', String(old), ...DB3);
   await expectOnThirdHost(old + 1);
   expect(existsSync(cluster.path('db3', 'data', `node${old + 1}`, 'replaces'))).toBe(false);
