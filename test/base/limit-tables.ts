@@ -142,7 +142,7 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
     ],
     [
       'Automatic snapshot of the log library',
-      `${size(limits.MAX_LIBRARY_SNAPSHOT_BYTES)}`,
+      `${count(limits.MAX_LIBRARY_SNAPSHOT_BYTES / MiB)} MiB`,
       '`OMNIKV_INVALID_INPUT` from `takeDecided`',
     ],
   ],

@@ -114,3 +114,8 @@ it('trim rejects a wrong index, a server without a name, and a log with a snapsh
   await cluster.run(TIMEOUT);
   expect(() => server.trim()).toThrow('would discard the snapshot');
 });
+
+it('a trim keeps its stored format', async () => {
+  const { bytes } = (await trimmedAt(5)).at(1).disk.files.get(5)!;
+  expect(Buffer.from(bytes).toString('latin1')).toBe('\xffomnikv trimmed log');
+});

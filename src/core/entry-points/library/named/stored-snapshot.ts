@@ -23,7 +23,7 @@ type SnapshotMethods = Pick<PersistentStorage<unknown>, 'saveSnapshot' | 'loadSn
 export type SnapshotConfiguration = Configuration | undefined | 'unknown';
 
 /** A trim is stored as a snapshot with these bytes. */
-export const TRIM_BYTES = new TextEncoder().encode('\0omnikv: trimmed\0');
+export const TRIM_BYTES = Uint8Array.from(Buffer.from('\xffomnikv trimmed log', 'latin1'));
 
 /** After a failed attempt, no snapshot is saved for this many election timeouts. */
 const RETRY_TIMEOUTS = 20;
