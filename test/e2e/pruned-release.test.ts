@@ -9,6 +9,7 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
@@ -27,6 +28,8 @@ it('finds both again for its gateway and for a join, and keeps serving if it can
   for (const name of ['bin', 'dist', 'templates', 'package.json', 'oclif.manifest.json'])
     cpSync(packagePath(name), cluster.path('old', name), { recursive: true });
   copyFileSync(process.execPath, cluster.path('old', 'node'));
+  // A Node.js from conda-forge loads its libraries from ../lib.
+  symlinkSync(join(process.execPath, '../../lib'), cluster.path('lib'));
   link('old');
   const [port, redisPort] = await freePorts(2);
   await cluster.ok('init', '--nodes', '1', '--listen', `127.0.0.1:${port}`);
