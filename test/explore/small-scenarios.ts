@@ -4,7 +4,7 @@
  */
 
 import type { MessageKind, Move, Scenario } from './model/scenario.js';
-import { HINTS, REJECTIONS, to, TRANSFERS, USUAL } from './scenario-parts.js';
+import { HEARTBEATS, HINTS, REJECTIONS, to, TRANSFERS, USUAL } from './scenario-parts.js';
 
 const SMALL = { ...USUAL, tier: 'quick', may: {} } as const;
 const NO_TRANSFERS = [...HINTS, ...TRANSFERS];
@@ -289,5 +289,21 @@ export const SMALL_SCENARIOS = {
     summary: 'A late follower has an entry of a higher round than the adopted log',
     prepared: [writes(1), leads(2, [3], 'acceptSync'), writes(2), leads(1), leads(1, [3])],
     fixed: [3],
+  },
+  'rejected-candidate': {
+    ...SMALL,
+    summary:
+      'A candidate lacks a decided entry, and is rejected by one of the servers that have it',
+    prepared: [writes(1, [2], 'decide'), leads(3), leads(1), leads(1)],
+    fixed: [1],
+    lost: [...HEARTBEATS, ...TRANSFERS],
+  },
+  'unequal-promises': {
+    ...SMALL,
+    summary: 'Two promises are ahead of a candidate, and only one has the decided entry',
+    memberCount: 5,
+    prepared: [writes(1), leads(2, [3, 4]), writes(2, [3, 4], 'decide'), leads(5)],
+    fixed: [2, 4],
+    lost: NO_TRANSFERS,
   },
 } as const satisfies Record<string, Scenario>;

@@ -7,8 +7,13 @@ import type { Mutant } from '../mutant.js';
 import { loadSteps } from './load-steps.js';
 
 const FOLLOWER = 'src/core/logic/omnipaxos/roles/follower.ts';
+const LEADER = 'src/core/logic/omnipaxos/roles/leader.ts';
 const PARTICIPANT = 'src/core/logic/omnipaxos/roles/participant.ts';
 const REPLICATED_LOG = 'src/core/logic/omnipaxos/log/replicated-log.ts';
+
+function promisedLog(acceptedRound: Ballots.Ballot, entries: readonly string[]) {
+  return { acceptedRound, acceptedIdx: entries.length, suffix: { firstIdx: 0, entries } };
+}
 
 export const REPLICATION_MUTANTS: readonly Mutant[] = [
   {
@@ -283,6 +288,56 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
       const older = { configurationId: 1, n: 7, priority: 0, pid: 1 };
       const newer = { configurationId: 2, n: 1, priority: 0, pid: 1 };
       assert.ok(compareBallots(newer, older) > 0);
+    },
+  },
+  {
+    id: 940,
+    title: 'a refusal counts as a promise',
+    takenFrom: 'P1: only promises form a prepare quorum',
+    edits: [
+      {
+        file: LEADER,
+        find: `const promiseCount = this.#promises.size +`,
+        replace: `const promiseCount = this.#promises.size + this.#lost.size +`,
+      },
+      {
+        file: LEADER,
+        find: `this.#lost.add(from);`,
+        replace: `this.#lost.add(from);
+    this.tryFinishPrepare();`,
+      },
+    ],
+    unseenBySimulator: 'no seed is known in which a lagging candidate is refused before its quorum',
+    scenarios: ['rejected-candidate'],
+    async kill(load) {
+      const { StepNode, ballot, promise } = await loadSteps(load);
+      const node = new StepNode().follow(ballot(1, 1));
+      const n = node.takeOver();
+      node.receive(1, { kind: 'notAccepted', promise: ballot(n.n + 1, 1) });
+      node.receive(3, promise(n, promisedLog(ballot(1, 1), ['a'])));
+      assert.deepEqual(node.log, ['a']);
+    },
+  },
+  {
+    id: 941,
+    title: 'a candidate adopts the last promise that is ahead of its own log, not the best one',
+    takenFrom: 'Sequence Paxos: a leader adopts the most up-to-date log of its quorum',
+    edits: [
+      {
+        file: 'src/core/logic/omnipaxos/log/log-sync.ts',
+        find: `compareLogs(promise, best ?? own)`,
+        replace: `compareLogs(promise, own)`,
+      },
+    ],
+    unseenBySimulator: 'no seed is known; it takes two promises that differ in a decided entry',
+    scenarios: ['unequal-promises'],
+    async kill(load) {
+      const { StepNode, ballot, promise } = await loadSteps(load);
+      const node = new StepNode({ peers: [1, 3, 4, 5] }).follow(ballot(1, 1));
+      const n = node.takeOver();
+      node.receive(3, promise(n, promisedLog(ballot(1, 1), ['a', 'b'])));
+      node.receive(4, promise(n, promisedLog(ballot(1, 1), ['a'])));
+      assert.deepEqual(node.log, ['a', 'b']);
     },
   },
 ];
