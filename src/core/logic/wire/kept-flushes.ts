@@ -61,7 +61,7 @@ export interface Coverage {
   /** A full record omits flushes. It has omitted none from this index on. */
   readonly omittedIdx: number;
   /** The databases for which a lower index holds. 0.8.0 names none. */
-  readonly spared: readonly { readonly db: number; readonly omittedIdx: number }[];
+  readonly spared?: readonly { readonly db: number; readonly omittedIdx: number }[];
 }
 
 /** One node's answer to `keptFlushes`. All lists are in the order of the log. */
@@ -80,7 +80,7 @@ export interface KeptFlushes extends Coverage {
 
 /** Returns the index from which a record has omitted no flush of this database. */
 export function omittedIdxOf({ omittedIdx, spared }: Coverage, db: number): number {
-  return spared.find((each) => each.db === db)?.omittedIdx ?? omittedIdx;
+  return spared?.find((each) => each.db === db)?.omittedIdx ?? omittedIdx;
 }
 
 /** Returns the flushes that are the last one of some database in this list. */
@@ -131,7 +131,7 @@ export function withSpared<T extends Omit<Coverage, 'spared'>>(
 ): Field<T & Coverage> {
   return {
     write(writer, value) {
-      const empty = value.spared.map(({ db, omittedIdx }) => ({
+      const empty = (value.spared ?? []).map(({ db, omittedIdx }) => ({
         fromIdx: REDIS_DATABASES + omittedIdx,
         toIdx: db,
       }));
