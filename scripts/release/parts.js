@@ -83,6 +83,7 @@ export const PARTS = {
     Object.entries(SWEEPS).map(([name, part]) => [name, { ...part, sweeps: 'whole' }]),
   ),
   portable: { programs: ['cc'], sweeps: 'whole', projects: ['portable'] },
+  'without-linux': { programs: [], commands: ['bash .ci/without-linux npm test'] },
   'node-26': {
     node: 'node-26',
     programs: ['redis-server', 'strace', 'cc', 'openssl'],

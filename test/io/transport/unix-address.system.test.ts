@@ -9,6 +9,7 @@ import { join } from 'node:path';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
+import { machine } from '../../../src/core/io/platform/machine.js';
 import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.js';
 import { checkSocketPath } from '../../../src/core/io/transport/unix-address.js';
 import { dial } from '../../../src/core/io/transport/dial.js';
@@ -33,9 +34,9 @@ function pathOf(sizeBytes: number, fill = 'x'): string {
 const PATH_TOO_LONG = expect.objectContaining({ code: 'OMNIKV_PATH_TOO_LONG' }) as Error;
 
 describe('socket paths', () => {
-  it('N2: 107 bytes are accepted, and the socket is created at exactly that path', async () => {
-    const path = pathOf(107);
-    expect(Buffer.byteLength(path)).toBe(107);
+  it("N2: the system's longest path is accepted, and the socket is created at exactly that path", async () => {
+    const path = pathOf(machine.maxSocketPathBytes);
+    expect(Buffer.byteLength(path)).toBe(machine.maxSocketPathBytes);
     const server = createServer();
     await listenAt(server, path, nodeSocketFiles);
     expect(statSync(path).isSocket()).toBe(true);
