@@ -31,6 +31,6 @@ export const portableProcessList: ProcessList = {
 };
 
 function ps(...args: string[]): string {
-  // The output is null if `ps` cannot be started.
-  return (spawnSync('ps', args, { encoding: 'utf8' }).stdout as string | null) ?? '';
+  const { stdout, error } = spawnSync('ps', args, { encoding: 'utf8', maxBuffer: Infinity });
+  return error === undefined ? stdout : '';
 }
