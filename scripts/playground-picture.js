@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { openBrowser } from '../build/bench/browser.js';
 import { inRoot } from './build/files.js';
 
-const SIZES = { wide: { width: 1280, height: 720 }, narrow: { width: 390, height: 844 } };
+const SIZES = { wide: { width: 1366, height: 657 }, narrow: { width: 390, height: 664 } };
 const KEPT = process.env.OMNIKV_SCREENSHOTS;
 
 async function saveScenes(page) {

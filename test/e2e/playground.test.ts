@@ -3,12 +3,13 @@
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { execa } from 'execa';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
+import { SCENES } from '../../src/playground/model/scenes.js';
 import { applyEdits } from '../bugbank/mutant-plugin.js';
 import { MUTANTS } from '../bugbank/mutants.js';
 import { cliEnvironment } from '../support/cli.js';
@@ -59,6 +60,27 @@ describe('omnikv playground', () => {
   });
 });
 
+/** Runs in the page. Steps through the scene, and lists the parts that are covered or out of view. */
+async function findHiddenParts(): Promise<string[]> {
+  const hidden: string[] = [];
+  const stepCount = Number(document.querySelector<HTMLInputElement>('[type=range]')!.max);
+  for (let step = 0; step <= stepCount; step++) {
+    for (const part of document.querySelectorAll(
+      '.node .body, .packet.flying, [role=status], .player .primary',
+    )) {
+      const { left, top, right, bottom } = part.getBoundingClientRect();
+      const isOnTop = part.contains(
+        document.elementFromPoint((left + right) / 2, (top + bottom) / 2),
+      );
+      if (!isOnTop || left < 0 || top < 0 || right > innerWidth || bottom > innerHeight)
+        hidden.push(`step ${step}: ${part.outerHTML}`);
+    }
+    dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowRight' }));
+    await Promise.resolve();
+  }
+  return hidden;
+}
+
 describe.skipIf(findChromium() === undefined)(`the playground${withoutBrowser()}`, () => {
   let browser: Browser;
   let page: Page;
@@ -108,6 +130,64 @@ describe.skipIf(findChromium() === undefined)(`the playground${withoutBrowser()}
     expect(await stores()).toEqual(expected);
     expect(await page.locator('h3').allTextContents()).toContain(`Server ${leader} leader`);
     expect(await page.locator('.pill').textContent()).toContain('Agreement holds');
+  });
+
+  it('explains a message or a server that is clicked, and the scene goes on', async () => {
+    await open('#election/20');
+    const before = await shown();
+    const details = page.getByLabel('Details');
+    await button('Inspect Accepted').click();
+    expect(await details.textContent()).toMatch(/Accepted from 2 to 1.*acceptedIdx1 The length/);
+    await page.locator('[data-node="3"] .body').click();
+    expect(await details.textContent()).toMatch(/Server 3: follower.*A crash would lose key=5/);
+    await press('Escape');
+    expect([await details.count(), await shown()]).toEqual([0, before]);
+  });
+
+  it('takes one step for an arrow key on any control but a text field', async () => {
+    await open('#crash');
+    for (const control of await page
+      .locator('select, [type=range], [type=checkbox], .player button')
+      .all()) {
+      await control.press('ArrowRight');
+      await press('ArrowRight');
+      expect(await page.getByRole('slider').inputValue()).toBe('2');
+      await press('ArrowLeft', 2);
+    }
+    await page.getByPlaceholder('key').press('ArrowRight');
+    const controls = await page.locator('select, [type=range]').all();
+    expect(await Promise.all(controls.map((each) => each.inputValue()))).toEqual([
+      'crash',
+      '1',
+      '0',
+      '1',
+    ]);
+  });
+
+  it.each([
+    [390, 664],
+    [1366, 657],
+  ])('keeps the action of every step in view at %i by %i', async (width, height) => {
+    const small = await browser.newPage({
+      viewport: { width, height },
+      hasTouch: width < 500,
+      reducedMotion: 'reduce',
+    });
+    small.setDefaultTimeout(0);
+    for (const { id } of SCENES) {
+      await small.goto('about:blank');
+      await small.goto(`${pathToFileURL(file).href}#${id}`);
+      await small.locator('.graph').waitFor();
+      expect(await small.evaluate(findHiddenParts), id).toEqual([]);
+    }
+    await small.close();
+  });
+
+  it('leads from the last scene to the tutorial', async () => {
+    await open('#chained');
+    await page.locator('.chapter').last().click();
+    const url = new URL((await page.getByRole('link').getAttribute('href'))!, page.url());
+    expect(readFileSync(fileURLToPath(url), 'utf8')).toContain('OmniPaxos');
   });
 
   it('plays by itself, and pauses at the end of the scene', async () => {

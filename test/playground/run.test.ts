@@ -5,6 +5,8 @@ import { describe, expect, it } from 'vitest';
 
 import { formatAddress, parseAddress } from '../../src/playground/model/address.js';
 import { Agreement } from '../../src/playground/model/agreement.js';
+import { nearnessOf } from '../../src/playground/model/election.js';
+import { fieldsOfPacket } from '../../src/playground/model/fields.js';
 import { MoveError, STEP, type Move } from '../../src/playground/model/moves.js';
 import { Run } from '../../src/playground/model/run.js';
 import { SCENES } from '../../src/playground/model/scenes.js';
@@ -41,6 +43,32 @@ describe('a scene', () => {
     const end = endOf(`#${id}/heartbeats`);
     expect(end.part).toBe('outcome');
     expect(resultOf(end)).toEqual(resultOf(endOf(`#${id}`)));
+  });
+});
+
+describe('the details', () => {
+  const ringsOf = (state: State) => state.servers.map((each) => nearnessOf(each, state).metCount);
+
+  it.each(GUIDED)('explain every field of every message in $id', ({ id }) => {
+    const packets = replay(`#${id}/heartbeats`).frames.flatMap((frame) => frame.packets);
+    for (const [, value, meaning] of packets.flatMap(fieldsOfPacket))
+      expect(`${value} ${meaning}`).not.toMatch(/undefined|object/);
+  });
+
+  it.each(['election', 'overwrite', 'quorum-loss', 'constrained'])(
+    'show a full ring before a timeout starts an election in %s',
+    (id) => {
+      const { frames } = replay(`#${id}/heartbeats`);
+      const at = frames.findIndex(({ sentence }) => /timeout.*becomes a candidate/.test(sentence));
+      const index = frames[at]!.actor! - 1;
+      expect([ringsOf(frames[at - 1]!)[index], ringsOf(frames[at]!)[index]]).toEqual([3, 0]);
+    },
+  );
+
+  it('show why a server holds back', () => {
+    expect(ringsOf(endOf('#election'))).toEqual([0, 0, 0]);
+    expect(ringsOf(endOf('#chained'))).toEqual([0, 0, 2]);
+    expect(ringsOf(endOf('#constrained'))).toEqual([1, 0, 0, 0, 0]);
   });
 });
 

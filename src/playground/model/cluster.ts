@@ -95,7 +95,7 @@ export class Cluster {
     const server = this.#servers[packet.to - 1]!;
     const cause = `receives ${kindText(packet)} from server ${packet.from}`;
     const inaction = inactionOf(server.state, packet);
-    const report = this.#input(server, cause, () => server.paxos?.handleIncoming(packet), inaction);
+    const report = this.#input(server, cause, () => server.receive(packet), inaction);
     const ended: Packet[] = [{ ...packet, fate: 'delivered' }, ...(report.ended ?? [])];
     return { ...report, ended, isQuiet: report.isQuiet === true && isHidden };
   }
@@ -189,7 +189,7 @@ export class Cluster {
 
   /** Identical messages that leave together, such as resends after a stall, travel as one. */
   #send(server: Server): Packet[] {
-    const messages = server.paxos?.takeOutgoingMessages() ?? [];
+    const messages = server.takeMessages();
     const distinct = new Map(messages.map((message) => [JSON.stringify(message), message]));
     const packets = [...distinct.values()].map((message): Packet => {
       const fate = this.#obstacleTo(message) === undefined ? 'flying' : 'lost';

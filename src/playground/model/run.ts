@@ -26,7 +26,8 @@ export class Run {
     this.scene = scene;
     this.#cluster = new Cluster(scene.size);
     while (scene.hasLeader && !this.#cluster.state.isIdle) this.#cluster.step();
-    const sentence = 'Press Next to take one step, or Play to watch.';
+    const sentence =
+      'Press Next to take one step, or Play to watch. Select a server or a message to inspect it.';
     this.frames = [{ ...this.#cluster.state, sentence, isIdle: false, part: 'intro' }];
     if (scene.chapters.length > 0) this.#script = script(scene, this.#cluster);
     for (const move of moves) this.#play(move);

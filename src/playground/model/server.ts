@@ -1,6 +1,8 @@
 /** One real `OmniPaxos` instance, on a disk that syncs only when it is told to. */
 
 import { MemoryStorage } from '../../core/io/storage/memory-storage.js';
+import { compareBallots } from '../../core/logic/omnipaxos/model/ballot.js';
+import type { HeartbeatReply, Message } from '../../core/logic/omnipaxos/model/messages.js';
 import type { Storage, StorageBatch } from '../../core/logic/omnipaxos/model/storage-port.js';
 import { OmniPaxos, type OmniPaxosStatus } from '../../core/logic/omnipaxos/omnipaxos.js';
 import type { Entry, ServerState, Stored } from './state.js';
@@ -26,6 +28,9 @@ export class Server {
   #durable = this.#written;
   /** The number of batches that the current instance has submitted. */
   #position = 0;
+  #heartbeatRound = 0;
+  /** The latest reply of each peer. */
+  readonly #replies = new Map<number, HeartbeatReply>();
 
   constructor(pid: number, pids: readonly number[]) {
     this.pid = pid;
@@ -45,11 +50,29 @@ export class Server {
       role: roleOf(status),
       isHappy: status?.election.isHappy ?? false,
       hasQuorum: status?.election.hasQuorum ?? false,
+      lacksLeader:
+        status?.election.isHappy === false &&
+        compareBallots(this.#written.promise, status.election.followed) <= 0,
+      heard: [...this.#replies]
+        .filter(([, { heartbeatRound }]) => heartbeatRound >= this.#heartbeatRound - 1)
+        .map(([pid, { isHappy }]) => ({ pid, isHappy })),
       decidedIdx: (status ?? this.#cache.state()).decidedIdx,
       durable: this.#durable,
       disk: this.disk,
       ...this.#written,
     };
+  }
+
+  receive(message: Message<Entry>): void {
+    if (message.body.kind === 'heartbeatReply') this.#replies.set(message.from, message.body);
+    this.paxos?.handleIncoming(message);
+  }
+
+  takeMessages(): readonly Message<Entry>[] {
+    const messages = this.paxos?.takeOutgoingMessages() ?? [];
+    for (const { body } of messages)
+      if (body.kind === 'heartbeatRequest') this.#heartbeatRound = body.heartbeatRound;
+    return messages;
   }
 
   sync(): void {
@@ -60,6 +83,7 @@ export class Server {
 
   crash(): void {
     this.paxos = undefined;
+    this.#replies.clear();
     this.#unsynced = [];
     this.#position = 0;
     this.#cache = new MemoryStorage();

@@ -25,6 +25,10 @@ export interface ServerState extends Stored {
   readonly isHappy: boolean;
   /** Whether a majority followed this server in that round. */
   readonly hasQuorum: boolean;
+  /** Whether the server is not happy, and has promised no new leader since that round. */
+  readonly lacksLeader: boolean;
+  /** The peers that have answered its last or its current round of heartbeats. */
+  readonly heard: readonly { readonly pid: number; readonly isHappy: boolean }[];
   readonly decidedIdx: number;
   readonly durable: Stored;
   readonly disk: 'idle' | 'syncing' | 'stalled';

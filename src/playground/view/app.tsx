@@ -3,13 +3,14 @@ import type { JSX } from 'preact';
 import { UserText } from '../../page/draw/user-text.js';
 import { SCENES } from '../model/scenes.js';
 import { countText } from '../model/wording.js';
+import { Details } from './details.js';
 import { Glossary } from './glossary.js';
 import { Guide } from './guide.js';
 import { Messages } from './messages.js';
 import { Network } from './network.js';
 import { Player } from './player.js';
 import { PutForm } from './put-form.js';
-import { Servers } from './servers.js';
+import { Logs, Servers } from './servers.js';
 import { useRun } from './use-run.js';
 
 export function App(): JSX.Element {
@@ -49,8 +50,10 @@ export function App(): JSX.Element {
         <Player key={scene.id} {...props} />
         <section class="card stage" aria-label="Network">
           <Network {...props} />
+          <Logs {...props} />
           <PutForm key={scene.id} {...props} />
         </section>
+        <Details {...props} />
         <Servers {...props} />
         <Messages {...props} />
       </main>

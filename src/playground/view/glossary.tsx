@@ -11,12 +11,14 @@ const TERMS = {
     'This is the ballot of the last leader whose log the server accepted. It tells a new leader which log is the most recent.',
   'Safe and decided':
     'An entry is safe once a majority has it on disk in the same ballot, which is their accepted round. A server marks it as decided when it learns that.',
+  'Election ring':
+    'The ring around a server has three parts, which fill in turn: it has no working leader, a majority answers its heartbeats, and none of those has a leader either. If all three hold at a timeout, it starts an election.',
   Agreement:
     'After each step, the page checks that no two servers have ever decided different entries at one position, and that a majority has each decided entry on disk.',
   'Message fields':
     '“accepted 2 in 1@1” is a log of two entries with accepted round 1@1, and “decided 1” says that the first is decided. [0, 2) are the entries 0 and 1. The suffix of a Promise holds the entries that the new leader may lack.',
   'Keyboard and links':
-    'The keys ← and → take a step, and P plays or pauses. This page’s address holds your run, so you can share it as a link.',
+    'The keys ← and → take a step, P plays or pauses, and Esc closes the details. This page’s address holds your run, so you can share it as a link.',
 };
 
 export function Glossary(): JSX.Element {

@@ -6,12 +6,15 @@ import type { Frame } from '../model/run.js';
 import { FREE_PLAY, SCENES, type Scene } from '../model/scenes.js';
 import type { RunProps } from './use-run.js';
 
+const TUTORIAL = 'docs/start/tutorial.md';
+
 export function Guide({ run, frame, seek, openScene }: RunProps): JSX.Element {
   const { scene, frames } = run;
   const { title, text } = passageOf(scene, frame.part);
   const isTakenOver = frames.at(-1)?.part === 'free';
   const parts = isTakenOver ? [] : [...new Set(frames.map(({ part }) => part))].slice(1);
   const next = SCENES[SCENES.indexOf(scene) + 1];
+  const isLast = frame.part === 'outcome' && next?.chapters.length === 0;
   return (
     <section class="card guide" aria-label="Guide">
       <h2>{title}</h2>
@@ -30,12 +33,27 @@ export function Guide({ run, frame, seek, openScene }: RunProps): JSX.Element {
         {isTakenOver && <button onClick={() => openScene(scene.id)}>Restart the scene</button>}
         {frame.part === 'outcome' && next !== undefined && (
           <button class="primary" onClick={() => openScene(next.id)}>
-            Next scene
+            {isLast ? 'Free play' : 'Next scene'}
           </button>
         )}
       </div>
-      <p aria-live="polite">{text}</p>
+      <p aria-live="polite">
+        {text}
+        {isLast && <Tutorial />}
+      </p>
     </section>
+  );
+}
+
+function Tutorial(): JSX.Element {
+  // Only the package's own page has the manual beside it. A saved copy would have a dead link.
+  const isInPackage = location.pathname.endsWith('/dist/playground.html');
+  return (
+    <b>
+      {' '}
+      Next, build such a store yourself with omnikv’s tutorial:{' '}
+      {isInPackage ? <a href={`../${TUTORIAL}`}>{TUTORIAL}</a> : TUTORIAL}.
+    </b>
   );
 }
 

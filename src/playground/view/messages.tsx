@@ -3,10 +3,12 @@
 import type { JSX } from 'preact';
 
 import { UserText } from '../../page/draw/user-text.js';
+import type { Packet } from '../model/state.js';
 import { fieldsText, kindText, meaningText } from '../model/wording.js';
 import type { RunProps } from './use-run.js';
 
-export function Messages({ frame, play }: RunProps): JSX.Element {
+export function Messages(props: RunProps): JSX.Element {
+  const { frame, play, select } = props;
   return (
     <section class="card packets" aria-label="Messages">
       <h2>
@@ -27,25 +29,36 @@ export function Messages({ frame, play }: RunProps): JSX.Element {
           return (
             <li key={id} class={fate}>
               <b>{`${from} → ${to}`}</b>
-              <p>
+              <p onClick={() => select({ kind: 'packet', id })}>
                 <b>{kindText(packet)}</b> <code>{fieldsText(packet)}</code>
                 <q>
                   <UserText text={meaningText(packet)} />
                 </q>
               </p>
-              {fate !== 'flying' && <small>{fate}</small>}
-              {(fate === 'flying' || fate === 'held') && (
-                <div class="buttons">
-                  <button onClick={() => play({ kind: fate === 'held' ? 'release' : 'hold', id })}>
-                    {fate === 'held' ? 'Release' : 'Hold'}
-                  </button>
-                  <button onClick={() => play({ kind: 'drop', id })}>Drop</button>
-                </div>
-              )}
+              <PacketButtons packet={packet} {...props} />
             </li>
           );
         })}
       </ol>
     </section>
+  );
+}
+
+export function PacketButtons({
+  packet: { id, fate },
+  play,
+}: RunProps & { readonly packet: Packet }): JSX.Element {
+  return (
+    <div class="buttons">
+      {fate !== 'flying' && <small>{fate}</small>}
+      {(fate === 'flying' || fate === 'held') && (
+        <>
+          <button onClick={() => play({ kind: fate === 'held' ? 'release' : 'hold', id })}>
+            {fate === 'held' ? 'Release' : 'Hold'}
+          </button>
+          <button onClick={() => play({ kind: 'drop', id })}>Drop</button>
+        </>
+      )}
+    </div>
   );
 }

@@ -5,33 +5,28 @@ import type { JSX } from 'preact';
 import { Line, LinkDrawing } from '../../page/draw/link.js';
 import type { NodeView } from '../../page/draw/node-view.js';
 import { NodeDrawing, Sign } from '../../page/draw/node.js';
-import {
-  distance,
-  placeNodes,
-  towards,
-  type Places,
-  type Point,
-} from '../../page/draw/place-nodes.js';
+import { distance, towards, type Places, type Point } from '../../page/draw/place-nodes.js';
 import { useSize } from '../../page/draw/use-size.js';
-import { linkBetween, type Packet, type ServerState, type State } from '../model/state.js';
+import { ELECTION_CONDITIONS, nearnessOf } from '../model/election.js';
+import { linkBetween, type ServerState, type State } from '../model/state.js';
 import { kindText, roleText } from '../model/wording.js';
+import { LABEL_HEIGHT, placeLabels, placeServers, type Label } from './layout.js';
 import type { RunProps } from './use-run.js';
 
 /** The distance in pixels between a server's outline and its links. */
 const GAP = 9;
-const LABEL_HEIGHT = 24;
 /** More labels would hide the servers. The list of messages has them all. */
 const MAX_LABELS = 8;
-/** How far along its link a message is drawn. */
-const PROGRESS = { flying: 0.48, held: 0.36, lost: 0.4, delivered: 1 };
 const SIGNS = { flying: '→', delivered: '→', held: '‖', lost: '✕' };
 
 export function Network(props: RunProps): JSX.Element {
-  const { frame } = props;
+  const { frame, select } = props;
   const { servers } = frame;
   const { ref, size } = useSize<HTMLDivElement>();
-  const places = placeNodes(servers.length, size);
-  const { points, radius } = places;
+  const places = placeServers(servers.length, size);
+  const { points, radius, isDense } = places;
+  // A stable order keeps each element in place, so that its animation does not start again.
+  const packets = frame.packets.slice(0, MAX_LABELS).sort((a, b) => a.id - b.id);
   return (
     <div class="field" ref={ref}>
       {size.width > 0 && (
@@ -44,29 +39,66 @@ export function Network(props: RunProps): JSX.Element {
               )),
           )}
           {servers.map((server, index) => (
-            <g key={server.pid} aria-hidden="true">
+            <g
+              key={server.pid}
+              class="host"
+              aria-label={`Inspect server ${server.pid}`}
+              {...asButton(() => select({ kind: 'server', id: server.pid }))}
+            >
+              <title>{nearnessOf(server, frame).text}</title>
               <NodeDrawing
                 view={nodeViewOf(server, frame)}
                 at={points[index]!}
                 radius={radius}
-                isDense={false}
+                isDense={isDense}
                 width={size.width}
                 isTop={points[index]!.y < size.height / 2}
                 aside={servers.length === 5 && index % 3 === 1 ? 14 : 0}
                 isSelected={server.pid === frame.actor}
                 isFocused={false}
               />
-              {server.role === 'leader' && (
-                <g style={{ transform: translate(points[index]!) }}>
-                  <Sign kind="leads" y={-radius * 0.48} />
-                </g>
-              )}
+              <g style={{ transform: translate(points[index]!) }}>
+                {server.role === 'leader' && <Sign kind="leads" y={-radius * 0.48} />}
+                {server.role !== 'crashed' && (
+                  <ElectionRing radius={radius + 6} metCount={nearnessOf(server, frame).metCount} />
+                )}
+              </g>
             </g>
           ))}
-          <Labels packets={frame.packets.slice(0, MAX_LABELS)} points={points} />
+          {placeLabels(packets, places, size).map((label) => (
+            <PacketLabel key={label.packet.id} label={label} points={points} {...props} />
+          ))}
         </svg>
       )}
     </div>
+  );
+}
+
+function asButton(press: () => void): JSX.IntrinsicElements['g'] {
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (event.key !== 'Enter' && event.key !== ' ') return;
+    event.preventDefault();
+    press();
+  };
+  return { role: 'button', tabindex: 0, onClick: press, onKeyDown };
+}
+
+/** Has one arc for each condition of an election, clockwise from the top. */
+function ElectionRing({ radius, metCount }: Record<'radius' | 'metCount', number>): JSX.Element {
+  const degrees = 360 / ELECTION_CONDITIONS;
+  return (
+    <g class="election">
+      {Array.from({ length: ELECTION_CONDITIONS }, (_, index) => (
+        <circle
+          key={index}
+          class={index < metCount ? 'met' : undefined}
+          r={radius}
+          pathLength={360}
+          stroke-dasharray={`${degrees - 12} 360`}
+          transform={`rotate(${index * degrees - 84})`}
+        />
+      ))}
+    </g>
   );
 }
 
@@ -98,13 +130,8 @@ function Link({ a, b, places: { points, radius }, frame, play }: LinkProps): JSX
   const isOff = [a, b].some((pid) => frame.servers[pid - 1]?.role === 'crashed');
   const kind = isCut ? 'cut' : isOff ? 'off' : 'works';
   const toggle = () => play({ kind: isCut ? 'heal' : 'cut', links: [link] });
-  const handleKey = (event: KeyboardEvent) => {
-    if (event.key !== 'Enter' && event.key !== ' ') return;
-    event.preventDefault();
-    toggle();
-  };
   return (
-    <g class="wire" role="button" tabindex={0} onClick={toggle} onKeyDown={handleKey}>
+    <g class="wire" {...asButton(toggle)}>
       <title>{`${isCut ? 'Heal' : 'Cut'} link ${link}`}</title>
       <Line from={ends[0]} to={ends[1]} />
       <LinkDrawing
@@ -119,42 +146,39 @@ function Link({ a, b, places: { points, radius }, frame, play }: LinkProps): JSX
   );
 }
 
-interface LabelsProps {
-  readonly packets: readonly Packet[];
+interface LabelProps extends RunProps {
+  readonly label: Label;
   readonly points: readonly Point[];
 }
 
-/** A label moves down until it covers no other. Its width assumes 7 pixels per character. */
-function Labels({ packets, points }: LabelsProps): JSX.Element {
-  const taken: (Point & { readonly half: number })[] = [];
-  // A stable order keeps each element in place, so that its animation does not start again.
-  const labels = packets
-    .toSorted((a, b) => a.id - b.id)
-    .map((packet) => {
-      const { id, fate } = packet;
-      const [from, to] = [points[packet.from - 1]!, points[packet.to - 1]!];
-      const half = kindText(packet).length * 3.5 + 20;
-      const at = { ...towards(from, to, distance(from, to) * PROGRESS[fate]), half };
-      const covers = (other: typeof at) =>
-        Math.abs(other.x - at.x) < other.half + half && Math.abs(other.y - at.y) <= LABEL_HEIGHT;
-      while (taken.some(covers)) at.y += 2;
-      if (fate !== 'delivered') taken.push(at);
-      const degrees =
-        SIGNS[fate] === '→' ? (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI : 0;
-      const style = { transform: translate(at), '--origin': translate(from) };
-      return (
-        <g key={id} class={`packet ${fate}`} style={style}>
-          <rect x={-half} y={-LABEL_HEIGHT / 2} width={2 * half} height={LABEL_HEIGHT} rx="12" />
-          <text x="-7" y="4">
-            {kindText(packet)}
-          </text>
-          <text y="4" transform={`translate(${half - 13}) rotate(${degrees})`}>
-            {SIGNS[fate]}
-          </text>
-        </g>
-      );
-    });
-  return <g aria-hidden="true">{labels}</g>;
+function PacketLabel({ label, points, select }: LabelProps): JSX.Element {
+  const { packet, halfWidth } = label;
+  const { id, fate } = packet;
+  const [from, to] = [points[packet.from - 1]!, points[packet.to - 1]!];
+  const degrees =
+    SIGNS[fate] === '→' ? (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI : 0;
+  return (
+    <g
+      class={`packet ${fate}`}
+      style={{ transform: translate(label), '--origin': translate(from) }}
+      aria-label={`Inspect ${kindText(packet)} from ${packet.from} to ${packet.to}`}
+      {...asButton(() => select({ kind: 'packet', id }))}
+    >
+      <rect
+        x={-halfWidth}
+        y={-LABEL_HEIGHT / 2}
+        width={2 * halfWidth}
+        height={LABEL_HEIGHT}
+        rx="12"
+      />
+      <text x="-7" y="4">
+        {kindText(packet)}
+      </text>
+      <text y="4" transform={`translate(${halfWidth - 13}) rotate(${degrees})`}>
+        {SIGNS[fate]}
+      </text>
+    </g>
+  );
 }
 
 function translate({ x, y }: Point): string {

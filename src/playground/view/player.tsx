@@ -13,7 +13,7 @@ const STEP_MS = 2_000;
 const CHAPTER_MS = 6_000;
 
 export function Player(props: RunProps): JSX.Element {
-  const { run, at, frame, play, seek } = props;
+  const { run, at, frame, play, seek, select } = props;
   const [isPlaying, setPlaying] = useState(false);
   const [speed, setSpeed] = useState(1);
   const isOver = at === run.moves.length && frame.isIdle;
@@ -33,7 +33,12 @@ export function Player(props: RunProps): JSX.Element {
     setPlaying(!isPlaying);
   };
   usePlayback(props, isPlaying && !isOver ? speed : 0, () => setPlaying(false));
-  useKeys({ ArrowLeft: () => goTo(at - 1), ArrowRight: next, p: toggle });
+  useKeys({
+    ArrowLeft: () => goTo(at - 1),
+    ArrowRight: next,
+    p: toggle,
+    Escape: () => select(undefined),
+  });
   return (
     <section class="card player" aria-label="Time">
       <p role="status">
@@ -71,10 +76,14 @@ export function Player(props: RunProps): JSX.Element {
 
 /** Takes the next step after a delay, unless `speed` is 0. */
 function usePlayback(
-  { run, at, frame, problem, play }: RunProps,
+  { run, at, frame, problem, selection, play }: RunProps,
   speed: number,
   pause: () => void,
 ): void {
+  // A message would be gone before its details were read.
+  useLayoutEffect(() => {
+    if (selection !== undefined) pause();
+  }, [selection]);
   useLayoutEffect(() => {
     if (speed === 0) return undefined;
     const newPart = frame.part === run.frames[at - 1]?.part ? undefined : frame.part;
@@ -90,12 +99,26 @@ function usePlayback(
 
 function useKeys(handlers: Readonly<Record<string, () => void>>): void {
   useLayoutEffect(() => {
-    const handle = ({ key, target, altKey, ctrlKey, metaKey }: KeyboardEvent) => {
-      const isTyping =
-        target instanceof Element && target.matches('input:not([type=checkbox]), select');
-      if (!isTyping && !altKey && !ctrlKey && !metaKey) handlers[key]?.();
+    const handle = (event: KeyboardEvent) => {
+      const { key, target, altKey, ctrlKey, metaKey } = event;
+      const handler = handlers[key];
+      const isTyping = target instanceof HTMLInputElement && target.type === 'text';
+      if (handler === undefined || isTyping || altKey || ctrlKey || metaKey) return;
+      // A menu or the slider would otherwise take a step of its own.
+      if (key.startsWith('Arrow')) {
+        event.preventDefault();
+        if (target instanceof HTMLSelectElement) suspend(target);
+      }
+      handler();
     };
     addEventListener('keydown', handle);
     return () => removeEventListener('keydown', handle);
   });
+}
+
+/** Keeps the current key from a menu even in a browser that ignores `preventDefault` there. */
+function suspend(menu: HTMLSelectElement): void {
+  menu.blur();
+  menu.disabled = true;
+  setTimeout(() => (menu.disabled = false));
 }

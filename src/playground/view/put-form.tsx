@@ -36,7 +36,10 @@ export function PutForm({ frame, play }: RunProps): JSX.Element {
         ))}
       </select>
       <button>Put</button>
-      <small>Click a link to cut or heal it.</small>
+      <small>
+        Click a server or a message to inspect it, or a link to cut it. A ring fills as an election
+        nears.
+      </small>
     </form>
   );
 }

@@ -31,12 +31,28 @@ export function Servers(props: RunProps): JSX.Element {
   );
 }
 
+/** Repeats the logs below the network on a phone, where the columns are out of view. */
+export function Logs(props: RunProps): JSX.Element {
+  return (
+    <div class="logs" aria-hidden="true">
+      {props.frame.servers.map((server) => (
+        <div key={server.pid}>
+          <small>Log of {server.pid}</small>
+          <ol>
+            <Entries server={server} {...props} />
+          </ol>
+        </div>
+      ))}
+    </div>
+  );
+}
+
 interface ColumnProps extends RunProps {
   readonly server: ServerState;
 }
 
 function Column(props: ColumnProps): JSX.Element {
-  const { server, frame, play } = props;
+  const { server, frame } = props;
   const { pid, role, disk, durable } = server;
   const isCrashed = role === 'crashed';
   const ballot = (name: 'promise' | 'acceptedRound') => (
@@ -56,7 +72,9 @@ function Column(props: ColumnProps): JSX.Element {
       <p>promise {ballot('promise')}</p>
       <p>accepted round {ballot('acceptedRound')}</p>
       <h4>Log {disk !== 'idle' && <span class={disk}>disk {disk}</span>}</h4>
-      <Log {...props} />
+      <ol aria-label="Log">
+        <Entries {...props} />
+      </ol>
       <h4>Store</h4>
       <ul aria-label="Store">
         {[...(isCrashed ? [] : storeOf(server))].map(([key, value]) => (
@@ -65,32 +83,39 @@ function Column(props: ColumnProps): JSX.Element {
           </li>
         ))}
       </ul>
-      <div class="buttons">
-        <button onClick={() => play({ kind: isCrashed ? 'recover' : 'crash', pid })}>
-          {isCrashed ? 'Recover' : 'Crash'}
-        </button>
-        <button
-          title="Try to become the leader"
-          disabled={isCrashed}
-          onClick={() => play({ kind: 'lead', pid })}
-        >
-          Lead
-        </button>
-        <button onClick={() => play({ kind: disk === 'stalled' ? 'resume' : 'stall', pid })}>
-          {disk === 'stalled' ? 'Resume disk' : 'Stall disk'}
-        </button>
-      </div>
+      <ServerButtons {...props} />
     </section>
   );
 }
 
+export function ServerButtons({ server: { pid, role, disk }, play }: ColumnProps): JSX.Element {
+  const isCrashed = role === 'crashed';
+  return (
+    <div class="buttons">
+      <button onClick={() => play({ kind: isCrashed ? 'recover' : 'crash', pid })}>
+        {isCrashed ? 'Recover' : 'Crash'}
+      </button>
+      <button
+        title="Try to become the leader"
+        disabled={isCrashed}
+        onClick={() => play({ kind: 'lead', pid })}
+      >
+        Lead
+      </button>
+      <button onClick={() => play({ kind: disk === 'stalled' ? 'resume' : 'stall', pid })}>
+        {disk === 'stalled' ? 'Resume disk' : 'Stall disk'}
+      </button>
+    </div>
+  );
+}
+
 /** The entries that this step removed are shown once more, struck out. */
-function Log({ server, run, at }: ColumnProps): JSX.Element {
+function Entries({ server, run, at }: ColumnProps): JSX.Element {
   const { pid, log, durable, decidedIdx } = server;
   const erased = missingFrom(log, run.frames[at - 1]?.servers[pid - 1]?.log ?? []);
   const unsynced = missingFrom(durable.log, log);
   return (
-    <ol aria-label="Log">
+    <>
       {[...log, ...erased].map((entry, idx) => {
         const storage =
           idx >= log.length ? 'erased' : unsynced.includes(entry) ? 'written' : 'durable';
@@ -104,6 +129,6 @@ function Log({ server, run, at }: ColumnProps): JSX.Element {
           </li>
         );
       })}
-    </ol>
+    </>
   );
 }

@@ -9,7 +9,14 @@ import { Run, type Frame } from '../model/run.js';
 /** Safari throws if a page replaces its address more than 100 times in 30 seconds. */
 const ADDRESS_DELAY_MS = 350;
 
+interface Selection {
+  readonly kind: 'server' | 'packet';
+  readonly id: number;
+}
+
 interface Position {
+  /** The server or the message whose details are shown. */
+  readonly selection?: Selection | undefined;
   readonly run: Run;
   readonly at: number;
   /** Why the last move or link could not be played. */
@@ -20,6 +27,7 @@ export interface RunProps extends Position {
   readonly frame: Frame;
   readonly play: (move: Move) => void;
   readonly seek: (at: number) => void;
+  readonly select: (selection: Selection | undefined) => void;
   readonly openScene: (id: string) => void;
 }
 
@@ -42,7 +50,8 @@ export function useRun(): RunProps {
     ...position,
     frame: run.frames[at]!,
     play: (move) => setPosition((current) => advance(current, move)),
-    seek: (to) => setPosition({ run, at: Math.max(0, to) }),
+    seek: (to) => setPosition({ run, at: Math.max(0, to), selection: position.selection }),
+    select: (selection) => setPosition((current) => ({ ...current, selection })),
     openScene: (id) => {
       setPosition(open(`#${id}`));
       history.pushState(null, '', `#${id}`);
@@ -61,11 +70,11 @@ function open(fragment: string): Position {
   }
 }
 
-function advance({ run, at }: Position, move: Move): Position {
+function advance({ run, at, selection }: Position, move: Move): Position {
   try {
-    return { run: run.after(at, move), at: at + 1 };
+    return { run: run.after(at, move), at: at + 1, selection };
   } catch (error) {
-    return { run, at, problem: reasonOf(error) };
+    return { run, at, selection, problem: reasonOf(error) };
   }
 }
 
