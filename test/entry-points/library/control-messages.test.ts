@@ -22,7 +22,7 @@ const BODIES: ControlMessage['body'][] = [
   { kind: 'hello', ...report, entryDigest: 6 },
   { kind: 'helloReply', ...report, toRunId: 11, otherRunIdx: 12 },
   { kind: 'snapshotRequest', ...request },
-  { kind: 'snapshotChunk', ...request, configuration, compactedIdx: 6, base64: 'AP8=' },
+  { kind: 'snapshotChunk', ...request, configuration, base64: 'AP8=' },
 ];
 const messageOf = (body: object) =>
   ({ configurationId: 2, from: 2, to: 1, body }) as ControlMessage;
@@ -36,7 +36,7 @@ it('control messages survive the codec, and keep their bytes', () => {
       "T0sBAx4AAAByp6nvAkABAgRzaG9wgICAgICAIAECAwECBAICBQQJCAEGvlr47A==",
       "T0sBAx4AAAByp6nvAkEBAgRzaG9wgICAgICAIAECAwECBAICBQQJCAsMDoLFlQ==",
       "T0sBAwsAAADfAG6IAkIBAgf/////DwMp4fFp",
-      "T0sBAxkAAADLn35yAkMBAgf/////DwMBAgMBAgQCAgUEBgIA/1YqUt0=",
+      "T0sBAxgAAACu+MLKAkMBAgf/////DwMBAgMBAgQCAgUEAgD/ZcoBSA==",
     ]
   `);
 });

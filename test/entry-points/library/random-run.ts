@@ -157,7 +157,8 @@ export class RandomRun {
 
   #trim({ server, pid }: Program) {
     const before = server.trim(0);
-    const idx = server.trim();
+    // A program that retains its latest entries also trims within earlier configurations.
+    const idx = server.trim(pid % 2 === 0 ? Math.max(0, server.getDecidedIdx() - 20) : undefined);
     if (idx === before) return;
     this.counts.trims += 1;
     for (const member of server.getConfiguration()!.members) {

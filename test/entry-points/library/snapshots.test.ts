@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { MAX_LOG_BEHIND_SERVED_BYTES } from '../../../src/core/base/limits.js';
 import {
@@ -120,7 +120,7 @@ describe('a lagging server', () => {
   it('keeps its log on a full disk, and installs the snapshot once there is space', async () => {
     const cluster = await withLaggard();
     const { disk, server } = cluster.restart(1);
-    disk.saveError = new OmnikvError('OMNIKV_DISK_FULL', 'full');
+    disk.saveError = new OmnikvError('OMNIKV_DISK_FULL', 'it does not fit');
     await cluster.run(100 * TIMEOUT);
     expect([server.getDecidedIdx(), warnings]).toEqual([
       3,
@@ -176,11 +176,17 @@ describe('a receiver holds back the next snapshot', () => {
   });
 });
 
-it('a storage that fails to save, or has lost its snapshot, stops its server', async () => {
+it('a source survives a failed read of its snapshot', async () => {
   const cluster = await withLaggard();
-  cluster.at(2).disk.saveError = new Error('EIO');
-  await expect(cluster.write(20)).rejects.toMatchObject({ code: 'OMNIKV_IO' });
-  expect(() => cluster.at(2).server.append('more')).toThrow('EIO');
+  for (const { disk } of cluster.running)
+    vi.spyOn(disk, 'loadSnapshot').mockRejectedValueOnce(new Error('busy'));
+  cluster.restart(1);
+  await cluster.caughtUp(1);
+  expect(warnings).toEqual([expect.stringContaining('busy')]);
+});
+
+it('a storage that has lost its snapshot stops its server', async () => {
+  const cluster = await withLaggard();
   cluster.restart(2).disk.files.clear();
   await expect(cluster.run(5)).rejects.toMatchObject({ code: 'OMNIKV_DATA_MISSING' });
 });

@@ -99,3 +99,23 @@ it('withStopSigns keeps its format and the bytes of entries, and no entry can po
   expect(codec.decode(codec.encode(stored))).toEqual(stored);
   expect(wrapped.encode({ at })).toEqual(dated.encode({ at }));
 });
+
+it('a reader without withStopSigns rejects a wrapped stop sign, but not an entry that looks like one', () => {
+  const next = {
+    configurationId: 2,
+    members: [1],
+    readQuorumSize: 1,
+    writeQuorumSize: 1,
+    sinceIdx: 2,
+    lastPid: 2,
+  };
+  const stopSign = { stopSign: { ends: 1, next } } as unknown as Uint8Array;
+  const send = (entry: Uint8Array, codec: EntryCodec<Uint8Array>) => {
+    const body = { kind: 'proposalForward', entries: [entry] } as const;
+    return new MessageReader(bytesCodec).push(
+      encodeMessage({ configurationId: 1, from: 1, to: 2, body }, codec),
+    );
+  };
+  expect(() => send(stopSign, withStopSigns(bytesCodec))).toThrow('withStopSigns');
+  expect(send(withStopSigns(bytesCodec).encode(stopSign), bytesCodec)).toHaveLength(1);
+});

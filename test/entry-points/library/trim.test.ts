@@ -95,8 +95,7 @@ it('a delayed request does not make a member skip entries (Z13)', async () => {
     to: 3,
     body: { kind: 'decidedRequest', fromIdx: 2 },
   });
-  await cluster.until(() => cluster.at(1).disk.files.has(11));
-  await cluster.run(TIMEOUT);
+  await cluster.run(5 * TIMEOUT);
   cluster.route = () => [0];
   await cluster.caughtUp(1);
   expect(cluster.at(1).gapIdx).toBe(0);
@@ -117,5 +116,35 @@ it('trim rejects a wrong index, a server without a name, and a log with a snapsh
 
 it('a trim keeps its stored format', async () => {
   const { bytes } = (await trimmedAt(5)).at(1).disk.files.get(5)!;
-  expect(Buffer.from(bytes).toString('latin1')).toBe('\xffomnikv trimmed log');
+  expect(Buffer.from(bytes).toString('latin1')).toBe('\xffomnikv trimmed log{}');
+});
+
+it('a joiner gets every entry after a trim, also those before a change of members (Z12, Z13)', async () => {
+  const cluster = await trimmedAt(2);
+  for (let change = 0; change < 2; change++) {
+    await cluster.reconfigure([1, 2, 3]);
+    await cluster.settle(3);
+  }
+  for (const { server } of cluster.running) server.trim(4);
+  await cluster.run(TIMEOUT);
+  for (const pid of [1, 2, 3]) cluster.restart(pid);
+  const joiner = cluster.start(4);
+  await cluster.until(() => joiner.installCount);
+  expect(joiner.server.getConfiguration()).toMatchObject({ configurationId: 2, sinceIdx: 3 });
+  await cluster.caughtUp(4);
+  expect([joiner.gapIdx, joiner.server.getConfiguration()?.configurationId]).toEqual([4, 3]);
+});
+
+it('a restarted member does not trim past a joiner that it has not heard yet', async () => {
+  const cluster = await Programs.three();
+  cluster.route = ({ from, to, body }) =>
+    to === 4 && body.kind === 'decidedEntries' ? [] : [from === 4 ? TIMEOUT : 0];
+  cluster.start(4);
+  await cluster.settle(5);
+  const { server } = cluster.restart(1);
+  expect(() => server.trim(5)).toThrow('has just restarted');
+  for (let tick = 0; tick < 10 * TIMEOUT; tick++) {
+    await cluster.run(1);
+    expect(server.trim()).toBe(0);
+  }
 });

@@ -142,7 +142,9 @@ describe('a snapshot that the owner of a log saves', () => {
     const first = log.saveSnapshot(3, entry('state'));
     await expect(log.saveSnapshot(4, entry('state'))).rejects.toEqual(refused);
     expect(await log.saveSnapshot(3, entry('state'))).toEqual(await first);
+    const repeated = log.saveSnapshot(3, entry('state'));
     name();
+    await repeated;
     expect(await log.saveSnapshot(3, entry('state'))).toEqual(await first);
     await expect(log.saveSnapshot(3, entry('other'))).rejects.toEqual(refused);
     await expect(log.saveSnapshot(0, entry('state'))).rejects.toEqual(refused);

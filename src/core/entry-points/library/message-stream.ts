@@ -3,6 +3,9 @@
  *
  * The format is the one that omnikv's own nodes use: a sequence of length-prefixed, checksummed
  * frames (wire/FORMATS.md). The program's codec encodes the entries.
+ *
+ * An empty frame announces that the next message holds a stop sign from `withStopSigns`. A reader
+ * without that wrapper then throws, where a lenient codec would have returned an ordinary entry (Z15).
  */
 
 import { OmnikvError } from '../../base/errors.js';
@@ -17,10 +20,16 @@ import {
   FRAME_KIND,
   FrameReader,
 } from '../../logic/wire/index.js';
+import { beginFrame, endFrame } from '../../logic/wire/frame.js';
 import { plainStopSigns, type StopSigns } from '../../logic/omnipaxos/model/stop-sign.js';
 import { decodeControlMessage, encodeControlMessage } from './named/control-codec.js';
 import { isControlMessage, type ClusterMessage } from './named/control-messages.js';
-import { checkStopSign, STOP_SIGNS_OF_SENDER } from './stop-sign-codec.js';
+import {
+  checkStopSign,
+  isStopSign,
+  isWrappedStopSign,
+  STOP_SIGNS_OF_SENDER,
+} from './stop-sign-codec.js';
 
 /** An upper bound on the framing bytes of one entry. */
 const ENTRY_OVERHEAD_BYTES = 8;
@@ -38,17 +47,21 @@ export function encodeMessage<T>(message: ClusterMessage<T>, codec: EntryCodec<T
   if (isControlMessage(message)) return encodeControlMessage(message);
   const stopSigns = (STOP_SIGNS_OF_SENDER.get(message.body) ?? plainStopSigns()) as StopSigns<T>;
   let entriesBytes = 0;
+  let wrappedCount = 0;
   const body = mapEntries(message.body, (entry) => {
     const stopSign = stopSigns.of(entry);
     if (stopSign !== undefined)
       checkStopSign(stopSign, stopSigns, () => codec.decode(copyBytes(codec.encode(entry))));
     // A codec may reuse its output buffer.
     const bytes = copyBytes(codec.encode(entry));
+    if (stopSign !== undefined && isWrappedStopSign(bytes)) wrappedCount += 1;
     entriesBytes += bytes.length + ENTRY_OVERHEAD_BYTES;
     return bytes;
   });
   if (entriesBytes > MAX_ENTRIES_BYTES) throw tooLarge(entriesBytes);
-  return encodePeerMessage({ ...message, body });
+  const frame = encodePeerMessage({ ...message, body });
+  if (wrappedCount === 0) return frame;
+  return Buffer.concat([endFrame(beginFrame(0), FRAME_KIND.peerMessage, 0), frame]);
 }
 
 /**
@@ -58,6 +71,7 @@ export function encodeMessage<T>(message: ClusterMessage<T>, codec: EntryCodec<T
 export class MessageReader<T, Read extends ClusterMessage<T> = Message<T>> {
   readonly #codec: EntryCodec<T>;
   readonly #frames = new FrameReader(MAX_PEER_FRAME_BYTES);
+  #isStopSignAnnounced = false;
 
   /** Create one reader per connection. `codec` must match the sender's codec in `encodeMessage`. */
   constructor(codec: EntryCodec<T>) {
@@ -80,7 +94,9 @@ export class MessageReader<T, Read extends ClusterMessage<T> = Message<T>> {
       const frame = this.#frames.next();
       if (frame === undefined) return messages;
       if (frame.kind === 'error') throw noMessage(frame.error.reason);
-      messages.push(this.#decode(frame.frameKind, frame.body) as Read);
+      const isAnnouncement = frame.frameKind === FRAME_KIND.peerMessage && frame.body.length === 0;
+      if (!isAnnouncement) messages.push(this.#decode(frame.frameKind, frame.body) as Read);
+      this.#isStopSignAnnounced = isAnnouncement;
     }
   }
 
@@ -93,12 +109,19 @@ export class MessageReader<T, Read extends ClusterMessage<T> = Message<T>> {
       if (control.ok) return control.value;
       throw noMessage((control.error.isUnsupported ? message : control).error.reason);
     }
+    const body = mapEntries(message.value.body, (entry) => this.#decodeEntry(entry));
+    return { ...message.value, body };
+  }
+
+  #decodeEntry(bytes: Uint8Array): T {
+    const mustBeStopSign = this.#isStopSignAnnounced && isWrappedStopSign(bytes);
     try {
-      const body = mapEntries(message.value.body, (entry) => this.#codec.decode(entry));
-      return { ...message.value, body };
+      const entry = this.#codec.decode(bytes);
+      if (!mustBeStopSign || isStopSign(entry)) return entry;
     } catch (cause) {
-      throw noMessage('the codec cannot read an entry', cause);
+      if (!mustBeStopSign) throw noMessage('the codec cannot read an entry', cause);
     }
+    throw noMessage('the sender uses withStopSigns, so the codec of this reader needs it too');
   }
 }
 

@@ -162,6 +162,7 @@ export class OmniPaxos<T> extends Protocol<T> {
       pid,
       server: this,
       storage,
+      stopSigns: this.#ownStopSigns ?? plainStopSigns(),
       timeoutTicks,
       nowTicks: () => this.#ticks,
       warn: warningOnce(pid, this.#logger),

@@ -33,7 +33,6 @@ export function isStopSign(entry: unknown): entry is { readonly stopSign: StopSi
  */
 export function withStopSigns<T>(codec: EntryCodec<T>): EntryCodec<T> {
   const json = jsonCodec<T>();
-  const isMarked = (bytes: Uint8Array): boolean => MARKER.every((byte, at) => bytes[at] === byte);
   const mark = (tag: number, bytes: Uint8Array): Uint8Array =>
     Buffer.concat([MARKER, Uint8Array.of(tag), bytes]);
   return {
@@ -48,6 +47,15 @@ export function withStopSigns<T>(codec: EntryCodec<T>): EntryCodec<T> {
       return (bytes[MARKER.length] === STOP_SIGN ? json : codec).decode(content);
     },
   };
+}
+
+function isMarked(bytes: Uint8Array): boolean {
+  return MARKER.every((byte, at) => bytes[at] === byte);
+}
+
+/** Whether these bytes look like a stop sign from `withStopSigns`. */
+export function isWrappedStopSign(bytes: Uint8Array): boolean {
+  return bytes[MARKER.length] === STOP_SIGN && isMarked(bytes);
 }
 
 /** Throws unless the entry that `roundTrip` returns is still the stop sign `given`. */

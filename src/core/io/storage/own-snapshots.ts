@@ -29,6 +29,7 @@ export interface SavedSnapshot {
 
 export class OwnSnapshots {
   readonly #store: SnapshotStore;
+  #lastSaved: SnapshotInfo | undefined;
   #saving: { readonly info: SnapshotInfo; readonly written: Promise<void> } | undefined;
 
   constructor(store: SnapshotStore) {
@@ -47,6 +48,8 @@ export class OwnSnapshots {
       const message = `the log already has a different snapshot of ${namedIdx} entries`;
       throw new OmnikvError('OMNIKV_INVALID_INPUT', message);
     }
+    if (this.#lastSaved !== undefined && isSameSnapshot(info, this.#lastSaved)) return info;
+    this.#lastSaved = undefined;
     this.#saving ??= {
       info,
       written: this.#write(snapshotIdx, bytes).finally(() => (this.#saving = undefined)),
@@ -54,6 +57,7 @@ export class OwnSnapshots {
     if (!isSameSnapshot(info, this.#saving.info))
       throw new OmnikvError('OMNIKV_INVALID_INPUT', 'one snapshot is saved at a time');
     await this.#saving.written;
+    this.#lastSaved = info;
     return info;
   }
 

@@ -7,7 +7,8 @@ import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Handshake } from './handshake.js';
 import type { ServerContext } from './server-context.js';
 import type { SnapshotSender } from './snapshot-sender.js';
-import { isTrim, type StoredSnapshot } from './stored-snapshot.js';
+import type { StoredSnapshot } from './stored-snapshot.js';
+import { isTrim } from './trim-record.js';
 
 /** How your state becomes bytes, and back. Only `takeDecided` calls these synchronous functions. */
 export interface SnapshotOptions {

@@ -61,7 +61,7 @@ const BODIES: { readonly [Body in ControlBody as Body['kind']]: Field<Omit<Body,
   hello: record({ ...REPORT, entryDigest: optional(uint) }),
   helloReply: record({ ...REPORT, toRunId: uint, otherRunIdx: uint }),
   snapshotRequest: record(REQUEST),
-  snapshotChunk: record({ ...REQUEST, configuration, compactedIdx: uint, base64 }),
+  snapshotChunk: record({ ...REQUEST, configuration, base64 }),
 };
 
 /** A size estimate for everything but a chunk's bytes. The buffer grows if needed. */

@@ -60,8 +60,6 @@ export interface SnapshotChunk extends Omit<SnapshotRequest, 'kind'> {
   readonly kind: 'snapshotChunk';
   /** The configuration at `snapshotIdx`, or undefined if the members had never changed. */
   readonly configuration: Configuration | undefined;
-  /** The index at which the sender's log begins. */
-  readonly compactedIdx: LogIndex;
   readonly base64: string;
 }
 
@@ -110,7 +108,6 @@ const SHAPES: { readonly [Body in ControlBody as Body['kind']]: Shape<Body> } = 
   snapshotChunk: {
     ...REQUEST,
     configuration,
-    compactedIdx: count,
     base64: satisfying(
       (value) => typeof value === 'string' && value.length <= (CHUNK_BYTES / 3) * 4,
     ),

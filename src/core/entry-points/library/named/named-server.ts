@@ -8,7 +8,8 @@ import { Handshake } from './handshake.js';
 import type { ServerContext } from './server-context.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender } from './snapshot-sender.js';
-import { isTrim, StoredSnapshot } from './stored-snapshot.js';
+import { StoredSnapshot } from './stored-snapshot.js';
+import { isTrim } from './trim-record.js';
 import { Trimmer } from './trimmer.js';
 
 /** The options with which servers exchange messages beside those of the protocol. */

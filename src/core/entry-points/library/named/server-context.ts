@@ -1,4 +1,5 @@
 import type { Pid } from '../../../logic/omnipaxos/model/ballot.js';
+import type { StopSigns } from '../../../logic/omnipaxos/model/stop-sign.js';
 import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.js';
 import type { ControlBody } from './control-messages.js';
@@ -8,6 +9,7 @@ export interface ServerContext<T> {
   readonly pid: Pid;
   readonly server: OmniPaxos<T>;
   readonly storage: Storage<T>;
+  readonly stopSigns: StopSigns<T>;
   /** The election timeout, in which the parts measure their own timeouts. */
   readonly timeoutTicks: number;
   readonly nowTicks: () => number;

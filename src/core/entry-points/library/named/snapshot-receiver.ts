@@ -5,12 +5,13 @@
 
 import { MAX_LIBRARY_SNAPSHOT_BYTES } from '../../../base/limits.js';
 import { copyValue } from '../../../io/storage/format/copy-value.js';
-import { infoOf, isSameSnapshot } from '../../../io/storage/own-snapshots.js';
+import { isSameSnapshot } from '../../../io/storage/own-snapshots.js';
 import type { Pid } from '../../../logic/omnipaxos/model/ballot.js';
 import type { SnapshotOffer } from '../../../logic/omnipaxos/model/messages.js';
 import { CHUNK_BYTES, type SnapshotChunk } from './control-messages.js';
 import type { ServerContext } from './server-context.js';
-import { isTrim, type StoredSnapshot } from './stored-snapshot.js';
+import type { StoredSnapshot } from './stored-snapshot.js';
+import { describeSnapshot } from './trim-record.js';
 
 const MIN_WINDOW_CHUNKS = 2;
 const MAX_WINDOW_CHUNKS = 64;
@@ -35,7 +36,7 @@ interface Download {
   retryTicks: number;
   heardAtTick: number;
   retriedAtTick: number;
-  source?: Pick<SnapshotChunk, 'configuration' | 'compactedIdx'>;
+  source?: Pick<SnapshotChunk, 'configuration'>;
 }
 
 export class SnapshotReceiver<T> {
@@ -89,10 +90,7 @@ export class SnapshotReceiver<T> {
     download.heardAtTick = this.#context.nowTicks();
     if (!download.missing.delete(body.chunk)) return;
     download.bytes.write(body.base64, body.chunk * CHUNK_BYTES, 'base64');
-    download.source = {
-      configuration: copyValue(body.configuration),
-      compactedIdx: body.compactedIdx,
-    };
+    download.source = { configuration: copyValue(body.configuration) };
     this.#adaptToDelay(download, body.chunk);
     download.requested.delete(body.chunk);
     this.#request(download);
@@ -161,10 +159,10 @@ export class SnapshotReceiver<T> {
   }
 
   #install({ from, offer, bytes, source }: Download): void {
-    const { server, warn, installSnapshot } = this.#context;
+    const { warn, installSnapshot } = this.#context;
     this.#download = undefined;
     this.#stallTimeouts = MIN_STALL_TIMEOUTS;
-    const info = infoOf(offer.snapshot.snapshotIdx, bytes);
+    const info = describeSnapshot(offer.snapshot.snapshotIdx, bytes);
     if (source === undefined || !isSameSnapshot(info, offer.snapshot)) {
       warn(
         `a snapshot from server ${from} arrived damaged, so your network alters messages. The server tries again`,
@@ -172,12 +170,10 @@ export class SnapshotReceiver<T> {
       this.#stored.postponeSaving();
       return;
     }
-    const { configuration, compactedIdx } = source;
-    this.#stored.save({ info, bytes }, configuration, () => {
-      // The offer may answer a delayed request. A trim must not skip entries that still exist (Z13).
-      if (isTrim(info) && server.getDecidedIdx() >= compactedIdx) return false;
-      return installSnapshot(from, offer, configuration);
-    });
+    const { configuration } = source;
+    this.#stored.save({ info, bytes }, configuration, () =>
+      installSnapshot(from, offer, configuration),
+    );
   }
 }
 

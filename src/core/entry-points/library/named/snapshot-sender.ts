@@ -109,7 +109,6 @@ export class SnapshotSender<T> {
       digest,
       chunk,
       configuration: copyValue(configuration),
-      compactedIdx: this.#context.server.getCompactedIdx(),
       base64: Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64'),
     });
   }

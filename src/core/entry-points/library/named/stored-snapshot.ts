@@ -3,16 +3,17 @@
  * of a call takes effect in `tick`, so that a server changes only during its inputs (Z11).
  */
 
-import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/errors.js';
 import type { Configuration } from '../../../base/membership.js';
 import { copyBytes } from '../../../io/storage/format/copy-value.js';
 import { MemoryStorage } from '../../../io/storage/memory-storage.js';
-import { infoOf, isSameSnapshot, type SavedSnapshot } from '../../../io/storage/own-snapshots.js';
+import { isSameSnapshot, type SavedSnapshot } from '../../../io/storage/own-snapshots.js';
 import { PersistentStorage } from '../../../io/storage/persistent-storage.js';
 import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
 import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.js';
 import { storedStateOf } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { ServerContext } from './server-context.js';
+import { configurationOfTrim, describeSnapshot, isTrim } from './trim-record.js';
 
 type SnapshotMethods = Pick<PersistentStorage<unknown>, 'saveSnapshot' | 'loadSnapshot'>;
 
@@ -22,18 +23,11 @@ type SnapshotMethods = Pick<PersistentStorage<unknown>, 'saveSnapshot' | 'loadSn
  */
 export type SnapshotConfiguration = Configuration | undefined | 'unknown';
 
-/** A trim is stored as a snapshot with these bytes. */
-export const TRIM_BYTES = Uint8Array.from(Buffer.from('\xffomnikv trimmed log', 'latin1'));
-
 /** After a failed attempt, no snapshot is saved for this many election timeouts. */
 const RETRY_TIMEOUTS = 20;
 
 /** Methods on `MemoryStorage` could collide with those of a subclass, and would need the event loop. */
 const IN_MEMORY = new WeakMap<object, SavedSnapshot>();
-
-export function isTrim(info: SnapshotInfo): boolean {
-  return isSameSnapshot(info, infoOf(info.snapshotIdx, TRIM_BYTES));
-}
 
 export class StoredSnapshot<T> {
   /** Undefined if there is no snapshot, if it is not loaded yet, or if the program manages it. */
@@ -46,6 +40,8 @@ export class StoredSnapshot<T> {
   #isBusy = false;
   #finish: (() => void) | undefined;
   #retryAtTick = 0;
+  #loadAtTick = 0;
+  #lastFailure: ErrorId | undefined;
 
   /** Unless snapshots are automatic, this class manages only trims. */
   constructor(context: ServerContext<T>, { isAutomatic }: { readonly isAutomatic: boolean }) {
@@ -62,7 +58,9 @@ export class StoredSnapshot<T> {
       if (!isAutomatic && (saved === undefined || !isTrim(saved.info))) return;
       if (saved?.info.snapshotIdx !== snapshotIdx) this.#haltWithout(snapshotIdx);
       this.info = saved.info;
-      this.configuration = this.configurationAt(snapshotIdx);
+      this.configuration = isTrim(saved.info)
+        ? configurationOfTrim(saved.bytes)
+        : this.configurationAt(snapshotIdx);
       this.#bytes = saved.bytes;
       // The protocol offers a snapshot only once it has its description.
       context.compact(saved.info, server.getCompactedIdx());
@@ -102,6 +100,7 @@ export class StoredSnapshot<T> {
   read(): Uint8Array | undefined {
     const { info } = this;
     if (info === undefined || this.#bytes !== undefined || this.#isBusy) return this.#bytes;
+    if (this.#context.nowTicks() < this.#loadAtTick) return undefined;
     this.#load((saved) => {
       if (saved === undefined || !isSameSnapshot(saved.info, info)) this.#haltWithout(this.idx);
       this.#bytes = saved.bytes;
@@ -153,7 +152,7 @@ export class StoredSnapshot<T> {
     const describe = (saved: SavedSnapshot | undefined): void =>
       done(
         saved && {
-          info: infoOf(saved.info.snapshotIdx, saved.bytes),
+          info: describeSnapshot(saved.info.snapshotIdx, saved.bytes),
           bytes: this.#unshared(saved.bytes),
         },
       );
@@ -174,14 +173,17 @@ export class StoredSnapshot<T> {
     );
   }
 
+  /** While the log itself works, a full disk or a busy database is no reason to stop serving. */
   #handleFailure(cause: unknown): void {
-    const { server, warn } = this.#context;
+    const { server, warn, nowTicks, timeoutTicks } = this.#context;
     const code = errorIdOf(cause) ?? 'OMNIKV_IO';
-    if (code !== 'OMNIKV_DISK_FULL' || !this.#isOpen) {
-      const message = `the storage cannot save or load a snapshot: ${reasonOf(cause)}`;
+    const message = `the storage cannot save or load a snapshot: ${reasonOf(cause)}`;
+    if (!this.#isOpen || code === 'OMNIKV_CORRUPT_DATA')
       server.haltWith(new OmnikvError(code, message, { cause }));
-    }
-    warn('a snapshot does not fit on the disk. Free some space; the server keeps trying');
+    // The reason may name a new file each time, so only the first failure of a kind is reported.
+    if (code !== this.#lastFailure) warn(`${message}. The server keeps its log, and tries again`);
+    this.#lastFailure = code;
+    this.#loadAtTick = nowTicks() + timeoutTicks;
     this.postponeSaving();
   }
 

@@ -1,16 +1,21 @@
 /**
  * Discards entries that no other server needs any more (Z13). A trim is local, so it never removes
- * what the program on another server has not read. The log records it as a snapshot with fixed
- * bytes, which tells a later joiner where the log begins, and in which configuration.
+ * what the program on another server has not read.
  */
 
+import { assert } from '../../../base/assert.js';
 import { OmnikvError } from '../../../base/errors.js';
-import { infoOf } from '../../../io/storage/own-snapshots.js';
+import type { Configuration } from '../../../base/membership.js';
 import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
 import { storedStateOf } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { Handshake } from './handshake.js';
 import type { ServerContext } from './server-context.js';
-import { TRIM_BYTES, type StoredSnapshot } from './stored-snapshot.js';
+import type { StoredSnapshot } from './stored-snapshot.js';
+import { trimRecord } from './trim-record.js';
+
+/** A restarted server trims nothing for this many election timeouts, so that joiners can report. */
+const RESTART_TIMEOUTS = 5;
+const PAGE_BYTES = 1_000_000;
 
 interface Parts<T> {
   readonly handshake: Handshake<T>;
@@ -20,11 +25,13 @@ interface Parts<T> {
 export class Trimmer<T> {
   readonly #context: ServerContext<T>;
   readonly #parts: Parts<T>;
+  readonly #readyAtTick: number;
   #trimIdx: LogIndex = 0;
 
   constructor(context: ServerContext<T>, parts: Parts<T>) {
     this.#context = context;
     this.#parts = parts;
+    this.#readyAtTick = context.storage.isUsed ? RESTART_TIMEOUTS * context.timeoutTicks : 0;
   }
 
   /** Whether the log refers to a snapshot that the program has passed to `compact`. */
@@ -45,8 +52,15 @@ export class Trimmer<T> {
         'OMNIKV_NOT_LEADER',
         'this server is not a member: nothing was trimmed',
       );
-    const servers = [{ pid, durableIdx: stored.isOpen ? ownIdx : 0 }, ...handshake.dependants];
+    const servers = [{ pid, durableIdx: ownIdx }, ...handshake.dependants];
     const doneIdx = Math.max(this.#trimIdx, server.getCompactedIdx());
+    if (!stored.isOpen || this.#context.nowTicks() < this.#readyAtTick) {
+      if (idx === undefined || idx <= doneIdx) return doneIdx;
+      const message = `server ${pid} has just restarted, and does not know yet who needs its entries`;
+      throw new OmnikvError('OMNIKV_MEMBERS_BEHIND', message, {
+        suggestions: ['Try again later.'],
+      });
+    }
     const safeIdx = Math.max(doneIdx, Math.min(...servers.map(({ durableIdx }) => durableIdx)));
     if (idx !== undefined && idx > safeIdx) {
       const behind = servers
@@ -73,19 +87,34 @@ export class Trimmer<T> {
   tick(): void {
     const { server, compact } = this.#context;
     const { stored } = this.#parts;
-    const trimIdx = this.#trimIdx;
-    const isDue = trimIdx > server.getCompactedIdx() || stored.configuration === 'unknown';
-    if (!isDue || !stored.canSave || this.hasProgramSnapshot) return;
-    // Only the current configuration is known, so the record must lie within it (Z12).
-    const idx = Math.max(trimIdx, server.getConfiguration()?.sinceIdx ?? 0);
-    if (stored.info !== undefined && idx <= stored.idx) {
-      compact(stored.info, trimIdx);
+    if (this.#trimIdx <= server.getCompactedIdx() || !stored.canSave || this.hasProgramSnapshot)
       return;
-    }
-    const info = infoOf(idx, TRIM_BYTES);
-    stored.save({ info, bytes: TRIM_BYTES }, stored.configurationAt(idx), () => {
-      compact(info, trimIdx);
+    const configuration = this.#configurationAt(this.#trimIdx);
+    const record = trimRecord(this.#trimIdx, configuration);
+    stored.save(record, configuration, () => {
+      compact(record.info);
       return true;
     });
+  }
+
+  /** If the members have changed since `idx`, this replays the stop signs after the last trim (Z12). */
+  #configurationAt(idx: LogIndex): Configuration | undefined {
+    const { server, stopSigns } = this.#context;
+    const { stored } = this.#parts;
+    const current = stored.configurationAt(idx);
+    if (current !== 'unknown') return current;
+    assert(stored.configuration !== 'unknown', 'a trim holds its configuration');
+    let configuration: Configuration | undefined = stored.configuration;
+    for (let at = stored.idx; at < idx;) {
+      for (const entry of server.readDecided(at, PAGE_BYTES).slice(0, idx - at)) {
+        at += 1;
+        const stopSign = stopSigns.of(entry);
+        if (stopSign === undefined) continue;
+        // A stop sign of a configuration that has already ended has no effect (H23).
+        if (configuration === undefined || stopSign.ends === configuration.configurationId)
+          configuration = stopSign.next;
+      }
+    }
+    return configuration;
   }
 }
