@@ -16,7 +16,7 @@ import { archiveSource, backupOf, openCatalog } from '../core/tools/archive/inde
 import {
   nodeSource,
   openBackup,
-  openNewSnapshot,
+  openCurrentState,
   sortRecords,
 } from '../core/tools/backup/index.js';
 import { errorIdOf, OmnikvError } from '../core/base/errors.js';
@@ -243,7 +243,7 @@ export default class Export extends ClusterCommand {
     }
     if (backup !== undefined) return await openBackup(backup, this.#key);
     const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
-    return await openNewSnapshot(this.reachCluster(flags), options);
+    return await openCurrentState(this.reachCluster(flags), options);
   }
 }
 

@@ -545,3 +545,6 @@ function readItems<T>(reader: ByteReader, readItem: (reader: ByteReader) => T): 
   while (reader.remainingBytes > 0) items.push(readItem(reader));
   return items;
 }
+
+/** No file has this index, so in a `snapshotBytes` request it selects the state in the node's memory. */
+export const MEMORY_SNAPSHOT_IDX = 0;

@@ -188,7 +188,7 @@ export class Replica {
   }
 
   get snapshots():
-    | Pick<Snapshots, 'verify' | 'fetched' | 'noRoomForBytes' | 'digests'>
+    | Pick<Snapshots, 'verify' | 'fetched' | 'noRoomForBytes' | 'digests' | 'fromMemory'>
     | undefined {
     return this.#snapshots;
   }

@@ -375,7 +375,10 @@ export class ServerNode {
           this.#replica.status().isServing,
         describeStatus: (seesAll, credential) => this.#describeStatus(seesAll, credential),
         describeEvents: () => logger.describe(),
-        newDownload: () => new SnapshotDownload(dataPath, nodeScheduler),
+        newDownload: () =>
+          new SnapshotDownload(dataPath, nodeScheduler, () =>
+            this.#replica.snapshots?.fromMemory(),
+          ),
         reloadFaults: () => this.#faults.reload(),
         backups: this.#backups,
         agreeToRescue: (request) => this.#agreement.agree(request),

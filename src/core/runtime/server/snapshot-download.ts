@@ -3,6 +3,7 @@
  *
  * The file stays open between requests, so it remains readable after the node has replaced it, and
  * a slow download never delays the next snapshot. The client verifies what it receives.
+ * If the node cannot write a file, the client asks for the state in its memory instead.
  */
 
 import { open, type FileHandle } from 'node:fs/promises';
@@ -17,6 +18,8 @@ import type { Scheduler, Timer } from '../../io/platform/ports/index.js';
 import { snapshotFile } from '../../io/storage/index.js';
 import type { ServerReplyBody } from '../../logic/wire/client-messages.js';
 import type { RequestOf } from '../../logic/wire/requests.js';
+import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.js';
+import type { MemorySnapshot } from '../replica/snapshot/memory-snapshot.js';
 
 const GONE: ServerReplyBody = { kind: 'snapshotBytes', sizeBytes: 0, bytes: new Uint8Array() };
 
@@ -30,13 +33,20 @@ const TOO_MANY: ServerReplyBody = {
 export class SnapshotDownload {
   readonly #dataDirectory: string;
   readonly #scheduler: Scheduler;
+  readonly #fromMemory: (() => MemorySnapshot | undefined) | undefined;
+  #memory: MemorySnapshot | undefined;
   #open: { readonly snapshotIdx: number; readonly file: FileHandle } | undefined;
   /** File operations run one at a time, because they share their threads with the log's syncs. */
   #queue: Promise<unknown> = Promise.resolve();
   #waitingCount = 0;
   #idleTimer: Timer | undefined;
 
-  constructor(dataDirectory: string, scheduler: Scheduler) {
+  constructor(
+    dataDirectory: string,
+    scheduler: Scheduler,
+    fromMemory?: () => MemorySnapshot | undefined,
+  ) {
+    this.#fromMemory = fromMemory;
     this.#dataDirectory = dataDirectory;
     this.#scheduler = scheduler;
   }
@@ -63,6 +73,7 @@ export class SnapshotDownload {
     snapshotIdx,
     position,
   }: RequestOf<'snapshotBytes'>): Promise<ServerReplyBody> {
+    if (snapshotIdx === MEMORY_SNAPSHOT_IDX) return await this.#readMemory(position);
     if (this.#open?.snapshotIdx !== snapshotIdx) {
       await this.#closeFile();
       this.#open = {
@@ -79,7 +90,22 @@ export class SnapshotDownload {
     return { kind: 'snapshotBytes', sizeBytes, bytes: buffer.subarray(0, bytesRead) };
   }
 
+  async #readMemory(position: number): Promise<ServerReplyBody> {
+    if (position === 0) {
+      await this.#closeFile();
+      this.#memory = this.#fromMemory?.();
+    }
+    const bytes = this.#memory?.read(position, SNAPSHOT_PIECE_BYTES);
+    const hasMore = bytes !== undefined && this.#memory!.hasMore;
+    if (!hasMore) await this.#closeFile();
+    if (bytes === undefined) return GONE;
+    // The size is known only at the end. Until then, one more byte makes the client ask again.
+    return { kind: 'snapshotBytes', sizeBytes: position + bytes.length + Number(hasMore), bytes };
+  }
+
   async #closeFile(): Promise<void> {
+    this.#memory?.close();
+    this.#memory = undefined;
     const file = this.#open?.file;
     this.#open = undefined;
     // Nothing was written, so a failure to close loses nothing.

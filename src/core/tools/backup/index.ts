@@ -3,7 +3,7 @@
 export { readSavedAuthority } from '../../io/certificates/index.js';
 export { downloadSnapshot } from './download-snapshot.js';
 export { nextTurn } from './ended.js';
-export { openNewSnapshot } from './new-snapshot.js';
+export { openCurrentState, openNewSnapshot } from './new-snapshot.js';
 export { nodeSource, readNodes, sourceOfNode, type NodeSource } from './node-source.js';
 export { openBackup } from './open-backup.js';
 export { readOpenSnapshot, readSnapshot } from './read-snapshot.js';

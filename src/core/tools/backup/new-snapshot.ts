@@ -14,8 +14,11 @@ import type { CallOptions, Client } from '../../runtime/client/index.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { snapshotFile } from '../../io/storage/index.js';
 import { ioError } from '../../io/storage/format/storage-errors.js';
+import type { NodeStatus } from '../../logic/wire/node-status.js';
+import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.js';
 import { downloadSnapshot } from './download-snapshot.js';
 import type { OpenBackup } from './open-backup.js';
+import { readOpenSnapshot } from './read-snapshot.js';
 
 /** A busy node may replace a snapshot before it is opened, and a host may fail during a download. */
 const MAX_ATTEMPTS = 5;
@@ -36,6 +39,53 @@ export async function openNewSnapshot(
   } finally {
     client.close();
   }
+}
+
+/**
+ * Like `openNewSnapshot`, but reads the leader's memory if its disk is full or its file is gone. That
+ * state may end among the parts of a command, so it suits a backup, but no archive can continue it (G22).
+ */
+export async function openCurrentState(
+  cluster: ClusterLocation,
+  options: CallOptions,
+): Promise<OpenBackup> {
+  try {
+    return await openNewSnapshot(cluster, options);
+  } catch (error) {
+    if (errorIdOf(error) !== 'OMNIKV_DISK_FULL' && errorIdOf(error) !== 'OMNIKV_IO') throw error;
+    const client = await connectToCluster(cluster);
+    const opened = await downloadMemory(client, options).finally(() => client.close());
+    if (opened === undefined) throw error;
+    return opened;
+  }
+}
+
+/** Resolves to undefined if the leader cannot send its state, as in release 0.8.0. */
+async function downloadMemory(
+  client: Client,
+  options: CallOptions,
+): Promise<OpenBackup | undefined> {
+  const { appliedIdx } = await client.send(
+    { kind: 'getMany', keys: [], consistency: 'linearizable', omitsValues: true },
+    options,
+  );
+  for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
+    const { json } = await client.send({ kind: 'status' }, options);
+    const { leader, pid } = JSON.parse(json) as NodeStatus;
+    const node = leader ?? pid;
+    const file = await downloadSnapshot(
+      client,
+      { node, snapshotIdx: MEMORY_SNAPSHOT_IDX },
+      options.signal,
+    );
+    if (file === undefined) continue;
+    const name = `the state of node ${node}`;
+    const [head] = readOpenSnapshot(file, name);
+    // A node that has lost the leadership may lack acknowledged writes.
+    if (head!.snapshotIdx >= appliedIdx) return { name, file };
+    file.close();
+  }
+  return undefined;
 }
 
 /** Returns an error that another snapshot may avoid, and throws any other. */

@@ -15,7 +15,7 @@ import { countKeys } from '../../logic/kv/model/record.js';
 import { expiriesOf } from '../../logic/kv/redis/snapshot-parts.js';
 import type { SnapshotPart } from '../../logic/wire/snapshot-codec.js';
 import { stopIfAborted } from './ended.js';
-import { openNewSnapshot } from './new-snapshot.js';
+import { openCurrentState } from './new-snapshot.js';
 import { readOpenSnapshot } from './read-snapshot.js';
 
 export interface TakeBackupOptions {
@@ -44,7 +44,7 @@ export async function takeBackup(
 ): Promise<BackupReport> {
   const report = { file, snapshotIdx: 0, keyCount: 0, sizeBytes: 0 };
   async function* chunks(): AsyncGenerator<Uint8Array, void> {
-    const snapshot = await openNewSnapshot(cluster, { deadlineMs: timeoutMs, signal });
+    const snapshot = await openCurrentState(cluster, { deadlineMs: timeoutMs, signal });
     try {
       for (const { part, snapshotIdx, chunk } of readOpenSnapshot(snapshot.file, snapshot.name)) {
         report.snapshotIdx = snapshotIdx;

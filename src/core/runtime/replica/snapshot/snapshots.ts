@@ -18,6 +18,7 @@ import type { Consensus } from '../ports/consensus.js';
 import type { ReplicaPorts } from '../ports/replica-ports.js';
 import { SNAPSHOT_LAYOUT } from '../../../logic/wire/snapshot-codec.js';
 import { FetchBackoff } from './fetch-backoff.js';
+import { MemorySnapshot } from './memory-snapshot.js';
 import { PeerResponses } from './peer-responses.js';
 import { SnapshotDigests } from './snapshot-digests.js';
 import { SnapshotFetcher } from './snapshot-fetcher.js';
@@ -201,6 +202,16 @@ export class Snapshots {
   /** Verifies the snapshot file now, and starts to replace it if it is damaged (D42). */
   verify(done: () => void): void {
     this.#scrubber.verify(done);
+  }
+
+  /** Returns undefined while the state cannot be read. The caller must close the result. */
+  fromMemory(): MemorySnapshot | undefined {
+    const { stateMachine, settings } = this.#options;
+    if (this.isLoading || !stateMachine.isReadable || stateMachine.appliedIdx === 0)
+      return undefined;
+    const head = { clusterId: settings.clusterId, loggedBytes: this.#snapshotter.loggedBytes };
+    const loadedIdx = this.#loadingIdx;
+    return new MemorySnapshot(stateMachine.freeze(), head, () => this.#loadingIdx !== loadedIdx);
   }
 
   /** See `Snapshotter.request`. */
