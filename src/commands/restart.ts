@@ -30,7 +30,10 @@ export default class Restart extends ClusterCommand {
   };
   static override flags = {
     rolling: boolean({ description: 'one after the other, the leader last' }),
-    check: boolean({ description: 'restart nothing, but fail if a restart would cost the quorum' }),
+    check: boolean({
+      description: 'restart nothing, but fail if a restart would cost the quorum or data',
+    }),
+    force: boolean({ description: 'also stop a node whose data is only in its memory' }),
     timeout: startTimeoutFlag(),
   };
 
@@ -65,10 +68,11 @@ export default class Restart extends ClusterCommand {
     }
     const cluster = this.findCluster(flags);
     const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'all' });
+    const options = { pids, mode, isForced: flags.force, timeoutMs: flags.timeout } as const;
     if (flags.check) {
       await requireValidGateway(cluster);
       await this.step('asking the nodes', (onStep) =>
-        checkRestart(cluster, { pids, mode, timeoutMs: flags.timeout, onStep }),
+        checkRestart(cluster, { ...options, onStep }),
       );
       this.output.line(`a restart of ${nameNodes(pids)} takes no quorum away`);
       this.output.success({ checked: pids });
@@ -76,9 +80,7 @@ export default class Restart extends ClusterCommand {
     }
     const report = await this.step(`restarting ${nameNodes(pids)}`, async (onStep) => {
       return await restartNodes(cluster, {
-        pids,
-        mode,
-        timeoutMs: flags.timeout,
+        ...options,
         onStep,
         signal: this.interruption.signal,
         onStopping: () => this.interruption.begin(),

@@ -1,10 +1,11 @@
 /** omnikv stop: shuts nodes down gracefully. Stopping a node that is down is not an error. */
 
+import { boolean } from '@oclif/core/flags';
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { renderStop } from '../cli/views/render-report.js';
-import { stopNodes } from '../core/management/cluster/index.js';
-import { allPids } from '../core/management/admin/index.js';
+import { requireSavedData, stopNodes } from '../core/management/cluster/index.js';
+import { allPids, describeFailures, findDeadNodes } from '../core/management/admin/index.js';
 import { SHUTDOWN_GRACE_MS } from '../core/base/limits.js';
 import { stopChosenArchiver } from '../cli/backup/archiver.js';
 import { renderGatewayStop, stopChosenGateway } from '../cli/redis-gateway.js';
@@ -20,6 +21,7 @@ export default class Stop extends ClusterCommand {
     }),
   };
   static override flags = {
+    force: boolean({ description: 'also stop a node whose data is only in its memory' }),
     timeout: durationFlag({
       description: 'how long a process may take before it is killed',
       ...byDefault(SHUTDOWN_GRACE_MS),
@@ -50,12 +52,17 @@ export default class Stop extends ClusterCommand {
     }
     const cluster = this.findCluster(flags);
     const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'all' });
+    if (!flags.force) await requireSavedData(cluster, pids);
     const isWholeCluster = pids.length === allPids(cluster).length;
     // The gateway needs the nodes for the commands in progress, and the archiver for their writes.
     const { gateway, reportArchive } = await stopCompanions(isWholeCluster);
     const report = await this.step(`stopping ${nameNodes(pids)}`, async (onStep) => {
       return await stopNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });
+    // A node that did not answer, or has noticed damage only while it stopped, leaves its reason behind.
+    const ended = report.nodes.flatMap(({ pid, outcome }) => (outcome === 'stopped' ? pid : []));
+    const failed = (await findDeadNodes(cluster)).filter(({ pid }) => ended.includes(pid));
+    for (const line of describeFailures(failed)) this.output.warn(line);
     const archive = await reportArchive({ report, isWholeCluster });
     renderStop(this.output, report, { ...gateway, ...archive });
     if (!isWholeCluster) await this.noteLostQuorum(cluster);

@@ -278,6 +278,12 @@ const registry = {
     meaning: 'The command needs several requests, and stopped after some of them had taken effect.',
     next: 'The message says how far it got. Fix the cause, then run the command again.',
   },
+  OMNIKV_UNSAVED_DATA: {
+    exit: EXIT.ioError,
+    meaning:
+      'A node was not stopped, because its files were deleted or damaged, and its data is only in its memory.',
+    next: advice`If the disk is full, free some space. Before you use --force, save the data: ${omnikv`backup FILE`}`,
+  },
   OMNIKV_DISK_FULL: {
     exit: EXIT.ioError,
     meaning:

@@ -114,6 +114,8 @@ export interface NodeStatus {
    * The last measurement of the data disk. It counts as full when free space is below the reserve.
    */
   readonly disk?: DiskSpace;
+  /** @internal How long ago the last finished check of the data files began. Release 0.8.0 omits it. */
+  readonly fileCheckAgeMs?: number | undefined;
   /** The resident memory of the process. Older nodes omit this field. */
   readonly memoryBytes?: number;
   /** The memory that the data takes and may take, of the heap or in all, whichever is fuller (R12). */

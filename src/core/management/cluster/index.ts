@@ -83,3 +83,4 @@ export {
   isBackupConfigured,
 } from './directory/archiver-record.js';
 export { storeMountPoint } from './directory/backup-disks.js';
+export { requireSavedData } from './processes/require-saved-data.js';

@@ -47,6 +47,7 @@ import { FaultyDisk } from './faulty-disk.js';
 import { LowPriorityStart } from './low-priority-start.js';
 import { NodeMemory } from './memory-budget.js';
 import { BackupWatch } from './monitor/backup-watch.js';
+import { StatusFileCheck } from './monitor/status-file-check.js';
 import { causeOfLockout, conditionsOf } from './monitor/own-conditions.js';
 import { DiskWatch } from './monitor/disk-watch.js';
 import { Histogram } from './monitor/exposition.js';
@@ -129,6 +130,7 @@ export class ServerNode {
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
   readonly #requests = new RequestMeter(nodeClock);
   readonly #memory: NodeMemory;
+  readonly #fileCheck = new StatusFileCheck(() => this.#host.dataFiles.checkNow());
   readonly #backups: BackupWatch;
   readonly #loopDelay = new LoopDelay();
   readonly #watch: SymptomWatch;
@@ -719,6 +721,7 @@ export class ServerNode {
     const conditions = this.#describeConditions(seesAll);
     const replaced = isLoading ? [] : predecessorsOf(this.#stateMachine.store.redis);
     const status: NodeStatus = {
+      fileCheckAgeMs: this.#fileCheck.poll(),
       backupFileAgeMs: this.#backups.fileAgeMs,
       memoryBytes: residentBytes(),
       memory: isLoading ? undefined : this.#describeMemory(),

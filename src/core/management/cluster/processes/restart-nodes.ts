@@ -20,6 +20,7 @@ import {
   type StartOptions,
   type StartReport,
 } from './start-nodes.js';
+import { requireSavedData } from './require-saved-data.js';
 import { stopNodes } from './stop-nodes.js';
 import { requireValid } from '../directory/validate-cluster.js';
 import { inspectNodes, isLive } from './node-process.js';
@@ -28,6 +29,8 @@ import { manage } from './local-cluster.js';
 export interface RestartOptions extends StartOptions {
   /** `rolling` restarts one node at a time, the leader last, and waits for each to catch up. */
   readonly mode: 'atOnce' | 'rolling';
+  /** Stops a node even if its data is only in its memory. */
+  readonly isForced?: boolean | undefined;
   /** After an abort, stopped nodes are still started, but no further node is stopped. */
   readonly signal?: AbortSignal | undefined;
   /** Called before a node is stopped. From then on, exiting the command would leave nodes down. */
@@ -49,6 +52,7 @@ export async function restartNodes(
   // Validate first, so that a typo in a configuration file does not take a running node down.
   await requireValid(cluster, pids);
   await requireUnsupervised(cluster, pids);
+  if (!options.isForced) await requireSavedData(cluster, pids);
   // A cluster on several hosts is restarted host by host, so even a single node is then a step of a
   // rolling restart.
   const isAlone = pids.length < 2 && manage(cluster).network.remotePids.length === 0;
@@ -61,6 +65,8 @@ export async function restartNodes(
   const isAborted = (): boolean => options.signal?.aborted === true;
   for (const pid of await rollingOrder(cluster, pids)) {
     if (!isAborted()) await requireSpare(cluster, pid, options);
+    // The earlier nodes may have taken minutes.
+    if (!options.isForced && report !== undefined) await requireSavedData(cluster, [pid]);
     if (isAborted()) break;
     await stopNodes(cluster, { pids: [pid], onStep, onStopping, needsSpace: true });
     report = await startNodes(cluster, { ...options, pids: [pid], readiness: 'caughtUp' });
@@ -78,10 +84,11 @@ export async function restartNodes(
  */
 export async function checkRestart(
   cluster: Cluster,
-  options: Pick<RestartOptions, 'pids' | 'mode' | 'timeoutMs' | 'onStep'>,
+  options: Pick<RestartOptions, 'pids' | 'mode' | 'isForced' | 'timeoutMs' | 'onStep'>,
 ): Promise<void> {
   const { pids, mode } = options;
   await requireValid(cluster, pids);
+  if (!options.isForced) await requireSavedData(cluster, pids);
   for (const group of mode === 'rolling' ? pids.map((pid) => [pid]) : [pids]) {
     const loss = await lastingLoss(cluster, group, options);
     if (loss === undefined) continue;
