@@ -381,11 +381,17 @@ export class OmniPaxosConfig extends ProtocolConfig {
     return new OmniPaxosConfig(readConfigFile({ fileSystem, path }).options);
   }
 
-  /** Builds a server with a `clusterName`, which also sends control messages. */
+  /** Builds a server on `storage`. If that has been used, the server recovers from it. */
   override build<T>(
     storage: Storage<T>,
-    options: BuildOptions<T> & ClusterOptions,
+    options?: BuildOptions<T> & { readonly clusterName?: undefined },
+  ): OmniPaxos<T>;
+  /** Builds a server that may have a `clusterName`, and then also sends control messages. */
+  override build<T>(
+    storage: Storage<T>,
+    options: BuildOptions<T> & Partial<ClusterOptions>,
   ): NamedOmniPaxos<T>;
+  // `ReturnType` and `Parameters` read the last signature, so that one stays as in earlier releases.
   override build<T>(storage: Storage<T>, options?: BuildOptions<T>): OmniPaxos<T>;
   override build<T>(storage: Storage<T>, options: BuildOptions<T> = {}): OmniPaxos<T> {
     return new OmniPaxos<T>(Object.assign({}, this, options), storage);
