@@ -28,24 +28,20 @@ export function Player(props: RunProps): JSX.Element {
     setPlaying(false);
     seek(to);
   };
+  const back = () => goTo(at - 1);
   const toggle = () => {
     if (!isPlaying) advance();
     setPlaying(!isPlaying);
   };
   usePlayback(props, isPlaying && !isOver ? speed : 0, () => setPlaying(false));
-  useKeys({
-    ArrowLeft: () => goTo(at - 1),
-    ArrowRight: next,
-    p: toggle,
-    Escape: () => select(undefined),
-  });
+  useKeys({ ArrowLeft: back, ArrowRight: next, p: toggle, Escape: () => select(undefined) });
   return (
     <section class="card player" aria-label="Time">
       <p role="status">
         <UserText text={frame.sentence} />
       </p>
       <div class="buttons">
-        <button aria-disabled={at === 0} onClick={() => goTo(at - 1)}>
+        <button aria-disabled={at === 0} onClick={back}>
           ← Back
         </button>
         <button class="primary" aria-disabled={isOver} onClick={next}>
