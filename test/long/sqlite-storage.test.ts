@@ -114,24 +114,37 @@ const how = process.argv[2];
 const pids = [1, 2, 3];
 const storages = pids.map((pid) => SqliteStorage[how](pid + '.db'));
 assert.throws(() => SqliteStorage.open('1.db'), /locked/);
+const sums = [0, 0, 0];
 const servers = pids.map((pid, at) =>
-  new OmniPaxosConfig({ configurationId: 1, pid, peers: pids.toSpliced(at, 1) }).build(storages[at]));
-for (let tick = 0; tick < 400; tick++) {
-  if (tick === 300) servers[0].append(how);
-  for (const [at, server] of servers.entries()) {
+  new OmniPaxosConfig({ configurationId: 1, pid, peers: pids.toSpliced(at, 1) }).build(storages[at], {
+    clusterName: 'sums',
+    snapshots: {
+      save: () => Buffer.from(String(sums[at])),
+      restore: (bytes) => void (sums[at] = Number(Buffer.from(bytes))),
+      everyEntries: 10,
+    },
+  }));
+// The third server misses the whole first run.
+const running = how === 'create' ? servers.slice(0, 2) : servers;
+for (let tick = 0; tick < 1000; tick++) {
+  if (tick >= 500 && tick < 555) servers[0].append(1);
+  for (const [at, server] of running.entries()) {
     server.tick();
     server.durable(await storages[at].flush());
-    for (const message of server.takeOutgoingMessages()) servers[message.to - 1].handleIncoming(message);
+    for (const message of server.takeOutgoingMessages()) running[message.to - 1]?.handleIncoming(message);
+    for (const item of server.takeDecided()) if (item.kind === 'entry') sums[at] += item.entry;
   }
 }
-writeSync(1, servers.map((server) => server.readDecided(0)).join(' '));
+assert(running.every((server) => server.getCompactedIdx() > 0));
+writeSync(1, sums.join(' '));
 process.kill(process.pid, 'SIGKILL');
 `;
 
-it('three servers on SQLite keep their decided entries through a kill', async () => {
+it('three servers on SQLite survive a kill, and one catches up from a snapshot', async () => {
   const project = copyExample();
   fs.writeFileSync(join(project, 'cluster.mjs'), CLUSTER);
-  await run(project, 'cluster.mjs', 'create');
+  const first = await run(project, 'cluster.mjs', 'create');
+  expect(first.stdout, first.stderr).toBe('55 55 0');
   const { stdout, stderr } = await run(project, 'cluster.mjs', 'open');
-  expect(stdout, stderr).toBe('create,open create,open create,open');
+  expect(stdout, stderr).toBe('110 110 110');
 });
