@@ -107,7 +107,11 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
     const [port] = await freePorts(1);
     await run(`${exec} omnikv init --dir var/kv --nodes 1 --listen 127.0.0.1:${port}`);
     for (const file of ['config/app.json', 'replaced-1.omnikv']) write(`var/kv/${file}`, '{}');
-    for (const more of [{}, { files: ['var'] }]) {
+    for (const more of [
+      {},
+      { files: ['var'] },
+      { files: ['var/kv/tls', 'var/kv/config/app.json'] },
+    ]) {
       writeManifest(more);
       await run(pack);
       const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);

@@ -14,11 +14,15 @@ import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { warnIfPublishable } from '../../../src/cli/base/publish-guard.js';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 import {
   refreshIgnoreFiles,
   removeGitIgnore,
+  removeNestedIgnores,
   writeIgnoreFiles,
 } from '../../../src/core/management/cluster/directory/ignore-files.js';
+import { stagedLayout } from '../../../src/core/management/cluster/directory/rescue-swap.js';
 import { TempCluster } from '../../support/temp-cluster.js';
 
 function project(files: Readonly<Record<string, string>>) {
@@ -74,7 +78,7 @@ it("adds the patterns of a later release, and respects the user's edits", () => 
   expect(readdirSync(place.directory)).toEqual(['.gitignore']);
 });
 
-it('hides a cluster in a subdirectory from Yarn, and removes that file with the cluster', async () => {
+it('hides a cluster in a subdirectory from Yarn, and removes those files with the cluster', async () => {
   const old = `${HEADING}\n/data/node[0-9]*/\n`;
   const directory = join(
     project({ ...PACKAGE, 'yarn.lock': '', 'kv/.gitignore': old }).directory,
@@ -83,8 +87,17 @@ it('hides a cluster in a subdirectory from Yarn, and removes that file with the 
   expect(await warningsFor(directory, 'cluster')).toEqual([expect.stringMatching(/^Yarn/)]);
   refreshIgnoreFiles({ directory });
   expect(await warningsFor(directory, 'cluster')).toEqual([]);
+  expect(readdirSync(join(directory, 'tls'))).toEqual(['.gitignore']);
   removeGitIgnore({ directory });
+  removeNestedIgnores({ directory }, false);
   expect(readdirSync(directory)).toEqual([]);
+});
+
+it("stages no ignore file that a rescue would copy over the user's", () => {
+  const layout = new ClusterLayout({ directory: project(PACKAGE).directory, fileSystem });
+  const staged = stagedLayout({ layout, fileSystem });
+  writeIgnoreFiles(staged);
+  expect(readdirSync(staged.directory)).toEqual(['.gitignore']);
 });
 
 it.each<[Record<string, string>, string]>([

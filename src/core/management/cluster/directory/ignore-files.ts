@@ -20,6 +20,8 @@ type Section = readonly [heading: string, ...patterns: string[]];
 const SUBDIRECTORIES = ['config', 'data', 'logs', 'run', 'tls'];
 /** A nested file that omnikv has created hides itself, so that a clone gets no empty `data/`. */
 const ITSELF = '/.gitignore';
+/** A rescue copies this cluster's `config/` and `tls/` over the real ones, where the user may have ignore files. */
+const STAGED = '/data/rescue/new';
 /** `Dockerfile.dockerignore` takes the place of `.dockerignore` for that one file. */
 export const DOCKER_IGNORE = /\.(?:docker|container)ignore$/;
 
@@ -50,7 +52,8 @@ export function refreshIgnoreFiles({ directory }: Place): void {
     if (isIgnoreFile(name) || DOCKER_IGNORE.test(name)) append(path, sections);
     if (isIgnoreFile(name) && isNested) repeatForYarn(path, sections);
   }
-  if (!names.includes('package.json')) return;
+  // If `files` names a folder of a nested cluster, pnpm and Bun read no ignore file above that folder.
+  if (!(isNested || names.includes('package.json')) || directory.endsWith(STAGED)) return;
   for (const subdirectory of SUBDIRECTORIES) {
     const path = join(directory, subdirectory);
     const below = sectionsBelow(subdirectory);
