@@ -11,7 +11,7 @@ import { readRoot } from '../../style/sources.js';
 import { changeAt } from '../../support/kept-run.js';
 import { flushed } from './flush-stories.js';
 
-type Flush = readonly [databases: number[], sizeBytes: number];
+type Flush = readonly [databases: readonly number[], sizeBytes: number];
 
 const cache = (length: number) => Array.from({ length }, (): Flush => [[1], 1_000]);
 
