@@ -1,5 +1,6 @@
-/** Mistakes in the repair of files that were deleted under a running node (D50). */
+/** Mistakes in the repair of files that were deleted or changed under a running node (D50). */
 
+import type * as Changed from '../../io/storage/changed-files.js';
 import type * as Files from '../../io/storage/deleted-files.js';
 import type * as Simulated from '../../tools/simulator/deleted-files.js';
 import type { Load, Mutant } from '../mutant.js';
@@ -60,6 +61,39 @@ export const DELETED_FILE_MUTANTS: readonly Mutant[] = [
     ],
     async kill(load) {
       await (await load<typeof Files>('test/io/storage/deleted-files.ts')).checkUnnoticedDeletion();
+    },
+  },
+  {
+    ...SHARED,
+    id: 704,
+    title: 'a file counts as intact as long as its name exists',
+    edits: [
+      {
+        file: 'src/core/io/storage/repair/needed-files.ts',
+        find: 'return this.#isAnotherInode(file, status);',
+        replace: 'return false;',
+      },
+    ],
+    async kill(load) {
+      const simulated = await load<typeof Simulated>('test/tools/simulator/deleted-files.ts');
+      for (const seed of [1, 2, 3]) simulated.survivesDeletions(seed, { isReplacing: true });
+    },
+  },
+  {
+    ...SHARED,
+    id: 705,
+    title: 'a start accepts a last segment that ends before the noted record',
+    edits: [
+      {
+        file: 'src/core/io/storage/recovery/recovery.ts',
+        find: 'requireNotedRecord(noted, tail.file, tail.end);',
+        replace: '',
+      },
+    ],
+    async kill(load) {
+      const { runStory } = await load<typeof Changed>('test/io/storage/changed-files.ts');
+      for (let seed = 0; seed < 8; seed++)
+        await runStory({ target: 'the last segment', accident: 'overwritten', seed });
     },
   },
 ];
