@@ -227,6 +227,11 @@ describe('a finding disappears with its cause', () => {
   });
 });
 
+it('a node with a damaged log does not count as a spare', () => {
+  const conditions: NodeCondition[] = [{ kind: 'filesDamaged', files: ['1.seg'] }];
+  expect(sentenceOn(three({ says: { 2: { conditions } } }))).toContain('may not survive');
+});
+
 describe('the warnings of a node', () => {
   const known: NodeCondition = { kind: 'snapshotDamaged', reason: 'a checksum' };
 

@@ -16,6 +16,7 @@
  */
 
 import {
+  canStore,
   candidatesOf,
   claimantOf,
   nodeIn,
@@ -23,7 +24,6 @@ import {
   type ClusterOverview,
   type NodeOverview,
 } from '../status/cluster-overview.js';
-import { isStalled } from '../status/symptoms.js';
 
 export type Diagnosis =
   | { readonly kind: 'leads'; readonly pid: number; readonly n: number | undefined }
@@ -104,8 +104,7 @@ function pidsOf(nodes: readonly NodeOverview[]): readonly number[] {
 /** How many arbitrary nodes may fail, with the links as they are, before no node can lead. */
 export function spareNodes(overview: ClusterOverview): number {
   const needed = quorumSize(overview);
-  // A node with a full or stalled disk accepts no entries, so it counts as failed.
-  const failed = pidsOf(overview.nodes.filter((at) => at.isDiskFull || isStalled(at.symptoms)));
+  const failed = pidsOf(overview.nodes.filter((at) => !canStore(at)));
   const nodes = overview.nodes.filter((node) => node.isAnswering && !failed.includes(node.pid));
   const canLead = (gone: readonly number[]) =>
     nodes.some(({ pid, reaches }) => {

@@ -15,7 +15,12 @@ import {
 import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../../logic/wire/node-status.js';
 import type { Standing } from '../nodes/current-members.js';
 import { hostNames } from '../nodes/host-names.js';
-import { lacksDiskSpace, type ClusterStatus, type NodeView } from './cluster-status.js';
+import {
+  hasDamagedLog,
+  lacksDiskSpace,
+  type ClusterStatus,
+  type NodeView,
+} from './cluster-status.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
 import { busyClientsOf, type BusyClient } from './busy-clients.js';
@@ -82,6 +87,8 @@ export interface NodeOverview {
   /** Set if the cluster may have gone on without this node: how long it has had no quorum. */
   readonly staleForMs?: number | undefined;
   readonly isDiskFull: boolean;
+  /** Set if a segment was cut or overwritten, so that the node accepts no entries (D50). */
+  readonly hasDamagedLog?: boolean;
   readonly disk: DiskSpace | undefined;
   /** The resident memory of the node's process. */
   readonly memoryBytes?: number | undefined;
@@ -180,7 +187,7 @@ function isWorking(
   leader: NodeOverview | undefined,
   nodes: readonly NodeOverview[],
 ): boolean {
-  if (node.isDiskFull || isStalled(node.symptoms)) return false;
+  if (!canStore(node)) return false;
   if (leader?.isAnswering !== true) {
     return nodes.some((at) => at.isAnswering && (at === node || at.reaches.includes(node.pid)));
   }
@@ -325,6 +332,7 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
     lag: lagOf(status, facts),
     ...(facts.isStale && { staleForMs: status?.withoutQuorum?.forMs }),
     isDiskFull: lacksDiskSpace(status),
+    ...(hasDamagedLog(status) && { hasDamagedLog: true }),
     disk: status?.disk,
     memoryBytes: status?.memoryBytes,
     memory: status?.memory,
@@ -361,4 +369,9 @@ function heartbeatOf(view: NodeView, pid: number, isHeardNow: boolean): Heartbea
     follows: parseBallot(heartbeat?.leader),
     isHappy: heartbeat?.isHappy,
   };
+}
+
+/** A node with a full or stalled disk, or with a damaged log, accepts no entries. */
+export function canStore(node: NodeOverview): boolean {
+  return !node.isDiskFull && node.hasDamagedLog !== true && !isStalled(node.symptoms);
 }

@@ -163,9 +163,14 @@ export function lacksDiskSpace(status: NodeStatus | undefined): boolean {
   return status?.isDiskFull === true || status?.noRoomForBytes !== undefined;
 }
 
+export function hasDamagedLog(status: NodeStatus | undefined): boolean {
+  return status?.conditions?.some(({ kind }) => kind === 'filesDamaged') === true;
+}
+
 function areAllHealthy(members: readonly NodeView[]): boolean {
   return members.every((node) => {
-    if (node.status === undefined || lacksDiskSpace(node.status)) return false;
+    if (node.status === undefined || lacksDiskSpace(node.status) || hasDamagedLog(node.status))
+      return false;
     return members.every((other) => other === node || isConnected(node, other));
   });
 }

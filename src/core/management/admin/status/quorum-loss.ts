@@ -1,6 +1,11 @@
 /** Decides whether the other members would go on serving if some nodes stopped. This module is pure. */
 
-import { lacksDiskSpace, type ClusterStatus, type NodeView } from './cluster-status.js';
+import {
+  hasDamagedLog,
+  lacksDiskSpace,
+  type ClusterStatus,
+  type NodeView,
+} from './cluster-status.js';
 import { isStalled, symptomsOf } from './symptoms.js';
 
 export interface QuorumLoss {
@@ -59,6 +64,7 @@ function whyUnfit(
   if (isStalled(symptomsOf(node, members))) return ['failed', 'has stalled'];
   if (status === undefined) return ['notReady', 'does not answer'];
   if (lacksDiskSpace(status)) return ['failed', 'lacks disk space'];
+  if (hasDamagedLog(status)) return ['failed', 'has a damaged log'];
   const isBehind = status.isLoading === true || status.appliedIdx < decidedIdx;
   return isBehind ? ['notReady', 'is still catching up'] : undefined;
 }
