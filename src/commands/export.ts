@@ -243,7 +243,8 @@ export default class Export extends ClusterCommand {
     }
     if (backup !== undefined) return await openBackup(backup, this.#key);
     const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
-    return await openCurrentState(this.reachCluster(flags), options);
+    const note = (text: string): void => this.output.note(text);
+    return await openCurrentState(this.reachCluster(flags), { ...options, note });
   }
 }
 

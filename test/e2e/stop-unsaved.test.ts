@@ -19,8 +19,8 @@ async function startWithData(cluster: TempCluster): Promise<void> {
   await cluster.ok('put', 'order', 'paid', '--ttl', '1h');
 }
 
-function filesIn(cluster: TempCluster, folder: string): string[] {
-  const path = cluster.path('data/node1', folder);
+function filesIn(cluster: TempCluster, folder: string, pid = 1): string[] {
+  const path = cluster.path(`data/node${pid}`, folder);
   return readdirSync(path)
     .filter((name) => /^\d/.test(name))
     .map((name) => `${path}/${name}`);
@@ -65,6 +65,32 @@ it('refuses at once after a segment was cut, and the advised backup saves the da
   for (const words of [['stop'], ['restart'], ['restart', '--rolling'], ['restart', '--check']])
     await expectRefusal(cluster, ...words);
   await saveAndRestore(cluster);
+});
+
+it('saves the data of nodes that can elect no leader, because their segments were cut', async () => {
+  const cluster = new TempCluster('c');
+  onTestFinished(() => cluster.dispose());
+  await cluster.ok('init');
+  await cluster.ok('start');
+  await cluster.ok('put', 'order', 'paid');
+  await cluster.ok('wait', '--for', 'synced');
+  for (const pid of [1, 2, 3]) {
+    truncateSync(filesIn(cluster, 'log', pid).at(-1)!, 0);
+    await until(
+      async () => (await cluster.ok('logs', `${pid}`)).includes('fileDamaged'),
+      'a check',
+    );
+  }
+  const { leader } = await cluster.json('status');
+  if (typeof leader === 'number') await cluster.ok('crash', `${leader}`);
+  expect(await cluster.run(['backup', '../saved.omnikv', '--timeout', '5s'])).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining('no leader has answered'),
+  });
+  await cluster.ok('stop', '--force');
+  await cluster.ok('restore', '../saved.omnikv', '--force', '--nodes', '1');
+  await cluster.ok('start');
+  expect(await cluster.ok('get', 'order')).toBe('paid');
 });
 
 it('stops a node that does not answer, and passes on why it has failed', async () => {

@@ -17,11 +17,17 @@ import { ioError } from '../../io/storage/format/storage-errors.js';
 import type { NodeStatus } from '../../logic/wire/node-status.js';
 import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.js';
 import { downloadSnapshot } from './download-snapshot.js';
+import { downloadWithoutLeader, type StateOptions } from './leaderless-state.js';
 import type { OpenBackup } from './open-backup.js';
 import { readOpenSnapshot } from './read-snapshot.js';
 
 /** A busy node may replace a snapshot before it is opened, and a host may fail during a download. */
 const MAX_ATTEMPTS = 5;
+const NO_LEADER = new Set<string | undefined>([
+  'OMNIKV_NO_QUORUM',
+  'OMNIKV_NOT_LEADER',
+  'OMNIKV_TIMEOUT',
+]);
 
 export async function openNewSnapshot(
   cluster: ClusterLocation,
@@ -42,19 +48,24 @@ export async function openNewSnapshot(
 }
 
 /**
- * Like `openNewSnapshot`, but reads the leader's memory if its disk is full or its file is gone. That
+ * Like `openNewSnapshot`, but reads a node's memory if its disk is full or its files are gone. That
  * state may end among the parts of a command, so it suits a backup, but no archive can continue it (G22).
  */
 export async function openCurrentState(
   cluster: ClusterLocation,
-  options: CallOptions,
+  { note, ...options }: StateOptions,
 ): Promise<OpenBackup> {
   try {
     return await openNewSnapshot(cluster, options);
   } catch (error) {
-    if (errorIdOf(error) !== 'OMNIKV_DISK_FULL' && errorIdOf(error) !== 'OMNIKV_IO') throw error;
+    const id = errorIdOf(error);
+    const hasLeader = id === 'OMNIKV_DISK_FULL' || id === 'OMNIKV_IO';
+    if (!hasLeader && !NO_LEADER.has(id)) throw error;
     const client = await connectToCluster(cluster);
-    const opened = await downloadMemory(client, options).finally(() => client.close());
+    const download = hasLeader
+      ? downloadMemory(client, options)
+      : downloadWithoutLeader(client, { ...options, note });
+    const opened = await download.finally(() => client.close());
     if (opened === undefined) throw error;
     return opened;
   }

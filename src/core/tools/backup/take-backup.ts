@@ -44,7 +44,7 @@ export async function takeBackup(
 ): Promise<BackupReport> {
   const report = { file, snapshotIdx: 0, keyCount: 0, sizeBytes: 0 };
   async function* chunks(): AsyncGenerator<Uint8Array, void> {
-    const snapshot = await openCurrentState(cluster, { deadlineMs: timeoutMs, signal });
+    const snapshot = await openCurrentState(cluster, { deadlineMs: timeoutMs, signal, note });
     try {
       for (const { part, snapshotIdx, chunk } of readOpenSnapshot(snapshot.file, snapshot.name)) {
         report.snapshotIdx = snapshotIdx;
