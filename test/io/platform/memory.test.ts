@@ -44,6 +44,13 @@ it.each(['node', 'gateway'] as const)(
   },
 );
 
+it('a version of Node.js gets no flag that it lacks, or that a future version may lack', () => {
+  const flags = (version: string) => flagsFor('gateway', '', { version, machineBytes: 2 ** 34 });
+  expect(flags('24.16.0')).toContain('--no-memory-reducer-favors-memory');
+  expect(flags('26.10.0')).not.toContain('--no-memory-reducer-favors-memory');
+  for (const version of ['20.19.0', '22.15.0', '27.0.0']) expect(flags(version)).toEqual([]);
+});
+
 it("the gateway's unit has the settings of malloc that a spawned gateway gets", () => {
   const settings = Object.entries(MALLOC_ENVIRONMENT).map((each) => each.join('='));
   expect(readFileSync(`${ROOT}/deploy/omnikv-redis.service`, 'utf8')).toContain(settings.join(' '));

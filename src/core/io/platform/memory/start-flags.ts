@@ -20,11 +20,18 @@ interface Flag {
 const MiB = 1_024 * 1_024;
 const MIN_HEAP_BYTES = 256 * MiB;
 
-// Most code runs once per batch, which V8 would optimise only after some hundred thousand writes.
-// These flags divide the thresholds by four.
-const TIERING: readonly Flag[] = [
+const COMPILER: readonly Flag[] = [
+  // Most code runs once per batch, which V8 would optimise only after some hundred thousand writes.
+  // These flags divide the thresholds by four.
   { flag: '--invocation-count-for-maglev=100', versions: [24, 26], worksLate: true },
   { flag: '--invocation-count-for-turbofan=750', versions: [24, 26], worksLate: true },
+  // A busy compiler thread is late to free its finished jobs, and malloc keeps the memory of that peak.
+  { flag: '--no-maglev-destroy-on-background', versions: [24, 26], worksLate: true },
+  // When the load pauses, V8 collects the hidden classes of short-lived objects, and discards the
+  // optimised code that uses them. Only both flags together prevent that, and Node.js 26 lacks the
+  // first. With `--no-memory-reducer` instead, an idle process would return no memory at all.
+  { flag: '--no-memory-reducer-favors-memory', versions: [24, 25] },
+  { flag: '--retain-maps-for-n-gc=1000000', versions: [24, 25] },
 ];
 // By default, V8 grows the young generation to 2 × 16 MB or more, and does not release that memory.
 const SMALL_YOUNG_HEAP: Flag = { flag: '--max-semi-space-size=8' };
@@ -44,13 +51,13 @@ const FLAGS: Record<Program, (machineBytes: number) => readonly Flag[]> = {
     // loop (R8).
     { flag: '--no-allocation-site-pretenuring', worksLate: true },
     { flag: '--interrupt-budget=16000', versions: [20, 20], worksLate: true },
-    ...TIERING,
+    ...COMPILER,
     // Node.js limits the heap to 4 GB or less, but any share of the data may be stored there. The
     // memory budget bounds the data, and `HeldMemory` the garbage.
     { flag: `--max-old-space-size=${Math.floor(Math.max(machineBytes, MIN_HEAP_BYTES) / MiB)}` },
   ],
   gateway: (machineBytes) =>
-    gatewayShareOf(machineBytes) <= 1_024 * MiB ? [SMALL_YOUNG_HEAP, ...TIERING] : TIERING,
+    gatewayShareOf(machineBytes) <= 1_024 * MiB ? [SMALL_YOUNG_HEAP, ...COMPILER] : COMPILER,
 };
 
 /** Only glibc reads these. */
