@@ -14,6 +14,7 @@ import { ASSERTION_MUTANTS } from './mutants/assertions.js';
 import { AUTHORITY_MUTANTS } from './mutants/authority.js';
 import { CHOSEN_PASSWORD_MUTANTS } from './mutants/chosen-passwords.js';
 import { CLIENT_MUTANTS } from './mutants/client.js';
+import { CONFIRMED_READ_MUTANTS } from './mutants/confirmed-reads.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
 import { COST_MUTANTS } from './mutants/costs.js';
 import { DISK_MUTANTS } from './mutants/disk.js';
@@ -93,6 +94,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ARRIVAL_ORDER_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
   ...RIDER_MUTANTS,
+  ...CONFIRMED_READ_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...SLOW_LINK_MUTANTS,
   ...PREFERRED_LEADER_MUTANTS,

@@ -47,8 +47,8 @@ export class TempCluster {
    * second, so a leader is replaced only after three or four seconds of silence, which a busy machine
    * does not cause. A failover takes that long as well.
    */
-  async startWithSteadyLeader(nodeCount: number): Promise<void> {
-    await this.ok('init', '--nodes', String(nodeCount));
+  async startWithSteadyLeader(nodeCount: number, ...initFlags: string[]): Promise<void> {
+    await this.ok('init', '--nodes', String(nodeCount), ...initFlags);
     for (let pid = 1; pid <= nodeCount; pid++) {
       const path = this.path('config', `node${pid}.toml`);
       const text = readFileSync(path, 'utf8');

@@ -185,9 +185,12 @@ const requestBody: fc.Arbitrary<ClientRequestBody> = fc.oneof(
       kind: fc.constant('redisRead' as const),
       batch: fc.uint8Array(),
       isShort: fc.constant(true as const),
+      ballot: fc.string(),
     },
     { requiredKeys: ['kind', 'batch'] },
   ),
+  fc.record({ kind: fc.constant('confirmLeader' as const) }),
+  fc.record({ kind: fc.constant('followedBallot' as const) }),
   fc.record({ kind: fc.constant('redisMore' as const), id: uint }),
   fc.record(
     {
@@ -253,9 +256,25 @@ const replyBody: fc.Arbitrary<ServerReplyBody> = fc.oneof(
       bytes: fc.uint8Array(),
       nextId: uint,
       busyMs: fc.integer({ min: 1 }),
+      isUnconfirmed: fc.constant(true as const),
     },
     { requiredKeys: ['kind', 'bytes', 'nextId'] },
   ),
+  fc.record({
+    kind: fc.constant('followedBallot' as const),
+    ballot: fc.option(fc.string(), { nil: undefined }),
+  }),
+  fc.record({
+    kind: fc.constant('confirmedLeader' as const),
+    leadership: fc.option(
+      fc.record({
+        ballot: fc.string(),
+        followers: fc.array(fc.integer({ min: 1 })),
+        neededCount: uint,
+      }),
+      { nil: undefined },
+    ),
+  }),
   fc.record({ kind: fc.constant('changes' as const), changes: fc.uint8Array(), next: uint }),
   fc.record({
     kind: fc.constant('ticket' as const),

@@ -149,6 +149,7 @@ it('R4: gets a hundred large values at once', async () => {
     meter: new RequestMeter({ nowMs: () => 0 }),
     metrics: () => '',
     replica: {
+      followedBallot: undefined,
       submit: (sink, { id, body }) => {
         sink.reply(id, serve(body));
         setImmediate(() => service.flush());

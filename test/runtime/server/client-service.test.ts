@@ -62,6 +62,7 @@ function setUp() {
     meter: new RequestMeter({ nowMs: () => 0 }),
     metrics: () => '',
     replica: {
+      followedBallot: undefined,
       submit: (sink, request) => submitted.push({ sink, request }),
       handOver: (request, done) => handOvers.push({ ...request, done }),
       checkRights: () => undefined,

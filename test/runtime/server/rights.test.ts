@@ -222,6 +222,8 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
   ],
   status: ['reader', 'no data', () => [{ kind: 'status' }]],
   metrics: ['reader', 'no data', () => [{ kind: 'metrics' }]],
+  confirmLeader: ['reader', 'no data', () => [{ kind: 'confirmLeader' }]],
+  followedBallot: ['reader', 'no data', () => [{ kind: 'followedBallot' }]],
   ping: ['reader', 'no data', () => [{ kind: 'ping' }]],
   members: ['reader', 'no data', () => [{ kind: 'members' }]],
   handOver: ['admin', 'no data', () => [{ kind: 'handOver', to: 99 }]],

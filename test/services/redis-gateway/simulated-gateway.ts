@@ -1,5 +1,5 @@
 /**
- * The gateway and the real client on a simulated cluster of three nodes, in virtual
+ * The gateway and the real client on a simulated cluster, in virtual
  * time. The simulator checks its invariants on everything that the commands put into the log.
  */
 
@@ -9,6 +9,7 @@ import type { Client, Request } from '../../../src/core/runtime/client/client.js
 import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
 import { createUser } from '../../../src/core/management/admin/members/access.js';
 import type { OmnikvError } from '../../../src/core/base/errors.js';
+import type { FlexibleQuorum } from '../../../src/core/base/membership.js';
 import type { UserOffer } from '../../../src/core/logic/kv/model/access.js';
 import {
   argumentsOf,
@@ -34,6 +35,9 @@ import { TestSocket } from './gateway-harness.js';
 export type { CommandLine };
 
 export interface SimulatedOptions {
+  /** Default: 3. */
+  readonly nodeCount?: number;
+  readonly flexibleQuorum?: FlexibleQuorum;
   /** The probability that a frame breaks its connection between the gateway and a node. */
   readonly breakProbability?: number;
   readonly sessionLimit?: number;
@@ -56,14 +60,19 @@ export class SimulatedCluster {
   constructor(seed: string, options: SimulatedOptions = {}) {
     const { breakProbability = 0, sessionLimit = 1_024, segmentBytes = 256 << 10 } = options;
     this.#prng = new Prng(seed);
-    const plan = calmPlan(this.#prng.split('plan'), 3);
+    const plan = calmPlan(this.#prng.split('plan'), options.nodeCount ?? 3);
     const { snapshots = plan.cluster.snapshots } = options;
     const files = { snapshots, segmentBytes, tailCacheBytes: 16 << 20 };
     this.world = new World({
       plan: {
         ...plan,
         hasBacklogs: options.hasBacklogs === true,
-        cluster: { ...plan.cluster, ...files, sessionLimit },
+        cluster: {
+          ...plan.cluster,
+          ...files,
+          sessionLimit,
+          flexibleQuorum: options.flexibleQuorum,
+        },
         clients: { ...plan.clients, count: 0, breakProbability },
       },
       prng: this.#prng,

@@ -8,6 +8,7 @@ import {
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_PREFERENCE_SEED,
+  FIRST_READER_SEED,
   FIRST_REPLACEMENT_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
@@ -25,6 +26,7 @@ describeSeeds(Number(FIRST_SLOW_LINK_SEED), sweep({ part: 1, whole: 60 }));
 describeSeeds(Number(FIRST_REPLACEMENT_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SWAP_SEED), sweep({ part: 2, whole: 50 }));
 describeSeeds(Number(FIRST_FLUSH_SEED), sweep({ part: 1, whole: 50 }));
+describeSeeds(Number(FIRST_READER_SEED), sweep({ part: 3, whole: 100 }));
 describeSeeds(Number(FIRST_PREFERENCE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_ARCHIVER_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SUSPENSION_SEED), sweep({ part: 1, whole: 75 }));

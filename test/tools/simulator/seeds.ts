@@ -17,6 +17,7 @@ import {
   OUTAGE_MARKS,
   PART_MARKS,
   PREFERENCE_MARKS,
+  READER_MARKS,
   REDIS_MARKS,
   REPLACEMENT_MARKS,
   SLOW_DISK_MARKS,
@@ -36,6 +37,7 @@ import {
   FIRST_SLOW_LINK_SEED,
   FIRST_SUSPENSION_SEED,
   flushesDatabases,
+  hasReaders,
   prefersLeader,
   swapsTables,
 } from '../../../src/core/tools/simulator/base/plan.js';
@@ -68,6 +70,7 @@ const RARE: ReadonlySet<string> = new Set([
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
   if (first >= FIRST_GATEWAY_SEED) return GATEWAY_MARKS;
+  if (hasReaders(BigInt(first))) return READER_MARKS;
   if (flushesDatabases(BigInt(first))) return FLUSH_MARKS;
   if (swapsTables(BigInt(first))) return REPLACEMENT_MARKS;
   if (prefersLeader(BigInt(first))) return PREFERENCE_MARKS;
@@ -92,6 +95,7 @@ function marksFrom(first: number): readonly string[] {
     ...PREFERENCE_MARKS,
     ...REPLACEMENT_MARKS,
     ...FLUSH_MARKS,
+    ...READER_MARKS,
     ...ARCHIVE_MARKS,
     ...ARCHIVER_MARKS,
     ...GATEWAY_MARKS,

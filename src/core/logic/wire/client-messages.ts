@@ -138,7 +138,17 @@ export type ClientRequestBody =
    * Executes a batch of Redis commands that only read. The read is linearizable. With `isShort`, the
    * leader does not start a command that would keep it silent for long, and responds with `busyMs`.
    */
-  | { readonly kind: 'redisRead'; readonly batch: Uint8Array; readonly isShort?: true }
+  | {
+      readonly kind: 'redisRead';
+      readonly batch: Uint8Array;
+      readonly isShort?: true;
+      /** The client offers to confirm this ballot, so its leader may answer with `isUnconfirmed` (Q8). */
+      readonly ballot?: string;
+    }
+  /** Has the leader run a confirmation round, as for a read. */
+  | { readonly kind: 'confirmLeader' }
+  /** Asks a follower for its promise. */
+  | { readonly kind: 'followedBallot' }
   /** Fetches the next part of a large answer to `redisRead`. Each id can be used once. */
   | { readonly kind: 'redisMore'; readonly id: number }
   /**
@@ -246,6 +256,15 @@ export interface MemberAddress {
   readonly isJoining: boolean;
 }
 
+export interface Leadership {
+  /** The leader's ballot, which a client only compares for equality. */
+  readonly ballot: string;
+  /** The other members of the ballot's configuration. */
+  readonly followers: readonly number[];
+  /** How many followers form an accept quorum together with the leader. */
+  readonly neededCount: number;
+}
+
 export interface ClientRequest {
   readonly id: number;
   readonly deadlineMs: number;
@@ -315,7 +334,13 @@ export type ServerReplyBody =
       readonly nextId: number;
       /** Nothing was executed, because the first command may keep the leader silent for this long. */
       readonly busyMs?: number;
+      /** The leader ran no round, so the answer counts only if the request's ballot is confirmed (Q8). */
+      readonly isUnconfirmed?: true;
     }
+  /** `leadership` is undefined if the node has stopped serving since the round. */
+  | { readonly kind: 'confirmedLeader'; readonly leadership: Leadership | undefined }
+  /** `ballot` is undefined unless the node is a member that follows a leader. */
+  | { readonly kind: 'followedBallot'; readonly ballot: string | undefined }
   | { readonly kind: 'ticket'; readonly state: TicketState }
   /**
    * `json` is a serialised `NodeStatus`, or a `MachineStatus` if the node is embedded. JSON is

@@ -52,8 +52,9 @@ import {
  * - 13: feature level 7, and the request that ends an upgrade
  * - 14: the login that a client claims
  * - 15: feature level 8, and the query that a clock report answers (V17)
+ * - 16: reads that the client confirms (Q8)
  */
-export const PROTOCOL_VERSIONS = { lowest: 2, highest: 15 } as const;
+export const PROTOCOL_VERSIONS = { lowest: 2, highest: 16 } as const;
 export const HAND_OVER_VERSION = 3;
 export const RELAY_VERSION = 4;
 const MEMBERSHIP_VERSION = 5;
@@ -73,6 +74,7 @@ export const ARCHIVE_DISK_VERSION = 15;
 export const NAMED_QUERY_VERSION = 15;
 export const KEPT_FLUSHES_VERSION = 15;
 const TABLE_SWAP_VERSION = 15;
+export const CONFIRMED_READ_VERSION = 16;
 
 /**
  * The first protocol version whose nodes can apply the entries of a feature level, which is the

@@ -55,6 +55,7 @@ import { connectionsNotice, trafficNotice } from './client-traffic.js';
 import { assertionNotice, gatewayNotice } from './gateway-notice-codec.js';
 import {
   ARCHIVE_DISK_VERSION,
+  CONFIRMED_READ_VERSION,
   COORDINATION_VERSION,
   DIGEST_VERSION,
   HAND_OVER_VERSION,
@@ -72,6 +73,7 @@ import {
   SNAPSHOT_VERSION,
   versionOfLevel,
 } from './handshake-codec.js';
+import { ballotText } from './leadership-codec.js';
 import type { ArchiveLocation } from './node-status.js';
 import type { KeySelector } from '../kv/model/change.js';
 import { isClientCommand } from '../kv/operations/command.js';
@@ -206,6 +208,8 @@ const invitation = record<NewInvitation>({
 const selector = record<KeySelector>({ key: bound('key'), isPrefix: bool });
 /** Is added to the byte of `wantsMessages`. */
 const EXTENDED_POLL = 2;
+/** Is added to the byte of `isShort` if a ballot follows. */
+const HAS_BALLOT = 2;
 const messagesPiece = record<Omit<RequestOf<'redisMessages'>, 'kind'>>({
   index: uint,
   number: uint,
@@ -916,17 +920,46 @@ export const REQUESTS = {
     audit: 'never',
     // The node checks each access to a key while it executes the batch.
     reachOf: () => NO_DATA,
-    write: (writer, { batch, isShort = false }) => {
+    write: (writer, { batch, isShort = false, ballot }) => {
       refuse(checkBatch(batch));
       writer.bytes(batch);
-      writer.bool(isShort);
+      writer.u8(Number(isShort) + (ballot === undefined ? 0 : HAS_BALLOT));
+      if (ballot !== undefined) ballotText.write(writer, ballot);
     },
     read: (reader) => {
       const batch = reader.bytes(MAX_REDIS_ENTRY_BYTES, 'batch');
-      return reader.bool()
-        ? { kind: 'redisRead', batch, isShort: true }
-        : { kind: 'redisRead', batch };
+      const flags = reader.uintUpTo(HAS_BALLOT + 1, 'flags of a read');
+      const [kind, isShort] = ['redisRead', flags % 2 === 1] as const;
+      if (flags < HAS_BALLOT) return isShort ? { kind, batch, isShort } : { kind, batch };
+      const ballot = ballotText.read(reader);
+      return isShort ? { kind, batch, isShort, ballot } : { kind, batch, ballot };
     },
+  },
+  confirmLeader: {
+    code: 100,
+    sinceVersion: CONFIRMED_READ_VERSION,
+    route: 'leader',
+    isRelayable: false,
+    handler: 'reader',
+    reply: 'confirmedLeader',
+    role: 'reader',
+    audit: 'never',
+    reachOf: () => NO_DATA,
+    write: noFields,
+    read: () => ({ kind: 'confirmLeader' }),
+  },
+  followedBallot: {
+    code: 101,
+    sinceVersion: CONFIRMED_READ_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'followedBallot',
+    role: 'reader',
+    audit: 'never',
+    reachOf: () => NO_DATA,
+    write: noFields,
+    read: () => ({ kind: 'followedBallot' }),
   },
   redisMore: {
     code: 31,
@@ -1022,6 +1055,7 @@ export function isHandledBy<H extends Handler>(
  */
 export function versionOfRequest(body: ClientRequestBody): number {
   if (body.kind === 'redisEvents' && body.isExtended) return LARGE_DATA_VERSION;
+  if (body.kind === 'redisRead' && body.ballot !== undefined) return CONFIRMED_READ_VERSION;
   if (body.kind === 'invite' && hasSeveralPrefixes(body.offer)) return OPERATOR_VERSION;
   if (body.kind !== 'execute' || body.command.kind === 'register')
     return REQUESTS[body.kind].sinceVersion;
@@ -1030,12 +1064,20 @@ export function versionOfRequest(body: ClientRequestBody): number {
 
 /**
  * Returns a request that means the same to a node of this protocol version. An older node has no
- * key-space notifications, so a poll need not ask it for them.
+ * key-space notifications, so a poll need not ask it for them. It also confirms every read itself.
  */
 export function bodyForVersion(body: ClientRequestBody, version: number): ClientRequestBody {
+  if (version < CONFIRMED_READ_VERSION && body.kind === 'redisRead') return withoutBallot(body);
   if (version >= LARGE_DATA_VERSION || body.kind !== 'redisEvents' || body.wantsKeys) return body;
   const { kind, since, waitMs, wantsKeys, wantsMessages } = body;
   return { kind, since, waitMs, wantsKeys, wantsMessages };
+}
+
+/** Withdraws a client's offer to confirm its read, so that the leader runs a round. */
+export function withoutBallot(body: ClientRequestBody): ClientRequestBody {
+  if (body.kind !== 'redisRead' || body.ballot === undefined) return body;
+  const { kind, batch, isShort } = body;
+  return isShort ? { kind, batch, isShort } : { kind, batch };
 }
 
 /** The least role that may send the request. */

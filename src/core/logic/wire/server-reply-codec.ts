@@ -30,6 +30,7 @@ import type {
   ValueWithTtl,
 } from './client-messages.js';
 import { keptFlushesField } from './kept-flushes.js';
+import { ballotText, leadershipField } from './leadership-codec.js';
 import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
 import type { Decoded } from '../../base/codec/decoded.js';
 import { decodeAll, decodeEach, type ProtocolError } from '../../base/codec/decoded.js';
@@ -67,6 +68,8 @@ import { authorityStateField } from '../kv/model/authority.js';
 import { MAX_LISTED_NODES } from '../kv/model/format-constants.js';
 import { TICKET_FIELDS } from '../kv/model/ticket.js';
 
+/** Replaces the code of a `redisPart` that has `isUnconfirmed`. */
+const UNCONFIRMED_PART = 102;
 const MAX_ERROR_ID_BYTES = 64;
 const TYPICAL_REPLY_BYTES = 48;
 /** An upper bound on the bytes of a scan response other than its items. */
@@ -199,6 +202,8 @@ export const REPLIES: ReplyTable = {
         : { kind: 'redisPart', bytes, nextId, busyMs };
     },
   },
+  confirmedLeader: declared('confirmedLeader', 100, { leadership: optional(leadershipField) }),
+  followedBallot: declared('followedBallot', 101, { ballot: optional(ballotText) }),
   ticket: declared('ticket', 13, { state: ticketState }),
   rows: declared('rows', 14, {
     keys: list(keyField, MAX_SCAN_LIMIT),
@@ -271,13 +276,15 @@ export function writeReply(writer: ByteWriter, { id, body }: ServerReply): void 
   const codec: ReplyCodec<ServerReplyBody> =
     body.kind === 'executed' ? REPLIES.executed : REPLIES[body.kind];
   writer.uint(id);
-  writer.u8(codec.code);
+  writer.u8(body.kind === 'redisPart' && body.isUnconfirmed ? UNCONFIRMED_PART : codec.code);
   codec.write(writer, body);
 }
 
 export function readReply(reader: ByteReader): ServerReply {
   const id = reader.uint();
   const code = reader.u8();
+  if (code === UNCONFIRMED_PART)
+    return { id, body: { isUnconfirmed: true, ...REPLIES.redisPart.read(reader) } };
   const codec = CODECS_BY_CODE[code];
   if (codec === undefined) throw notKnown(`reply kind ${code}`);
   return { id, body: codec.read(reader) };

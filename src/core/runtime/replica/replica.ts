@@ -38,6 +38,7 @@ import type { ReplicaOptions } from './replica-options.js';
 import { ReplicaParts, type PartsOwner } from './replica-parts.js';
 import type { HandOverRequest, OnHandOver } from './requests/hand-over.js';
 import { refusesWrites, type Proposer } from './requests/proposer.js';
+import { followedBallotOf } from './requests/read-ballots.js';
 import type { Reader } from './requests/reader.js';
 import { proposeMembers } from './requests/reconfiguration.js';
 import type { Relay } from './requests/relay.js';
@@ -118,6 +119,12 @@ export class Replica {
   /** The pid of the leader that clients should contact, or 0 if it is unknown. */
   get leaderHint(): number {
     return this.#consensus.getCurrentLeader()?.pid ?? 0;
+  }
+
+  /** The ballot that this node confirms to a reading client (Q8). */
+  get followedBallot(): string | undefined {
+    if (this.#state !== 'running') return undefined;
+    return followedBallotOf(this.#consensus, this.#parts.connected);
   }
 
   /** What an operator should know about. */

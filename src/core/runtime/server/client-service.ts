@@ -56,7 +56,10 @@ import type { SnapshotDownload } from './snapshot-download.js';
 import { ticketBytes } from '../../logic/kv/locks.js';
 
 export interface ClientServiceOptions {
-  readonly replica: Pick<Replica, 'submit' | 'handOver' | 'checkRights' | 'grantOf'>;
+  readonly replica: Pick<
+    Replica,
+    'submit' | 'handOver' | 'checkRights' | 'grantOf' | 'followedBallot'
+  >;
   readonly members: () => AnswerTo<'members'>;
   /** Rejects with an `OmnikvError` if no invitation was created. */
   readonly invite: (invitation: NewInvitation) => Promise<Invited>;
@@ -214,14 +217,14 @@ export class ClientService {
 
   /**
    * Watches and lock waiters are not timed, because they wait on purpose. Nor are the requests
-   * of backups.
+   * of backups, or the rounds that read nothing.
    */
   #metered(sink: ReplySink, { body }: ReceivedRequest): ReplySink {
     const { meter } = this.#options;
     if (body.kind === 'execute') return meter.writes.begin(sink);
     const isBackup =
       body.kind === 'snapshot' || body.kind === 'decidedLog' || body.kind === 'logPage';
-    const isRead = isHandledBy(body, 'reader') && !isBackup;
+    const isRead = isHandledBy(body, 'reader') && !isBackup && body.kind !== 'confirmLeader';
     return isRead ? meter.reads.begin(sink) : sink;
   }
 
@@ -257,6 +260,9 @@ export class ClientService {
       case 'rotateAuthority':
       case 'renewalStatus':
         void this.#serveAccess(body, serial).catch(asRefused).then(reply);
+        return;
+      case 'followedBallot':
+        reply({ kind: 'followedBallot', ballot: options.replica.followedBallot });
         return;
       case 'ping':
         break;

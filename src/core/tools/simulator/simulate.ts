@@ -29,6 +29,8 @@ import {
   suspendsHosts,
   swapsTables,
   drawFlushPlan,
+  drawReaderPlan,
+  hasReaders,
   flushesDatabases,
   type RunPlan,
 } from './base/plan.js';
@@ -99,6 +101,7 @@ export type SimulationVerdict =
 
 const COORDINATING_CLIENTS = [4, 5];
 const REDIS_CLIENTS = [6, 7];
+const READER_CLIENT = 20;
 const DEFAULT_SAFETY_MS = 6_000;
 /** The checker's step limit, which is far more than the history of a run needs. */
 const MAX_CHECK_STEPS = 5_000_000;
@@ -126,8 +129,9 @@ function hasFeaturesFrom(options: SimulationOptions, first: bigint): boolean {
   return workload === undefined && seed >= first && !runsGateways(seed) && !isPlain(options);
 }
 
-/** Most runs with narrowing leave out the costly features, so that more of them fit in a search. */
+/** Runs with readers, and most with narrowing, omit the costly features, so that more fit in a search. */
 function isPlain(options: SimulationOptions): boolean {
+  if (options.workload === undefined && hasReaders(options.seed)) return true;
   return narrowingOf(options) !== undefined && options.seed % 10n !== 0n;
 }
 
@@ -141,6 +145,8 @@ function planOf(options: SimulationOptions, prng: Prng): RunPlan {
     return drawFlushPlan(prng.split('plan'), nodeCount, safetyMs);
   const isFrom = (seed: bigint): boolean => hasFeaturesFrom(options, seed);
   const narrows = narrowingOf(options);
+  if (workload === undefined && hasReaders(options.seed))
+    return drawReaderPlan(prng.split('plan'), { nodeCount, safetyMs, narrows });
   const hasReplacements = replacesKeys(options.seed) && !isPlain(options);
   const hasFullCaches = isFrom(FIRST_CACHE_SEED) && fillsCaches(options.seed);
   const needsOverlap = hasFullCaches || (hasReplacements && options.seed % 2n === 0n);
@@ -204,6 +210,7 @@ function finishRun(
   const narrowings = plan.narrowing && new Narrowings(world, plan.narrowing, prng.split('halves'));
   narrowings?.start(nemesis);
   startRedisClients(world, plan);
+  if (plan.hasReaders) world.addReader(READER_CLIENT).start();
   // An archive would keep the log for a flush too, and so hide a fault.
   if (plan.redis?.hasFlushes === true)
     new FlushFollower(world, prng.split('flushes')).pollUntil(safetyMs * 1_000);

@@ -21,6 +21,7 @@ import { parseBallot } from '../../logic/omnipaxos/model/ballot.js';
 import type { Message } from '../../logic/omnipaxos/model/messages.js';
 import { ClientNetwork, type AnswerListener } from './clients/client-network.js';
 import { drawClientPlan, type ClientPlan } from './clients/client-plan.js';
+import { ConfirmingReader } from './clients/confirming-reader.js';
 import { CoordinationMix } from './clients/coordination-mix.js';
 import { Holders, LockUser } from './clients/lock-user.js';
 import { machineMix } from './clients/machine-mix.js';
@@ -40,6 +41,7 @@ import {
 import { checkAssertions } from './invariants/end.js';
 import { Invariants } from './invariants/invariants.js';
 import { observeAnswer } from './invariants/observe-answers.js';
+import { ReadQuorumCheck } from './invariants/read-quorums.js';
 import { ReadRoundCheck } from './read-rounds.js';
 import { MarkCounter } from './base/marks.js';
 import {
@@ -121,6 +123,7 @@ export class World {
   readonly #memberMarks: MemberMarks;
   /** Only the bursts of a gateway's reads put many rounds into one tick. */
   readonly #readRounds: ReadRoundCheck | undefined;
+  #readQuorums: ReadQuorumCheck | undefined;
 
   constructor(options: WorldOptions) {
     const { plan, prng } = options;
@@ -269,6 +272,17 @@ export class World {
     });
     this.clients.set(id, client);
     return client;
+  }
+
+  /** Adds a client that confirms its reads itself, without starting it. */
+  addReader(id: number): SimulatedClient {
+    const prng = this.#options.prng.split(`reader ${id}`);
+    const { invariants, marks } = this;
+    const quorums = (this.#readQuorums ??= new ReadQuorumCheck(invariants.configurations));
+    const plan = { ...drawClientPlan(prng.split('plan')), callerCount: 0 };
+    return this.addClient(id, plan, (process) => [
+      new ConfirmingReader({ process, prng, invariants, quorums, marks }),
+    ]);
   }
 
   // -- what the nemesis may do -----------------------------------------------------------------
@@ -582,7 +596,9 @@ export class World {
 
   #requested(node: SimulatedNode, request: ClientRequest): AnswerListener {
     const observe = observeAnswer(this.invariants, node, request);
+    const count = this.#readQuorums?.onRequest(node.pid, node.consensus.getPromise(), request.body);
     return (answer) => {
+      count?.(answer);
       markAnswer(this.marks, answer);
       observe(answer);
     };

@@ -4,7 +4,7 @@
  *
  * All linearizable reads of one event loop turn share one round and one read index, and are
  * answered together when that index is applied. A read changes nothing, so it can be retried under
- * a new leader until its deadline.
+ * a new leader until its deadline. A read whose client confirms this node's ballot needs no round (Q8).
  *
  * Scans are spread over turns so that they do not block the event loop (R8). They need the keys in
  * order, so if many keys are new, each turn sorts a slice while the scans wait. Each turn then
@@ -28,6 +28,7 @@ import type { Disposition } from './leadership.js';
 import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { listLocks, readMany, readOne } from './key-reads.js';
+import { leadershipOf, servedBallotOf } from './read-ballots.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { ArchiveRequest } from './log-reads.js';
 
@@ -137,8 +138,10 @@ export class Reader {
     const asking: Read[] = [];
     for (const read of arrived) {
       if (read.deadlineAtMs <= nowMs) this.#refuse(read, DEADLINE_PASSED);
-      else if (disposition.kind === 'serve') asking.push(read);
-      else if (nowMs - read.arrivedAtMs >= disposition.timeoutMs) {
+      else if (disposition.kind === 'serve') {
+        if (this.#isConfirmedByClient(read)) this.#skipRound(read);
+        else asking.push(read);
+      } else if (nowMs - read.arrivedAtMs >= disposition.timeoutMs) {
         this.#refuse(read, disposition.refusal);
       } else this.#arrived.push(read);
     }
@@ -247,6 +250,21 @@ export class Reader {
     this.#scans = [];
   }
 
+  #isConfirmedByClient({ body }: Read): boolean {
+    if (body.kind !== 'redisRead' || body.ballot === undefined) return false;
+    return body.ballot === servedBallotOf(this.#options.consensus);
+  }
+
+  /** The sink marks the answer, so that it cannot pass for a confirmed one, whichever code sends it. */
+  #skipRound(read: Read): void {
+    const sink: Read['sink'] = {
+      reply: (id, body) =>
+        read.sink.reply(id, body.kind === 'redisPart' ? { isUnconfirmed: true, ...body } : body),
+    };
+    const readIdx = this.#options.consensus.getDecidedIdx();
+    this.#confirmed.push({ readIdx, reads: [{ ...read, sink }] });
+  }
+
   /** No read may see a snapshot that is partly loaded, or an entry that is partly applied (G21). */
   #isReadable(): boolean {
     return !this.#options.isLoading() && this.#options.stateMachine.isReadable;
@@ -301,7 +319,7 @@ export class Reader {
   #reply(read: Read): void {
     this.#release(read);
     const { requestId, sink, body } = read;
-    const { stateMachine } = this.#options;
+    const { stateMachine, consensus } = this.#options;
     const { appliedIdx } = stateMachine;
     assertRule(stateMachine.isReadable, 'G21', 'a read sees an entry that is partly applied');
     switch (body.kind) {
@@ -321,6 +339,9 @@ export class Reader {
         sink.reply(requestId, { kind: 'items', items, hasMore, appliedIdx });
         return;
       }
+      case 'confirmLeader':
+        sink.reply(requestId, { kind: 'confirmedLeader', leadership: leadershipOf(consensus) });
+        return;
       case 'accessState':
         sink.reply(requestId, { kind: 'accessState', state: stateMachine.access });
         return;

@@ -18,7 +18,7 @@ import { RELAY_FOR_OTHERS_MS, RELAY_TIMEOUT_MS, RELAY_SUSPICION_MS } from '../..
 import type { ServerReply, ServerReplyBody } from '../../../logic/wire/client-messages.js';
 import type { ReplicaRequest } from '../../../logic/wire/client-request-codec.js';
 import type { ReceivedRelay, RelayMessage } from '../../../logic/wire/relay-codec.js';
-import { isForLeader, REQUESTS } from '../../../logic/wire/requests.js';
+import { isForLeader, REQUESTS, withoutBallot } from '../../../logic/wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import { RelayedRequests, type Relayed } from './relayed-requests.js';
 import {
@@ -181,7 +181,9 @@ export class Relay {
     relayed.asked.add(via);
     const hopsLeft = isOwn && via !== consensus.routesToLeader()?.leader ? 1 : 0;
     const deadlineMs = Math.max(1, relayed.deadlineAtMs - nowMs);
-    const { body, serial } = request;
+    const { serial } = request;
+    // The next node may be too old to decode a ballot.
+    const body = withoutBallot(request.body);
     send(via, { kind: 'request', hopsLeft, request: { id, deadlineMs, body, serial } });
   }
 

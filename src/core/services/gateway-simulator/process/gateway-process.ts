@@ -3,6 +3,7 @@
 import { CallbackClient } from '../../../runtime/client/callback-client.js';
 import { Client, type Request, type Sender } from '../../../runtime/client/client.js';
 import type { Connector } from '../../../runtime/client/dispatch/connector.js';
+import { ConfirmedReads } from '../../../runtime/client/reads/confirmed-reads.js';
 import type { OmnikvError } from '../../../base/errors.js';
 import type { ClientRequestBody } from '../../../logic/wire/client-messages.js';
 import type { Life } from '../../../tools/simulator/base/life.js';
@@ -43,7 +44,7 @@ export function startGatewayProcess(options: GatewayProcessOptions): {
     ports,
     maxSessions: 256,
   });
-  const client = new Client(observedSender(sender, options));
+  const client = new Client(observedSender(new ConfirmedReads(sender, ports), options));
   const gateway = new Gateway({
     ...ports,
     client,

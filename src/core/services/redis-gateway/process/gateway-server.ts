@@ -3,7 +3,9 @@
 import { randomInt } from 'node:crypto';
 import type { Server, Socket } from 'node:net';
 
-import type { Client } from '../../../runtime/client/index.js';
+import { Client } from '../../../runtime/client/client.js';
+import { ConfirmedReads } from '../../../runtime/client/reads/confirmed-reads.js';
+import { realPorts } from '../../../runtime/client/real-ports.js';
 import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
 import {
   rereadPassword,
@@ -78,7 +80,7 @@ export class GatewayServer {
     this.#held.start();
     this.#gateway = new Gateway({
       clientIdBase: randomInt(2 ** 32, 2 ** 46),
-      client: options.client,
+      client: new Client(new ConfirmedReads(options.client.sender, realPorts)),
       scheduler: realScheduler,
       clock: realClock,
       random: nodeRandom,

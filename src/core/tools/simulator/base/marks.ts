@@ -56,6 +56,13 @@ export const ARCHIVE_MARKS = [
   'compacted log read for an archive',
 ] as const;
 
+/** The marks of runs in which clients confirm their reads. */
+export const READER_MARKS = [
+  'read confirmed by its client',
+  'answer confirmed by a later round',
+  'unconfirmed answer discarded',
+] as const;
+
 /** The marks of runs with flushes. */
 export const FLUSH_MARKS = [
   'compacted log read for an undo',
@@ -202,6 +209,7 @@ export const MARKS = [
   ...REPLACEMENT_MARKS,
   ...ARCHIVE_MARKS,
   ...FLUSH_MARKS,
+  ...READER_MARKS,
   ...ARCHIVER_MARKS,
   ...GATEWAY_MARKS,
   ...NARROWING_MARKS,

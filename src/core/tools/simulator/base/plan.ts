@@ -114,8 +114,9 @@ export function prefersLeader(seed: bigint): boolean {
 export const FIRST_NARROWING_SEED = 10_001n;
 const LAST_NARROWING_SEED = 11_000n;
 
-/** In one range of seeds, half of the members narrow their configuration (narrowing.ts). */
+/** Half of the members narrow (narrowing.ts) in one range of seeds, and in some with readers. */
 export function narrowsMembers(seed: bigint): boolean {
+  if (hasReaders(seed)) return seed % 8n === 0n;
   return seed >= FIRST_NARROWING_SEED && seed <= LAST_NARROWING_SEED;
 }
 
@@ -133,6 +134,14 @@ const LAST_FLUSH_SEED = 13_500n;
 /** In one range of seeds, clients flush databases, whose earlier states the nodes keep (Y50). */
 export function flushesDatabases(seed: bigint): boolean {
   return seed >= FIRST_FLUSH_SEED && seed <= LAST_FLUSH_SEED;
+}
+
+export const FIRST_READER_SEED = 15_001n;
+const LAST_READER_SEED = 16_000n;
+
+/** In one range of seeds, clients read all the time, and confirm their reads themselves (Q8). */
+export function hasReaders(seed: bigint): boolean {
+  return seed >= FIRST_READER_SEED && seed <= LAST_READER_SEED;
 }
 
 /** Only an even number of members has a half that is too small for an ordinary quorum. */
@@ -207,6 +216,8 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     parts: usesRedis && options.hasSmallParts === true ? drawParts(prng.split('parts')) : undefined,
     /** Only `drawGatewayPlan` sets this. */
     gateways: undefined as GatewayPlan | undefined,
+    /** Only `drawReaderPlan` sets this. */
+    hasReaders: false,
     slowDisks,
     countsDowntime,
     narrowing: options.narrows && drawNarrowing(prng.split('narrowing'), options.narrows),
@@ -357,6 +368,17 @@ export function drawSwapPlan(prng: Prng, nodeCount: number | undefined, safetyMs
     cluster: { ...plan.cluster, snapshots: { pointBytes: 2_048, keptBytes: 512 } },
     redis: { ...plan.redis!, swapsTables: true },
     coordination: { ...drawCoordination(prng.split('watches')), startMs: 0, watcherCount: 3 },
+  };
+}
+
+/** The run has none of the costly features, and always has followers. */
+export function drawReaderPlan(prng: Prng, options: DrawOptions): RunPlan {
+  const counts = options.narrows ? NARROWING_NODE_COUNTS : NODE_COUNTS.filter((count) => count > 1);
+  const nodeCount = options.nodeCount ?? prng.split('followers').pick(counts);
+  return {
+    ...drawPlan(prng, { ...options, nodeCount }),
+    coordination: undefined,
+    hasReaders: true,
   };
 }
 

@@ -28,6 +28,8 @@ export interface ClientNetworkOptions {
 export type AnswerListener = (body: ServerReplyBody) => void;
 
 export class ClientNetwork {
+  /** A test sets this to add a one-way latency between all clients and a node. */
+  readonly distancesUs = new Map<number, number>();
   readonly #options: ClientNetworkOptions;
   /** For each node, the connections that must be closed when it dies. */
   readonly #connections = new Map<number, SimulatedConnection[]>();
@@ -55,7 +57,10 @@ export class ClientNetwork {
         // With a limit of one byte, the client meets backpressure after every request.
         highWaterBytes: prng.pick([1, CLIENT_HIGH_WATER_BYTES]),
         drawLatencyUs: () => {
-          return Math.round(plan.meanLatencyUs * (0.2 - Math.log(1 - prng.fraction())));
+          const distanceUs = this.distancesUs.get(pid) ?? 0;
+          return (
+            distanceUs + Math.round(plan.meanLatencyUs * (0.2 - Math.log(1 - prng.fraction())))
+          );
         },
         drawBreak: () => !this.#isMended && prng.chance(plan.breakProbability),
         onRequest: (request) => onRequest(node, request),

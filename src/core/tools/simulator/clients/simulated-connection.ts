@@ -111,6 +111,12 @@ export class SimulatedConnection implements NodeConnection {
   }
 
   #serve(replica: Replica, request: ReceivedRequest): void {
+    if (request.body.kind === 'followedBallot') {
+      const body = { kind: 'followedBallot', ballot: replica.followedBallot } as const;
+      this.#options.onRequest(request)(body);
+      this.#reply({ id: request.id, body });
+      return;
+    }
     if (!isReplicaRequest(request)) {
       assert(request.body.kind === 'ping', `the simulator has no ${request.body.kind} request`);
       this.#reply({ id: request.id, body: { kind: 'pong' } });

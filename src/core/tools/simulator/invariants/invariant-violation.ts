@@ -64,6 +64,7 @@ export const INVARIANTS = {
   58: 'the survivors alone decide only the log that they adopted, and the stop sign that names them',
   59: 'no assertion fails, not even one whose failure is contained',
   60: 'a node records every flush and swap that it applies, and keeps the log that an undo needs',
+  61: 'an accept quorum confirms the ballot of an answer after its read has begun',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

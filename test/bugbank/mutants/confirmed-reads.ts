@@ -1,0 +1,59 @@
+/** Mutants of the reads that a client confirms itself. */
+
+import type * as Scenarios from '../../services/redis-gateway/read-scenarios.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const READS = 'src/core/runtime/client/reads/confirmed-reads.ts';
+
+const scenariosOf = (load: Load) =>
+  load<typeof Scenarios>('test/services/redis-gateway/read-scenarios.ts');
+
+export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
+  {
+    id: 940,
+    title: "a client delivers the leader's answer without a confirmation",
+    takenFrom: 'https://github.com/deventlab/d-engine/issues/381',
+    edits: [{ file: READS, find: 'if (this.#missingCount === 0)', replace: 'if (true)' }],
+    firstSeed: 15_001n,
+    kill: async (load) => (await scenariosOf(load)).readsNothingStaleFromADeposedLeader(),
+  },
+  {
+    id: 941,
+    title: 'the confirmation of one read also counts for the next',
+    takenFrom: 'https://github.com/etcd-io/etcd/issues/20418',
+    edits: [
+      {
+        file: READS,
+        find: 'this.#missingCount = followers.pids.length;',
+        replace:
+          'this.#missingCount = followers.pids.length; this.isCovered = followers.wasConfirmed; followers.wasConfirmed = false;',
+      },
+      {
+        file: READS,
+        find: 'if (--this.#missingCount > 0) return;',
+        replace: 'if (--this.#missingCount > 0) return; this.followers.wasConfirmed = true;',
+      },
+      {
+        file: READS,
+        find: 'if (this.#missingCount === 0)',
+        replace: 'if (this.#missingCount === 0 || this.isCovered)',
+      },
+    ],
+    firstSeed: 15_001n,
+    kill: async (load) => (await scenariosOf(load)).readsNothingStaleFromADeposedLeader(),
+  },
+  {
+    id: 942,
+    title: 'the quorum of another configuration confirms a read',
+    takenFrom: 'rule Q8',
+    edits: [
+      {
+        file: 'src/core/runtime/replica/requests/read-ballots.ts',
+        find: "import { formatBallot } from '../../../logic/omnipaxos/model/ballot.js';",
+        replace: 'const formatBallot = ({ n, priority, pid }) => [n, priority, pid].join();',
+      },
+    ],
+    firstSeed: 15_001n,
+    kill: async (load) => (await scenariosOf(load)).asksTheQuorumOfTheNewMembers(),
+  },
+];
