@@ -151,4 +151,18 @@ export const RIDER_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: ONE_PUSH,
     kill: async (load) => (await scenariosOf(load)).triesAWaiterOfItsOwnBatchAgain(),
   },
+  {
+    id: 943,
+    title: 'a batch of waiters overtakes an earlier one that must first open a session',
+    takenFrom: 'rule G17',
+    edits: [
+      {
+        file: `${GATEWAY}/requests/lanes.ts`,
+        find: 'this.#paused.includes(lane)',
+        replace: 'false',
+      },
+    ],
+    unseenBySimulator: 'the two batches meet in too few seeds for a search',
+    kill: async (load) => (await scenariosOf(load)).waitsForABatchThatOpensASession(),
+  },
 ];

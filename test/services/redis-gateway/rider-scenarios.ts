@@ -147,3 +147,28 @@ export async function triesAWaiterOfItsOwnBatchAgain(): Promise<void> {
   await remote.run('RPUSH jobs b');
   assert.deepEqual(await Promise.race([replyOf(1), replyOf(2).then(() => 'last')]), ['jobs', 'b']);
 }
+
+/**
+ * Other writes hold all sessions when the feed wakes two waiters, so their batch must register a new one.
+ * The answer to the push then wakes the third waiter, when sessions are free again.
+ */
+export async function waitsForABatchThatOpensASession(): Promise<void> {
+  const { cluster, gateway, replyOf } = await blocked('BLPOP q 0', 'BLPOP q 0', 'BLPOP q 0');
+  // The waiters of another user do not ride with the push.
+  const producer = await gateway.logIn(await gateway.addUser('producer'));
+  const write = () => gateway.client.send({ kind: 'delete', keys: ['other'] });
+  const writeMany = () => Promise.all(Array.from({ length: 3 }, write));
+  await cluster.until(writeMany());
+  for (const pid of cluster.world.pids) cluster.world.clientNetwork.distancesUs.set(pid, 10_000);
+  delay(gateway, 'answer', 'RPUSH', 15);
+  gateway.intercept = (request) => {
+    if (!contains(request, 'BLPOP')) return undefined;
+    gateway.intercept = () => undefined;
+    void write();
+    return undefined;
+  };
+  void producer.send('RPUSH q 1 2 3');
+  await cluster.pass(8);
+  void writeMany();
+  for (const at of [0, 1, 2]) assert.deepEqual(await replyOf(at), ['q', String(at + 1)]);
+}

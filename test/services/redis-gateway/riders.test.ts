@@ -163,3 +163,7 @@ test("a push to one worker's own list does not try all workers that share anothe
   await producer.run('RPUSH own99. x');
   expect([await replyOf(99), triesAll]).toEqual([['own99.', 'x'], false]);
 });
+
+test('a waiter overtakes no earlier one whose batch must first open a session (G17)', async () => {
+  await expect(scenarios.waitsForABatchThatOpensASession()).resolves.toBeUndefined();
+});

@@ -111,6 +111,7 @@ export class CallbackClient implements Sender {
     const exchange = new SessionExchange(operation, pool, settle, () => {
       this.#dispatcher.send(call);
     });
+    exchange.onRegistering = options.onRegistering;
     const call = this.#dispatcher.admit(exchange, isUrgent ? URGENT_ROUTE : ANY_ROUTE, limits);
     pool.request(exchange);
   }

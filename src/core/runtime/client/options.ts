@@ -132,6 +132,11 @@ export interface SendOptions extends Omit<CallOptions, 'signal'> {
    * releases of locks are not delayed.
    */
   readonly gate?: Gate;
+  /**
+   * Called with true when a write must first register a session, and with false when that is over.
+   * Meanwhile, a later write that finds a registered session overtakes it.
+   */
+  readonly onRegistering?: (isRegistering: boolean) => void;
 }
 
 /** Calls `open` once, now or later, unless the returned function is called first. */

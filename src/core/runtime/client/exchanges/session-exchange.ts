@@ -18,6 +18,8 @@ import type { SessionPool, SessionUser } from './session-pool.js';
 export class SessionExchange implements Exchange, SessionUser {
   readonly isForLeader = true;
   readonly requestId = undefined;
+  /** See `SendOptions.onRegistering`. */
+  onRegistering: ((isRegistering: boolean) => void) | undefined;
   readonly #operation: Operation;
   readonly #pool: SessionPool;
   readonly #settle: Settle<OperationReply>;
@@ -25,6 +27,7 @@ export class SessionExchange implements Exchange, SessionUser {
   readonly #onReady: () => void;
   #session: Session | undefined;
   #isEnded = false;
+  #isRegistering = false;
 
   constructor(
     operation: Operation,
@@ -49,6 +52,7 @@ export class SessionExchange implements Exchange, SessionUser {
   takeSession(session: Session): void {
     this.#session = session;
     session.begin(this.#operation);
+    this.#reportRegistration();
     this.#onReady();
   }
 
@@ -79,8 +83,10 @@ export class SessionExchange implements Exchange, SessionUser {
       case 'restart':
         this.#session = this.#pool.replace(this.#session!);
         this.#session.begin(this.#operation);
+        this.#reportRegistration();
         return 'retry';
       default:
+        this.#reportRegistration();
         return step.kind;
     }
   }
@@ -91,10 +97,18 @@ export class SessionExchange implements Exchange, SessionUser {
     this.#settle.reject(error);
   }
 
+  #reportRegistration(): void {
+    const isRegistering = this.#session?.isRegistered === false;
+    if (isRegistering === this.#isRegistering) return;
+    this.#isRegistering = isRegistering;
+    this.onRegistering?.(isRegistering);
+  }
+
   #release(): void {
     this.#isEnded = true;
     const session = this.#session;
     this.#session = undefined;
+    this.#reportRegistration();
     if (session === undefined) this.#pool.noteEnded();
     else this.#pool.release(session);
   }

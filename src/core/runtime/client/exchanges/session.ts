@@ -56,6 +56,10 @@ export class Session {
     return !this.#isSpent;
   }
 
+  get isRegistered(): boolean {
+    return this.#id !== 0;
+  }
+
   /** Whether the request may have taken effect without a response. */
   get isInDoubt(): boolean {
     return this.#isInDoubt || this.#isAwaiting;

@@ -243,6 +243,12 @@ export class Batcher {
         return batch;
       },
     } as const;
+    // The user's next batch could take a session that has become free, and overtake this one (G17).
+    const onRegistering = (isRegistering: boolean): void => {
+      if (isRegistering) this.#writes.pause(laneOf(runs[0]!));
+      else this.#writes.resume(laneOf(runs[0]!));
+      this.#flushSoon();
+    };
     const marks = this.marks.onSent();
     this.#cluster.submit(
       request,
@@ -258,7 +264,7 @@ export class Batcher {
           this.#fail(runs, error);
         },
       },
-      optionsOf(runs[0]!),
+      { onRegistering, ...optionsOf(runs[0]!) },
     );
   }
 

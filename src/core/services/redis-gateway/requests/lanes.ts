@@ -42,6 +42,8 @@ export class Lanes<R extends Queued> {
   /** The lanes with waiting runs, in the order of their turns. */
   readonly #queues = new Map<number, R[]>();
   readonly #batchCounts = new Map<number, number>();
+  /** The lanes that count as full, each once for every call of `pause`. */
+  readonly #paused: number[] = [];
   #batchCount = 0;
   #releasedAtMs = -Infinity;
   #timer: Timer | undefined;
@@ -68,6 +70,15 @@ export class Lanes<R extends Queued> {
   release(lane: number): void {
     this.#count(lane, -1);
     if (this.#timer !== undefined) this.#releasedAtMs = this.#options.ports.clock.nowMs();
+  }
+
+  /** Holds the lane's runs back until `resume`, as if it had all its batches in flight. */
+  pause(lane: number): void {
+    this.#paused.push(lane);
+  }
+
+  resume(lane: number): void {
+    this.#paused.splice(this.#paused.indexOf(lane), 1);
   }
 
   /** Sends the batches that may leave now. */
@@ -98,7 +109,7 @@ export class Lanes<R extends Queued> {
     const limit = count < queue.length ? maxFullBatches : maxBatches;
     const isAtLimit =
       (this.#batchCounts.get(lane) ?? 0) >= limit || this.#batchCount >= MAX_BATCHES;
-    if (isAtLimit && !isUnlimited) return false;
+    if ((isAtLimit || this.#paused.includes(lane)) && !isUnlimited) return false;
     const runs = queue.splice(0, count);
     this.#queues.delete(lane);
     if (queue.length > 0) this.#queues.set(lane, queue);
