@@ -21,6 +21,7 @@ const USERS_OF_REDIS_CLIENTS = [
   'undo',
   'sessions',
   'large-store',
+  'latency',
   'redis',
   'redis-demo',
   'table',

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { runOmnikv, statusOf } from '../omnikv/omnikv-system.js';
 import { startProcess, stopAll, untilReady } from '../processes.js';
 import { connectToRedis, type JobConnections } from '../redis/jobs.js';
-import { REDIS_SETUPS, startRedisServers } from '../redis/servers.js';
+import { REDIS_SETUPS, startRedisServers, type Endpoint } from '../redis/servers.js';
 import { startPostgres } from './postgres.js';
 import type { StoreName } from './titles.js';
 
@@ -28,7 +28,10 @@ export interface JobStore {
  * `omnikv start` does not pass LD_PRELOAD on, so the nodes run in the foreground, as under systemd.
  * The gateway has no delays of its own, because it belongs on the application's host.
  */
-async function startOmnikv(directory: string, env: NodeJS.ProcessEnv): Promise<RunningStore> {
+export async function startEmulatedOmnikv(
+  directory: string,
+  env: NodeJS.ProcessEnv,
+): Promise<RunningStore & Endpoint> {
   await runOmnikv(directory, 'init', '--redis');
   const commands = await Promise.all(
     ['1', '2', '3'].map((pid) => runOmnikv(directory, 'run', pid, '--print-command')),
@@ -50,7 +53,8 @@ async function startOmnikv(directory: string, env: NodeJS.ProcessEnv): Promise<R
     await stop();
     throw error;
   }
-  return { connect: () => connectToRedis({ path: join(directory, 'run/redis.sock') }), stop };
+  const path = join(directory, 'run/redis.sock');
+  return { path, connect: () => connectToRedis({ path }), stop };
 }
 
 function redis(setup: keyof typeof REDIS_SETUPS): JobStore['start'] {
@@ -67,7 +71,7 @@ export const JOB_STORES: readonly JobStore[] = [
     waitsFor: { syncs: 1, roundTrips: 2 },
     // V8 needs this long to compile the nodes' hot code.
     warmUpMs: 12_000,
-    start: startOmnikv,
+    start: startEmulatedOmnikv,
   },
   {
     name: 'redis',
