@@ -11,6 +11,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 import { machine } from '../machine.js';
+import { PagePool } from './page-pool.js';
 
 export interface MemoryPorts {
   nowMs(): number;
@@ -19,6 +20,8 @@ export interface MemoryPorts {
   collect(): void;
   /** Makes V8 start its own, incremental collections before the heap has grown by this much. */
   limitHeapGrowth(sizeBytes: number): void;
+  /** See `PagePool.trim`. */
+  trimPool?(isShort: boolean): void;
 }
 
 export interface HeldMemoryOptions {
@@ -101,6 +104,7 @@ export class HeldMemory {
     this.#ports.limitHeapGrowth(allowedBytes / 2);
     const leftBytes = this.#lowestBytes + allowedBytes - extraBytes;
     const isUnusual = this.#overheadBytes > this.#options.usualOverheadBytes();
+    this.#ports.trimPool?.(isUnusual);
     // Growing data will soon need the part of the overhead that has become garbage.
     const hasGrown = this.#options.dataBytes() > this.#dataAtCollectionBytes + allowedBytes / 2;
     if (leftBytes < 0 || (isUnusual && hasGrown)) this.#collect(MIN_RECHECK_MS);
@@ -133,18 +137,36 @@ export class HeldMemory {
 /** By default V8 lets the heap grow by up to 300 % between collections, which the value 0 selects. */
 const GROWTH_PERCENTS = [300, 100, 50, 25, 10];
 
+/** V8's `gc`. The argument `true` asks for a minor collection. */
+type Collect = (how?: true | { type: 'major'; execution: 'sync'; flavor: 'last-resort' }) => void;
+
 function processPorts(): MemoryPorts {
-  let gc: ((isMinor?: true) => void) | undefined;
+  let exposed: Collect | undefined;
+  const gc: Collect = (...how) => {
+    if (exposed === undefined) setFlagsFromString('--expose-gc');
+    (exposed ??= runInNewContext('gc') as Collect)(...how);
+  };
+  const pool = new PagePool({
+    nowMs: () => performance.now(),
+    heap() {
+      const { total_heap_size: totalBytes, used_heap_size: usedBytes } = getHeapStatistics();
+      return { totalBytes, usedBytes };
+    },
+    emptyPool: () => gc({ type: 'major', execution: 'sync', flavor: 'last-resort' }),
+  });
+  // Node.js 20 returns the pages after any collection.
+  const hasPool = Number.parseInt(process.versions.node, 10) > 20;
   let growthPercent = GROWTH_PERCENTS[0];
   return {
     nowMs: () => performance.now(),
     heldBytes: () => machine.heldBytes(),
     collect() {
-      if (gc === undefined) setFlagsFromString('--expose-gc');
-      gc ??= runInNewContext('gc') as () => void;
       gc();
       // A background thread frees dead buffers, and the next collection waits for it.
       gc(true);
+    },
+    trimPool(isShort) {
+      if (hasPool) pool.trim(isShort);
     },
     limitHeapGrowth(sizeBytes) {
       const maxPercent = (100 * sizeBytes) / getHeapStatistics().used_heap_size;
