@@ -10,7 +10,7 @@ const scenariosOf = (load: Load) =>
 
 export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
   {
-    id: 940,
+    id: 1330,
     title: "a client delivers the leader's answer without a confirmation",
     takenFrom: 'https://github.com/deventlab/d-engine/issues/381',
     edits: [{ file: READS, find: 'if (this.#missingCount === 0)', replace: 'if (true)' }],
@@ -18,7 +18,7 @@ export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
     kill: async (load) => (await scenariosOf(load)).readsNothingStaleFromADeposedLeader(),
   },
   {
-    id: 941,
+    id: 1331,
     title: 'the confirmation of one read also counts for the next',
     takenFrom: 'https://github.com/etcd-io/etcd/issues/20418',
     edits: [
@@ -43,7 +43,7 @@ export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
     kill: async (load) => (await scenariosOf(load)).readsNothingStaleFromADeposedLeader(),
   },
   {
-    id: 942,
+    id: 1332,
     title: 'the quorum of another configuration confirms a read',
     takenFrom: 'rule Q8',
     edits: [

@@ -152,7 +152,7 @@ export const RIDER_MUTANTS: readonly Mutant[] = [
     kill: async (load) => (await scenariosOf(load)).triesAWaiterOfItsOwnBatchAgain(),
   },
   {
-    id: 943,
+    id: 1333,
     title: 'a batch of waiters overtakes an earlier one that must first open a session',
     takenFrom: 'rule G17',
     edits: [
