@@ -145,4 +145,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [401, 12001n],
   [800, 13004n],
   [801, 13004n],
+  [1330, 15001n],
+  [1331, 15001n],
+  [1332, 15053n],
 ]);

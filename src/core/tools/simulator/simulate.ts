@@ -210,7 +210,7 @@ function finishRun(
   const narrowings = plan.narrowing && new Narrowings(world, plan.narrowing, prng.split('halves'));
   narrowings?.start(nemesis);
   startRedisClients(world, plan);
-  if (plan.hasReaders) world.addReader(READER_CLIENT).start();
+  if (workload === undefined && hasReaders(options.seed)) world.addReader(READER_CLIENT).start();
   // An archive would keep the log for a flush too, and so hide a fault.
   if (plan.redis?.hasFlushes === true)
     new FlushFollower(world, prng.split('flushes')).pollUntil(safetyMs * 1_000);

@@ -54,8 +54,9 @@ export class ConfirmedReads implements Sender {
 
   send<R extends Request>(request: R, options: SendOptions, settle: Settle<ResponseTo<R>>): void {
     const any: Request = request;
+    const settleAny = settle as Settle<unknown>;
     if (any.kind === 'redisRead' && any.isShort === true && any.batch.length <= MAX_BATCH_BYTES)
-      this.#read(any, options, settle as Settle<unknown>);
+      this.#read(any, options, settleAny);
     else this.#sender.send(request, options, settle);
   }
 

@@ -22,7 +22,7 @@ import {
 } from '../../../base/limits.js';
 import type { ReadOutcome } from '../../../logic/omnipaxos/omnipaxos.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
-import { isForLeader } from '../../../logic/wire/requests.js';
+import { isForLeader, type AnswerTo, type RequestOf } from '../../../logic/wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
 import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.js';
@@ -316,11 +316,18 @@ export class Reader {
     else refuse(read, refusal);
   }
 
+  #scan({ range }: RequestOf<'scan'>): AnswerTo<'scan'> {
+    const { store, appliedIdx } = this.#options.stateMachine;
+    const { items, hasMore } = store.scan(range);
+    // A scan that finds nothing still costs a search.
+    this.#scannedCount += 1 + items.length;
+    return { kind: 'items', items, hasMore, appliedIdx };
+  }
+
   #reply(read: Read): void {
     this.#release(read);
     const { requestId, sink, body } = read;
     const { stateMachine, consensus } = this.#options;
-    const { appliedIdx } = stateMachine;
     assertRule(stateMachine.isReadable, 'G21', 'a read sees an entry that is partly applied');
     switch (body.kind) {
       case 'get':
@@ -332,13 +339,9 @@ export class Reader {
       case 'locks':
         sink.reply(requestId, listLocks(this.#options, body.prefix));
         return;
-      case 'scan': {
-        const { items, hasMore } = stateMachine.store.scan(body.range);
-        // A scan that finds nothing still costs a search.
-        this.#scannedCount += 1 + items.length;
-        sink.reply(requestId, { kind: 'items', items, hasMore, appliedIdx });
+      case 'scan':
+        sink.reply(requestId, this.#scan(body));
         return;
-      }
       case 'confirmLeader':
         sink.reply(requestId, { kind: 'confirmedLeader', leadership: leadershipOf(consensus) });
         return;

@@ -216,8 +216,6 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     parts: usesRedis && options.hasSmallParts === true ? drawParts(prng.split('parts')) : undefined,
     /** Only `drawGatewayPlan` sets this. */
     gateways: undefined as GatewayPlan | undefined,
-    /** Only `drawReaderPlan` sets this. */
-    hasReaders: false,
     slowDisks,
     countsDowntime,
     narrowing: options.narrows && drawNarrowing(prng.split('narrowing'), options.narrows),
@@ -378,7 +376,6 @@ export function drawReaderPlan(prng: Prng, options: DrawOptions): RunPlan {
   return {
     ...drawPlan(prng, { ...options, nodeCount }),
     coordination: undefined,
-    hasReaders: true,
   };
 }
 
