@@ -82,6 +82,12 @@ export const SECTIONS: readonly Section[] = [
     measure: comparisonsOf('redis/main.js'),
   },
   {
+    name: 'latency',
+    title: "One caller's latency",
+    measure: ({ repetitions, durationSeconds }) =>
+      figuresOf('latency/main.js', `--repetitions ${repetitions} --duration ${durationSeconds}`),
+  },
+  {
     name: 'replicated',
     title: 'Jobs against a replicated Redis',
     repeatedLoads: /jobs/,
