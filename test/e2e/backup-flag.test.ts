@@ -53,6 +53,7 @@ describe('with start', () => {
     expect((await cluster.json('stop', '1')).backup).toEqual({
       outcome: 'stopped',
       isComplete: true,
+      until: expect.stringMatching(/^\d{4}-.*Z$/),
     });
     expect(await exported()).toContain('"last"');
     await cluster.ok('start');
