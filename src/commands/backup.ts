@@ -111,7 +111,7 @@ export default class Backup extends ClusterCommand {
       exclusive: ['follow', ...FOLLOW_FLAGS],
     }),
     'accept-disk': boolean({
-      description: 'let the archiver of FILE stop waiting for its disk, and begin a new archive',
+      description: 'let the archiver of FILE stop waiting for its disk, and use the current one',
       exclusive: ['follow', 'no-archive', ...FOLLOW_FLAGS],
     }),
     ...keyFileFlag(),

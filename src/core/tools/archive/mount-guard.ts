@@ -6,8 +6,8 @@
  * not a device number, because that number can change with each mount.
  */
 
-import { readdir, realpath, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { realpath, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
 
 import { advice, omnikv, renderAdvice } from '../../base/advice/index.js';
 import {
@@ -51,7 +51,8 @@ export class MountGuard {
     const expected = this.#unsaved ?? this.#recorded();
     // An unmounted disk can also uncover a third file system, such as /run under /run/media/disk.
     const isUncovered = !isSeparate || expected?.startsWith(`${mountPoint}/`) === true;
-    if (expected !== undefined && isUncovered && !(await this.#hasSnapshot()))
+    // An archive in the uncovered place proves no move: release 0.8.0 may have begun it there.
+    if (expected !== undefined && expected !== mountPoint && isUncovered)
       throw this.#unmounted(expected);
     const current = isSeparate ? mountPoint : undefined;
     if (current !== expected || this.#unsaved !== undefined) this.#record(current);
@@ -85,13 +86,6 @@ export class MountGuard {
     return (this.#disk = { device, mountPoint, isSeparate });
   }
 
-  /** An archive that was moved has a snapshot. A log object may come from a put that raced the unmount. */
-  async #hasSnapshot(): Promise<boolean> {
-    const places = [this.#location, join(this.#location, this.#cluster.clusterId)];
-    const names = await Promise.all(places.map((place) => readdir(place).catch(() => [])));
-    return names.flat().some((name) => name.endsWith('.snapshot'));
-  }
-
   #recorded(): string | undefined {
     const { layout } = this.#cluster;
     try {
@@ -121,7 +115,7 @@ export class MountGuard {
       layout === undefined || this.#unsaved !== undefined
         ? 'restart the archiver'
         : omnikv`backup ${this.#location} --accept-disk --dir ${layout.directory}`;
-    const text = advice`the archive's disk is not mounted at ${mountPoint}. Mount it, or begin a new archive on the disk that is there now: ${accept}`;
+    const text = advice`the archive's disk is not mounted at ${mountPoint}. Mount it, or keep the archive on the disk that is there now: ${accept}`;
     return new StoreError('unavailable', renderAdvice(text));
   }
 }
