@@ -1,9 +1,18 @@
 /** `stop` and `restart` do not discard data that is only in a node's memory. A full disk needs root. */
 
 import { spawnSync } from 'node:child_process';
-import { readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  openSync,
+  readdirSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { afterAll, afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
+import { connect } from '../../src/core/entry-points/api/index.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -91,6 +100,22 @@ it('saves the data of nodes that can elect no leader, because their segments wer
   await cluster.ok('restore', '../saved.omnikv', '--force', '--nodes', '1');
   await cluster.ok('start');
   expect(await cluster.ok('get', 'order')).toBe('paid');
+});
+
+it('refuses after a few bytes of a busy segment were overwritten', async () => {
+  const cluster = new TempCluster('c');
+  onTestFinished(() => cluster.dispose());
+  await cluster.ok('init', '--nodes', '1');
+  await cluster.ok('start');
+  const client = await connect({ dir: cluster.directory });
+  onTestFinished(() => client.close());
+  await client.put('large', LARGE);
+  const file = openSync(filesIn(cluster, 'log').at(-1)!, 'r+');
+  writeSync(file, 'damage', 300_000);
+  closeSync(file);
+  // This write hides the change. It stays unanswered if a periodic check has come first.
+  void client.put('order', 'paid').catch(() => undefined);
+  await expectRefusal(cluster, 'stop');
 });
 
 it('stops a node that does not answer, and passes on why it has failed', async () => {

@@ -3,6 +3,8 @@
 import { describe, expect, it } from 'vitest';
 import { readTailNote } from '../../../src/core/io/storage/directory/tail-note.js';
 import { verifyLog } from '../../../src/core/io/storage/inspection.js';
+import { crashStates } from '../../support/crash-states.js';
+import { entry, StorageBench } from '../../support/storage-bench.js';
 import { sweep } from '../../support/sweep.js';
 import { ACCIDENTS, RunningLog, runStory, TARGETS, type Story } from './changed-files.js';
 import { settle } from './deleted-files.js';
@@ -132,6 +134,77 @@ describe('an older copy of the last segment', () => {
       expect(await run.nextStart()).toBe('refused');
     },
   );
+});
+
+describe('a thorough check', () => {
+  it.each([
+    { where: 'in a large write', offset: 100_000, size: 300_000, later: 0 },
+    { where: 'before the sample', offset: 500, size: 200, later: 0 },
+    { where: 'in a segment that is closed since', offset: 500, size: 300_000, later: 1 },
+  ])('finds damage $where, which the periodic one misses', async ({ offset, size, later }) => {
+    const run = await new RunningLog(100, 400_000).create();
+    const path = run.tail;
+    await run.append(1, 20_000);
+    await run.inspect(true);
+    await run.append(1, size);
+    await run.append();
+    run.disk.bytesOf(path)[offset]! ^= 1;
+    await run.append(later, size);
+    await run.inspect();
+    expect([run.log.repair.damagedPaths, await run.nextStart()]).toEqual([[], 'refused']);
+    await run.inspect(true);
+    expect(run.log.repair.damagedPaths).toEqual([path]);
+  });
+
+  it('suspects nothing in a busy log, and reads a closed segment only once', async () => {
+    const run = await new RunningLog().create();
+    const writes = run.append(70);
+    while (run.confirmedCount < 100) await run.inspect(true);
+    await writes;
+    await run.inspect(true);
+    const { rereadCount } = run.log.repair;
+    await run.inspect(true);
+    expect([run.bench.warnings, run.log.repair.rereadCount]).toEqual([[], rereadCount + 1]);
+  });
+});
+
+it('a check tells while it verifies a changed segment, but not for its own writes', async () => {
+  const run = await new RunningLog().create();
+  const seen = new Set<boolean>();
+  run.disk.fault = () => void seen.add(run.log.repair.isVerifyingChange);
+  await run.append(20);
+  await run.inspect(true);
+  expect(seen.has(true)).toBe(false);
+  run.disk.touchCount += 1;
+  await run.inspect();
+  expect([seen.has(true), run.log.repair.isVerifyingChange]).toEqual([true, false]);
+});
+
+it('a power cut in a stop that repairs a file leaves no note ahead of an unsynced log', async () => {
+  const bench = new StorageBench({ logOptions: { sync: 'never' } });
+  const [disk, log] = [bench.fileSystem, await bench.create()];
+  log.repair.watch(100);
+  log.holdToMembership(1, {
+    configurationId: 1,
+    members: [1],
+    readQuorumSize: 1,
+    writeQuorumSize: 1,
+  });
+  log.submit([{ kind: 'setPromise', ballot: { configurationId: 1, n: 1, priority: 0, pid: 1 } }]);
+  log.submit([{ kind: 'appendOnPrefix', fromIdx: 0, entries: [entry(0, 200)] }]);
+  await log.flush();
+  await settle();
+  disk.remove('/data/members.json');
+  const from = disk.changes.length;
+  await log.close();
+  expect(log.repair.repairCount).toBe(1);
+  for (const state of crashStates(disk, { seed: 'stop', pairs: 0, mixtures: 1, from })) {
+    // Unsynced writes can also reach the disk out of order, which is another error.
+    const outcome = await StorageBench.after(state.fileSystem)
+      .open()
+      .then(() => 'opened', String);
+    expect(outcome, state.label).not.toContain('had reached record');
+  }
 });
 
 it('a program may remove its whole directory before it closes the log', async () => {

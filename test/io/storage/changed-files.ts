@@ -131,12 +131,12 @@ export class RunningLog {
   }
 
   /** Runs the periodic check, and the repair that it starts. */
-  async inspect(): Promise<void> {
+  async inspect(isThorough = false): Promise<void> {
     if (this.maxHandles === 0) return;
     const { disk, log } = this;
     const logNames = disk.status('/data/log') ? disk.list('/data/log') : [];
     const listing = { logNames, statusOf: (path: string) => disk.status(path) };
-    await new Promise<void>((resolve) => log.repair.inspect(resolve, listing));
+    await new Promise<void>((resolve) => log.repair.inspect(resolve, listing, isThorough));
   }
 
   /** What a start finds if the process dies now. Throws if the log is shorter than confirmed. */

@@ -219,6 +219,11 @@ export class ClusterLayout {
     return join(this.runDirectory, `node${pid}.starved`);
   }
 
+  /** An empty file that asks a node for a thorough check of its segments, before a stop. */
+  verifyRequestFile(pid: number): string {
+    return join(this.runDirectory, `node${pid}.verify`);
+  }
+
   /** The file that records why a node failed to start or exited. */
   failureFile(pid: number): string {
     return join(this.runDirectory, `node${pid}.failure.json`);

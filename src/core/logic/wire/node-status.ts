@@ -116,6 +116,10 @@ export interface NodeStatus {
   readonly disk?: DiskSpace;
   /** @internal How long ago the last finished check of the data files began. Release 0.8.0 omits it. */
   readonly fileCheckAgeMs?: number | undefined;
+  /** @internal Grows while the thorough check before a stop makes progress. */
+  readonly rereadSegmentCount?: number | undefined;
+  /** @internal Set while the node reads a data file that another program has changed. */
+  readonly isVerifyingChange?: true | undefined;
   /** The resident memory of the process. Older nodes omit this field. */
   readonly memoryBytes?: number;
   /** The memory that the data takes and may take, of the heap or in all, whichever is fuller (R12). */

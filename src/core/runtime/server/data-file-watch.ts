@@ -7,6 +7,7 @@ import { statusOf } from '../../io/platform/node/node-file-system.js';
 import type { FileStatus } from '../../io/platform/ports/index.js';
 import type { FileRepair } from '../../io/storage/repair/file-repair.js';
 import type { NodeCondition } from '../../logic/wire/node-conditions.js';
+import type { NodeStatus } from '../../logic/wire/node-status.js';
 
 const CHECK_MS = 1_000;
 /** How long `status` mentions a finished repair, because the cause may delete the files again. */
@@ -22,6 +23,7 @@ export class DataFileWatch {
   /** The latest check, and the latest verification of the snapshot. */
   #checked = Promise.resolve();
   #verified = Promise.resolve();
+  #snapshotVerificationCount = 0;
   #timer: NodeJS.Timeout | undefined;
   #lastRepair = { count: 0, atMs: -Infinity };
 
@@ -40,17 +42,32 @@ export class DataFileWatch {
       : [];
   }
 
+  /** What a running check is doing, whose result `conditions` cannot show yet. */
+  get progress(): Pick<NodeStatus, 'rereadSegmentCount' | 'isVerifyingChange'> {
+    const { rereadCount, isVerifyingChange } = this.#repair;
+    return {
+      rereadSegmentCount: rereadCount || undefined,
+      isVerifyingChange: isVerifyingChange || this.#snapshotVerificationCount > 0 || undefined,
+    };
+  }
+
   start(openFileLimit: number): void {
     const maxHandles = Math.max(MIN_HANDLES, Math.floor((openFileLimit - CONNECTION_FILES) / 2));
     this.#repair.watch(maxHandles, () => {
-      this.#verified = new Promise((resolve) => this.#verifySnapshot(resolve));
+      this.#snapshotVerificationCount += 1;
+      this.#verified = new Promise<void>((resolve) => this.#verifySnapshot(resolve)).finally(() => {
+        this.#snapshotVerificationCount -= 1;
+      });
     });
     this.#timer = setTimeout(() => void this.checkNow(), CHECK_MS).unref();
   }
 
-  /** Resolves when `conditions` shows every change that was made to the files before this call. */
-  async checkNow(): Promise<void> {
-    this.#checked = this.#checked.then(() => this.#check());
+  /**
+   * Resolves when `conditions` shows the changes that were made to the files before this call. Only a
+   * thorough check finds every change to a segment that the log was writing at the time.
+   */
+  async checkNow(isThorough = false): Promise<void> {
+    this.#checked = this.#checked.then(() => this.#check(isThorough));
     await this.#checked;
     this.#timer?.refresh();
     await this.#verified;
@@ -62,14 +79,18 @@ export class DataFileWatch {
   }
 
   /** Lists the files in a pool thread, so that a stalled disk does not block the event loop (R8). */
-  async #check(): Promise<void> {
+  async #check(isThorough: boolean): Promise<void> {
     const statuses = new Map<string, FileStatus | undefined>();
     const logNames = await readdir(this.#repair.directories[0]).catch(() => []);
     for (const path of this.#repair.paths)
       statuses.set(path, await stat(path, { bigint: true }).then(statusOf, () => undefined));
     if (this.#timer === undefined) return;
     await new Promise<void>((resolve) => {
-      this.#repair.inspect(resolve, { logNames, statusOf: (path) => statuses.get(path) });
+      this.#repair.inspect(
+        resolve,
+        { logNames, statusOf: (path) => statuses.get(path) },
+        isThorough,
+      );
     });
     this.#noteRepairs();
   }

@@ -130,7 +130,10 @@ export class ServerNode {
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
   readonly #requests = new RequestMeter(nodeClock);
   readonly #memory: NodeMemory;
-  readonly #fileCheck = new StatusFileCheck(() => this.#host.dataFiles.checkNow());
+  readonly #fileCheck = new StatusFileCheck(
+    () => this.#options.layout.verifyRequestFile(this.#options.config.omniPaxos.pid),
+    (isThorough) => this.#host.dataFiles.checkNow(isThorough),
+  );
   readonly #backups: BackupWatch;
   readonly #loopDelay = new LoopDelay();
   readonly #watch: SymptomWatch;
@@ -722,6 +725,7 @@ export class ServerNode {
     const replaced = isLoading ? [] : predecessorsOf(this.#stateMachine.store.redis);
     const status: NodeStatus = {
       fileCheckAgeMs: this.#fileCheck.poll(),
+      ...this.#host.dataFiles.progress,
       backupFileAgeMs: this.#backups.fileAgeMs,
       memoryBytes: residentBytes(),
       memory: isLoading ? undefined : this.#describeMemory(),

@@ -71,8 +71,8 @@ export function isLastHeader(
   return readRecordHeader(bytes, 0, recordSeed(identity))?.headerCrc === end.headerCrc;
 }
 
-/** Whether recovery would accept the segment, and find its records up to exactly `end`. */
-export function* verifyingSegment(
+/** Whether the segment's records are intact up to `end`. The log may be writing further ones. */
+export function* verifyingRecords(
   file: FileHandle,
   end: RecordsEnd,
   identity: DirectoryIdentity,
@@ -83,11 +83,20 @@ export function* verifyingSegment(
     const position = { nextLsn: firstLsn, prevHeaderCrc: chain };
     const scan = { bytes, seed: recordSeed(identity), segment: 'notLast', position } as const;
     const found = scanSegment(scan, () => undefined);
-    if (found.offset !== end.offset || found.position.prevHeaderCrc !== end.headerCrc) return false;
+    return found.offset === end.offset && found.position.prevHeaderCrc === end.headerCrc;
   } catch (error) {
     if (errorIdOf(error) === undefined) throw error;
     return false;
   }
+}
+
+/** Whether recovery would accept the segment, and find its records up to exactly `end`. */
+export function* verifyingSegment(
+  file: FileHandle,
+  end: RecordsEnd,
+  identity: DirectoryIdentity,
+): Generator<DiskCall, boolean> {
+  if (!(yield* verifyingRecords(file, end, identity))) return false;
   for (let position = end.offset; position < file.size(); position += FILL_BYTES) {
     const rest = yield* reading(file, position, FILL_BYTES);
     if (!isZero(rest, 0, rest.length)) return false;

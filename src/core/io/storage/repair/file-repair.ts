@@ -49,6 +49,8 @@ export interface Listing {
 export class FileRepair {
   /** The number of finished repairs that have changed a file. */
   repairCount = 0;
+  /** The number of segments that thorough inspections have read, which shows their progress. */
+  rereadCount = 0;
   /** Why the current repair cannot go on. The next check tries again. */
   obstacle: string | undefined;
   readonly #options: FileRepairOptions;
@@ -101,6 +103,10 @@ export class FileRepair {
 
   get isRepairing(): boolean {
     return this.#waiters !== undefined;
+  }
+
+  get isVerifyingChange(): boolean {
+    return this.#restorer.isVerifyingChange;
   }
 
   /** The segments that were cut or overwritten, and of which the node has no intact copy. */
@@ -199,9 +205,12 @@ export class FileRepair {
    * Like `check`, but also reads back what has changed, and so finds a file that was overwritten in
    * place. With a listing that shows no change, it makes no disk call. `done` is called once any
    * repair has ended or met an obstacle, because only then is it known whether a stop is safe.
+   * A thorough inspection also reads all of each segment that was only sampled.
    */
-  inspect(done: () => void, listing?: Listing): void {
-    this.#calls.run(this.#inspecting(listing), (error) => {
+  inspect(done: () => void, listing?: Listing, isThorough = false): void {
+    this.#calls.run(this.#inspecting(listing, isThorough), (error) => {
+      // A task is not resumed after an error.
+      this.#restorer.isVerifyingChange = false;
       if (error !== undefined && !isTemporary(error) && !this.#calls.hasEnded)
         this.#options.failed(error);
       if (this.isRepairing && !this.#awaitsRetry) this.#inspections.push(done);
@@ -271,7 +280,7 @@ export class FileRepair {
     }
   }
 
-  *#inspecting(given: Listing | undefined): Generator<DiskCall, void> {
+  *#inspecting(given: Listing | undefined, isThorough: boolean): Generator<DiskCall, void> {
     const { fileSystem, writer } = this.#options;
     const statusOf = given?.statusOf ?? ((path: string) => fileSystem.status(path));
     const isAmiss =
@@ -285,8 +294,13 @@ export class FileRepair {
       if (this.#calls.hasEnded || file.isSuspect === true || !this.#files.has(file)) continue;
       const isUnchanged =
         file.seen !== undefined && stampOf(statusOf(file.path)) === stampOf(file.seen);
-      if (isUnchanged && !this.#restorer.hasNewRecords(file)) continue;
-      if ((yield* this.#restorer.examining(file)) || !this.#files.has(file)) continue;
+      const isIdle = isUnchanged && !this.#restorer.hasNewRecords(file);
+      let isIntact = isIdle || (yield* this.#restorer.examining(file));
+      if (isIntact && isThorough && file.sample !== undefined) {
+        isIntact = yield* this.#restorer.rereading(file);
+        this.rereadCount += 1;
+      }
+      if (isIntact || !this.#files.has(file)) continue;
       file.isSuspect = true;
       this.check();
       // The directory is away, or a descriptor was lacking. The next inspection tries again.
@@ -337,7 +351,9 @@ export class FileRepair {
         this.#attempt();
       });
     }
-    // With `sync: 'never'`, the note could get ahead of a last segment that no repair syncs.
+    // With `sync: 'never'`, the note could get ahead of a last segment that no repair syncs. A stop
+    // needs the note anyway, because it may fail before it has examined that segment.
+    if (this.#isClosing) this.#try(() => this.handleOf(writer().path)?.syncNow());
     const isTailAtRisk = this.#isClosing || paths.includes(writer().path);
     const isUnnoted = isTailAtRisk && !this.#noteDurably();
     for (const directory of this.directories) {

@@ -13,7 +13,14 @@ import { parentOf } from '../directory/data-directory.js';
 import type { DirectoryIdentity } from '../format/identity.js';
 import { corruptData } from '../format/storage-errors.js';
 import type { RecordsEnd, SegmentWriter } from '../log/segment-writer.js';
-import { comparing, reading, readingBack, sampleOf, verifyingSegment } from './file-contents.js';
+import {
+  comparing,
+  reading,
+  readingBack,
+  sampleOf,
+  verifyingRecords,
+  verifyingSegment,
+} from './file-contents.js';
 import { stampOf, type NeededFile, type NeededFiles } from './needed-files.js';
 
 export interface FileRestorerOptions {
@@ -39,6 +46,8 @@ const NAMED_FILES = 8;
 export class FileRestorer {
   /** The new paths of the latest files that were set aside. */
   asidePaths: readonly string[] = [];
+  /** Whether `examining` is reading a segment that another program has changed. */
+  isVerifyingChange = false;
   readonly #options: FileRestorerOptions;
 
   constructor(options: FileRestorerOptions) {
@@ -68,10 +77,31 @@ export class FileRestorer {
     else if (file.kind === 'snapshot') snapshotChanged();
     // A segment switch or a write that is in flight explains the change.
     else if (end === undefined || (path === writer.path && writer.offset > end.offset)) return true;
-    else if ((yield* this.#using(path, 'read', (found) => this.#verifying(file, found))) !== true)
-      return false;
+    else {
+      this.isVerifyingChange = true;
+      const isIntact = yield* this.#using(path, 'read', (found) => this.#verifying(file, found));
+      this.isVerifyingChange = false;
+      if (isIntact !== true) return false;
+    }
     if (file.seen === seen) file.seen = status;
     return true;
+  }
+
+  /**
+   * Reads all records of a segment that `examining` has only sampled. The log's own writes hide the
+   * time of another program's, so damage between the samples shows in no other way.
+   */
+  *rereading(file: NeededFile): Steps<boolean> {
+    const { identity, writer } = this.#options;
+    const end = this.#endOf(file);
+    if (end === undefined) return true;
+    const isTail = file.path === writer().path;
+    const verifying = isTail ? verifyingRecords : verifyingSegment;
+    const isIntact = yield* this.#using(file.path, 'read', (found) =>
+      verifying(found, end, identity),
+    );
+    if (isIntact === true && !isTail) file.sample = undefined;
+    return isIntact === true;
   }
 
   /**

@@ -20,7 +20,7 @@ export interface NeededFile {
   sizeBytes?: number | undefined;
   /** Where the records of a closed segment end. */
   end?: RecordsEnd | undefined;
-  /** Set for a segment that this process has written. */
+  /** Set for a segment that this process has written, until it is closed and verified in full. */
   sample?: Sample | undefined;
   /** Whether the file awaits a repair, for which the log is suspended. */
   isSuspect?: boolean;

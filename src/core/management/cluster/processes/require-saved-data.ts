@@ -4,6 +4,8 @@
  * stopped, since a stop may be the only remedy for it.
  */
 
+import { unlink, writeFile } from 'node:fs/promises';
+
 import { advice, again, omnikv, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
@@ -12,16 +14,22 @@ import { NodeContact } from '../../admin/nodes/node-contact.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { manage } from './local-cluster.js';
 
-/** How long a node may take to answer, to check its files, and to finish a repair. */
+/** How long a node may take to answer, to check one more segment, and to finish a repair. */
 const WAIT_MS = 3_000;
+/** How long a node may take to verify a changed file, such as a large snapshot. */
+const VERIFY_MS = 30_000;
 const POLL_MS = 20;
 
 /** Throws `OMNIKV_UNSAVED_DATA` if one of these nodes could not start again from its files. */
 export async function requireSavedData(cluster: Cluster, pids: readonly number[]): Promise<void> {
   const contact = new NodeContact(manage(cluster));
-  const answers = await Promise.all(pids.map((pid) => findUnsaved(contact, pid))).finally(() =>
-    contact.close(),
-  );
+  const check = async (pid: number): Promise<readonly UnsavedData[]> => {
+    const request = cluster.layout.verifyRequestFile(pid);
+    // A read-only disk must not prevent a stop. The node then runs its ordinary check.
+    await writeFile(request, '', { flag: 'wx', mode: 0o600 }).catch(() => undefined);
+    return await findUnsaved(contact, pid).finally(() => unlink(request).catch(() => undefined));
+  };
+  const answers = await Promise.all(pids.map(check)).finally(() => contact.close());
   const found = answers.flat();
   if (found.length === 0) return;
   const causes = found.map(({ pid, text }) => `node ${pid}: ${text}`).join('; ');
@@ -29,13 +37,28 @@ export async function requireSavedData(cluster: Cluster, pids: readonly number[]
   throw new OmnikvError('OMNIKV_UNSAVED_DATA', message, { suggestions: waysOut(found) });
 }
 
-async function findUnsaved(contact: NodeContact, pid: number): Promise<readonly UnsavedData[]> {
-  const startedAtMs = nowMs();
+/** A check that makes no progress and has seen no change passes, because the disk may be stalled. */
+export async function findUnsaved(
+  contact: Pick<NodeContact, 'askOne'>,
+  pid: number,
+  now: () => number = nowMs,
+): Promise<readonly UnsavedData[]> {
+  const startedAtMs = now();
+  let limitMs = WAIT_MS;
+  let rereadCount: number | undefined;
   let found: readonly UnsavedData[] = [];
-  for (let waitedMs = 0; waitedMs < WAIT_MS; waitedMs = nowMs() - startedAtMs) {
+  for (let waitedMs = 0; waitedMs < limitMs; waitedMs = now() - startedAtMs) {
     const { status } = await contact.askOne(pid, WAIT_MS);
     if (status === undefined) break;
     found = unsavedDataOf(status);
+    const isVerifying = found.length === 0 && status.isVerifyingChange === true;
+    if (isVerifying)
+      found = [
+        { pid, text: 'a data file has changed, and is still being verified', canHeal: true },
+      ];
+    if (status.rereadSegmentCount !== rereadCount || (isVerifying && waitedMs < VERIFY_MS))
+      limitMs = now() - startedAtMs + WAIT_MS;
+    rereadCount = status.rereadSegmentCount;
     // A file may have been deleted just before this command, after the node's last check.
     const isCurrent = (status.fileCheckAgeMs ?? 0) <= waitedMs;
     if (isCurrent && found.every(({ canHeal }) => !canHeal)) break;

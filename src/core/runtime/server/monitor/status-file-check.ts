@@ -2,7 +2,12 @@
  * Checks the data files whenever a client asks for the status, so that `stop` need not wait for the
  * periodic check. The status reports the age of the last check instead of awaiting the new one,
  * because a node with a stalled disk must still answer (R8).
+ *
+ * Dashboards poll the status too, and a thorough check for each poll would slow the writes. `stop`
+ * therefore requests one with an empty file, which older nodes ignore.
  */
+
+import { unlink } from 'node:fs/promises';
 
 import { nodeClock } from '../../../io/platform/node/node-clock.js';
 
@@ -10,12 +15,14 @@ import { nodeClock } from '../../../io/platform/node/node-clock.js';
 const MIN_INTERVAL_MS = 250;
 
 export class StatusFileCheck {
-  readonly #check: () => Promise<void>;
+  readonly #requestFile: () => string;
+  readonly #check: (isThorough: boolean) => Promise<void>;
   /** When the last finished check began. Opening the storage counts as the first one. */
   #checkedAtMs = nodeClock.nowMs();
   #isChecking = false;
 
-  constructor(check: () => Promise<void>) {
+  constructor(requestFile: () => string, check: (isThorough: boolean) => Promise<void>) {
+    this.#requestFile = requestFile;
     this.#check = check;
   }
 
@@ -25,7 +32,11 @@ export class StatusFileCheck {
     const ageMs = Math.ceil(nowMs - this.#checkedAtMs);
     if (this.#isChecking || ageMs < MIN_INTERVAL_MS) return ageMs;
     this.#isChecking = true;
-    void this.#check().then(() => {
+    const isRequested = unlink(this.#requestFile()).then(
+      () => true,
+      () => false,
+    );
+    void isRequested.then(this.#check).then(() => {
       this.#isChecking = false;
       this.#checkedAtMs = nowMs;
     });
