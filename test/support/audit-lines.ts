@@ -40,6 +40,7 @@ export class AuditLines {
       audit: this.log,
       meter: new RequestMeter({ nowMs: () => 0 }),
       replica: {
+        followedBallot: undefined,
         submit: (sink, { id }) => sink.reply(id, answer),
         handOver: () => undefined,
         checkRights: () => (isDenied ? answer : undefined),
