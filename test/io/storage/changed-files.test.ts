@@ -16,7 +16,8 @@ const CORRUPT = { code: 'OMNIKV_CORRUPT_DATA' };
 function mayRefuse({ target, accident }: Story): boolean {
   if (target === 'the data directory') return accident !== 'replaced';
   if (target === 'IDENTITY') return accident === 'deleted';
-  if (['LOCK', 'members.json', 'the spare segment'].includes(target)) return false;
+  if (target === 'LOCK' || target === 'members.json') return false;
+  // During a switch, even the spare holds something: the header of the next segment.
   return accident === 'overwritten' || accident === 'truncated';
 }
 

@@ -253,7 +253,11 @@ export async function runStory({
     if (isUnchecked) return await run.nextStart();
     await goOn();
     await run.log.close().catch(() => undefined);
-    if ((await run.nextStart()) === 'refused') return 'refused';
+    if ((await run.nextStart()) === 'refused') {
+      const isSegment = target.endsWith('segment') || target === 'log/';
+      assert.ok(!isSegment || run.log.failure !== undefined, 'the log has not noticed the damage');
+      return 'refused';
+    }
     await run.open();
     await run.append();
   }

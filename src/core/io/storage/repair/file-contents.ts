@@ -8,7 +8,11 @@ import type { DiskCall } from '../directory/background-calls.js';
 import { recordSeed, type DirectoryIdentity } from '../format/identity.js';
 import { align8, isZero } from '../format/little-endian.js';
 import { isBodyIntact, readRecordHeader, RECORD_HEADER_BYTES } from '../format/record.js';
-import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
+import {
+  decodeSegmentHeader,
+  SEGMENT_HEADER_BYTES,
+  type SegmentHeader,
+} from '../format/segment-header.js';
 import type { RecordsEnd } from '../log/segment-writer.js';
 import { scanSegment } from '../recovery/log-scan.js';
 
@@ -58,6 +62,7 @@ export function* readingBack(
     if (header === undefined || (isWhole && !isBodyIntact(found, at, header))) return undefined;
     at += align8(header.sizeBytes);
   }
+  if (!headerIn(yield* reading(file, 0, SEGMENT_HEADER_BYTES), identity)) return undefined;
   const last = yield* reading(file, end.lastOffset, RECORD_HEADER_BYTES);
   return isLastHeader(last, end, identity) ? { offset: end.offset, bytes } : undefined;
 }
@@ -78,16 +83,12 @@ export function* verifyingRecords(
   identity: DirectoryIdentity,
 ): Generator<DiskCall, boolean> {
   const bytes = yield* reading(file, 0, end.offset);
-  try {
-    const { firstLsn, chain } = decodeSegmentHeader(bytes, identity, 'the segment');
-    const position = { nextLsn: firstLsn, prevHeaderCrc: chain };
-    const scan = { bytes, seed: recordSeed(identity), segment: 'notLast', position } as const;
-    const found = scanSegment(scan, () => undefined);
-    return found.offset === end.offset && found.position.prevHeaderCrc === end.headerCrc;
-  } catch (error) {
-    if (errorIdOf(error) === undefined) throw error;
-    return false;
-  }
+  const header = headerIn(bytes, identity);
+  if (header === undefined) return false;
+  const first = { nextLsn: header.firstLsn, prevHeaderCrc: header.chain };
+  const scan = { bytes, seed: recordSeed(identity), segment: 'notLast', position: first } as const;
+  const found = scanSegment(scan, () => undefined);
+  return found.offset === end.offset && found.position.prevHeaderCrc === end.headerCrc;
 }
 
 /** Whether recovery would accept the segment, and find its records up to exactly `end`. */
@@ -102,6 +103,15 @@ export function* verifyingSegment(
     if (!isZero(rest, 0, rest.length)) return false;
   }
   return true;
+}
+
+function headerIn(bytes: Uint8Array, identity: DirectoryIdentity): SegmentHeader | undefined {
+  try {
+    return decodeSegmentHeader(bytes, identity, 'the segment');
+  } catch (error) {
+    if (errorIdOf(error) === undefined) throw error;
+    return undefined;
+  }
 }
 
 /** Whether two files have the same contents. */
