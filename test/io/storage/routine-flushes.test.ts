@@ -91,7 +91,7 @@ it("a full record keeps each database's latest and largest flush, and stores wha
   });
   const property = fc.property(flushes, (drawn) => {
     const rows = drawn.map(([dbs, sizeBytes, luck], index): RecordRow => {
-      const row = rowOf([dbs, sizeBytes], index);
+      const row = rowOf([[...dbs], sizeBytes], index);
       return luck > 0
         ? row
         : { ...row, base: undefined, change: { ...row.change, dropped: 'disk' } };
