@@ -21,7 +21,7 @@ const NOT_STATE = new Set(
     // Flow control.
     'transferPace inflight inflightBytes windowBytes _fetchedBytes _fetchedPosition',
     // What only the real election and M6 read.
-    'roundTrips _roundTrips backlogs _flushTime _acceptTimes _hurriedTicks _sampledAtTick',
+    'roundTrips _roundTrips backlogs _flushTime _acceptTimes _hurriedTicks _isRoundRestarted _sampledAtTick',
     '_decidedIdxs _connected _awaited _isHappy _answeredRounds',
   ].flatMap((names) => names.split(' ')),
 );

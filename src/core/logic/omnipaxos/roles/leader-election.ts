@@ -106,6 +106,8 @@ export class LeaderElection {
   /** The remaining ticks during which rounds end as soon as all connected peers have replied. */
   #hurriedTicks = 0;
   #isRoundOpen = true;
+  /** Whether a closed connection has restarted the round since the last one ended. */
+  #isRoundRestarted = false;
   #ballot: Ballot;
   #followed: Ballot;
   #isHappy = false;
@@ -283,6 +285,13 @@ export class LeaderElection {
     this.#adaptingRounds = 0;
     this.#excuse = undefined;
     this.#hurry();
+    // A round that waits for a silent peer would never end if a leader in a crash loop could restart
+    // it again and again (E5).
+    if (this.#isRoundRestarted) {
+      this.#replies.delete(pid);
+      return false;
+    }
+    this.#isRoundRestarted = true;
     return true;
   }
 
@@ -320,6 +329,7 @@ export class LeaderElection {
     const goesOnHurrying = this.#hurriedTicks > 0 && result.kind === 'unchanged' && !this.#isHappy;
     if (!goesOnHurrying) this.#hurriedTicks = 0;
     this.#isRoundOpen = false;
+    this.#isRoundRestarted = false;
     this.#lastReplies = this.#replies;
     this.#adaptingRounds = Math.max(0, this.#adaptingRounds - 1);
     this.#mayAdapt ||= this.#isHappy;
