@@ -54,7 +54,10 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
     ...named(configDirectory, /^backup\.disks(?:\.\d+\.tmp)?$/),
     ...named(runDirectory, /^redis\d*\.(?:sock|report(?:\.json)?|json(?:\.\d+\.tmp)?)$/),
     ...named(logDirectory, /^(?:node\d+|redis\d*|backup)\.log(?:\.1)?$/),
-    ...named(runDirectory, /^node\d+\.(?:sock|starved|(?:spawn\.|failure\.|supervisor\.)?json.*)$/),
+    ...named(
+      runDirectory,
+      /^node\d+\.(?:sock|starved|verify|(?:spawn\.|failure\.|supervisor\.)?json.*)$/,
+    ),
     ...named(
       runDirectory,
       /^(?:(?:links|members)\.json|dashboard\.(?:json|writers)|backup\.state|sockets|unused)(?:\.\d+\.tmp)?$|^probe\d+\.sock$/,
