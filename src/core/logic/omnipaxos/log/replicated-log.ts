@@ -10,7 +10,7 @@
  * acceptedRound never decrease.
  */
 
-import { assert, AssertionError } from '../../../base/assert.js';
+import { assert } from '../../../base/assert.js';
 import { MAX_INFLIGHT_BYTES } from '../../../base/limits.js';
 import type { Configuration } from '../../../base/membership.js';
 import {
@@ -28,6 +28,7 @@ import {
 import type { LogSlice, SnapshotInfo } from '../model/messages.js';
 import type { StopSign, StopSigns } from '../model/stop-sign.js';
 import {
+  assertEntryCount,
   storedStateOf,
   type Storage,
   type StorageBatch,
@@ -235,15 +236,8 @@ export class ReplicatedLog<T> {
   entries(fromIdx: LogIndex, toIdx: LogIndex, maxBytes?: number): readonly T[] {
     if (fromIdx >= toIdx) return [];
     const entries = this.#storage.entries(fromIdx, toIdx, maxBytes, 'byReference');
-    // The storage may be a user's. An extra entry could pass for a decided one, and a missing entry
-    // would shift all later ones on a follower.
-    const count = toIdx - fromIdx;
-    const minCount = maxBytes === undefined || maxBytes === Infinity ? count : 1;
-    if (entries.length >= minCount && entries.length <= count) return entries;
-    throw new AssertionError(
-      `the storage returned ${entries.length} entries for the range [${fromIdx}, ${toIdx}); ` +
-        'if it is your own, test it with storageContract from omnikv/testing',
-    );
+    assertEntryCount(entries.length, fromIdx, toIdx, maxBytes);
+    return entries;
   }
 
   /** Returns up to `maxBytes` of entries starting at `fromIdx`, but at least one entry. */

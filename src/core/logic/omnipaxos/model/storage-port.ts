@@ -10,6 +10,7 @@
  * Every implementation must pass `storageContract` from `omnikv/testing`.
  */
 
+import { AssertionError } from '../../../base/assert.js';
 import type { Configuration, Membership } from '../../../base/membership.js';
 import type { Ballot, LogIndex, Pid, StoragePosition } from './ballot.js';
 
@@ -81,6 +82,24 @@ export function storedStateOf(storage: Pick<Storage<unknown>, 'state'>): StoredS
     compactedIdx,
     configuration: state.configuration,
   };
+}
+
+/**
+ * Checks what `entries` has returned for a non-empty range, because the storage may be a user's. An
+ * extra entry could pass for a decided one, and a missing entry would shift all later ones on a follower.
+ */
+export function assertEntryCount(
+  count: number,
+  fromIdx: LogIndex,
+  toIdx: LogIndex,
+  maxBytes = Infinity,
+): void {
+  const maxCount = toIdx - fromIdx;
+  if (count <= maxCount && count >= (maxBytes === Infinity ? maxCount : 1)) return;
+  throw new AssertionError(
+    `the storage returned ${count} entries for the range [${fromIdx}, ${toIdx}); ` +
+      'if it is your own, test it with storageContract from omnikv/testing',
+  );
 }
 
 /**
