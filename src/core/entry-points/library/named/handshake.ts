@@ -111,7 +111,7 @@ export class Handshake<T> {
       peer.isAdmitted = false;
       peer.differedAtTick = nowTicks();
       warn(
-        `it ignores server ${from}, which has ${difference}. Check the settings and addresses of both`,
+        `it ignores server ${from}, which has ${difference}. Check the settings and addresses of both; a server that joins later needs isJoining`,
       );
       return;
     }

@@ -46,6 +46,7 @@ export type ProtocolEvent =
        * True if this server lacks entries that the snapshot covers. Fetch the snapshot from `from`,
        * or from any peer that offers an identical one, and call `installSnapshot`. Until then this
        * server stays behind, unless another peer still has the entries.
+       * A server with the option `snapshots` does all this by itself.
        */
       readonly isNeeded: boolean;
     };
