@@ -33,6 +33,7 @@ const OUT_OF_REACH = [
   'a TTL of 0',
   'no tickets',
   'a TTL that is set and kept',
+  'a quota that is set and kept',
   'a check without a condition',
   '${reply.kind} does not abort a transaction',
 ];

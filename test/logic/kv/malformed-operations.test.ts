@@ -58,3 +58,10 @@ it('rejects a transaction that was aborted by a successful statement', () => {
     'stored does not abort a transaction',
   );
 });
+
+it('rejects a quota that is both set and kept', () => {
+  const eviction = { keepsQuota: false, policy: 'noeviction', db: 0 } as const;
+  const bytes = encoded(writeOperation, { kind: 'setQuota', quotaBytes: 2 ** 30, eviction });
+  // The flag comes before the policy and the database.
+  expect(() => readOperation(readerOf(bytes.with(-3, 1)))).toThrow('a quota that is set and kept');
+});
