@@ -55,4 +55,32 @@ export const KEPT_BACKUP_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: NO_PROCESS,
     kill: story('waitsWithoutQuorum'),
   },
+  {
+    id: 873,
+    title: 'a stop ends with the backlog that the archiver was fetching',
+    takenFrom: 'rule Y65',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/archiver.ts',
+        find: '?? -Infinity) < stoppedAtMs',
+        replace: '?? -Infinity) < 0',
+      },
+    ],
+    unseenBySimulator: NO_PROCESS,
+    kill: story('asksAgainAfterBacklog'),
+  },
+  {
+    id: 874,
+    title: 'the last page of a backlog counts as a new answer of the leader',
+    takenFrom: 'rule Y65',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/log-copier.ts',
+        find: 'this.caughtUpAtMs = this.#leaderAskedAtMs',
+        replace: 'this.caughtUpAtMs = askedAtMs',
+      },
+    ],
+    unseenBySimulator: NO_PROCESS,
+    kill: story('isNotCompleteAtEndOfBacklog'),
+  },
 ];

@@ -13,7 +13,8 @@ import {
 } from '../../../src/core/management/cluster/directory/find-cluster.js';
 import { initCluster } from '../../../src/core/management/cluster/init-cluster.js';
 import { ArchiveKeeper } from '../../../src/core/services/archiver/archive-keeper.js';
-import { ArchivedWorld } from './archived-world.js';
+import type { LogPage } from '../../../src/core/tools/archive/model/ports.js';
+import { ArchivedWorld, restored } from './archived-world.js';
 
 const ignore = (): void => undefined;
 const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
@@ -63,6 +64,46 @@ export async function isCompleteOnlyWithLeader(): Promise<void> {
   } finally {
     world.dispose();
   }
+}
+
+/** The stop comes between two pages of a backlog, whose end the leader named before the last write. */
+async function stopInBacklog(isLeaderLost: boolean) {
+  const world = new ArchivedWorld();
+  const stop = new AbortController();
+  const cluster = { ...world.cluster };
+  const rest: LogPage[] = [];
+  let isComplete: boolean | undefined;
+  const readInPages: typeof cluster.readLog = function* (fromIdx) {
+    if (rest.length > 0) return rest.pop()!;
+    if (stop.signal.aborted && isLeaderLost)
+      throw new OmnikvError('OMNIKV_UNREACHABLE', 'no node answers');
+    const page = yield* world.cluster.readLog(fromIdx);
+    if (stop.signal.aborted) return page;
+    rest.push({ ...page, entries: page.entries.slice(1), isContinued: true });
+    world.put('last', '1');
+    stop.abort();
+    return { ...page, entries: page.entries.slice(0, 1) };
+  };
+  const writeBacklog = (): void => {
+    for (const key of ['first', 'second']) world.put(key, '1');
+    cluster.readLog = readInPages;
+  };
+  try {
+    const onEnd = (_: unknown, claim: boolean) => (isComplete = claim);
+    await world.follow(writeBacklog, { cluster, signal: stop.signal, onEnd });
+    const { store } = await restored(world.directory);
+    return { isComplete, hasLast: store.get('last') !== undefined };
+  } finally {
+    world.dispose();
+  }
+}
+
+export async function asksAgainAfterBacklog(): Promise<void> {
+  assert.deepEqual(await stopInBacklog(false), { isComplete: true, hasLast: true });
+}
+
+export async function isNotCompleteAtEndOfBacklog(): Promise<void> {
+  assert.deepEqual(await stopInBacklog(true), { isComplete: false, hasLast: false });
 }
 
 export function waitsWithoutQuorum(): Promise<void> {

@@ -164,7 +164,10 @@ export class Archiver {
   /** An orderly stop leaves no acknowledged write behind, if the leader answers at once. */
   *finish(): Task {
     if (!this.#isOpen) return;
-    while (this.#isFollowing() && (yield* this.#copy()));
+    const stoppedAtMs = this.#context.host.nowMs();
+    yield* this.#catchUp();
+    // That may only have finished a backlog whose end the leader had named before the stop.
+    if ((this.#copier.caughtUpAtMs ?? -Infinity) < stoppedAtMs) yield* this.#catchUp();
     this.#copier.close();
     yield* this.#copier.store();
   }
@@ -233,6 +236,10 @@ export class Archiver {
     throw new OmnikvError('OMNIKV_USAGE', message, {
       suggestions: ['Thaw its newest snapshot, or name a new location.'],
     });
+  }
+
+  *#catchUp(): Task {
+    while (this.#isFollowing() && (yield* this.#copy()));
   }
 
   /** Returns true if more can be copied at once. */

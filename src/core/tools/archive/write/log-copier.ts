@@ -47,12 +47,14 @@ export class LogCopier {
   /** Both clocks at the leader's last answer. */
   reading: Reading | undefined;
   fetchedBytes = 0;
+  /** Every write that was acknowledged before this time of the monotonic clock has been fetched. */
+  caughtUpAtMs: number | undefined;
   readonly #context: Context;
   readonly #clock: HostClock;
   /** The `connectionCount` at which the cluster's log was last known to continue the history. */
   #provenCount: number | undefined;
   /** These three are readings of the monotonic clock. */
-  #caughtUpAtMs: number | undefined;
+  #leaderAskedAtMs: number | undefined;
   #closedAtMs = -Infinity;
   #writtenAtMs: number;
 
@@ -130,7 +132,8 @@ export class LogCopier {
     this.#addSteps();
     buffer.add(page.entries, this.reading!);
     for (const entry of page.entries) this.fetchedBytes += entry.length;
-    if (buffer.end.idx >= page.decidedIdx) this.#caughtUpAtMs = askedAtMs;
+    // The later pages of a backlog repeat the end that the leader named for its first page (Y65).
+    if (buffer.end.idx >= page.decidedIdx) this.caughtUpAtMs = this.#leaderAskedAtMs;
     if (isCloseWanted || this.#isCloseDue(buffer, askedAtMs)) {
       if (buffer.hasWrites) this.#writtenAtMs = askedAtMs;
       this.#closedAtMs = askedAtMs;
@@ -169,7 +172,7 @@ export class LogCopier {
       history.stored = end;
       closed.shift();
     }
-    if (!history.buffer.hasWrites) history.completeAtMs = this.#caughtUpAtMs;
+    if (!history.buffer.hasWrites) history.completeAtMs = this.caughtUpAtMs;
   }
 
   /** Closes the open object unless it adds nothing. */
@@ -239,7 +242,7 @@ export class LogCopier {
     this.history = { id, buffer: new LogBuffer(start), stored: undefined, hasHadSnapshot: false };
     this.history.buffer.close();
     this.#provenCount = connectionCount;
-    this.#caughtUpAtMs = undefined;
+    this.caughtUpAtMs = undefined;
     this.#writtenAtMs = host.nowMs();
     if (old?.stored === undefined) return;
     const { idx: fromIdx, timeMs: sinceMs } = old.stored;
@@ -280,9 +283,11 @@ export class LogCopier {
   }
 
   *#read(fromIdx: number): Task<LogPage> {
+    const askedAtMs = this.#context.host.nowMs();
     const asked = this.#clock.read();
     const page = yield* this.#context.cluster.readLog(fromIdx);
     if (page.isContinued === true) return page;
+    this.#leaderAskedAtMs = askedAtMs;
     const { wallMs: answeredMs, uptimeMs } = this.#clock.read();
     // A step of the wall clock during the request must not widen the interval.
     const askedMs = Math.max(0, answeredMs - (uptimeMs - asked.uptimeMs));
