@@ -37,6 +37,15 @@ test.each(CLUSTERS)('a deposed leader of %j serves no stale read', async (option
   await expect(scenarios.readsNothingStaleFromADeposedLeader(options)).resolves.toBeUndefined();
 });
 
+test('a deposed leader serves no stale answer in parts', async () => {
+  const setup = await reading({ segmentBytes: 4 << 20 });
+  await setup.client.run('SETRANGE large 599999 x');
+  await setup.read(30);
+  await depose(setup);
+  const [[key, large]] = (await setup.client.run('MGET key large')) as [string[]];
+  expect([key, large!.length]).toEqual(['new', 600_000]);
+});
+
 test('a read asks the quorum of the new members', async () => {
   await expect(scenarios.asksTheQuorumOfTheNewMembers()).resolves.toBeUndefined();
 });
