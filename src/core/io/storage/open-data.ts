@@ -13,12 +13,13 @@ import { reasonOf } from '../../base/errors.js';
 import {
   checkDirectory,
   cleanDirectory,
-  createDataDirectory,
   doesRequireSnapshots,
+  fillDataDirectory,
   parentOf,
   readIdentity,
   snapshotFile,
   syncNameOf,
+  tryCreateDataDirectory,
   withoutTrailingSlash,
   writeLockText,
 } from './directory/data-directory.js';
@@ -162,7 +163,16 @@ export async function createData<T>(options: PersistentStorageOptions<T>): Promi
   const checksum = crc32(new TextEncoder().encode(name));
   const guard = await guards.acquire(`create-${parent ?? 'none'}-${checksum}`);
   try {
-    createDataDirectory({ fileSystem, random, path, identity: options.identity });
+    const creation = { fileSystem, random, path, identity: options.identity };
+    if (!tryCreateDataDirectory(creation)) {
+      // Containers can mount one volume at different paths, so only its own lock keeps them apart.
+      const held = await guards.acquire(checkDirectory(fileSystem, path).identity, path);
+      try {
+        fillDataDirectory(creation);
+      } finally {
+        await held.release();
+      }
+    }
   } finally {
     await guard.release();
   }

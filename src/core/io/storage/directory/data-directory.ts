@@ -1,7 +1,8 @@
 /**
  * Creates a data directory, and checks that an existing one may be used.
  *
- * Creation is atomic: the directory is built as `<path>.tmp`, synced and renamed (D3). A directory
+ * Creation is atomic: the directory is built as `<path>.tmp`, synced and renamed (D3). A mount point
+ * cannot be replaced, so it is filled in place, and gets its IDENTITY last. A directory
  * without its identity or its log is rejected and never initialised again, because a server that
  * has forgotten its promises can lose acknowledged writes, while one that is down cannot (P10).
  */
@@ -43,6 +44,11 @@ export const FLUSHES_FILE = 'FLUSHES';
 const LOG_DIRECTORY = 'log';
 const SNAPSHOT_DIRECTORY = 'snap';
 export const MEMBERSHIP_FILE = 'members.json';
+/** The future IDENTITY of a directory that is filled in place. It marks the other files as unfinished. */
+const CREATING_FILE = 'creating.tmp';
+const LOST_AND_FOUND = 'lost+found';
+/** The errors which say that a directory cannot be replaced, or that its parent is not writable. */
+const IRREPLACEABLE = new Set(['EBUSY', 'EXDEV', 'ENOTDIR', 'EACCES', 'EPERM', 'EROFS']);
 /** The files that a node of a cluster on several hosts keeps beside its log. */
 const NETWORK_FILES = [
   'node.pem',
@@ -139,6 +145,51 @@ export function createDataDirectory(options: CreateDataDirectoryOptions): Direct
   return identity;
 }
 
+/**
+ * Like `createDataDirectory`, but returns false for an unused directory that cannot be replaced, such
+ * as a mount point. The caller must then use `fillDataDirectory`.
+ */
+export function tryCreateDataDirectory(options: CreateDataDirectoryOptions): boolean {
+  const { fileSystem, path } = options;
+  const exists = withIo(path, 'looking at', () => fileSystem.status(path)) !== undefined;
+  const isUnused = exists && isDataAbsent(fileSystem, path);
+  if (isUnused && namesIn(fileSystem, path).length > 0) return false;
+  try {
+    createDataDirectory(options);
+    return true;
+  } catch (error) {
+    const errno = ((error as Error).cause as FileSystemError | undefined)?.code;
+    if (!isUnused || !IRREPLACEABLE.has(errno ?? '')) throw error;
+    withIo(path, 'creating', () => removeUnfinished(fileSystem, `${path}.tmp`));
+    return false;
+  }
+}
+
+/** Creates the data inside an unused directory, whose lock the caller must hold (D3). */
+export function fillDataDirectory(options: Omit<CreateDataDirectoryOptions, 'membership'>): void {
+  const { fileSystem, path } = options;
+  const identity = drawIdentity(options.identity, options.random);
+  // Another process may have filled the directory before this one got the lock.
+  if (!isDataAbsent(fileSystem, path)) checkIsFree(fileSystem, path);
+  const [marker, log, snap] = [`${path}/${CREATING_FILE}`, logPathOf(path), snapshotPathOf(path)];
+  const firstSegment = `${log}/${segmentFileName(1, 0)}`;
+  withIo(path, 'creating', () => {
+    // The marker is durable before the other files exist, and until they are gone.
+    for (const leftover of [firstSegment, log, snap, marker]) {
+      if (fileSystem.status(leftover) === undefined) continue;
+      fileSystem.remove(leftover);
+      fileSystem.syncDirectory(parentOf(leftover));
+    }
+    writeNewFile(fileSystem, marker, encodeIdentity(identity));
+    fileSystem.syncDirectory(path);
+    for (const directory of [log, snap]) fileSystem.makeDirectory(directory);
+    writeNewFile(fileSystem, firstSegment, encodeFirstSegment(identity));
+    for (const directory of [log, snap, path]) fileSystem.syncDirectory(directory);
+    fileSystem.rename(marker, `${path}/${IDENTITY_FILE}`);
+    fileSystem.syncDirectory(path);
+  });
+}
+
 function drawIdentity(given: StorageIdentity | undefined, random: Random): DirectoryIdentity {
   const dirId = hexOf(random.bytes(16));
   if (given === undefined) return { clusterId: hexOf(random.bytes(16)), pid: 0, dirId };
@@ -168,16 +219,49 @@ function checkIsFree(fileSystem: FileSystem, path: string): void {
   const what = names.includes(IDENTITY_FILE)
     ? 'a storage already exists there'
     : status.kind === 'directory'
-      ? `the directory is not empty (${names.slice(0, 3).join(', ')})`
+      ? `the directory is not empty (${names.slice(0, 3).join(', ')})${recoveredFilesNote(fileSystem, path, names)}`
       : 'a file already exists there';
   throw new OmnikvError('OMNIKV_STORAGE_EXISTS', `${path}: ${what}`);
 }
 
-/** Whether there is no data at the path: no directory, or an empty one. */
+/** Whether there is no data at the path: no directory, an empty one, or an unfinished creation. */
 export function isDataAbsent(fileSystem: FileSystem, path: string): boolean {
   const status = withIo(path, 'looking at', () => fileSystem.status(path));
   if (status === undefined) return true;
-  return status.kind === 'directory' && namesIn(fileSystem, path).length === 0;
+  if (status.kind !== 'directory') return false;
+  const names = namesIn(fileSystem, path);
+  // A directory that was ever opened also has a LOCK file.
+  const unfinished = names.includes(CREATING_FILE)
+    ? [CREATING_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY]
+    : [];
+  return names.every((name) =>
+    name === LOST_AND_FOUND
+      ? !hasRecoveredFiles(fileSystem, path)
+      : GUARD_FILE.test(name) || unfinished.includes(name),
+  );
+}
+
+/**
+ * Whether fsck has put files into `lost+found`, which may be those of an earlier log (P10). Usually only
+ * root can read that folder, even on a new disk, so an unreadable one counts as empty.
+ */
+function hasRecoveredFiles(fileSystem: FileSystem, path: string): boolean {
+  try {
+    return fileSystem.list(`${path}/${LOST_AND_FOUND}`).length > 0;
+  } catch (error) {
+    if ((error as FileSystemError).code === 'EACCES') return false;
+    throw ioError(`${path}/${LOST_AND_FOUND}`, 'listing', error);
+  }
+}
+
+function recoveredFilesNote(
+  fileSystem: FileSystem,
+  path: string,
+  names: readonly string[],
+): string {
+  return names.includes(LOST_AND_FOUND) && hasRecoveredFiles(fileSystem, path)
+    ? `; ${LOST_AND_FOUND} has recovered files, which may belong to an earlier log`
+    : '';
 }
 
 function namesIn(fileSystem: FileSystem, path: string): readonly string[] {
@@ -223,7 +307,10 @@ export function readIdentity({
     // The directory may already contain the socket file of this process's directory lock.
     const isEmpty = names.every((name) => GUARD_FILE.test(name));
     const found = isEmpty ? 'is empty or gone' : 'has no IDENTITY file';
-    throw dataMissing(path, `the data directory ${found}`);
+    throw dataMissing(
+      path,
+      `the data directory ${found}${recoveredFilesNote(fileSystem, path, names)}`,
+    );
   }
   const identity = decodeIdentity(
     withIo(file, 'reading', () => fileSystem.readFile(file)),
@@ -282,7 +369,7 @@ export function cleanDirectory(fileSystem: FileSystem, path: string): FoundFiles
       if (name.endsWith('.tmp') && fileSystem.status(file)?.kind === 'file') {
         fileSystem.remove(file);
       } else if (!isKnownName(name, directory === path)) {
-        unknown.push(file);
+        if (name !== LOST_AND_FOUND) unknown.push(file);
       } else if (snapshotIdxOf(name) !== undefined) {
         snapshots.push(file);
       } else if (name === FLUSHES_FILE) {
