@@ -151,8 +151,8 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/io/transport/unix-address.ts',
-        find: `  if (sizeBytes <= MAX_SOCKET_PATH_BYTES) return;`,
-        replace: `  if (path.length <= MAX_SOCKET_PATH_BYTES) return;`,
+        find: `  if (sizeBytes <= maxSocketPathBytes()) return;`,
+        replace: `  if (path.length <= maxSocketPathBytes()) return;`,
       },
     ],
     async kill(load) {

@@ -7,9 +7,9 @@ import { statSync } from 'node:fs';
 import { createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
 
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { machine } from '../../../src/core/io/platform/machine.js';
+import { maxSocketPathBytes } from '../../../src/core/io/platform/system.js';
 import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.js';
 import { checkSocketPath } from '../../../src/core/io/transport/unix-address.js';
 import { dial } from '../../../src/core/io/transport/dial.js';
@@ -35,8 +35,8 @@ const PATH_TOO_LONG = expect.objectContaining({ code: 'OMNIKV_PATH_TOO_LONG' }) 
 
 describe('socket paths', () => {
   it("N2: the system's longest path is accepted, and the socket is created at exactly that path", async () => {
-    const path = pathOf(machine.maxSocketPathBytes);
-    expect(Buffer.byteLength(path)).toBe(machine.maxSocketPathBytes);
+    const path = pathOf(maxSocketPathBytes());
+    expect(Buffer.byteLength(path)).toBe(maxSocketPathBytes());
     const server = createServer();
     await listenAt(server, path, nodeSocketFiles);
     expect(statSync(path).isSocket()).toBe(true);
@@ -56,12 +56,19 @@ describe('socket paths', () => {
     expect(() => dial(options, handlers)).toThrow(PATH_TOO_LONG);
   });
 
+  it('N2: systems other than Linux allow only 103 bytes', () => {
+    vi.stubEnv('OMNIKV_PLATFORM', 'portable');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect(() => checkSocketPath('x'.repeat(103))).not.toThrow();
+    expect(() => checkSocketPath('x'.repeat(104))).toThrow('103 are allowed');
+  });
+
   it('N2: bytes count, not characters', () => {
     const path = `/${'é'.repeat(54)}`;
     expect(path.length).toBeLessThan(107);
     expect(() => {
       checkSocketPath(path);
     }).toThrow('109 bytes');
-    expect(() => checkSocketPath(`/${'é'.repeat(53)}`)).not.toThrow();
+    expect(() => checkSocketPath(`/${'é'.repeat(51)}`)).not.toThrow();
   });
 });

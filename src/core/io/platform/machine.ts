@@ -8,7 +8,6 @@
 import { lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { MAX_PORTABLE_SOCKET_PATH_BYTES, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
 import { residentBytes } from './node/resident-bytes.js';
 import type { HeldDirectories } from './ports/held-directories.js';
 import { readCpuQuota, readMemoryLimit } from './linux/control-group.js';
@@ -47,8 +46,6 @@ export interface Machine {
   newDirectFiles(): DirectFiles | undefined;
   /** Direct I/O for large files, or undefined if they go through the page cache. */
   readonly largeFiles: LargeFiles | undefined;
-  /** The longest Unix socket path. A longer one is silently truncated or rejected (N2). */
-  readonly maxSocketPathBytes: number;
   /** The limit on open files and sockets. Node raises `ulimit -Sn` to `ulimit -Hn` at startup. */
   openFileLimit(): number;
   /**
@@ -108,7 +105,6 @@ const linux: Machine = {
   },
   newDirectFiles: () => new NodeDirectFiles(),
   largeFiles: new NodeLargeFiles(),
-  maxSocketPathBytes: MAX_SOCKET_PATH_BYTES,
   openFileLimit: readOpenFileLimit,
   oomKillCount: readOomKillCount,
   isRunnable: (osPid) => readProcessStat(osPid)?.state === 'R',
@@ -139,7 +135,6 @@ function createPortable(): Machine {
     readHeldDirectories: (paths) => readNamedGuards(guard, paths),
     newDirectFiles: () => undefined,
     largeFiles: undefined,
-    maxSocketPathBytes: MAX_PORTABLE_SOCKET_PATH_BYTES,
     openFileLimit: reportOpenFileLimit,
     oomKillCount: () => undefined,
     isRunnable: () => undefined,

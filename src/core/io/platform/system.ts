@@ -7,6 +7,7 @@
  */
 
 import { OmnikvError } from '../../base/errors.js';
+import { MAX_PORTABLE_SOCKET_PATH_BYTES, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
 
 const FORCED = 'portable';
 
@@ -16,6 +17,11 @@ export type SystemKind = 'linux' | 'portable' | 'unsupported';
 export function systemKind(platform: string = process.platform): SystemKind {
   if (platform === 'win32') return 'unsupported';
   return platform === 'linux' && process.env.OMNIKV_PLATFORM !== FORCED ? 'linux' : 'portable';
+}
+
+/** The longest Unix socket path. A longer one is silently truncated or rejected (N2). */
+export function maxSocketPathBytes(): number {
+  return systemKind() === 'linux' ? MAX_SOCKET_PATH_BYTES : MAX_PORTABLE_SOCKET_PATH_BYTES;
 }
 
 /**

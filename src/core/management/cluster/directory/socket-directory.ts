@@ -14,7 +14,7 @@ import { socketName } from '../../../io/config/cluster-layout.js';
 import { encodeSocketPointer, readSocketPointer } from '../../../io/config/socket-pointer.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { MAX_PID } from '../../../base/limits.js';
-import { machine } from '../../../io/platform/machine.js';
+import { maxSocketPathBytes } from '../../../io/platform/system.js';
 import { refusalOf, tryPrivateDirectory } from '../../../io/platform/node/private-directory.js';
 import { socketRefusal } from '../../../io/platform/node/socket-probe.js';
 import { listIfThere, removeIfEmpty, removeIfThere, writeFileAtomically } from './cluster-files.js';
@@ -66,8 +66,7 @@ export function removeSocketDirectory({
 async function problemOfRunDirectory({ layout }: PlacedCluster): Promise<string | undefined> {
   const { runDirectory } = layout;
   if (!isShortEnough(runDirectory)) {
-    const { maxSocketPathBytes } = machine;
-    return `sockets in ${runDirectory} would have names of more than ${maxSocketPathBytes} bytes`;
+    return `sockets in ${runDirectory} would have names of more than ${maxSocketPathBytes()} bytes`;
   }
   const refusal = await socketRefusal(runDirectory);
   return (
@@ -109,5 +108,5 @@ function candidatesOf({ environment, layout }: PlacedCluster): readonly string[]
 
 /** Whether a socket path in this directory is short enough for any pid. */
 function isShortEnough(directory: string): boolean {
-  return Buffer.byteLength(join(directory, socketName(MAX_PID))) <= machine.maxSocketPathBytes;
+  return Buffer.byteLength(join(directory, socketName(MAX_PID))) <= maxSocketPathBytes();
 }
