@@ -188,7 +188,7 @@ const registry = {
   OMNIKV_INCONSISTENT_COPY: {
     exit: EXIT.corrupt,
     meaning:
-      'The cluster directory was copied while its nodes were running, so their data is inconsistent. Starting it could overwrite decided entries.',
+      'Data was copied while its nodes were running, and is inconsistent. Starting it could overwrite decided entries.',
     next: 'Stop the nodes of the original, copy it again, then start both.',
   },
   OMNIKV_CORRUPT_DATA: {
@@ -292,7 +292,8 @@ const registry = {
   },
   OMNIKV_PATH_TOO_LONG: {
     exit: EXIT.invalidConfig,
-    meaning: 'No directory with a short enough name for the Unix sockets (107 bytes) was found.',
+    meaning:
+      'No directory with a short enough name for the Unix sockets (107 bytes, or 103 on macOS) was found.',
     next: 'Set XDG_RUNTIME_DIR or TMPDIR to a short path.',
   },
   OMNIKV_NETWORK_DISK: {

@@ -5,9 +5,11 @@
  * If a quorum of the copies lacks an entry that another copy has decided, it could decide a
  * different one. So the logs are compared before the first start. A copy is recognized by its run
  * files (`run/nodeN.json`, in which each running node records its process and data), which still
- * name the data directories of the original.
+ * name the data directories of the original. Data that was exchanged for a copy under a running node
+ * looks the same.
  */
 
+import { advice, replaceLostData } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import type { Configuration } from '../../../base/membership.js';
 import {
@@ -33,16 +35,21 @@ export async function checkCopy(cluster: Cluster): Promise<void> {
   const { verifyLog } = await import('../../../io/storage/index.js');
   const { fileSystem, layout } = cluster;
   const states = new Map<number, StoredState>();
+  let damage: string | undefined;
   for (const pid of cluster.pids) {
     const path = layout.nodeDataDirectory(pid);
     // A node without data is rejected separately, when it is launched (P10).
     if (fileSystem.status(`${path}/IDENTITY`) === undefined) continue;
     const { verdict, problems, state } = verifyLog({ fileSystem, path });
-    if (verdict === 'corrupt') throw inconsistent(cluster, problems[0]?.what ?? 'a log is damaged');
-    states.set(pid, state);
+    if (verdict === 'corrupt')
+      damage ??= `node ${pid}: ${problems[0]?.what ?? 'its log is damaged'}`;
+    else states.set(pid, state);
   }
-  const problem = findInconsistency(membersOnly(states), await readQuorumSizeOf(cluster, states));
-  if (problem !== undefined) throw inconsistent(cluster, problem);
+  // If no copy can start, the other nodes may. Each damaged one then reports its own error (D50).
+  if (damage !== undefined && states.size > 0 && !copied.some((pid) => states.has(pid))) return;
+  const problem =
+    damage ?? findInconsistency(membersOnly(states), await readQuorumSizeOf(cluster, states));
+  if (problem !== undefined) throw inconsistent(cluster, copied, problem);
   for (const pid of copied) forgetRunFile(cluster, pid);
 }
 
@@ -101,9 +108,20 @@ function isCopied(cluster: Cluster, pid: number): boolean {
   return named !== '' && data !== undefined && named !== data;
 }
 
-function inconsistent({ layout }: Cluster, problem: string): OmnikvError {
+function inconsistent(
+  { layout }: Cluster,
+  copied: readonly number[],
+  problem: string,
+): OmnikvError {
+  const paths = copied.map((pid) => layout.nodeDataDirectory(pid)).join(', ');
   return new OmnikvError(
     'OMNIKV_INCONSISTENT_COPY',
-    `${layout.directory} was copied while its nodes were running, and their data is inconsistent: ${problem}`,
+    `the data in ${paths} was copied from a running cluster, and is inconsistent: ${problem}`,
+    {
+      suggestions: [
+        'If you have copied the whole cluster, stop the nodes of the original, copy it again, then start both.',
+        advice`If a copy has replaced the data of a node, put the original back. Without the original, move the copy away, and treat that data as lost. ${replaceLostData()}`,
+      ],
+    },
   );
 }
