@@ -41,6 +41,7 @@ export class AuditLines {
       meter: new RequestMeter({ nowMs: () => 0 }),
       replica: {
         followedBallot: undefined,
+        hasFailed: false,
         submit: (sink, { id }) => sink.reply(id, answer),
         handOver: () => undefined,
         checkRights: () => (isDenied ? answer : undefined),

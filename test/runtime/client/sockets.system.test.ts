@@ -150,6 +150,7 @@ it('R4: gets a hundred large values at once', async () => {
     metrics: () => '',
     replica: {
       followedBallot: undefined,
+      hasFailed: false,
       submit: (sink, { id, body }) => {
         sink.reply(id, serve(body));
         setImmediate(() => service.flush());

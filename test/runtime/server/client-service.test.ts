@@ -63,6 +63,7 @@ function setUp() {
     metrics: () => '',
     replica: {
       followedBallot: undefined,
+      hasFailed: false,
       submit: (sink, request) => submitted.push({ sink, request }),
       handOver: (request, done) => handOvers.push({ ...request, done }),
       checkRights: () => undefined,

@@ -100,6 +100,7 @@ export class PersistentStorage<T> implements Storage<T> {
 
   /**
    * Creates a log. Throws OMNIKV_STORAGE_EXISTS if anything but an empty directory is at the path.
+   * The directory may be a mount point, with a `lost+found` that is empty or unreadable.
    */
   static async create<T>(options: PersistentStorageOptions<T>): Promise<PersistentStorage<T>> {
     return new PersistentStorage(options, await createData(options));
@@ -345,8 +346,8 @@ export class PersistentStorage<T> implements Storage<T> {
     try {
       return this.#log.read(fromIdx, toIdx, maxBytes);
     } catch (error) {
-      // The data is damaged or the disk is unreadable. In both cases the node must stop.
-      this.#fail(error);
+      // The caller cannot go on without the entries. The storage can, if a repair has taken over.
+      if (error !== this.repair.readError) this.#fail(error);
       throw error;
     }
   }
@@ -583,6 +584,7 @@ function readerOf(
     fileSystem,
     seed: recordSeed(identity),
     handleOf: (path) => repair.handleOf(path),
+    onDamage: (path, error) => repair.readFailed(path, error),
     pathOf: (seq) => log.paths.get(seq) ?? `segment ${seq}`,
   });
 }

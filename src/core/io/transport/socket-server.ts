@@ -111,6 +111,7 @@ export class SocketServer {
   #nextClientId = 1;
   #isAcceptPaused = false;
   #isStopping = false;
+  #rejectsPeers = false;
   #path: string;
   /** Identifies the socket file that this server created, to detect that it was replaced. */
   #fileIdentity: string | undefined;
@@ -188,6 +189,13 @@ export class SocketServer {
   /** Rejects new connections with `shuttingDown`. Existing connections stay open (S1). */
   stopAccepting(): void {
     this.#isStopping = true;
+  }
+
+  /** Closes all connections, as an exit would. From now on, only clients can connect. */
+  withdraw(): void {
+    this.#rejectsPeers = true;
+    this.#options.links.close();
+    for (const socket of this.#sockets) socket.closeAfterFlush({ kind: 'closedHere' });
   }
 
   /** Closes all connections and removes the socket file. Release the lock only afterwards (N3). */
@@ -274,7 +282,7 @@ export class SocketServer {
     const host = {
       pid,
       clusterId,
-      isStopping: this.#isStopping,
+      isStopping: this.#isStopping || (this.#rejectsPeers && hello.value.role === 'peer'),
       isFull: needsCapacity && !this.#hasCapacityForClient(),
       lowestPeerVersion: links.lowestVersion,
     };

@@ -81,6 +81,7 @@ export class Replica {
    */
   #isLeaving = false;
   #state: 'running' | 'stopping' | 'stopped' = 'running';
+  #hasFailed = false;
   #ticksSinceCheck = 0;
   /** The arrival time of this turn's first request, which all requests of the turn share. */
   #arrivedAtMs: number | undefined;
@@ -118,7 +119,7 @@ export class Replica {
 
   /** The pid of the leader that clients should contact, or 0 if it is unknown. */
   get leaderHint(): number {
-    return this.#consensus.getCurrentLeader()?.pid ?? 0;
+    return this.#hasFailed ? 0 : (this.#consensus.getCurrentLeader()?.pid ?? 0);
   }
 
   /** The ballot that this node confirms to a reading client (Q8). */
@@ -183,6 +184,10 @@ export class Replica {
   /** The round trip to the other members, which timeouts must allow for. 0 on a local network. */
   get roundTripMs(): number {
     return this.#parts.roundTripMs;
+  }
+
+  get hasFailed(): boolean {
+    return this.#hasFailed;
   }
 
   get isStopping(): boolean {
@@ -250,7 +255,8 @@ export class Replica {
   }
 
   status(): OmniPaxosStatus {
-    return this.#consensus.status();
+    const status = this.#consensus.status();
+    return this.#hasFailed ? withoutRole(status) : status;
   }
 
   /** Flushes what was written at start-up, and applies what is already decided. */
@@ -548,8 +554,24 @@ export class Replica {
   #fail(error: unknown): void {
     if (this.#state === 'stopped') return;
     this.#state = 'stopped';
+    this.#hasFailed = true;
     this.#options.handlers.onFatal(rootCause(error, this.#options.storage.failure));
   }
+}
+
+/** A failed protocol instance keeps its last role and peers, which would be a false claim. */
+function withoutRole(status: OmniPaxosStatus): OmniPaxosStatus {
+  return {
+    ...status,
+    role: 'follower',
+    phase: 'none',
+    leaderPid: undefined,
+    isServing: false,
+    election: { ...status.election, isHappy: false, hasQuorum: false },
+    peers: status.peers.map(({ pid }) => {
+      return { pid, isConnected: false, acceptedIdx: undefined, lastReply: undefined };
+    }),
+  };
 }
 
 /** Prefers the disk error, if there is one, to the failure that it caused. */

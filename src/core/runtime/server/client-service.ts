@@ -58,7 +58,7 @@ import { ticketBytes } from '../../logic/kv/locks.js';
 export interface ClientServiceOptions {
   readonly replica: Pick<
     Replica,
-    'submit' | 'handOver' | 'checkRights' | 'grantOf' | 'followedBallot'
+    'submit' | 'handOver' | 'checkRights' | 'grantOf' | 'followedBallot' | 'hasFailed'
   >;
   readonly members: () => AnswerTo<'members'>;
   /** Rejects with an `OmnikvError` if no invitation was created. */
@@ -107,6 +107,13 @@ const ANSWERS_WAIT: ServerReplyBody = {
   kind: 'refused',
   code: 'OMNIKV_OVERLOADED',
   message: 'too many responses are waiting to be read',
+  leader: 0,
+};
+
+const HAS_FAILED: ServerReplyBody = {
+  kind: 'refused',
+  code: 'OMNIKV_NOT_LEADER',
+  message: 'the node has failed, and serves no reads or writes',
   leader: 0,
 };
 
@@ -193,7 +200,9 @@ export class ClientService {
     const { body } = request;
     this.#options.onRequest?.(body);
     const message = body.kind === 'execute' ? this.#options.whyWaiting?.() : undefined;
-    if (message !== undefined) {
+    if (this.#options.replica.hasFailed && needsReplica(request)) {
+      sink.replyNow(request.id, HAS_FAILED);
+    } else if (message !== undefined) {
       const refusal = { kind: 'refused', code: 'OMNIKV_NO_QUORUM', message, leader: 0 } as const;
       sink.replyNow(request.id, refusal);
     } else if (connection.version < COORDINATION_VERSION && this.#exceedsQuota(request)) {
@@ -370,6 +379,17 @@ export class ClientService {
     // Consecutive responses usually go to the same connection, so this avoids most duplicates.
     if (this.#answered.at(-1) !== connection) this.#answered.push(connection);
   }
+}
+
+/** Whether the response would wait for a turn of the replica. */
+function needsReplica(request: ReceivedRequest): boolean {
+  const { kind } = request.body;
+  return (
+    isReplicaRequest(request) ||
+    kind === 'handOver' ||
+    kind === 'invite' ||
+    kind === 'rotateAuthority'
+  );
 }
 
 function noRescue(): Refusal {

@@ -18,6 +18,8 @@ const MIN_HANDLES = 16;
 const CONNECTION_FILES = 2_048;
 
 export class DataFileWatch {
+  /** Called after each check, when `conditions` and the snapshot's owner have its result. */
+  onChecked: (() => void) | undefined;
   readonly #repair: FileRepair;
   readonly #verifySnapshot: (done: () => void) => void;
   /** The latest check, and the latest verification of the snapshot. */
@@ -71,6 +73,7 @@ export class DataFileWatch {
     await this.#checked;
     this.#timer?.refresh();
     await this.#verified;
+    if (this.#timer !== undefined) this.onChecked?.();
   }
 
   stop(): void {

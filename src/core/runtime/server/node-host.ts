@@ -7,7 +7,8 @@
  * overlaps with its replacement (D20, N3). The owner also decides where `socketServer` listens.
  */
 
-import type { Audience } from '../../base/advice/index.js';
+import { recoverNodes, type Audience } from '../../base/advice/index.js';
+import { OmnikvError } from '../../base/errors.js';
 import type { OmniPaxosConfig } from '../../io/config/omnipaxos-config.js';
 import { formatEndpoint, type Endpoint } from '../../base/endpoint.js';
 import type { Credentials } from '../../base/identity.js';
@@ -83,6 +84,8 @@ export interface NodeHostOptions {
   readonly dataPath: string;
   /** Whether time in which no leader serves counts for TTLs (V12). */
   readonly countsDowntime: boolean;
+  /** Whether a backup can read the state from memory, which is a reason to outlive the log (D50). */
+  readonly servesMemory?: boolean;
   readonly stateMachine: KvStateMachine;
   readonly redisWorkLimit?: number | undefined;
   readonly memoryBudget?: ReplicaOptions['memoryBudget'];
@@ -117,7 +120,6 @@ export class NodeHost {
   readonly #ticks: TickDriver;
   /** The feature level (the version of the log's format) for which the links were last checked. */
   #level: number;
-  #hasFailed = false;
   /** Ends the wait for the hand-over in `stop`, which a failed replica would never finish. */
   #endLeaving: (() => void) | undefined;
 
@@ -201,7 +203,7 @@ export class NodeHost {
     const untilMs = nodeClock.nowMs() + SHUTDOWN_DRAIN_MS + this.replica.roundTripMs;
     return new Promise((resolve) => {
       const poll = (): void => {
-        const isOver = this.#hasFailed || nodeClock.nowMs() >= untilMs;
+        const isOver = this.replica.hasFailed || nodeClock.nowMs() >= untilMs;
         if (isOver || this.replica.underWayCount === 0) resolve();
         else nodeScheduler.after(5, poll);
       };
@@ -264,13 +266,41 @@ export class NodeHost {
           }
           handlers.onEvent(event);
         },
-        onFatal: (error) => {
-          this.#hasFailed = true;
-          this.#endLeaving?.();
-          handlers.onFatal(error);
-        },
+        onFatal: (error) => this.#handleFailure(error),
       },
     });
+  }
+
+  #handleFailure(error: unknown): void {
+    const { storage, stateMachine, servesMemory = false, handlers } = this.#options;
+    const { readError } = storage.repair;
+    const canSave = servesMemory && stateMachine.isReadable && !this.replica.isLoading;
+    const isStopping = this.#endLeaving !== undefined;
+    this.#endLeaving?.();
+    if (readError !== undefined && error === readError && canSave && !isStopping)
+      this.#withdraw(readError);
+    else handlers.onFatal(error);
+  }
+
+  /**
+   * Keeps the process alive after a read of a damaged segment, because its memory may hold the last
+   * copy of the data (D50). The read has interrupted a step of the protocol, so the replica never runs
+   * again: to peers and to pending requests, this is a crash. The node exits once its files are intact.
+   */
+  #withdraw(cause: Error): void {
+    const { storage, handlers, logger } = this.#options;
+    logger.error('node-withdrawn', { reason: cause.message });
+    nodeScheduler.defer(() => this.socketServer.withdraw());
+    this.dataFiles.onChecked = () => {
+      const isUnsaved =
+        storage.repair.isRepairing ||
+        this.replica.conditions.some(({ kind }) => kind === 'snapshotDamaged');
+      if (isUnsaved && storage.failure === undefined) return;
+      this.dataFiles.stop();
+      const message = `the log is intact again, but a read has failed, so the node must restart: ${cause.message}`;
+      const options = { cause, suggestions: [recoverNodes()] };
+      handlers.onFatal(storage.failure ?? new OmnikvError('OMNIKV_IO', message, options));
+    };
   }
 
   #buildLinks(): PeerLinks {

@@ -349,6 +349,7 @@ export class ServerNode {
       hasJoined: readMembershipFile(nodeFileSystem, dataPath)?.isJoining === true,
       storage: this.#storage,
       dataPath,
+      servesMemory: true,
       countsDowntime: config.countsDowntime !== false,
       stateMachine: this.#stateMachine,
       memoryBudget: this.#memory.budget,

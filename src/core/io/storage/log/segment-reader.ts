@@ -6,11 +6,12 @@
  * last record skips that check. Bytes that are not durable yet are never read.
  */
 
+import { isMissingFile } from '../../../base/system-error.js';
 import type { FileHandle, FileSystem } from '../../platform/ports/index.js';
 import type { RecordPlace } from './entry-index.js';
 import { align8 } from '../format/little-endian.js';
 import { isBodyIntact, readRecordHeader } from '../format/record.js';
-import { corruptData, withIo } from '../format/storage-errors.js';
+import { corruptData, ioError } from '../format/storage-errors.js';
 
 /** The read-ahead size, which lets a sequential read fetch many records in one system call. */
 const WINDOW_BYTES = 256 * 1024;
@@ -25,6 +26,7 @@ export class SegmentReader {
   readonly #fileSystem: FileSystem;
   readonly #pathOf: (seq: number) => string;
   readonly #handleOf: ((path: string) => FileHandle | undefined) | undefined;
+  readonly #onDamage: ((path: string, error: Error) => void) | undefined;
   readonly #seed: number;
   #open: { readonly seq: number; readonly handle: FileHandle } | undefined;
   #window: Window | undefined;
@@ -36,11 +38,14 @@ export class SegmentReader {
     readonly pathOf: (seq: number) => string;
     /** Returns a handle that is open already, and that works even if the file was deleted. */
     readonly handleOf?: (path: string) => FileHandle | undefined;
+    /** Called with the error for a changed or missing file, before it is thrown. */
+    readonly onDamage?: (path: string, error: Error) => void;
     readonly seed: number;
   }) {
     this.#fileSystem = options.fileSystem;
     this.#pathOf = options.pathOf;
     this.#handleOf = options.handleOf;
+    this.#onDamage = options.onDamage;
     this.#seed = options.seed;
   }
 
@@ -60,7 +65,9 @@ export class SegmentReader {
     const header = readRecordHeader(bytes, 0, this.#seed);
     if (header?.sizeBytes !== place.sizeBytes || !isBodyIntact(bytes, 0, header)) {
       const path = this.#pathOf(place.seq);
-      throw corruptData(path, place.offset, 'a record changed after it was written');
+      const error = corruptData(path, place.offset, 'a record changed after it was written');
+      this.#onDamage?.(path, error);
+      throw error;
     }
     this.#last = { place, bytes };
     return bytes;
@@ -80,7 +87,7 @@ export class SegmentReader {
 
   #readBytes(place: RecordPlace, length: number): Uint8Array {
     const path = this.#pathOf(place.seq);
-    return withIo(path, 'reading', () => {
+    try {
       const held = this.#handleOf?.(path);
       if (held !== undefined) return held.read(place.offset, length);
       if (this.#open?.seq !== place.seq) {
@@ -88,7 +95,11 @@ export class SegmentReader {
         this.#open = { seq: place.seq, handle: this.#fileSystem.open(path, 'read') };
       }
       return this.#open.handle.read(place.offset, length);
-    });
+    } catch (cause) {
+      const error = ioError(path, 'reading', cause);
+      if (isMissingFile(cause)) this.#onDamage?.(path, error);
+      throw error;
+    }
   }
 }
 

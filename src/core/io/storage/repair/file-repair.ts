@@ -53,6 +53,8 @@ export class FileRepair {
   rereadCount = 0;
   /** Why the current repair cannot go on. The next check tries again. */
   obstacle: string | undefined;
+  /** The error of the last read that has met a damaged or missing segment, and left it to a repair. */
+  readError: Error | undefined;
   readonly #options: FileRepairOptions;
   readonly #calls: BackgroundCalls;
   readonly #files: NeededFiles;
@@ -218,6 +220,14 @@ export class FileRepair {
     });
   }
 
+  /** Starts the repair of a segment in which a read has found damage, perhaps before any check. */
+  readFailed(path: string, error: Error): void {
+    const file = this.#files.get(path);
+    if (file === undefined) return;
+    this.#suspect(file);
+    if (this.isRepairing) this.readError = error;
+  }
+
   /** A step for a background task that must not run during a repair. */
   *whenComplete(): Generator<DiskCall, void> {
     if (this.isRepairing) yield (done) => this.#waiters!.push(() => done(undefined));
@@ -300,12 +310,15 @@ export class FileRepair {
         isIntact = yield* this.#restorer.rereading(file);
         this.rereadCount += 1;
       }
-      if (isIntact || !this.#files.has(file)) continue;
-      file.isSuspect = true;
-      this.check();
-      // The directory is away, or a descriptor was lacking. The next inspection tries again.
-      if (!this.isRepairing) file.isSuspect = false;
+      if (!isIntact && this.#files.has(file)) this.#suspect(file);
     }
+  }
+
+  #suspect(file: NeededFile): void {
+    file.isSuspect = true;
+    this.check();
+    // The directory is away, or a descriptor was lacking. The next inspection tries again.
+    if (!this.isRepairing) file.isSuspect = false;
   }
 
   /** A segment that is put back after its trim would leave a gap, for which recovery rejects the log. */

@@ -94,6 +94,8 @@ export class Snapshots {
   #fetcher: SnapshotFetcher | undefined;
   #loadingIdx = 0;
   #lastDamage: { readonly reason: string; readonly atMs: number } | undefined;
+  /** Damage that a failed replica has found, and cannot repair, because it handles no input. */
+  #unhandledDamage: string | undefined;
   #logSource: LogSource | undefined;
   /** The last offered snapshot, if it did not fit on the disk. */
   #tooLarge: SnapshotInfo | undefined;
@@ -103,7 +105,10 @@ export class Snapshots {
     const { store, clusterId, distances = DEFAULT_DISTANCES } = settings;
     this.#options = options;
     this.#responses = new PeerResponses(options.roundTripMs);
-    const onDamage = (reason: string): void => options.input(() => this.#replaceDamaged(reason));
+    const onDamage = (reason: string): void => {
+      this.#unhandledDamage = reason;
+      options.input(() => this.#replaceDamaged(reason));
+    };
     const { scheduler } = options.ports;
     this.#scrubber = new SnapshotScrubber({ store, scheduler, onDamage, onFailure });
     this.#source = new SnapshotSource({
@@ -179,6 +184,8 @@ export class Snapshots {
 
   /** What `status` shows after the snapshot file was found damaged (D42). */
   get condition(): NodeCondition | undefined {
+    if (this.#unhandledDamage !== undefined)
+      return { kind: 'snapshotDamaged', reason: this.#unhandledDamage };
     const damage = this.#lastDamage;
     if (damage === undefined) return undefined;
     if (this.#snapshotter.isDamaged) return { kind: 'snapshotDamaged', reason: damage.reason };
@@ -375,6 +382,7 @@ export class Snapshots {
   #replaceDamaged(reason: string): void {
     const { logger, clock } = this.#options.ports;
     logger.warn('snapshot-damaged', { reason });
+    this.#unhandledDamage = undefined;
     this.#lastDamage = { reason, atMs: clock.nowMs() };
     this.#source.close();
     this.#snapshotter.replaceDamaged();

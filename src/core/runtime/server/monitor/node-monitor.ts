@@ -85,6 +85,7 @@ export class NodeMonitor implements HealthSource {
 
   whyNotReady(): string | undefined {
     const { network, founding, replica, gateway, watch } = this.#node;
+    if (replica.hasFailed) return 'the node cannot read its log';
     return (
       network?.whyWaiting ??
       founding?.whyWaiting ??
