@@ -154,21 +154,28 @@ export class KeptRun {
     } while (scheduler.timers.some(({ isCancelled }) => !isCancelled));
   }
 
-  /** Returns every compacted entry that can be read, and skips the gaps as an archiver would. */
-  async readAll(maxBytes = 2_000): Promise<string[]> {
-    const toIdx = this.log.state().compactedIdx;
-    const read: string[] = [];
-    for (let fromIdx = 0; fromIdx < toIdx;) {
-      const range = { fromIdx, toIdx, maxBytes };
-      const page = await new Promise<KeptPage>((done) => this.log.keptLog.reader.read(range, done));
-      if (page.kind === 'askLater') throw new Error(`entry ${fromIdx} is not readable`);
-      if (page.kind === 'gone') fromIdx = page.nextIdx;
-      for (const text of page.kind === 'gone' ? [] : texts(page.entries)) {
-        if (text !== String(fromIdx)) throw new Error(`entry ${fromIdx} is read as "${text}"`);
-        read.push(text);
-        fromIdx += 1;
-      }
-    }
-    return read;
+  readAll(maxBytes?: number): Promise<string[]> {
+    return readKeptEntries(this.log, maxBytes);
   }
+}
+
+/** Returns every compacted entry that can be read, and skips the gaps as an archiver would. */
+export async function readKeptEntries(
+  log: PersistentStorage<Uint8Array>,
+  maxBytes = 2_000,
+): Promise<string[]> {
+  const toIdx = log.state().compactedIdx;
+  const read: string[] = [];
+  for (let fromIdx = 0; fromIdx < toIdx;) {
+    const range = { fromIdx, toIdx, maxBytes };
+    const page = await new Promise<KeptPage>((done) => log.keptLog.reader.read(range, done));
+    if (page.kind === 'askLater') throw new Error(`entry ${fromIdx} is not readable`);
+    if (page.kind === 'gone') fromIdx = page.nextIdx;
+    for (const text of page.kind === 'gone' ? [] : texts(page.entries)) {
+      if (text !== String(fromIdx)) throw new Error(`entry ${fromIdx} is read as "${text}"`);
+      read.push(text);
+      fromIdx += 1;
+    }
+  }
+  return read;
 }

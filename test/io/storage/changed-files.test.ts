@@ -1,12 +1,20 @@
 /** D50: a running log knows its files by their identity and contents, and not by their names. */
 
 import { describe, expect, it } from 'vitest';
+import { MARK_DELAY_MS } from '../../../src/core/base/limits.js';
 import { readTailNote } from '../../../src/core/io/storage/directory/tail-note.js';
 import { verifyLog } from '../../../src/core/io/storage/inspection.js';
 import { crashStates } from '../../support/crash-states.js';
 import { entry, StorageBench } from '../../support/storage-bench.js';
 import { sweep } from '../../support/sweep.js';
-import { ACCIDENTS, RunningLog, runStory, TARGETS, type Story } from './changed-files.js';
+import {
+  ACCIDENTS,
+  OPTIONAL_TARGETS,
+  RunningLog,
+  runStory,
+  TARGETS,
+  type Story,
+} from './changed-files.js';
 import { settle } from './deleted-files.js';
 
 const SEEDS = Array.from({ length: sweep({ part: 3, whole: 30 }) }, (_, seed) => seed);
@@ -16,7 +24,7 @@ const CORRUPT = { code: 'OMNIKV_CORRUPT_DATA' };
 function mayRefuse({ target, accident }: Story): boolean {
   if (target === 'the data directory') return accident !== 'replaced';
   if (target === 'IDENTITY') return accident === 'deleted';
-  if (target === 'LOCK' || target === 'members.json') return false;
+  if (target === 'LOCK' || target === 'members.json' || target in OPTIONAL_TARGETS) return false;
   // During a switch, even the spare holds something: the header of the next segment.
   return accident === 'overwritten' || accident === 'truncated';
 }
@@ -166,6 +174,50 @@ describe('a thorough check', () => {
     const { rereadCount } = run.log.repair;
     await run.inspect(true);
     expect([run.bench.warnings, run.log.repair.rereadCount]).toEqual([[], rereadCount + 1]);
+  });
+});
+
+it.each([300_000, 500_000])(
+  'damage in a last write of %i bytes looks torn only until its Mark is written (D24)',
+  async (size) => {
+    const run = await new RunningLog(100, 400_000).create();
+    await run.append(1, size);
+    run.disk.bytesOf(run.tail)[100_000]! ^= 1;
+    await expect(run.nextStart()).rejects.toThrow('the log is shorter');
+    for (let half = 0; half < 2; half++) run.bench.scheduler.fire(MARK_DELAY_MS / 2);
+    await settle();
+    expect(await run.nextStart()).toBe('refused');
+  },
+);
+
+describe.each(['cut', 'deleted'])('a read of a segment that was %s', (accident) => {
+  async function afterRead(maxHandles: number) {
+    const run = await new RunningLog(maxHandles).create();
+    // A restart empties the cache.
+    await run.log.close();
+    await run.open();
+    const first = run.segments[0]!;
+    const right = run.disk.take(first);
+    if (accident === 'cut') run.disk.setBytes(first, new Uint8Array(0));
+    else run.disk.delete(first);
+    expect(() => run.log.entries(1, 2)).toThrow(first);
+    return { run, right };
+  }
+
+  it('holds the writes of a watched log until the file is back', async () => {
+    const { run, right } = await afterRead(2);
+    const count = run.confirmedCount;
+    await run.append();
+    await settle();
+    expect([run.log.failure, run.confirmedCount]).toEqual([undefined, count]);
+    run.disk.overwrite(right);
+    await run.inspect();
+    await run.log.close();
+    expect(await run.nextStart()).toBe('whole');
+  });
+
+  it('stops a log that is not watched', async () => {
+    expect((await afterRead(0)).run.log.failure).toBeDefined();
   });
 });
 

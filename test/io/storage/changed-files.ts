@@ -4,10 +4,13 @@ import assert from 'node:assert/strict';
 import { setImmediate as yieldLoop } from 'node:timers/promises';
 import { crc32 } from '../../../src/core/base/codec/checksum.js';
 import type { FileHandle, FileStatus } from '../../../src/core/io/platform/ports/index.js';
+import { ClockFile } from '../../../src/core/io/storage/directory/clock-file.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { changeAt, readKeptEntries } from '../../support/kept-run.js';
 import { MemoryFileSystem } from '../../support/memory-file-system.js';
 import { entry, StorageBench, texts } from '../../support/storage-bench.js';
 import { readSnapshot, snapshotChunks, writeSnapshot } from '../../support/write-snapshot.js';
+import { settle } from './deleted-files.js';
 
 type Log = Awaited<ReturnType<StorageBench['open']>>;
 /** The contents of a file or folder by path. A folder has no bytes, and precedes its files. */
@@ -75,6 +78,7 @@ export class RunningLog {
   log!: Log;
   confirmedCount = 0;
   snapshotCheckCount = 0;
+  #clock!: ClockFile;
 
   /** With 0 handles, the files are not watched, as in the library. */
   constructor(
@@ -130,6 +134,23 @@ export class RunningLog {
     await this.append(2);
   }
 
+  /** Writes the files that a start does not need: an anchor, and a flush with what its undo needs. */
+  async writeOptionalFiles(): Promise<void> {
+    const ballot = { configurationId: 1, n: 1, priority: 0, pid: 1 };
+    const nowMs = this.confirmedCount;
+    this.#clock.save({
+      reading: { ballot, logMs: nowMs },
+      cover: { decidedIdx: 0, lastEntry: undefined },
+      host: { wallMs: nowMs, bootId: undefined, uptimeMs: nowMs },
+    });
+    await this.append(15);
+    this.log.keptLog.flushes.add(changeAt(this.confirmedCount - 1));
+    await this.compact(this.confirmedCount);
+    this.log.keptLog.flushes.describe();
+    await settle();
+    await readKeptEntries(this.log);
+  }
+
   /** Runs the periodic check, and the repair that it starts. */
   async inspect(isThorough = false): Promise<void> {
     if (this.maxHandles === 0) return;
@@ -153,6 +174,8 @@ export class RunningLog {
     assert.ok(acceptedIdx >= this.confirmedCount, 'the log is shorter');
     const names = Array.from({ length: acceptedIdx - snapshotIdx }, (_, i) => `${snapshotIdx + i}`);
     assert.deepEqual(texts(log.entries(snapshotIdx, acceptedIdx)), names);
+    // The kept log may have gaps, but never a wrong entry.
+    await readKeptEntries(log);
     // The replica verifies the snapshot when it loads it.
     const snapshot = await readSnapshot(log.snapshots, snapshotIdx);
     return Buffer.concat(snapshotChunks(snapshotIdx)).equals(snapshot) ? 'whole' : 'refused';
@@ -160,6 +183,15 @@ export class RunningLog {
 
   #use(log: Log): void {
     this.log = log;
+    this.#clock = new ClockFile(this.disk, '/data', this.bench.options.ports.logger!);
+    const anchor = this.#clock.load();
+    assert.equal(anchor?.reading.logMs, anchor?.host.uptimeMs, 'the anchor was never saved');
+    const appliedIdx = (): number => this.confirmedCount;
+    log.keptLog.flushes.attach({
+      appliedIdx,
+      forgottenIdx: () => 0,
+      wallMs: () => 1_000 * appliedIdx(),
+    });
     log.holdToMembership(1, MEMBERSHIP);
     if (this.maxHandles > 0) log.repair.watch(this.maxHandles, () => this.snapshotCheckCount++);
   }
@@ -172,7 +204,16 @@ export class RunningLog {
 
 const MEMBERSHIP = { configurationId: 1, members: [1], readQuorumSize: 1, writeQuorumSize: 1 };
 
+/** The loss of these files may cost an undo or prolong a TTL, but never prevents a start. */
+export const OPTIONAL_TARGETS = {
+  'a kept segment': (run) => run.named('.kept').at(-1)!,
+  'a kept snapshot': (run) => run.named('.snap').at(-2)!,
+  CLOCK: () => '/data/CLOCK',
+  FLUSHES: () => '/data/FLUSHES',
+} satisfies Record<string, (run: RunningLog) => string>;
+
 export const TARGETS = {
+  ...OPTIONAL_TARGETS,
   'the first segment': (run) => run.segments[0]!,
   'the last segment': (run) => run.tail,
   'the spare segment': () => '/data/log/next.tmp',
@@ -233,7 +274,9 @@ export async function runStory({
 }: Story): Promise<'whole' | 'refused'> {
   const prng = new Prng(`${target} ${accident} ${seed}`);
   const run = await new RunningLog().create();
+  const isOptional = target in OPTIONAL_TARGETS;
   const goOn = async (): Promise<void> => {
+    if (isOptional) await run.writeOptionalFiles();
     await run.append(prng.pick([0, 1, 3, 20]));
     if (prng.chance(0.5)) {
       await run.inspect();
@@ -243,7 +286,9 @@ export async function runStory({
   };
   for (let round = 0; round < 3; round++) {
     await goOn();
-    const complete = ACCIDENTS[accident](run.disk, TARGETS[target](run), prng);
+    const path = TARGETS[target](run);
+    assert.ok(!isOptional || run.disk.status(path), 'the target does not exist');
+    const complete = ACCIDENTS[accident](run.disk, path, prng);
     await goOn();
     const canTrim = run.log.failure === undefined && run.disk.status('/data') !== undefined;
     if (prng.chance(0.3) && canTrim) await run.compact(run.confirmedCount);
@@ -251,8 +296,10 @@ export async function runStory({
     complete();
     await inFlight;
     if (isUnchecked) return await run.nextStart();
-    await goOn();
+    // The log would write some optional files again, so that no start saw the accident.
+    if (!isOptional || round !== seed % 3) await goOn();
     await run.log.close().catch(() => undefined);
+    if (isOptional) assert.ifError(run.log.failure);
     if ((await run.nextStart()) === 'refused') {
       const isSegment = target.endsWith('segment') || target === 'log/';
       assert.ok(!isSegment || run.log.failure !== undefined, 'the log has not noticed the damage');
