@@ -92,7 +92,8 @@ it('saves the data of nodes that can elect no leader, because their segments wer
   }
   const { leader } = await cluster.json('status');
   if (typeof leader === 'number') await cluster.ok('crash', `${leader}`);
-  expect(await cluster.run(['backup', '../saved.omnikv', '--timeout', '5s'])).toMatchObject({
+  // The backup must not wait for its timeout.
+  expect(await cluster.run(['backup', '../saved.omnikv', '--timeout', '1h'])).toMatchObject({
     status: 0,
     stderr: expect.stringContaining('no leader has answered'),
   });

@@ -6,6 +6,9 @@
  * therefore has every write that the answering processes have acknowledged.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { errorIdOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../logic/wire/node-status.js';
 import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.js';
 import type { Client } from '../../runtime/client/index.js';
@@ -13,6 +16,19 @@ import { downloadSnapshot } from './download-snapshot.js';
 import type { OpenBackup } from './open-backup.js';
 
 const MAX_STATUS_MS = 5_000;
+/** How long a request waits before the nodes are examined, and how long a leader then has to answer a read. */
+const LEADER_WAIT_MS = 5_000;
+const NO_LEADER = new Set<string | undefined>([
+  'OMNIKV_NO_QUORUM',
+  'OMNIKV_NOT_LEADER',
+  'OMNIKV_TIMEOUT',
+]);
+
+interface Members {
+  /** The reports of the members that have answered. */
+  readonly statuses: readonly NodeStatus[];
+  readonly memberCount: number;
+}
 
 export interface StateOptions {
   readonly deadlineMs: number;
@@ -20,11 +36,58 @@ export interface StateOptions {
   readonly note?: ((text: string) => void) | undefined;
 }
 
+export function lacksLeader(error: unknown): boolean {
+  return NO_LEADER.has(errorIdOf(error));
+}
+
+/**
+ * Resolves to the error of a read once no leader answers and lost files prevent an election. While a
+ * majority is intact, it keeps waiting, because only a leader is sure to have every acknowledged write.
+ */
+export async function awaitBlockedElection(
+  connect: () => Promise<Client>,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const options = { deadlineMs: LEADER_WAIT_MS, signal };
+  for (;;) {
+    await sleep(LEADER_WAIT_MS, undefined, { signal });
+    const client = await connect();
+    try {
+      if (!isElectionBlocked(await askMembers(client, options))) continue;
+      await client.send(
+        { kind: 'getMany', keys: [], consistency: 'linearizable', omitsValues: true },
+        options,
+      );
+    } catch (error) {
+      if (lacksLeader(error)) return error;
+    } finally {
+      client.close();
+    }
+  }
+}
+
+export function isElectionBlocked({ statuses, memberCount }: Members): boolean {
+  const intactCount = statuses.filter((status) => !lacksFiles(status)).length;
+  return intactCount < statuses.length && intactCount <= memberCount / 2;
+}
+
 /** Resolves to undefined unless a node reports that it holds its writes for lack of files. */
 export async function downloadWithoutLeader(
   client: Client,
   { deadlineMs, signal, note }: StateOptions,
 ): Promise<OpenBackup | undefined> {
+  const { statuses, memberCount } = await askMembers(client, { deadlineMs, signal });
+  if (!statuses.some(lacksFiles)) return undefined;
+  const node = statuses.reduce((a, b) => (b.appliedIdx > a.appliedIdx ? b : a)).pid;
+  const file = await downloadSnapshot(client, { node, snapshotIdx: MEMORY_SNAPSHOT_IDX }, signal);
+  if (file === undefined) return undefined;
+  note?.(
+    `no leader has answered, so this is the memory of node ${node}, the newest among ${statuses.length} of ${memberCount} nodes; it can lack the last writes only if the last leader has stopped or does not answer`,
+  );
+  return { name: `the state of node ${node}`, file };
+}
+
+async function askMembers(client: Client, { deadlineMs, signal }: StateOptions): Promise<Members> {
   const options = { deadlineMs: Math.min(deadlineMs, MAX_STATUS_MS), signal };
   const known = await client.send({ kind: 'members' }, options).catch(() => undefined);
   const answers = await Promise.allSettled(
@@ -35,14 +98,9 @@ export async function downloadWithoutLeader(
   const statuses = answers.flatMap((answer) =>
     answer.status === 'fulfilled' ? (JSON.parse(answer.value.json) as NodeStatus) : [],
   );
-  const conditions = statuses.flatMap((status) => status.conditions ?? []);
-  if (!conditions.some(({ kind }) => kind === 'filesDamaged' || kind === 'filesDeleted'))
-    return undefined;
-  const node = statuses.reduce((a, b) => (b.appliedIdx > a.appliedIdx ? b : a)).pid;
-  const file = await downloadSnapshot(client, { node, snapshotIdx: MEMORY_SNAPSHOT_IDX }, signal);
-  if (file === undefined) return undefined;
-  note?.(
-    `no leader has answered, so this is the memory of node ${node}, the newest among ${statuses.length} of ${answers.length} nodes; it can lack the last writes only if the last leader has stopped or does not answer`,
-  );
-  return { name: `the state of node ${node}`, file };
+  return { statuses, memberCount: answers.length };
+}
+
+function lacksFiles({ conditions = [] }: NodeStatus): boolean {
+  return conditions.some(({ kind }) => kind === 'filesDamaged' || kind === 'filesDeleted');
 }

@@ -17,17 +17,17 @@ import { ioError } from '../../io/storage/format/storage-errors.js';
 import type { NodeStatus } from '../../logic/wire/node-status.js';
 import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.js';
 import { downloadSnapshot } from './download-snapshot.js';
-import { downloadWithoutLeader, type StateOptions } from './leaderless-state.js';
+import {
+  awaitBlockedElection,
+  downloadWithoutLeader,
+  lacksLeader,
+  type StateOptions,
+} from './leaderless-state.js';
 import type { OpenBackup } from './open-backup.js';
 import { readOpenSnapshot } from './read-snapshot.js';
 
 /** A busy node may replace a snapshot before it is opened, and a host may fail during a download. */
 const MAX_ATTEMPTS = 5;
-const NO_LEADER = new Set<string | undefined>([
-  'OMNIKV_NO_QUORUM',
-  'OMNIKV_NOT_LEADER',
-  'OMNIKV_TIMEOUT',
-]);
 
 export async function openNewSnapshot(
   cluster: ClusterLocation,
@@ -56,11 +56,11 @@ export async function openCurrentState(
   { note, ...options }: StateOptions,
 ): Promise<OpenBackup> {
   try {
-    return await openNewSnapshot(cluster, options);
+    return await openUnlessBlocked(cluster, options);
   } catch (error) {
     const id = errorIdOf(error);
     const hasLeader = id === 'OMNIKV_DISK_FULL' || id === 'OMNIKV_IO';
-    if (!hasLeader && !NO_LEADER.has(id)) throw error;
+    if (!hasLeader && !lacksLeader(error)) throw error;
     const client = await connectToCluster(cluster);
     const download = hasLeader
       ? downloadMemory(client, options)
@@ -68,6 +68,27 @@ export async function openCurrentState(
     const opened = await download.finally(() => client.close());
     if (opened === undefined) throw error;
     return opened;
+  }
+}
+
+/** The deadline allows for a large snapshot, so it is too long a wait for a leader that cannot be elected. */
+async function openUnlessBlocked(
+  cluster: ClusterLocation,
+  options: StateOptions,
+): Promise<OpenBackup> {
+  const ending = new AbortController();
+  const signal = AbortSignal.any([ending.signal, options.signal ?? ending.signal]);
+  awaitBlockedElection(() => connectToCluster(cluster), signal).then(
+    (error) => ending.abort(error),
+    () => undefined,
+  );
+  try {
+    return await openNewSnapshot(cluster, { ...options, signal });
+  } catch (error) {
+    ending.signal.throwIfAborted();
+    throw error;
+  } finally {
+    ending.abort();
   }
 }
 

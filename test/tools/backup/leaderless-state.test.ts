@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest';
+
+import type { NodeStatus } from '../../../src/core/logic/wire/node-status.js';
+import { isElectionBlocked } from '../../../src/core/tools/backup/leaderless-state.js';
+
+const intact = {} as NodeStatus;
+const damaged: NodeStatus = { ...intact, conditions: [{ kind: 'filesDamaged', files: [] }] };
+
+it('a backup gives up on a leader early only if files are lost and no majority is intact', () => {
+  const givesUp = (...statuses: NodeStatus[]) => isElectionBlocked({ statuses, memberCount: 3 });
+  expect(givesUp(damaged, damaged, intact)).toBe(true);
+  expect(givesUp(damaged, intact)).toBe(true);
+  expect(givesUp(damaged, intact, intact)).toBe(false);
+  expect(givesUp(intact)).toBe(false);
+});
