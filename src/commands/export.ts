@@ -10,7 +10,7 @@ import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { counted } from '../cli/terminal/counted.js';
-import { noteAgeing } from '../cli/views/render-ageing.js';
+import { noteAgeing, noteSkew } from '../cli/views/render-ageing.js';
 import { noteMoment } from '../cli/views/render-archive.js';
 import { archiveSource, backupOf, openCatalog } from '../core/tools/archive/index.js';
 import {
@@ -20,6 +20,7 @@ import {
   sortRecords,
 } from '../core/tools/backup/index.js';
 import { errorIdOf, OmnikvError } from '../core/base/errors.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../core/base/limits.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
 import { isBucketUrl, writeFileAt, type EncryptionKey } from '../core/tools/object-store/index.js';
@@ -38,7 +39,7 @@ import {
   SHARED,
   type OwnedLibrary,
 } from '../core/tools/import/index.js';
-import { describeKey, type KeyPiece } from '../core/tools/redis-transfer/index.js';
+import { describeKey, readLeaderClock, type KeyPiece } from '../core/tools/redis-transfer/index.js';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
 const FIELD_TTLS_WARNING =
@@ -172,8 +173,8 @@ export default class Export extends ClusterCommand {
     // Only the TTLs of a backup are shortened by its age. A running cluster has its own clock,
     // which stops while it has no leader.
     const nowMs = Date.now();
-    const wallMs =
-      (backup ?? flags.from) === undefined || flags['keep-deadlines'] ? undefined : nowMs;
+    const isLive = (backup ?? flags.from) === undefined;
+    const wallMs = isLive || flags['keep-deadlines'] ? undefined : nowMs;
     const sorted = await sortRecords(file, name, { signal, wallMs }).finally(() => file.close());
     const { sorter, pieces, redisKeyCount } = sorted;
     try {
@@ -187,8 +188,9 @@ export default class Export extends ClusterCommand {
       if (format === 'rdb') {
         const withFieldTtls = hasPieces && pieces.hasFieldTtls;
         if (withFieldTtls) this.output.warn(FIELD_TTLS_WARNING);
+        const hasTtls = withFieldTtls || sorted.expiringKeyCount > 0;
         yield* writeRdb(sorter.sorted(), hasPieces ? pieces.sorted() : [], {
-          nowMs,
+          nowMs: isLive && hasTtls ? await this.#toLeaderTime(nowMs, flags) : nowMs,
           withFieldTtls,
           libraries: libraries.map(({ code }) => code),
           chooseForm: (key) => (this.#listpackForm ??= flags.listpacks ?? this.#assumeOldForm(key)),
@@ -203,6 +205,28 @@ export default class Export extends ClusterCommand {
     } finally {
       sorter.close();
       pieces.close();
+    }
+  }
+
+  /** RDB has absolute deadlines, which a slow clock on this host would move into the past. */
+  async #toLeaderTime(localMs: number, flags: ExportFlags): Promise<number> {
+    const { signal } = this.interruption;
+    const client = await this.reachCluster(flags).connect();
+    try {
+      const clock = await readLeaderClock(client, {
+        deadlineMs: DEFAULT_COMMAND_TIMEOUT_MS,
+        signal,
+      });
+      noteSkew(this.output, clock());
+      return localMs + clock() - Date.now();
+    } catch (error) {
+      if (signal.aborted || errorIdOf(error) === undefined) throw error;
+      this.output.note(
+        "no leader has reported its time, so the deadlines of keys follow this machine's clock",
+      );
+      return localMs;
+    } finally {
+      client.close();
     }
   }
 

@@ -31,6 +31,7 @@ import {
 import { counted } from '../cli/terminal/counted.js';
 import type { JsonObject } from '../cli/terminal/output.js';
 import { runMeasuredStep } from '../cli/terminal/progress.js';
+import { noteSkew } from '../cli/views/render-ageing.js';
 import { listKeys, repeatAdvice } from '../cli/views/render-import.js';
 import type { Client } from '../core/runtime/client/index.js';
 import { adviceOf, EXIT, OmnikvError } from '../core/base/errors.js';
@@ -43,6 +44,7 @@ import {
   type ImportOutcome,
   type KeyTally,
 } from '../core/tools/import/index.js';
+import { readLeaderClock, type WallClock } from '../core/tools/redis-transfer/index.js';
 
 type ImportFlags = InferredFlags<typeof Import.flags> & BatchFlags;
 
@@ -85,6 +87,10 @@ export default class Import extends BatchCommand {
     ...batchFlags('import'),
   };
 
+  #clock: WallClock = Date.now;
+  /** Why the leader's clock is unknown. No key may be written then. */
+  #clockFailure: OmnikvError | undefined;
+
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Import);
     checkReplaceFlags(flags);
@@ -98,6 +104,7 @@ export default class Import extends BatchCommand {
       onStart: () => {
         if (!flags['dry-run']) this.reachCluster(flags);
       },
+      readClock: () => this.#readClock(flags),
       askTerminalFor: (what) => this.askTerminalFor(what),
     };
     if (flags.replace) {
@@ -114,6 +121,21 @@ export default class Import extends BatchCommand {
     }
   }
 
+  /** Without a leader, the source is still validated and counted, by this host's clock. */
+  async #readClock(flags: ImportFlags): Promise<WallClock> {
+    try {
+      const client = await this.openReader(flags);
+      this.#clock = await this.step('waiting for the cluster', () =>
+        readLeaderClock(client, { deadlineMs: flags.timeout }),
+      ).finally(() => client.close());
+      noteSkew(this.output, this.#clock());
+    } catch (error) {
+      if (!(error instanceof OmnikvError) || (flags.replace && !flags['dry-run'])) throw error;
+      this.#clockFailure = error;
+    }
+    return this.#clock;
+  }
+
   async #replace(source: string, flags: ImportFlags, context: SourceContext): Promise<JsonObject> {
     const { argv, output, interruption } = this;
     const open = async (): Promise<ImportData> => {
@@ -123,7 +145,10 @@ export default class Import extends BatchCommand {
       data.close();
       throw cannotCopy(data);
     };
-    const connect = (): Promise<Client> => this.openClient(flags);
+    const connect = (): Promise<Client> =>
+      this.#clockFailure === undefined
+        ? this.openClient(flags)
+        : Promise.reject(this.#clockFailure);
     if (flags['dry-run'])
       return await rehearseReplacement(await open(), { flags, output }, connect);
     const cluster = this.reachCluster(flags);
@@ -179,8 +204,13 @@ export default class Import extends BatchCommand {
 
   /** Closes the client. */
   async #copy(client: Client, data: ImportData, flags: ImportFlags): Promise<ImportOutcome> {
+    if (this.#clockFailure !== undefined) {
+      client.close();
+      return { imported: 0, failure: { cause: this.#clockFailure, hasBegun: false } };
+    }
     const { warning, ...outcome } = await importKeys(client, data, {
       deadlineMs: flags.timeout,
+      clock: this.#clock,
       concurrency: flags.concurrency,
       keepsExisting: flags['keep-existing'],
       isDryRun: flags['dry-run'],

@@ -21,7 +21,12 @@ import {
   type ImportData,
 } from '../../core/tools/import/index.js';
 import { isBucketUrl, openInput, type EncryptionKey } from '../../core/tools/object-store/index.js';
-import { isUrl, RdbSource, type ImportSource } from '../../core/tools/redis-transfer/index.js';
+import {
+  isUrl,
+  RdbSource,
+  type ImportSource,
+  type WallClock,
+} from '../../core/tools/redis-transfer/index.js';
 import { printable } from '../../core/base/text.js';
 import {
   contentFlags,
@@ -50,11 +55,13 @@ export interface SourceContext {
   readonly mayStream: boolean;
   /** Is called when the flags have been checked, before anything is read. */
   readonly onStart: () => void;
+  /** Is called only for a source whose TTLs end at absolute times. */
+  readonly readClock: () => Promise<WallClock>;
   readonly askTerminalFor: (what: string) => void;
 }
 
 /** What reading a whole store needs. */
-type StoreContext = Pick<SourceContext, 'flags' | 'output' | 'signal'>;
+type StoreContext = Pick<SourceContext, 'flags' | 'output' | 'signal' | 'readClock'>;
 
 const FILE_FLAGS = { format: contentFlags().format, ...textFlags() };
 const A_STATE = 'a backup or an archive';
@@ -106,6 +113,7 @@ async function openUrl(url: string, context: SourceContext): Promise<ImportData>
     passwordFile: flags['password-file'],
     authorityFile: flags['redis-ca'],
     signal,
+    clock: await context.readClock(),
   };
   return await openStore(await openServerSource(url, options), 'redis', context);
 }
@@ -161,28 +169,22 @@ async function openRdb(input: Input, context: SourceContext): Promise<ImportData
     throw usageError('import', `${name} is an RDB file: omit --format`);
   }
   await rejectOtherKind(input, 'redisDump', 'OMNIKV_USAGE');
-  return await openStore(new RdbSource(await openSeekable(input), name), 'rdb', context);
+  const clock = await context.readClock();
+  return await openStore(new RdbSource(await openSeekable(input), name, clock), 'rdb', context);
 }
 
 /** `flushed` is set if the state is opened to undo the flush that has ended it. */
 export async function openState(
   format: string,
-  context: StoreContext & {
-    readonly flushed?: Flushed | undefined;
-    /** The time at which TTLs are checked. Default: this host's. */
-    readonly leaderMs?: number;
-  },
+  context: StoreContext & { readonly flushed?: Flushed | undefined },
   open: () => Promise<StateSource>,
 ): Promise<ImportData> {
   const { flags, output } = context;
   rejectFlags(flags, FILE_FLAGS, 'a text file');
-  const keys = new StateKeys(
-    await open(),
-    flags['keep-deadlines'] === true ? undefined : (context.leaderMs ?? Date.now()),
-    context.flushed,
-  );
+  const clock = flags['keep-deadlines'] === true ? undefined : await context.readClock();
+  const keys = new StateKeys(await open(), clock?.(), context.flushed);
   const data = await openStore(keys, format, context);
-  const wording = context.leaderMs === undefined ? {} : { clockOwner: 'the leader' };
+  const wording = clock === Date.now ? {} : { clockOwner: 'the leader' };
   if (context.flushed === undefined) noteAgeing(output, keys, 'will not be imported', wording);
   else noteExpired(output, keys);
   return withSavedSelection(data, keys.notes);

@@ -18,6 +18,7 @@ import {
   type ImportSource,
   type Overview,
   type RedisAddress,
+  type WallClock,
   type Writes,
 } from '../../core/tools/redis-transfer/index.js';
 
@@ -25,12 +26,13 @@ export interface ServerOptions {
   readonly passwordFile: string | undefined;
   readonly authorityFile: string | undefined;
   readonly signal: AbortSignal;
+  readonly clock?: WallClock;
 }
 
 /** One server, or all primaries of a cluster. */
 interface Servers {
   readonly keyCount: number;
-  read(): AsyncIterable<readonly Finding[]>;
+  read(clock?: WallClock): AsyncIterable<readonly Finding[]>;
   writes(): Promise<Writes>;
 }
 
@@ -73,7 +75,7 @@ export async function openServerSource(url: string, options: ServerOptions): Pro
   options.signal.addEventListener('abort', close);
   try {
     const databases = ALL_DATABASES.filter((db) => db === (address.db ?? db));
-    return sourceOf(await openServers(seed, connections), databases, close);
+    return sourceOf(await openServers(seed, connections), databases, close, options.clock);
   } catch (error) {
     close();
     throw error;
@@ -117,19 +119,24 @@ async function openServers(seed: RedisAddress, connections: Connections): Promis
 function singleServer(server: RedisSource, overview: Overview): Servers {
   return {
     keyCount: overview.keyCount,
-    async *read(): AsyncGenerator<readonly Finding[], void> {
+    async *read(clock): AsyncGenerator<readonly Finding[], void> {
       yield overview.notes.map((note) => ({ note }));
       yield overview.obstacles.map((obstacle) => ({ obstacle }));
       if (overview.isClusterNode) yield [{ obstacle: HIDDEN_NODES }];
       if (overview.isPartial || overview.isClusterNode) yield [{ isPartial: true }];
       yield await server.libraries(overview);
-      yield* server.read(overview.databases);
+      yield* server.read(overview.databases, clock);
     },
     writes: async () => writesBetween(overview, await server.overview()),
   };
 }
 
-function sourceOf(servers: Servers, databases: readonly number[], close: () => void): ImportSource {
+function sourceOf(
+  servers: Servers,
+  databases: readonly number[],
+  close: () => void,
+  clock: WallClock | undefined,
+): ImportSource {
   let keyCount = 0;
   return {
     databases,
@@ -138,7 +145,7 @@ function sourceOf(servers: Servers, databases: readonly number[], close: () => v
       return keyCount / servers.keyCount;
     },
     async *read(): AsyncGenerator<readonly Finding[], void> {
-      for await (const run of servers.read()) {
+      for await (const run of servers.read(clock)) {
         keyCount += run.filter(
           (each) => 'reason' in each || ('isLast' in each && each.isLast),
         ).length;

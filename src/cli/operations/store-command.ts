@@ -49,14 +49,25 @@ export abstract class StoreCommand extends ClusterCommand {
 
   /** Opens a client for the cluster's current nodes. The caller closes it. */
   protected async openClient(flags: StoreFlags): Promise<Client> {
-    const cluster = this.reachCluster(flags);
-    this.#cluster = cluster;
-    const deadlineMs = flags.timeout;
-    this.#client = await connectToCluster(cluster, { deadlineMs });
-    if (!this.isLong || hasTimeout(this.argv)) return this.#client;
+    this.#client = await this.#connect(flags);
+    return this.#persistentIfLong(this.#client, flags);
+  }
+
+  /** Opens a client for a preparatory read, which leaves the handling of Ctrl-C as it is. The caller closes it. */
+  protected async openReader(flags: StoreFlags): Promise<Client> {
+    return this.#persistentIfLong(await this.#connect(flags), flags);
+  }
+
+  async #connect(flags: StoreFlags): Promise<Client> {
+    this.#cluster = this.reachCluster(flags);
+    return await connectToCluster(this.#cluster, { deadlineMs: flags.timeout });
+  }
+
+  #persistentIfLong(client: Client, { timeout: deadlineMs }: StoreFlags): Client {
+    if (!this.isLong || hasTimeout(this.argv)) return client;
     // After an interruption, the requests that were sent get one more attempt's time.
     const signal = (this.#lateSignal ??= this.interruption.signalAfter(deadlineMs));
-    return persistentClient(this.#client, { deadlineMs, signal });
+    return persistentClient(client, { deadlineMs, signal });
   }
 
   /**

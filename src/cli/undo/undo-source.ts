@@ -2,7 +2,7 @@
 
 import { advice, again } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
-import { formatDuration, printable } from '../../core/base/text.js';
+import { printable } from '../../core/base/text.js';
 import { importInstead } from '../../core/tools/archive/index.js';
 import { narrow, type ImportData } from '../../core/tools/import/index.js';
 import {
@@ -21,6 +21,7 @@ import { openState } from '../operations/import-sources.js';
 import { selectFrom } from '../operations/replace-command.js';
 import type { JsonObject } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
+import { describeSkew } from '../views/render-ageing.js';
 import { noteMoment } from '../views/render-archive.js';
 import { chooseRecent } from './ask-flush.js';
 import { caution, flushToJson, noteTarget } from './render-flushes.js';
@@ -28,8 +29,6 @@ import { openOwnArchive } from './undo-archive.js';
 import { accessOf, clusterTimeOf, needOf, type UndoContext } from './undo-context.js';
 
 export type { UndoContext, UndoTarget };
-
-const NOTABLE_SKEW_MS = 60_000;
 
 export interface UndoSource {
   readonly data: ImportData;
@@ -88,7 +87,8 @@ export async function openUndoSource(
     flush: flush === undefined ? null : flushToJson(flush, past),
     ...noteMoment(output, source, { isKnown: flush !== undefined }),
   };
-  const state = await openState('archive', { flags, output, signal, flushed, leaderMs }, () =>
+  const readClock = () => Promise.resolve(() => leaderMs);
+  const state = await openState('archive', { flags, output, signal, flushed, readClock }, () =>
     Promise.resolve(source),
   );
   // Only a function library can be an obstacle here, and only the undo of everything replaces those.
@@ -112,13 +112,8 @@ export async function openUndoSource(
 }
 
 function warnOfSkew(leaderMs: number, { output }: UndoContext): void {
-  const skewMs = Date.now() - leaderMs;
-  if (Math.abs(skewMs) < NOTABLE_SKEW_MS) return;
-  const skew = `${formatDuration(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
-  caution(
-    output,
-    `this machine's clock is ${skew} the leader's, which shifts a time such as "10m ago"`,
-  );
+  const skew = describeSkew(leaderMs);
+  if (skew !== undefined) caution(output, `${skew}, which shifts a time such as "10m ago"`);
 }
 
 /** A flush leaves the other databases and all function libraries alone, and so does its undo. */

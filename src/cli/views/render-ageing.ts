@@ -1,4 +1,4 @@
-/** What `restore`, `export` and `undo` say about the TTLs in a backup. */
+/** What `restore`, `import`, `export` and `undo` say about the TTLs in a backup. */
 
 import type { Ageing, FieldCounts } from '../../core/tools/backup/ageing.js';
 import { formatDuration } from '../../core/base/text.js';
@@ -13,6 +13,21 @@ interface AgedKeys {
 }
 
 const CLOCK_IS_BEHIND = 'clock is earlier than the data, so no TTL was shortened';
+const NOTABLE_SKEW_MS = 60_000;
+
+/** Returns undefined if this machine's clock roughly agrees with the leader's. */
+export function describeSkew(leaderMs: number): string | undefined {
+  const skewMs = Date.now() - leaderMs;
+  if (Math.abs(skewMs) < NOTABLE_SKEW_MS) return undefined;
+  const skew = `${formatDuration(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
+  return `this machine's clock is ${skew} the leader's`;
+}
+
+/** Only the user can tell which of the two clocks is wrong. */
+export function noteSkew(output: Output, leaderMs: number): void {
+  const skew = describeSkew(leaderMs);
+  if (skew !== undefined) output.note(`${skew}; the deadlines of keys follow the leader's`);
+}
 
 /** The undo of a flush mentions TTLs only if some have ended. */
 export function noteExpired(output: Output, { ageing, overdueKeyCount, fields }: AgedKeys): void {

@@ -67,6 +67,13 @@ describe('a source', () => {
     expect(findings).toMatchObject([{ ttlMs: undefined, expiresAtMs: 4_102_444_800_123 }]);
   });
 
+  it('has a TTL dated by the given clock if it reports no deadline', async () => {
+    const source = scripted({ SCAN: ['0', ['k']], TYPE: 'string', PTTL: 5, MEMORY: 60, GET: 'v' });
+    const findings = [];
+    for await (const run of source.read([0], () => 1_000)) findings.push(...run);
+    expect(findings).toMatchObject([{ expiresAtMs: 1_005 }]);
+  });
+
   it('is asked for one large element at a time, and never for a string beyond the limit', async () => {
     const large = 'v'.repeat(2 ** 21);
     const source = scripted({

@@ -4,7 +4,7 @@ import { errorIdOf, UnknownOutcomeError } from '../../base/errors.js';
 import { isEqualValue } from '../../logic/kv/model/value.js';
 import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.js';
 import { expectReply, type Client } from '../../runtime/client/index.js';
-import type { KeyPiece, NativeKey } from '../redis-transfer/index.js';
+import type { KeyPiece, NativeKey, WallClock } from '../redis-transfer/index.js';
 import type { KeyTally } from './compare.js';
 import { placeOf, type ImportData } from './import-data.js';
 import { KeyWriter, type WriterOptions } from './key-writer.js';
@@ -13,6 +13,8 @@ export interface PlainOptions extends Omit<WriterOptions, 'stage'> {
   /** The native writes in flight. */
   readonly concurrency: number;
   readonly signal: AbortSignal;
+  /** The leader's clock. Default: this host's. */
+  readonly clock?: WallClock;
 }
 
 export class PlainImport {
@@ -82,8 +84,8 @@ export class PlainImport {
 
   async #put(item: NativeKey, replacesAnyType: boolean): Promise<void> {
     const { key, value, expiresAtMs } = item;
-    const { keepsExisting = false, deadlineMs } = this.#options;
-    const ttlMs = expiresAtMs === undefined ? item.ttlMs : Math.max(1, expiresAtMs - Date.now());
+    const { keepsExisting = false, deadlineMs, clock = Date.now } = this.#options;
+    const ttlMs = expiresAtMs === undefined ? item.ttlMs : Math.max(1, expiresAtMs - clock());
     const condition = keepsExisting ? ({ kind: 'absent' } as const) : undefined;
     const put = { kind: 'put', key, value, condition, ttlMs } as const;
     const reply = await this.#client.send(put, { deadlineMs }).catch((error: unknown) => {

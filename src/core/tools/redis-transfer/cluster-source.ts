@@ -12,6 +12,7 @@ import { OmnikvError } from '../../base/errors.js';
 import { REDIS_CLUSTER_SLOTS } from '../../logic/redis-commands/model/cluster-slots.js';
 import type { Answer, Exchange } from './exchange.js';
 import type { Finding } from './import-source.js';
+import type { WallClock } from './leader-clock.js';
 import { pairsOf } from './read-key.js';
 import type { RedisAddress } from './redis-address.js';
 import { RedisSource, writesBetween, type Overview, type Writes } from './redis-source.js';
@@ -132,7 +133,7 @@ export class RedisClusterSource {
   }
 
   /** Throws `OMNIKV_SOURCE_CHANGED` after the last key if a slot has moved. */
-  async *read(): AsyncGenerator<readonly Finding[], void> {
+  async *read(clock?: WallClock): AsyncGenerator<readonly Finding[], void> {
     const overviews = this.#surveyed.map(({ overview }) => overview);
     const count = overviews.length;
     const notes = [
@@ -144,7 +145,7 @@ export class RedisClusterSource {
     yield obstacles.map((obstacle) => ({ obstacle }));
     if (this.#obstacles.length > 0) yield [{ isPartial: true }];
     const libraries = new Map<string, ByteString>();
-    for (const each of this.#surveyed) yield* this.#readPrimary(each, libraries);
+    for (const each of this.#surveyed) yield* this.#readPrimary(each, libraries, clock);
     await this.#checkClaims();
   }
 
@@ -159,12 +160,13 @@ export class RedisClusterSource {
   async *#readPrimary(
     { primary, claim, overview }: Surveyed,
     libraries: Map<string, ByteString>,
+    clock: WallClock | undefined,
   ): AsyncGenerator<readonly Finding[], void> {
     try {
       checkClaim(primary, claim, await primary.open());
       const found = await primary.source.libraries(overview);
       yield found.flatMap((finding) => unlessRepeated(finding, libraries));
-      yield* primary.source.read(overview.databases);
+      yield* primary.source.read(overview.databases, clock);
     } catch (error) {
       // A key of a moving slot is answered with a redirection, which says less than the claims do.
       if (error instanceof OmnikvError) await this.#checkClaims();

@@ -34,6 +34,7 @@ export {
   type NativeKey,
   type Unfinished,
 } from './import-source.js';
+export { readLeaderClock, type WallClock } from './leader-clock.js';
 export { RdbSource } from './rdb-source.js';
 export { pairsOf } from './read-key.js';
 export { isUrl, parseRedisUrl, socketAddress, type RedisAddress } from './redis-address.js';

@@ -19,6 +19,7 @@ import {
 import { SHARED } from '../../logic/kv/redis/libraries.js';
 import { ALL_DATABASES, type Finding, type ImportSource } from './import-source.js';
 import { bytesIn, describeKey, limitDeadline, type KeyPiece } from './key-piece.js';
+import type { WallClock } from './leader-clock.js';
 import { contentOf } from './piece-edits.js';
 import { PAGE_BYTES } from './read-key.js';
 
@@ -39,12 +40,14 @@ export class RdbSource implements ImportSource {
   checkedShare = 0;
   readonly #file: SeekableFile;
   readonly #name: string;
+  readonly #clock: WallClock;
   #isVerified = false;
 
   /** `name` is the file's name in messages. Closing the source closes the file. */
-  constructor(file: SeekableFile, name: string) {
+  constructor(file: SeekableFile, name: string, clock: WallClock = Date.now) {
     this.#file = file;
     this.#name = name;
+    this.#clock = clock;
   }
 
   async *read(): AsyncGenerator<readonly Finding[], void> {
@@ -72,7 +75,7 @@ export class RdbSource implements ImportSource {
   *#steps(): Steps {
     if (!this.#isVerified) yield* this.#verify();
     this.#isVerified = true;
-    const pass = new Pass();
+    const pass = new Pass(this.#clock);
     const end = yield* this.#records((record) => pass.findingsOf(record));
     this.#checkTail(end.position);
     yield* pass.end();
@@ -106,7 +109,7 @@ export class RdbSource implements ImportSource {
     let reader: FileReader | undefined;
     let last: FileRecord | undefined;
     try {
-      reader = new FileReader(this.#file, Date.now());
+      reader = new FileReader(this.#file, this.#clock());
       for (last of reader.records()) {
         for (const step of stepsOf(last)) {
           const share = reader.position / this.#file.sizeBytes;
@@ -160,6 +163,11 @@ class Pass {
   #expiredCount = 0;
   /** The subjects of the obstacles that are reported only once. */
   readonly #reported = new Set<string>();
+  readonly #clock: WallClock;
+
+  constructor(clock: WallClock) {
+    this.#clock = clock;
+  }
 
   *findingsOf(record: FileRecord): Steps {
     if (record.kind === 'key') yield* this.#findingsOfKey(record);
@@ -187,7 +195,7 @@ class Pass {
 
   *#findingsOfKey(record: KeyRecord): Steps {
     const { db, key, expiresAtMs = Infinity, findings } = record;
-    if (expiresAtMs <= Date.now()) {
+    if (expiresAtMs <= this.#clock()) {
       if (++this.#expiredCount % 1_000 === 0) yield;
       return;
     }

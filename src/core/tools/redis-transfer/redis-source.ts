@@ -8,6 +8,7 @@ import { SHARED } from '../../logic/kv/redis/libraries.js';
 import { DatabaseReader } from './database-reader.js';
 import { RejectionError, type Exchange } from './exchange.js';
 import type { Finding, KeyFinding } from './import-source.js';
+import type { WallClock } from './leader-clock.js';
 import { readDatabase, withFieldTtls } from './read-database.js';
 import type { RedisAddress } from './redis-address.js';
 
@@ -130,12 +131,18 @@ export class RedisSource {
     };
   }
 
-  /** Reads every key of the databases. This is not one consistent state if the server is in use. */
-  async *read(databases: readonly number[]): AsyncGenerator<readonly KeyFinding[], void> {
+  /**
+   * Reads every key of the databases. This is not one consistent state if the server is in use.
+   * `clock` dates the TTLs of a server that reports no deadlines.
+   */
+  async *read(
+    databases: readonly number[],
+    clock: WallClock = Date.now,
+  ): AsyncGenerator<readonly KeyFinding[], void> {
     try {
       for (const db of databases) {
         const reader = new DatabaseReader(this.#exchange, db);
-        for await (const run of readDatabase(reader))
+        for await (const run of readDatabase(reader, clock))
           yield this.#withFieldTtls.has(db) ? await withFieldTtls(reader, run) : run;
       }
     } catch (error) {
