@@ -8,12 +8,12 @@ import { warnIfPublishable } from '../cli/base/publish-guard.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { clusterModeFlag } from '../cli/base/gateway-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
+import { FatalInterrupt } from '../cli/job/fatal-interrupt.js';
 import type { ProcessEnd } from '../cli/job/supervised-job.js';
 import type { BackgroundChaos } from '../cli/proof/background-chaos.js';
 import { mixOf } from '../cli/proof/chaos-mix.js';
 import { drawSeed, seedFlag } from '../cli/proof/seeds.js';
 import { counted } from '../cli/terminal/counted.js';
-import { dieOfInterrupt } from '../cli/terminal/end-process.js';
 import { Output } from '../cli/terminal/output.js';
 import { advice, omnikv } from '../core/base/advice/index.js';
 import { OmnikvError } from '../core/base/errors.js';
@@ -94,7 +94,7 @@ export default class Dev extends BaseCommand {
   /** How COMMAND has ended, once it has. */
   #end: ProcessEnd | undefined;
   #wasUnused = false;
-  #hasGotSigint = false;
+  readonly #fatalInterrupt = new FatalInterrupt();
 
   protected override interrupt(): void {
     // npm repeats a Ctrl-C, and COMMAND may handle any number of them. Neither may skip the clean-up.
@@ -102,10 +102,7 @@ export default class Dev extends BaseCommand {
 
   protected override async finally(error: Error | undefined): Promise<void> {
     this.interruption.end();
-    // A command that has handled the Ctrl-C decides the status itself.
-    const isFatal =
-      this.#end === undefined || (this.#end.kind === 'exited' && this.#end.signal === 'SIGINT');
-    if (this.#hasGotSigint && isFatal) dieOfInterrupt();
+    this.#fatalInterrupt.raiseAfter(this.#end);
     // A new Output prints this even after too many other warnings.
     if (this.#wasUnused) new Output({ isJson: false }).warn(NO_CLIENT);
     await super.finally(error);
@@ -113,7 +110,7 @@ export default class Dev extends BaseCommand {
 
   async run(): Promise<void> {
     this.interruption.begin();
-    process.on('SIGINT', () => (this.#hasGotSigint = true));
+    this.#fatalInterrupt.listen();
     forgetOtherClusters();
     const { args, flags } = await this.parse(Dev);
     const command = this.#commandOf(args.command ?? []);

@@ -177,6 +177,32 @@ it('ends the job of a nested lock', async () => {
   expect(await run.written('status')).toBe('137');
 });
 
+it.each([
+  ['echo > ready; exec cat', true, 'SIGINT'],
+  ['trap "exit 130" INT; echo > ready; while :; do sleep 0.1; done', true, 130],
+  ['echo > ready; kill -INT $$', false, 130],
+])(
+  'releases the lock, and dies of a SIGINT only with its job: %s',
+  async (job, isSignalled, end) => {
+    const run = new Run('exec omnikv lock $LOCK --ttl 1h -- sh job', job);
+    await run.written('ready');
+    if (isSignalled) await run.signal('SIGINT');
+    expect((await run.status) ?? run.child.signalCode).toBe(end);
+    expect((await cluster.json('lock', 'list', run.lock)).tickets).toEqual([]);
+  },
+);
+
+it('leaves the queue, and dies of a SIGINT that ends its wait', async () => {
+  const held = await kv.lock('taken');
+  const tickets = async () => (await cluster.json('lock', 'list', 'taken')).tickets as unknown[];
+  const run = new Run('exec omnikv lock taken --ttl 1h -- true', '');
+  await until(async () => (await tickets()).length === 2, 'the waiter');
+  await run.signal('SIGINT');
+  expect((await run.status) ?? run.child.signalCode).toBe('SIGINT');
+  expect(await tickets()).toHaveLength(1);
+  await held.release();
+});
+
 it.runIf(HAS_SCRIPT)(
   'an interactive job reads the terminal, and gets each Ctrl-C once',
   async () => {

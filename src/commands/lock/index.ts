@@ -1,7 +1,8 @@
 import { string as stringArgument } from '@oclif/core/args';
 import { omnikv } from '../../core/base/advice/index.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
-import { prepareJob } from '../../cli/job/supervised-job.js';
+import { FatalInterrupt } from '../../cli/job/fatal-interrupt.js';
+import { prepareJob, type ProcessEnd } from '../../cli/job/supervised-job.js';
 import { lockFlags, openLocks, type Lock, type Locker } from '../../cli/operations/lock-flags.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { quoteForMessage } from '../../cli/terminal/output.js';
@@ -45,14 +46,22 @@ export default class LockCommand extends StoreCommand {
     timeout: timeoutFlag(),
   };
 
+  readonly #fatalInterrupt = new FatalInterrupt();
   #isRunning = false;
+  #end: ProcessEnd | undefined;
 
   /** While the child process runs, it handles Ctrl-C itself. */
   protected override interrupt(): void {
     if (!this.#isRunning) super.interrupt();
   }
 
+  protected override async finally(error: Error | undefined): Promise<void> {
+    this.#fatalInterrupt.raiseAfter(this.#end);
+    await super.finally(error);
+  }
+
   async run(): Promise<void> {
+    this.#fatalInterrupt.listen();
     const { args, flags } = await this.parse(LockCommand);
     const { name, command = [] } = args;
     this.#checkCommand(command);
@@ -71,6 +80,7 @@ export default class LockCommand extends StoreCommand {
       });
       this.interruption.end();
       const end = await running;
+      this.#end = end;
       if (end.kind === 'notStarted') {
         this.output.warn(end.message);
         process.exitCode = end.status;
