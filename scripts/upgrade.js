@@ -262,10 +262,8 @@ async function upgradeAndRollBack(sandbox, earlier) {
   await useNewOperations(sandbox);
   await sandbox.ok(['backup', 'upgraded.backup']);
   if (level >= AUTOMATIC_LEVEL) await restartGateway(sandbox, unchanged());
-  if (isRaised) {
-    await expectNoFinish(sandbox, [], /no terminal to ask on/);
-    await expectOutput(sandbox, ['upgrade'], /A rollback is possible/);
-  }
+  if (isRaised) await expectNoFinish(sandbox, [], /no terminal to ask on/);
+  await expectOutput(sandbox, ['upgrade'], /A rollback is possible/);
   await expectCluster(sandbox, level);
 
   // Each release reads what the other's nodes have kept, and serves it to the other's command.

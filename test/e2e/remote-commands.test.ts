@@ -96,7 +96,7 @@ const RUNS: readonly (readonly [name: string, args: readonly string[], output: R
   ['verify', [], /^3 nodes have applied/],
   ['leader', [], /^node 1 leads$/],
   ['leader move', ['1'], /^$/],
-  ['upgrade', PATIENT, /the upgrade is finished/],
+  ['upgrade', PATIENT, /this release has no higher one/],
   ['upgrade finish', [], /^$/],
   ['member list', [], /^3 +member .*127\.0\.0\.45:\d+$/m],
   ['member replace', ['1'], /^omnikv join /],

@@ -1,6 +1,6 @@
 /** Renders the state of an upgrade. */
 
-import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
+import { advice, omnikv, UPGRADE_NODES, type Advice } from '../../core/base/advice/index.js';
 import {
   firstReleaseOf,
   obstacleToFinish,
@@ -8,32 +8,41 @@ import {
 } from '../../core/management/admin/index.js';
 import { renderTable, type JsonObject } from '../terminal/output.js';
 
-const ARCHIVER = { current: 'this release', older: 'older', unknown: 'unknown' } as const;
-
 export function upgradeLines(upgrade: UpgradeOverview): string[] {
   const { nodes, gateways, archiver, level, highestLevel } = upgrade;
+  // The nodes report only whether the archiver supports the highest level.
+  const archiverRelease =
+    archiver === 'current' ? `${firstReleaseOf(highestLevel)} or later` : archiver;
   const table = renderTable([
     ['PROCESS', 'RELEASE'],
     ...nodes.map(({ pid, version = 'unknown' }) => [`node ${pid}`, version]),
     ...gateways.map(({ name, version = 'unknown' }) => [`gateway of ${name}`, version]),
-    ...(archiver === 'none' ? [] : [['archiver', ARCHIVER[archiver]]]),
+    ...(archiver === 'none' ? [] : [['archiver', archiverRelease]]),
   ]);
   if (level === undefined) return table;
-  if (level >= highestLevel) {
-    const state = `The cluster is at feature level ${level}, so the upgrade is finished.`;
-    return [...table, '', `${state} No release before ${firstReleaseOf(level)} can read its data.`];
-  }
+  const support =
+    level < highestLevel
+      ? `this release supports level ${highestLevel}`
+      : 'this release has no higher one';
+  const oldest = firstReleaseOf(level);
   return [
     ...table,
     '',
-    `The cluster is at feature level ${level}, and this release supports level ${highestLevel}.`,
-    `A rollback is possible, to release ${firstReleaseOf(level)} or a later one.`,
+    `The cluster is at feature level ${level}, and ${support}.`,
+    upgrade.canRollBack === true
+      ? `A rollback is possible, to release ${oldest} or a later one.`
+      : `No release before ${oldest ?? 'this one'} can read its data.`,
   ];
 }
 
 /** Returns what the operator does next, or undefined if nothing is left to do. */
 export function nextUpgradeStep(upgrade: UpgradeOverview): Advice | undefined {
-  if (upgrade.level === undefined || upgrade.level >= upgrade.highestLevel) return undefined;
+  if (upgrade.level === undefined) return undefined;
+  if (upgrade.level >= upgrade.highestLevel) {
+    const older = upgrade.nodes.filter(({ isOlder }) => isOlder === true).map(({ pid }) => pid);
+    if (older.length === 0) return undefined;
+    return advice`node ${older.join(', ')} runs an older omnikv; install this version there, and run: ${UPGRADE_NODES}`;
+  }
   return (
     obstacleToFinish(upgrade)?.message ??
     advice`when you no longer want to roll back, run: ${omnikv`upgrade finish`}`
@@ -47,7 +56,7 @@ export function upgradeToJson(upgrade: UpgradeOverview): JsonObject {
   return {
     level: level ?? null,
     highestLevel,
-    canRollBack: isOpen,
+    canRollBack: upgrade.canRollBack ?? null,
     oldestRelease: (level === undefined ? undefined : firstReleaseOf(level)) ?? null,
     canFinish: isOpen && obstacleToFinish(upgrade) === undefined,
     nodes: upgrade.nodes.map(({ pid, version, isOlder }) => {

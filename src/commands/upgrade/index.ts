@@ -1,6 +1,7 @@
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { nextUpgradeStep, upgradeLines, upgradeToJson } from '../../cli/views/render-upgrade.js';
+import { readVersion } from '../../core/base/package-path.js';
 import { collectStatus, noLeaderError, upgradeOf } from '../../core/management/admin/index.js';
 
 export default class Upgrade extends ClusterCommand {
@@ -18,7 +19,7 @@ export default class Upgrade extends ClusterCommand {
     const status = await this.step('asking the nodes', async () => {
       return await collectStatus(cluster, { timeoutMs: flags.timeout });
     });
-    const upgrade = upgradeOf(status);
+    const upgrade = upgradeOf(status, readVersion());
     for (const line of upgradeLines(upgrade)) this.output.line(line);
     const next = nextUpgradeStep(upgrade);
     if (next !== undefined) this.output.note(next);

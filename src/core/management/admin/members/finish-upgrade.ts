@@ -2,6 +2,7 @@
 
 import { omnikv } from '../../../base/advice/index.js';
 import { errorIdOf, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
+import { readVersion } from '../../../base/package-path.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { findLeader, noLeaderError } from '../nodes/find-leader.js';
 import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
@@ -25,7 +26,7 @@ export async function checkFinish(
 ): Promise<FinishPlan> {
   await findLeader(cluster, timeoutMs, { onStep });
   const status = await collectStatus(cluster, { timeoutMs });
-  const upgrade = upgradeOf(status);
+  const upgrade = upgradeOf(status, readVersion());
   const { level, highestLevel } = upgrade;
   if (level === undefined) throw noLeaderError(status.nodes, status.quorum);
   if (level >= highestLevel) return { from: level, to: level };

@@ -15,17 +15,20 @@ export interface UpgradeOverview {
   /** Undefined unless a leader serves, because only then is no higher level on its way. */
   readonly level: number | undefined;
   readonly highestLevel: number;
+  /** Whether a release before this one reads the data. Not every release adds a level. */
+  readonly canRollBack: boolean | undefined;
   readonly nodes: readonly NodeRelease[];
   readonly gateways: readonly { readonly name: string; readonly version: string | undefined }[];
-  /** `unknown` means that no node has a report of the archiver. */
+  /** `current` means that the archiver supports the highest level, and `unknown` that no node has its report. */
   readonly archiver: 'none' | 'current' | 'older' | 'unknown';
 }
 
 interface NodeRelease {
   readonly pid: number;
-  /** This and the next field are undefined if the node did not answer. */
+  /** This and the next two fields are undefined if the node did not answer. */
   readonly version: string | undefined;
   readonly isOlder: boolean | undefined;
+  readonly lacksLevel: boolean | undefined;
 }
 
 /** Returns undefined for a level of a later release. */
@@ -33,17 +36,23 @@ export function firstReleaseOf(level: number): string | undefined {
   return FIRST_RELEASES[level - 1];
 }
 
-export function upgradeOf(status: ClusterStatus): UpgradeOverview {
+/** `release` is the version of this program. */
+export function upgradeOf(status: ClusterStatus, release: string): UpgradeOverview {
   const nodes = status.nodes.filter(({ standing }) => standing !== 'removed');
   const leader = nodes.find(({ pid }) => pid === status.leader)?.status;
   // A leader of release 0.1.0 reports no store, and knows only level 1.
   const isKnown = leader !== undefined && leader.isLoading !== true;
+  const level = isKnown ? (storeOf(status)?.level ?? 1) : undefined;
+  const isEarlier = (version = release) =>
+    version.localeCompare(release, 'en', { numeric: true }) < 0;
   return {
-    level: isKnown ? (storeOf(status)?.level ?? 1) : undefined,
+    level,
     highestLevel: HIGHEST_LEVEL,
+    canRollBack: level === undefined ? undefined : isEarlier(firstReleaseOf(level)),
     nodes: nodes.map(({ pid, status: node }) => {
-      const isOlder = node && (node.highestLevel ?? 0) < HIGHEST_LEVEL;
-      return { pid, version: node?.version, isOlder };
+      const lacksLevel = node && (node.highestLevel ?? 0) < HIGHEST_LEVEL;
+      const isOlder = node && (lacksLevel === true || isEarlier(node.version));
+      return { pid, version: node?.version, isOlder, lacksLevel };
     }),
     gateways: gatewaysOf(nodes).map(({ name, version }) => ({ name, version })),
     archiver: archiverOf(status),
@@ -62,8 +71,8 @@ function archiverOf(status: ClusterStatus): UpgradeOverview['archiver'] {
  * back since the leader last saw it, and an older archiver could add no snapshot at the new level.
  */
 export function obstacleToFinish({ nodes, archiver }: UpgradeOverview): OmnikvError | undefined {
-  const pidsOf = (isOlder: boolean | undefined) =>
-    nodes.filter((node) => node.isOlder === isOlder).map(({ pid }) => pid);
+  const pidsOf = (lacksLevel: boolean | undefined) =>
+    nodes.filter((node) => node.lacksLevel === lacksLevel).map(({ pid }) => pid);
   const [older, silent] = [pidsOf(true), pidsOf(undefined)];
   if (older.length > 0) {
     return pending(`node ${older.join(', ')} runs an older omnikv`, [
