@@ -31,6 +31,14 @@ it('refuses if the verification of a changed file does not end', async () => {
   expect(await ask(() => ({ isVerifyingChange: true }))).toMatchObject([{ canHeal: true }]);
 });
 
+it('awaits a slow repair, but not one that has met an obstacle or does not end', async () => {
+  const repair = (endMs: number, obstacle?: string) =>
+    ask((ms) => (ms < endMs ? { conditions: [{ kind: 'filesDeleted', obstacle }] } : INTACT));
+  expect(await repair(10_000)).toEqual([]);
+  expect(await repair(10_000, 'the disk is full')).toMatchObject([{ canHeal: true }]);
+  expect(await repair(Infinity)).toMatchObject([{ canHeal: true }]);
+});
+
 it('lets a node stop whose disk is stalled', async () => {
   expect(await ask(() => ({ rereadSegmentCount: 7 }))).toEqual([]);
 });

@@ -14,10 +14,10 @@ import { NodeContact } from '../../admin/nodes/node-contact.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { manage } from './local-cluster.js';
 
-/** How long a node may take to answer, to check one more segment, and to finish a repair. */
+/** How long a node may take to answer, to check one more segment, and to overcome a repair's obstacle. */
 const WAIT_MS = 3_000;
-/** How long a node may take to verify a changed file, such as a large snapshot. */
-const VERIFY_MS = 30_000;
+/** How long a node may take to verify or rewrite a changed file, such as a large snapshot. */
+const WORK_MS = 30_000;
 const POLL_MS = 20;
 
 /** Throws `OMNIKV_UNSAVED_DATA` if one of these nodes could not start again from its files. */
@@ -56,7 +56,11 @@ export async function findUnsaved(
       found = [
         { pid, text: 'a data file has changed, and is still being verified', canHeal: true },
       ];
-    if (status.rereadSegmentCount !== rereadCount || (isVerifying && waitedMs < VERIFY_MS))
+    const isRepairing = (status.conditions ?? []).some(
+      (each) => each.kind === 'filesDeleted' && each.obstacle === undefined,
+    );
+    const isWorking = (isVerifying || isRepairing) && waitedMs < WORK_MS;
+    if (status.rereadSegmentCount !== rereadCount || isWorking)
       limitMs = now() - startedAtMs + WAIT_MS;
     rereadCount = status.rereadSegmentCount;
     // A file may have been deleted just before this command, after the node's last check.
