@@ -1,6 +1,6 @@
 /** `omnikv dev`. test/redis-clients/dev.test.js runs real test suites under it. */
 
-import { execSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo } from 'node:net';
@@ -31,8 +31,16 @@ afterEach(async () => {
   await project.dispose();
 });
 
-function dev(words: readonly string[], environment: Record<string, string> = {}) {
-  const child = spawn(process.execPath, [RUN_JS, 'dev', ...PATIENT, ...words], {
+/** `neighbours` is a script that runs first, in a new process group that only omnikv shares. */
+function dev(
+  words: readonly string[],
+  environment: Record<string, string> = {},
+  neighbours?: string,
+) {
+  const prefix = neighbours === undefined ? [] : ['sh', '-c', `${neighbours}\nexec "$@"`, 'sh'];
+  const [program, ...args] = [...prefix, process.execPath, RUN_JS, 'dev', ...PATIENT, ...words];
+  const child = spawn(program!, args, {
+    detached: neighbours !== undefined,
     cwd: project.directory,
     // Every descendant inherits OMNIKV_TEST_RUN, so the test can find it.
     env: cliEnvironment({
@@ -241,16 +249,30 @@ describe('with a command', () => {
 
   it('without /proc, ends its workers in a shared process group, and no neighbour', async () => {
     const orphan = (prefix: string) => `${prefix} sleep 600 >/dev/null 2>&1 & echo $!`;
-    const neighbour = (prefix: string) => Number(execSync(orphan(prefix), { encoding: 'utf8' }));
-    const spared = [neighbour('env -i')];
-    stops.push(() => Promise.resolve(spared.map((osPid) => sendSignal(osPid, 'SIGKILL'))));
-    // Within another job, the command shares the group as it does at a terminal.
+    const neighbour = (prefix: string) => `echo $(${orphan(prefix)})`;
+    const awaitGo = 'while [ ! -e go ] && kill -0 $$; do sleep 0.1; done';
+    // Within another job, the command shares the group as it does at a terminal. In Vitest's group,
+    // omnikv would take the orphans of other tests for its workers.
     const { child, line, ended } = dev(
       shell(`${['', 'env -i', 'setsid'].map(orphan).join('; ')}; cat`),
       { OMNIKV_PLATFORM: 'portable', OMNIKV_LOCK_JOBS: 'outer', HOME: '/a home' },
+      `${neighbour('env -i')}; (${awaitGo}; [ -e go ] && ${neighbour('env -u OMNIKV_LOCK_JOBS')}) &`,
     );
-    const workers = [Number(await line()), Number(await line())];
-    spared.push(Number(await line()), neighbour('HOME="/a home"'));
+    // The shell prints a pid before that process has its final session and environment.
+    const sleeper = async () => {
+      const osPid = Number(await line());
+      await until(
+        () => readFileSync(`/proc/${osPid}/comm`, 'utf8') === 'sleep\n',
+        'sleep to start',
+      );
+      return osPid;
+    };
+    const spared = [await sleeper()];
+    stops.push(() => Promise.resolve(spared.map((osPid) => sendSignal(osPid, 'SIGKILL'))));
+    const workers = [await sleeper(), await sleeper()];
+    spared.push(await sleeper());
+    writeFileSync(project.path('go'), '');
+    spared.push(await sleeper());
     child.stdin.end();
     await ended;
     const living = machine.processList.list().map(({ osPid }) => osPid);

@@ -17,6 +17,8 @@ import { until } from '../support/until.js';
 
 /** The first snapshot has 10,000 orders, which makes 10 MB or 100 MB. */
 const DETAILS = 'x'.repeat(sweep({ part: 1_000, whole: 10_000 }));
+/** No other test uses this loopback address, so none can take the port of a killed server. */
+const HOST = '127.0.0.138';
 const project = fs.mkdtempSync(join(tmpdir(), 'omnikv-log-guide-'));
 const started: Server[] = [];
 
@@ -66,7 +68,8 @@ beforeAll(async () => {
   const source = codeBlocks('docs/embed/replicated-log.md', 'ts')[0]!;
   expect(source).toContain('7000 + id');
   const ports = `[${(await freePorts(4)).join()}][id - 1]`;
-  fs.writeFileSync(join(project, 'server.mts'), source.replace('7000 + id', ports));
+  const program = source.replace('7000 + id', ports).replaceAll('127.0.0.1', HOST);
+  fs.writeFileSync(join(project, 'server.mts'), program);
   const args = '--strict --target es2023 --module nodenext --types node --skipLibCheck server.mts';
   await runAsUser(
     process.execPath,
@@ -95,11 +98,10 @@ it('a server that has missed a snapshot and a change of members catches up while
   );
   let count = 1;
   const write = () => three.type(`order${++count} ${DETAILS}`);
-  const hasSnapshot = (pid: number) =>
-    fs
-      .readdirSync(join(project, `orders-${pid}`), { recursive: true })
-      .some((name) => String(name).endsWith('.snap'));
-  while (count < 10_500 || ![3, 4].every(hasSnapshot)) {
+  // A snapshot is not enough, because the log stays for a peer that was heard a few seconds ago.
+  const hasCompacted = (pid: number) =>
+    !fs.readdirSync(join(project, `orders-${pid}/log`)).some((name) => /-0+\.seg$/.test(name));
+  while (count < 10_500 || ![3, 4].every(hasCompacted)) {
     for (let batch = 0; batch < 250; batch++) write();
     await four.prints(`${count}: `);
   }

@@ -13,6 +13,7 @@ import {
 import { afterAll, afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
 import { connect } from '../../src/core/entry-points/api/index.js';
+import { PATIENT, PATIENT_MS } from '../support/patient-timeout.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -79,8 +80,8 @@ it('refuses at once after a segment was cut, and the advised backup saves the da
 it('saves the data of nodes that can elect no leader, because their segments were cut', async () => {
   const cluster = new TempCluster('c');
   onTestFinished(() => cluster.dispose());
-  await cluster.ok('init');
-  await cluster.ok('start');
+  // A leader that has just missed a heartbeat round would escape the crash, and serve the backup.
+  await cluster.startWithSteadyLeader(3);
   await cluster.ok('put', 'order', 'paid');
   await cluster.ok('wait', '--for', 'synced');
   for (const pid of [1, 2, 3]) {
@@ -90,7 +91,7 @@ it('saves the data of nodes that can elect no leader, because their segments wer
       'a check',
     );
   }
-  const { leader } = await cluster.json('status');
+  const { leader } = await cluster.json('status', ...PATIENT);
   if (typeof leader === 'number') await cluster.ok('crash', `${leader}`);
   // The backup must not wait for its timeout.
   expect(await cluster.run(['backup', '../saved.omnikv', '--timeout', '1h'])).toMatchObject({
@@ -108,7 +109,7 @@ it('refuses after a few bytes of a busy segment were overwritten', async () => {
   onTestFinished(() => cluster.dispose());
   await cluster.ok('init', '--nodes', '1');
   await cluster.ok('start');
-  const client = await connect({ dir: cluster.directory });
+  const client = await connect({ dir: cluster.directory, deadlineMs: PATIENT_MS });
   onTestFinished(() => client.close());
   await client.put('large', LARGE);
   const file = openSync(filesIn(cluster, 'log').at(-1)!, 'r+');

@@ -86,6 +86,7 @@ async function writeAndKill(cwd: string, round: number, mode: string): Promise<s
   return keys;
 }
 
+// Starting the servers takes most of the time. Each round has its own deadline for a stall.
 it('the loop without a flush loses no decided entry when all servers are killed', async () => {
   const cwd = join(project, 'kills');
   fs.mkdirSync(join(cwd, 'config'), { recursive: true });
@@ -104,4 +105,4 @@ it('the loop without a flush loses no decided entry when all servers are killed'
   // The control: the same comparison notices servers that have lost their logs.
   fs.rmSync(join(cwd, 'data'), { recursive: true });
   expect((await writeAndKill(cwd, -1, 'create')).slice(0, decided.length)).not.toEqual(decided);
-});
+}, 1_200_000);
