@@ -48,7 +48,7 @@ const MODULES = {
   transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME, 'platform/system'], types: ['omnipaxos'], node: ['dns', 'events', 'http', 'net', 'tls'] },
   'port-services': { imports: ['certificates', 'founding', 'kv/model', 'platform/audit-log', 'wire/audit-details'], types: ['transport/port', 'wire/node-conditions'] },
   replica:   { imports: ['redis-commands', 'kv', 'omnipaxos', 'storage', 'wire', 'platform/audit-log', PORTS] },
-  server:    { imports: ['certificates', 'config', 'founding', 'kv', 'omnipaxos', 'platform', 'port-services', 'replica', 'storage', 'transport', 'wire'], node: ANY, packages: ['zod'] },
+  server:    { imports: ['certificates', 'config', 'founding', 'kv', 'omnipaxos', 'platform', 'port-services', 'redis-commands/batch', 'replica', 'storage', 'transport', 'wire'], node: ANY, packages: ['zod'] },
   library:   { imports: ['compat', 'config', 'omnipaxos', 'platform', 'replica/protocol-log', 'storage', 'wire'], types: ['embedded'] },
   client:    { imports: ['redis-commands/batch', 'kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['os', 'util'] },
   embedded:  { imports: ['certificates', 'client', 'config', 'kv', 'machine', 'platform', 'server', 'storage', 'transport', 'wire'], types: ['replica'], node: ANY, packages: ['zod'] },

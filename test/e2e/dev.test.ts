@@ -219,6 +219,8 @@ describe('with a command', () => {
   it.each([
     ['status', true],
     ['get missing', false],
+    ['get missing --db 1', false],
+    ['queues', false],
   ])('after omnikv %s and a crash of the node, warns of no client: %s', async (words, warns) => {
     const script = `"$@" ${words} ${PATIENT.join(' ')}; "$@" crash 1; "$@" recover ${PATIENT.join(' ')}`;
     const { stderr } = await dev([...shell(script), 'sh', process.execPath, RUN_JS]).ended;

@@ -44,7 +44,7 @@ export interface DevServer {
   readonly url: string;
   /** Aborts after SHUTDOWN, and if the server fails, for example because its directory was removed. */
   readonly signal: AbortSignal;
-  /** Whether a Redis client has connected, or a native client has named a key. */
+  /** Whether a Redis client has connected, or a native client has used the data. */
   readonly wasUsed: () => boolean;
 }
 

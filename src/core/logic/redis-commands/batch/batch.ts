@@ -130,6 +130,10 @@ export function takesHeldReply(batch: Uint8Array): boolean {
   return ((batch[0] ?? 0) & TAKES_HELD_REPLY) !== 0;
 }
 
+export function beginsUnlisted(batch: Uint8Array): boolean {
+  return ((batch[0] ?? 0) & FLAGS.isUnlisted) !== 0;
+}
+
 /** Returns a batch that stands for the one which was uploaded under this id. */
 export function uploadReference(id: number): Uint8Array {
   const writer = new ByteWriter(new Uint8Array(2 * HEADER_BYTES));

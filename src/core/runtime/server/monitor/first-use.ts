@@ -5,6 +5,7 @@
 
 import { existsSync, unlinkSync } from 'node:fs';
 
+import { beginsUnlisted } from '../../../logic/redis-commands/batch/batch.js';
 import type { ClientRequestBody } from '../../../logic/wire/client-messages.js';
 import { isRedisRequest, reachOfRequest } from '../../../logic/wire/requests.js';
 
@@ -13,8 +14,7 @@ export function watchFirstUse(unusedFile: string): ((body: ClientRequestBody) =>
   if (!existsSync(unusedFile)) return undefined;
   let isUsed = false;
   return (body) => {
-    // An idle gateway and the faults send requests too, but no native ones that name a key.
-    if (isUsed || isRedisRequest(body) || reachOfRequest(body).names.length === 0) return;
+    if (isUsed || !usesData(body)) return;
     isUsed = true;
     try {
       unlinkSync(unusedFile);
@@ -22,4 +22,11 @@ export function watchFirstUse(unusedFile: string): ((body: ClientRequestBody) =>
       // Another node has removed the file.
     }
   };
+}
+
+/** An idle gateway and the faults send requests too, but none of these. */
+function usesData(body: ClientRequestBody): boolean {
+  // Commands such as `queues` and `get --db` read Redis keys without a gateway, in unlisted units.
+  if (body.kind === 'redisRead') return beginsUnlisted(body.batch);
+  return !isRedisRequest(body) && reachOfRequest(body).names.length > 0;
 }
