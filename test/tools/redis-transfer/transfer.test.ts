@@ -74,6 +74,23 @@ describe('a source', () => {
     expect(findings).toMatchObject([{ expiresAtMs: 1_005 }]);
   });
 
+  it('has the delivery of a pending entry dated by the given clock', async () => {
+    const pages = [[['1-0', 'worker', 300, 1]]];
+    const source = scripted({
+      SCAN: ['0', ['jobs']],
+      TYPE: 'stream',
+      PTTL: -1,
+      'XINFO GROUPS': [['name', 'workers', 'last-delivered-id', '1-0']],
+      'XINFO CONSUMERS': [['name', 'worker']],
+      'XINFO STREAM': ['last-generated-id', '1-0', 'length', 0],
+      XPENDING: () => pages.pop() ?? [],
+      XRANGE: [],
+    });
+    const findings = [];
+    for await (const run of source.read([0], () => 1_000)) findings.push(...run);
+    expect(JSON.stringify(findings)).toContain('"deliveredMs":700,');
+  });
+
   it('is asked for one large element at a time, and never for a string beyond the limit', async () => {
     const large = 'v'.repeat(2 ** 21);
     const source = scripted({

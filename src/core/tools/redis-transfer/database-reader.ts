@@ -7,6 +7,7 @@ import type { ByteString } from '../../base/codec/byte-string.js';
 import { MAX_LONG_TTL_MS } from '../../logic/kv/model/format-constants.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import { RejectionError, type Answer, type Exchange } from './exchange.js';
+import type { WallClock } from './leader-clock.js';
 
 export interface KeyFacts {
   readonly key: ByteString;
@@ -52,10 +53,13 @@ export async function* scanKeys(
 
 export class DatabaseReader {
   readonly db: number;
+  /** Turns the durations that the server reports into Unix times. */
+  readonly clock: WallClock;
   readonly #exchange: Exchange;
   #waiting: Call[] = [];
 
-  constructor(exchange: Exchange, db: number) {
+  constructor(exchange: Exchange, db: number, clock: WallClock = Date.now) {
+    this.clock = clock;
     this.#exchange = exchange;
     this.db = db;
   }

@@ -5,7 +5,6 @@ import type { DatabaseReader, KeyFacts } from './database-reader.js';
 import { RejectionError } from './exchange.js';
 import type { KeyFinding } from './import-source.js';
 import { bytesIn, exceededLimit, limitDeadline, type Field } from './key-piece.js';
-import type { WallClock } from './leader-clock.js';
 import {
   contentOfAnswer,
   PAGE_BYTES,
@@ -29,17 +28,11 @@ const GROUP_BYTES = 16 * PAGE_BYTES;
 const UNKNOWN_KEY_BYTES = GROUP_BYTES / 64;
 
 /** Yields the findings in runs. Like SCAN, it may repeat a key while the server resizes its table. */
-export async function* readDatabase(
-  reader: DatabaseReader,
-  clock: WallClock,
-): AsyncGenerator<KeyFinding[], void> {
-  for (
-    let next: Promise<ScanPage> | undefined = scanPage(reader, '0', clock);
-    next !== undefined;
-  ) {
+export async function* readDatabase(reader: DatabaseReader): AsyncGenerator<KeyFinding[], void> {
+  for (let next: Promise<ScanPage> | undefined = scanPage(reader, '0'); next !== undefined;) {
     const { cursor, keys, deadlines }: ScanPage = await next;
     // The server works on the next page while this one is parsed. Its failure is reported in turn.
-    next = cursor === '0' ? undefined : scanPage(reader, cursor, clock);
+    next = cursor === '0' ? undefined : scanPage(reader, cursor);
     next?.catch(() => undefined);
     for (const group of groupsOf(keys)) {
       const { pieces, others } = await readSmallKeys(reader, group, deadlines);
@@ -80,7 +73,7 @@ export async function withFieldTtls(
   return findings;
 }
 
-async function scanPage(reader: DatabaseReader, from: string, clock: WallClock): Promise<ScanPage> {
+async function scanPage(reader: DatabaseReader, from: string): Promise<ScanPage> {
   const [cursor, names] = await reader.call<[string, ByteString[]]>(
     'SCAN',
     from,
@@ -88,7 +81,7 @@ async function scanPage(reader: DatabaseReader, from: string, clock: WallClock):
     SCAN_COUNT,
   );
   const found = (await reader.factsOf(names)).filter((each) => each !== undefined);
-  const seenAtMs = clock();
+  const seenAtMs = reader.clock();
   const expiring = found.filter(({ ttlMs }) => ttlMs !== undefined);
   // Redis has PEXPIRETIME since version 7.
   const times = await reader.callAll(expiring.map(({ key }) => ['PEXPIRETIME', key]));

@@ -174,7 +174,7 @@ async function* readGroup(
     return reader.call('XPENDING', facts.key, group, from, '+', count);
   });
   for await (const pending of rows) {
-    const nowMs = Date.now();
+    const nowMs = reader.clock();
     yield pending.map(([id, consumer, idleMs, deliveryCount]) => {
       const deliveredMs = Math.max(0, nowMs - idleMs);
       return { kind: 'pending', group, consumer, id, deliveredMs, deliveryCount };

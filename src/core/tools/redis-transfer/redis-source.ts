@@ -133,7 +133,7 @@ export class RedisSource {
 
   /**
    * Reads every key of the databases. This is not one consistent state if the server is in use.
-   * `clock` dates the TTLs of a server that reports no deadlines.
+   * `clock` dates the idle times of pending entries, and the TTLs of a server that reports no deadlines.
    */
   async *read(
     databases: readonly number[],
@@ -141,8 +141,8 @@ export class RedisSource {
   ): AsyncGenerator<readonly KeyFinding[], void> {
     try {
       for (const db of databases) {
-        const reader = new DatabaseReader(this.#exchange, db);
-        for await (const run of readDatabase(reader, clock))
+        const reader = new DatabaseReader(this.#exchange, db, clock);
+        for await (const run of readDatabase(reader))
           yield this.#withFieldTtls.has(db) ? await withFieldTtls(reader, run) : run;
       }
     } catch (error) {
