@@ -69,7 +69,7 @@ metadata:
     app.kubernetes.io/instance: "omnikv"
     app.kubernetes.io/part-of: omnikv
   annotations:
-    omnikv/template: "77f2a3165541008c"
+    omnikv/template: "37e964e8b2ae8e98"
 spec:
   serviceName: "omnikv"
   # --members must list exactly this many pods.
