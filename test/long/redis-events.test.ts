@@ -149,13 +149,18 @@ describe('a subscriber gets every event once', () => {
     return keys;
   }
 
+  /** Only a stall fails, so the rate of the events does not matter. */
+  async function untilCount(keys: readonly number[], count: number): Promise<void> {
+    while (keys.length < count) {
+      const seenCount = keys.length;
+      await until(() => keys.length > seenCount, `${count} events, not ${seenCount}`);
+    }
+  }
+
   it('when a script makes 500,000 changes', async () => {
     const keys = await follow('KEA', 'set');
     await redis.eval("for n = 0, 499999 do redis.call('set', n, 'v') end", 0);
-    await until(
-      () => keys.length >= 500_000,
-      () => `500,000 events, not ${keys.length}`,
-    );
+    await untilCount(keys, 500_000);
     expect(keys.findIndex((key, at) => key !== at)).toBe(-1);
   });
 
@@ -164,10 +169,7 @@ describe('a subscriber gets every event once', () => {
     const fill = "for n = ARGV[1], ARGV[1] + 49999 do redis.call('set', n, 'v') end";
     for (let first = 0; first < 1_000_000; first += 50_000) await redis.eval(fill, 0, first);
     await redis.eval("for n = 0, 999999 do redis.call('pexpire', n, 1000) end", 0);
-    await until(
-      () => keys.length >= 1_000_000,
-      () => `a million events, not ${keys.length}`,
-    );
+    await untilCount(keys, 1_000_000);
     expect([keys.length, new Set(keys).size]).toEqual([1_000_000, 1_000_000]);
   });
 });

@@ -29,7 +29,8 @@ export class Clients {
   }
 
   async nodeRedis(options = {}) {
-    const client = createClient({ url: this.url, ...options });
+    // The default of 5 s can pass on a busy machine while all flows start at once.
+    const client = createClient({ url: this.url, socket: { connectTimeout: 60_000 }, ...options });
     client.on('error', (error) => this.errors.push(error));
     this.onClose(() => client.close());
     return await client.connect();
