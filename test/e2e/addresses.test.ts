@@ -8,7 +8,7 @@ import { ROOT } from '../style/sources.js';
 import { RUN_JS } from '../support/cli.js';
 import { HostCluster } from '../support/host-cluster.js';
 import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
-import { until } from '../support/until.js';
+import { DEADLINE_MS, until } from '../support/until.js';
 
 const TOKEN = '0123456789abcdef'.repeat(4);
 
@@ -53,7 +53,7 @@ async function untilPage(host: Host, url: string, text: string): Promise<void> {
   const script = `const wanted = async () => (await (await fetch('${url}')).text()).includes('${text}');
     while (!(await wanted().catch(() => false))) await new Promise((done) => setTimeout(done, 100));`;
   const command = [process.execPath, '--input-type=module', '--eval', script];
-  expect((await host.exec(command, { timeoutMs: 60_000 })).status).toBe(0);
+  expect((await host.exec(command, { timeoutMs: DEADLINE_MS })).status).toBe(0);
 }
 
 describe.skipIf(lacksHosts())('a node whose address does not exist yet', () => {

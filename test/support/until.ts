@@ -9,8 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { sweep } from './sweep.js';
 
-/** Shorter than a test's timeout, so that the error can say what was awaited. */
-const DEADLINE_MS = 60_000;
+/**
+ * Shorter than a test's timeout, so that the error can say what was awaited. In a whole sweep, the
+ * loads run at full speed, and other parts of the release check may share the machine.
+ */
+export const DEADLINE_MS = sweep({ part: 60_000, whole: 300_000 });
 const INTERVAL_MS = 5;
 
 /** Polls until the result is neither false nor undefined, and returns it. */
