@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
@@ -11,6 +11,8 @@ import {
 } from '../../../src/core/management/cluster/directory/backup-disks.js';
 import type { Cluster } from '../../../src/core/management/cluster/directory/find-cluster.js';
 import { MountGuard } from '../../../src/core/tools/archive/mount-guard.js';
+import { DirectoryStore } from '../../../src/core/tools/object-store/directory-store.js';
+import type { ObjectStore } from '../../../src/core/tools/object-store/store.js';
 
 function newLayout(): ClusterLayout {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-disks-'));
@@ -31,6 +33,23 @@ it('waits for the disk although an archive is under its mount point, until that 
   await expect(guard.check()).rejects.toThrow('--accept-disk');
   expect(storeMountPoint(layout, place, undefined)).toBe(place);
   await expect(guard.check()).resolves.toBeUndefined();
+});
+
+it.each<[string, (store: ObjectStore) => Promise<unknown>]>([
+  ['put', (store) => store.put('1.log', Buffer.from('entries'))],
+  ['list', (store) => store.list()],
+  ['scan', (store) => store.scan(() => undefined)],
+  ['delete', (store) => store.delete('1.log')],
+  ['get', (store) => store.get('1.log')[Symbol.asyncIterator]().next()],
+])('reports an outage if the disk disappears between the check and a %s', async (_, call) => {
+  const layout = newLayout();
+  const place = join(layout.directory, 'mount');
+  for (const path of [place, layout.nodeDataDirectory(1)]) mkdirSync(path, { recursive: true });
+  storeMountPoint(layout, place, place);
+  const cluster: Partial<Cluster> = { layout, pids: [1], clusterId: 'c' };
+  const guard = new MountGuard(cluster as Cluster, place);
+  vi.spyOn(guard, 'check').mockResolvedValueOnce();
+  await expect(call(guard.protect(new DirectoryStore(place)))).rejects.toThrow('is not mounted');
 });
 
 it('keeps the recorded format, and forgets one archive without the others', () => {

@@ -58,19 +58,28 @@ export class MountGuard {
     if (current !== expected || this.#unsaved !== undefined) this.#record(current);
   }
 
-  /** Reads are checked too, or the objects on an absent disk would count as lost. */
+  /**
+   * Reads are checked too, or the objects on an absent disk would count as lost. A second check follows
+   * each call, because an object that was written just after an unmount must not count as archived.
+   */
   protect(store: ObjectStore): ObjectStore {
     const check = (): Promise<void> => this.check();
+    const checked = <T>(call: () => Promise<T>): Promise<T> =>
+      check().then(() => call().finally(check));
     return {
       location: store.location,
       kind: store.kind,
-      put: (name, content, options) => check().then(() => store.put(name, content, options)),
-      list: (options) => check().then(() => store.list(options)),
-      scan: (visit, options) => check().then(() => store.scan(visit, options)),
-      delete: (name, options) => check().then(() => store.delete(name, options)),
+      put: (name, content, options) => checked(() => store.put(name, content, options)),
+      list: (options) => checked(() => store.list(options)),
+      scan: (visit, options) => checked(() => store.scan(visit, options)),
+      delete: (name, options) => checked(() => store.delete(name, options)),
       async *get(name, options) {
         await check();
-        yield* store.get(name, options);
+        try {
+          yield* store.get(name, options);
+        } finally {
+          await check();
+        }
       },
     };
   }
