@@ -58,10 +58,9 @@ export class JobCounter {
 
   async check(allowance = {}) {
     const { counts, excesses } = await this.#count(allowance);
-    assert(
-      excesses.length === 0,
-      [...excesses.map(({ text }) => text), describe(counts)].join('\n'),
-    );
+    // A lock can expire while the backlog runs. The pauses end before that, so only the log shows it.
+    const report = [...excesses.map(({ text }) => text), describe(counts), ...this.#unusualLines()];
+    assert(excesses.length === 0, report.join('\n'));
     return describe(counts);
   }
 
@@ -113,6 +112,11 @@ export class JobCounter {
     return { counts: byLoad.map((all) => all.at(-1)), excesses: byLoad.flat().flatMap(excessOf) };
   }
 
+  #unusualLines() {
+    const lines = this.#log.split('\n').filter((line) => !/ (added|held|stored|ran) /.test(line));
+    return lines.slice(-40);
+  }
+
   async #poll() {
     await sleep(this.#load.pollMs ?? 1_000);
     this.#log = await this.#load.readLog();
@@ -125,9 +129,8 @@ export class JobCounter {
       const waiting = this.#names.filter((name) => !isDone(eventsIn(this.#log, name), name));
       if (waiting.length === 0) return;
       if (Date.now() <= endMs) continue;
-      const lines = this.#log.split('\n').filter((line) => !/ (added|held|stored|ran) /.test(line));
       const head = `waited in vain for ${what} of ${waiting.join(', ')}`;
-      throw new Error([head, ...lines.slice(-40)].join('\n'), { cause });
+      throw new Error([head, ...this.#unusualLines()].join('\n'), { cause });
     }
   }
 }
