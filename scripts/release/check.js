@@ -6,7 +6,7 @@
  * npm run test:release -- gate                  the parts that must pass on the final source
  * npm run test:release -- --again               only the files without a valid result
  * npm run test:release -- --again --list        names those files, and runs nothing
- * npm run test:release -- --record              writes the finished parts' records to commit, and runs nothing
+ * npm run test:release -- --record              writes the records of what has passed, and runs nothing
  */
 
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -138,6 +138,8 @@ async function runPart(part, tests, path) {
       part,
       results.map((result, at) => ({ ...result, ...facts, isRepeat: batch[at].reason === FAILED })),
     );
+    // A failed drill leaves its cluster running, which would starve the next drills.
+    if (reset !== undefined && results[0].failures.length > 0) await runCommand(reset, path, reset);
   }
   if (reset !== undefined) await runCommand(reset, path, reset);
 }
@@ -198,12 +200,10 @@ function printLaterCommits(tests, source) {
 }
 
 /** The gate gets no record, because committing one would change the source that the gate has tested. */
-function recordFinished(tests) {
-  const finished = groupBy(tests, ({ part }) => part).filter((group) =>
-    group.every(({ part, reason }) => reason === undefined && !GATE.includes(part)),
-  );
-  if (finished.length === 0) exit(1, ['None of these parts is finished and outside the gate.']);
-  const paths = finished.map((group) =>
+function recordPassed(tests) {
+  const passed = tests.filter(({ part, reason }) => reason === undefined && !GATE.includes(part));
+  if (passed.length === 0) exit(1, ['These parts have no valid result outside the gate.']);
+  const paths = groupBy(passed, ({ part }) => part).map((group) =>
     recordResults(
       group[0].part,
       group.map(({ result }) => result),
@@ -241,7 +241,7 @@ const selected = isAgain ? tests.filter(({ reason }) => reason !== undefined) : 
 for (const { part, file, reason } of isList ? selected : []) {
   console.log(`${part.padEnd(13)} ${file}${isAgain ? `: ${reason}` : ''}`);
 }
-if (isRecord) recordFinished(tests);
+if (isRecord) recordPassed(tests);
 else printPlan(selected, tests.length - selected.length);
 if (!isList && !isRecord) {
   if (selected.length > 0) await runTests(selected, isAgain);

@@ -1,6 +1,6 @@
 /**
  * Keeps the latest result of each test file between runs. Each part has a file of its own, so that
- * parts can run side by side. The whole check takes many hours, so the record of a finished part can be
+ * parts can run side by side. The whole check takes many hours, so the record of a part can be
  * committed, and then counts in every clone that has not run the part itself.
  */
 
@@ -33,7 +33,7 @@ function resultsOfRun({ files, flaky, seconds, passed, ...facts }) {
 
 /**
  * Writes the record of a part's passed results, with one run for each source that they come from.
- * It names the files, so that a file that is added later still has to run. Returns its path.
+ * It names the files, so that a file that has not passed, or is added later, still has to run. Returns its path.
  */
 export function recordResults(part, results, root = inRoot()) {
   const factsOf = ({ commit, trees, version, node, isShort }) => ({

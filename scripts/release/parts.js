@@ -74,7 +74,7 @@ const SWEEPS = {
 
 /**
  * For each part: the programs that it needs, and the size of its sweeps. A part with `projects` runs
- * all files of those Vitest projects. A part with `commands` runs those, and its `reset` before and after them.
+ * all files of those Vitest projects. A part with `commands` runs those, and its `reset` before them, after them and after a failure.
  * Every part runs on the Node.js of the image, unless it names another `node`.
  */
 export const PARTS = {
