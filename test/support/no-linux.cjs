@@ -52,8 +52,9 @@ for (const [{ prototype }, name] of [
 ]) {
   const original = prototype[name];
   prototype[name] = function (...args) {
-    const path = args.flat().find((arg) => typeof arg === 'string' || arg?.path !== undefined);
-    if (String(path?.path ?? path).startsWith('\0')) refuse(`${name} to an abstract socket`);
+    const paths = args.flat().map((arg) => arg?.path ?? arg);
+    if (paths.some((path) => typeof path === 'string' && path.startsWith('\0')))
+      refuse(`${name} to an abstract socket`);
     return original.apply(this, args);
   };
 }
