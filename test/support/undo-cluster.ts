@@ -64,6 +64,9 @@ export async function takeSnapshots(cluster: TempCluster, pids: readonly number[
     if (pids.length > 1) await cluster.ok('leader', 'move', String(pid));
     await cluster.ok('backup', 'snapshot.omnikv');
     rmSync(cluster.path('snapshot.omnikv'));
+    // The node repairs its previous snapshot until a later record proves that the log names the new
+    // one (D33). The first write may share a sync with that name, so the second one is the proof.
+    for (let count = 0; count < 2; count++) await cluster.ok('del', 'no such key');
   }
 }
 
