@@ -123,7 +123,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [212, 3502n],
   [216, 3502n],
   [219, 5501n],
-  [220, 646117701n],
+  [220, 5001n],
   [224, 20003n],
   [255, 5001n],
   [256, 5001n],

@@ -148,7 +148,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
         replace: 'if (true) {',
       },
     ],
-    firstSeed: 646_117_701n,
+    firstSeed: FIRST_ARCHIVER_SEED,
     kill: story('recovers from an outage between the put of its first snapshot and the check (Y9)'),
   },
   {

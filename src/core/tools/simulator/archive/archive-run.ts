@@ -29,6 +29,7 @@ import { StoreClient } from './simulated-store.js';
 const STEP_MS = 100;
 const STEP_COUNT = 120;
 const HEALING_MS = 9_000;
+const FOREVER_MS = 1e9;
 const CLOCK_ERROR_MS = 86_400_000;
 const PACE = {
   pollMs: 50,
@@ -72,7 +73,7 @@ export class ArchiveRun {
     this.#plan = {
       pace: PACE,
       intervalMs: prng.pick([50, 200]),
-      keepMs: prng.pick([3_000, 10_000, 1e9]),
+      keepMs: prng.pick([3_000, 10_000, FOREVER_MS]),
       maxBytes: prng.pick([10_000, Infinity, Infinity]),
       onEvent: (event) => this.#checkEvent(event),
       onReport: (report, client) => this.#checkReport(report, client),
@@ -89,24 +90,62 @@ export class ArchiveRun {
     ];
     cluster.holdsStamps = prng.chance(0.5);
     store.ignoresConditions = prng.chance(0.5);
-    for (let step = 0; step < STEP_COUNT + HEALING_MS / STEP_MS; step++) {
-      this.#archivers = this.#archivers.filter(({ isAlive }) => isAlive);
-      if (this.#archivers.length === 0) this.#archivers.push(world.startArchiver(this.#plan));
-      world.run(STEP_MS);
-      if (step >= STEP_COUNT) continue;
+    for (let step = 0; step < STEP_COUNT; step++) {
+      this.#archiveFor(STEP_MS);
       // In a pause, the reports catch up with the end of the log.
       if (step % 40 < 25) cluster.write();
       if (prng.chance(0.15)) world.spawn(this.#checkRestore());
       if (step % 10 === 9) this.#checkSurvivor(prng.split(`survivor ${step}`));
       if (faults.length > 0 && prng.chance(0.07)) this.#inject(prng.pick(faults));
     }
+    this.#requireHealing();
+    this.#checkTimes();
+    // With a shorter retention, the next snapshot would soon hide how the archiver treats the first.
+    if (this.#plan.keepMs === FOREVER_MS) this.#interruptFirstSnapshot();
+  }
+
+  #archiveFor(durationMs: number): void {
+    const world = this.#world;
+    for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += STEP_MS) {
+      this.#archivers = this.#archivers.filter(({ isAlive }) => isAlive);
+      if (this.#archivers.length === 0) this.#archivers.push(world.startArchiver(this.#plan));
+      world.run(STEP_MS);
+    }
+  }
+
+  #requireHealing(): void {
+    const world = this.#world;
+    this.#archiveFor(HEALING_MS);
     const latest = requireRestore('the latest state', () => world.restore({ kind: 'latest' }));
-    if (latest !== cluster.stateMachine.digest())
+    if (latest !== world.cluster.stateMachine.digest())
       throw new InvariantViolation(
         47,
         'the archive lacks the latest state long after the last fault',
       );
-    this.#checkTimes();
+  }
+
+  /**
+   * The store fails just after it has accepted a new history's first snapshot, and later loses a part
+   * of that history's log (Y9). Random faults seldom meet in this order.
+   */
+  #interruptFirstSnapshot(): void {
+    const { cluster, store, queue } = this.#world;
+    this.#trace('fault: loss of all snapshots');
+    this.#met.add('loss');
+    for (const { name } of this.#world.catalog().contents.snapshots) store.delete(name);
+    store.onStored = (name) => {
+      if (!name.endsWith('.snapshot')) return;
+      store.onStored = undefined;
+      store.failureChance = 1;
+      queue.after(PACE.retryMs * 1_000, () => (store.failureChance = 0));
+    };
+    this.#requireHealing();
+    cluster.write();
+    this.#archiveFor(PACE.quietMs);
+    const { logs } = this.#world.catalog().contents;
+    this.#trace('fault: loss of the newest entries');
+    store.delete(logs.findLast(({ firstIdx, endIdx }) => endIdx > firstIdx)?.name ?? 'none');
+    this.#requireHealing();
   }
 
   /** A wrong clock affects few instants, which the restores of random moments seldom meet. */

@@ -14,6 +14,8 @@ export class SimulatedStore {
   failureChance = 0;
   ignoresConditions = false;
   deniesDeletion = false;
+  /** The store calls this when a put has succeeded, before its caller continues. */
+  onStored: ((name: string) => void) | undefined;
   /** The objects that are listed, but cannot be read. */
   readonly cold = new Set<string>();
   /** The name of each deletion, in order. */
@@ -68,6 +70,7 @@ export class StoreClient implements ArchiveStore {
     const bytes = content.finish();
     store.objects.set(name, bytes);
     yield* this.#travel();
+    store.onStored?.(name);
     return bytes.length;
   }
 
