@@ -189,3 +189,33 @@ it('a named server sends nothing during its quiet ticks', async () => {
     expect(program.server.takeOutgoingMessages()).toEqual([]);
   }
 });
+
+describe('a joiner whose peers lack the leader', () => {
+  async function withJoiner(settings: Settings) {
+    const cluster = await Programs.three(settings);
+    await cluster.write(25);
+    const peer = (cluster.leader!.pid % 3) + 1;
+    cluster.start(4, { config: { peers: [peer] } });
+    await cluster.run(20 * TIMEOUT);
+    return { cluster, peer };
+  }
+
+  it.each([undefined, 10])('becomes a member with a name (everyEntries: %s)', async (every) => {
+    const { cluster } = await withJoiner({ everyEntries: every });
+    cluster.leader!.server.reconfigure({ members: [1, 2, 3, 4] });
+    await cluster.settle(5);
+    expect(cluster.at(4).server.getConfiguration()?.members).toEqual([1, 2, 3, 4]);
+    expect([cluster.at(4).state.idx, warnings]).toEqual([31, []]);
+  });
+
+  it('is rejected without a name, with advice that works', async () => {
+    const { cluster, peer } = await withJoiner(UNNAMED);
+    const change = () => cluster.leader!.server.reconfigure({ members: [1, 2, 3, 4] });
+    const suggestions = expect.arrayContaining([expect.stringContaining('handOver')]);
+    expect(change).toThrow(expect.objectContaining({ code: 'OMNIKV_MEMBERS_BEHIND', suggestions }));
+    cluster.leader!.server.handOver(peer);
+    await cluster.run(10 * TIMEOUT);
+    change();
+    await cluster.until(() => cluster.at(4).server.getConfiguration()?.members.includes(4));
+  });
+});

@@ -208,6 +208,10 @@ export class Configurations<T> {
     else if (pid > 0 && pid !== this.#context.pid) announceDecidedIdx(this.#context, pid);
   }
 
+  addLearnerSources(pids: readonly Pid[]): void {
+    if (this.#part instanceof Learner) this.#part.addSources(pids);
+  }
+
   #handleLearner(from: Pid, fromIdx: LogIndex): void {
     const sentIdx = this.#log.decidedIdx;
     this.#learners.set(from, { decidedIdx: fromIdx, sentIdx, atTick: this.#ticks });

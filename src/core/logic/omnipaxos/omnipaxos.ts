@@ -423,6 +423,15 @@ export class OmniPaxos<T> {
   }
 
   /**
+   * Makes a server that is not a member poll these servers too. A member ignores the call.
+   *
+   * @internal
+   */
+  addLearnerSources(pids: readonly Pid[]): void {
+    this.#input(() => this.#configurations.addLearnerSources(pids));
+  }
+
+  /**
    * Stops the instance permanently. This call and every later input throw `error`.
    *
    * @internal

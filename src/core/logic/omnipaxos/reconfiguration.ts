@@ -36,6 +36,11 @@ export interface ProposerState {
   readonly hasLearned: (pid: Pid) => boolean;
 }
 
+const NEW_MEMBER_ADVICE = [
+  'Wait until the new members have caught up, or leave out those that are down.',
+  "If a new server's peers lack this leader, and it has no clusterName, handOver to one of its peers.",
+];
+
 export function checkNextMembers(
   next: NextMembers,
   current: Configuration | undefined,
@@ -48,7 +53,8 @@ export function checkNextMembers(
   if (!state.isServing)
     throw refusal('OMNIKV_NOT_LEADER', 'only a serving leader can change the members');
   // Entry 0 is reserved for the application, so a stop sign must not be the first entry (C3).
-  if (state.acceptedIdx === 0) throw refusal('OMNIKV_INVALID_INPUT', 'the log is empty');
+  if (state.acceptedIdx === 0)
+    throw refusal('OMNIKV_INVALID_INPUT', 'the log is empty', ['Append an entry first.']);
   checkForm(next);
   if (state.survivors !== undefined && !isSameSet(state.survivors, next.members)) {
     const message = `all members but ${state.survivors.join(', ')} are being abandoned`;
@@ -94,6 +100,7 @@ function checkQuorums(next: NextMembers, current: Configuration, state: Proposer
   throw refusal(
     'OMNIKV_MEMBERS_BEHIND',
     `these servers are unreachable or have not caught up: ${behind.join(', ')}`,
+    isNewBehind ? NEW_MEMBER_ADVICE : undefined,
   );
 }
 
@@ -121,6 +128,6 @@ function membershipWith({ members, flexibleQuorum }: NextMembers, configurationI
   return membershipOf({ configurationId, pid, peers, flexibleQuorum });
 }
 
-function refusal(code: ErrorId, message: string): OmnikvError {
-  return new OmnikvError(code, `${message}. Nothing was proposed`);
+function refusal(code: ErrorId, message: string, suggestions?: readonly string[]): OmnikvError {
+  return new OmnikvError(code, `${message}. Nothing was proposed`, suggestions && { suggestions });
 }

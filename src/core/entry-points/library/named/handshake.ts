@@ -98,7 +98,7 @@ export class Handshake<T> {
   }
 
   handle(from: Pid, body: Hello | HelloReply): void {
-    const { send, warn, nowTicks } = this.#context;
+    const { server, send, warn, nowTicks } = this.#context;
     const peer = this.heard(from);
     peer.isNamed = true;
     peer.unreportedRounds = 0;
@@ -116,6 +116,10 @@ export class Handshake<T> {
       return;
     }
     peer.record(body);
+    // The log does not list the first members, and a joiner's peers may lack the leader, which
+    // admits only a joiner that polls it (M6).
+    if (server.getConfiguration() === undefined)
+      server.addLearnerSources(body.configuration?.members ?? []);
     if (body.kind === 'hello') this.#compareEntry(from, body);
     else if (body.toRunId === this.#runId) {
       this.#checkOwnData(peer, body);

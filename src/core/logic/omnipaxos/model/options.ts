@@ -10,7 +10,10 @@ export interface ProtocolOptions {
   readonly flexibleQuorum?: FlexibleQuorum | undefined;
   /** Among ballots with the same number, the one with the highest priority wins. Default 0. */
   readonly leaderPriority?: number | undefined;
-  /** An unresponsive leader is replaced after about this many ticks. Default 30. */
+  /**
+   * The length of a heartbeat round in ticks. An unresponsive leader is replaced after three to
+   * four rounds. Default 30.
+   */
   readonly electionTickTimeout?: number | undefined;
   /** An unanswered message is resent after this many ticks plus a round trip. Default 20. */
   readonly resendMessageTickTimeout?: number | undefined;

@@ -113,6 +113,12 @@ export class Learner<T> implements Part<T> {
     };
   }
 
+  /** Polls these servers too, until this learner enters another configuration. */
+  addSources(pids: readonly Pid[]): void {
+    for (const pid of pids)
+      if (pid !== this.#context.pid && !this.#sources.includes(pid)) this.#sources.push(pid);
+  }
+
   handle({ from, body }: Message<T>): void {
     if (!isTransfer(body)) return;
     this.catchUp.handle(from, body);
