@@ -99,7 +99,7 @@ const registry = {
     exit: EXIT.usage,
     meaning:
       'A program passed an invalid argument to an OmniPaxos instance or its storage. Nothing was changed.',
-    next: 'Correct the call that the message describes. Deliver messages exactly as takeOutgoingMessages returned them.',
+    next: 'Correct the call that the message describes. If it names a malformed message, deliver messages exactly as takeOutgoingMessages returned them.',
   },
   OMNIKV_NOT_A_CLUSTER: {
     exit: EXIT.usage,

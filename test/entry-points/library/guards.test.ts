@@ -219,3 +219,16 @@ describe('a joiner whose peers lack the leader', () => {
     await cluster.until(() => cluster.at(4).server.getConfiguration()?.members.includes(4));
   });
 });
+
+it('a rejected append gives advice that a program without the command line can follow', async () => {
+  const cluster = await Programs.three();
+  const { pid, server } = cluster.leader!;
+  const advising = (code: string, text: string) =>
+    expect.objectContaining({ code, suggestions: once(text) });
+  expect(() => cluster.start(4).server.append({})).toThrow(
+    advising('OMNIKV_NOT_LEADER', 'on a member'),
+  );
+  for (const other of [1, 2, 3]) if (other !== pid) cluster.kill(other);
+  await cluster.run(10 * TIMEOUT);
+  expect(() => server.append({})).toThrow(advising('OMNIKV_NO_QUORUM', 'the missing members'));
+});

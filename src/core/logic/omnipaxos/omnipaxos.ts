@@ -114,7 +114,7 @@ export class OmniPaxos<T> {
     const measured = this.#checkEntries(entries);
     const totalBytes = measured.sizes.reduce((sum, sizeBytes) => sum + sizeBytes, 0);
     const code = this.#configurations.part.proposals.refusal(totalBytes);
-    if (code !== undefined) throw new OmnikvError(code, refusalMessage(code, totalBytes));
+    if (code !== undefined) throw refusalOf(code, totalBytes);
     this.#input(() => this.#configurations.part.proposals.propose(measured));
   }
 
@@ -644,10 +644,18 @@ function invalidInput(message: string): OmnikvError {
   return new OmnikvError('OMNIKV_INVALID_INPUT', message);
 }
 
-function refusalMessage(code: ErrorId, sizeBytes: number): string {
-  if (code === 'OMNIKV_NO_QUORUM') return 'this leader has no accept quorum: nothing was proposed';
-  if (code === 'OMNIKV_NOT_LEADER') return 'this server is not a member: nothing was proposed';
-  if (code === 'OMNIKV_INVALID_ENTRY')
-    return `${sizeBytes} bytes exceed the limit on undecided entries`;
-  return `${sizeBytes} more bytes would exceed the limit on undecided entries`;
+/** The usual advice for the first two codes is for a client of omnikv's own nodes. */
+function refusalOf(code: ErrorId, sizeBytes: number): OmnikvError {
+  if (code === 'OMNIKV_NO_QUORUM') {
+    return new OmnikvError(code, 'this leader has no accept quorum: nothing was proposed', {
+      suggestions: ['Start or reconnect the missing members, and propose the entry again.'],
+    });
+  }
+  if (code === 'OMNIKV_NOT_LEADER') {
+    return new OmnikvError(code, 'this server is not a member: nothing was proposed', {
+      suggestions: ['Propose the entry on a member. This server is still joining, or was removed.'],
+    });
+  }
+  const excess = code === 'OMNIKV_INVALID_ENTRY' ? 'bytes exceed' : 'more bytes would exceed';
+  return new OmnikvError(code, `${sizeBytes} ${excess} the limit on undecided entries`);
 }
