@@ -133,10 +133,11 @@ it('small keys take no heap, and their memory is released when they are deleted'
   expect(state.store.redis.keyCount).toBe(4_000);
 });
 
-it('a stream that is read and trimmed keeps none of its old leaves', () => {
+it('a stream that is read and trimmed keeps none of its old leaves or entries', () => {
   const before = memoryNow();
   const state = new RedisState();
-  for (let number = 0; number < 3_000; number++) {
+  // With fewer streams, the slack would hide one retained entry in each.
+  for (let number = 0; number < 12_000; number++) {
     const edit = (each: Edit): Effect => ({ kind: 'edit', db: 0, key: `s${number}`, edit: each });
     const entryOf = (at: number) => packEntry(idOf(at + 1, 0), ['f', 'v'.repeat(500)]);
     state.run(

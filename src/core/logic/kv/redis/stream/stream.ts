@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Editable } from '../collections/collection.js';
-import { itemOf } from '../collections/leaf.js';
+import { copyOf, itemOf } from '../collections/leaf.js';
 import { nameOf } from '../collections/name-index.js';
 import { PackedTree } from '../collections/packed-tree.js';
 import { ELEMENT_BYTES, STREAM_BYTES } from '../collections/usage.js';
@@ -128,7 +128,7 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
   }
 
   #add(entry: StreamEntry): void {
-    const id = idOfEntry(entry);
+    const id = copyOfId(entry);
     if (id <= this.#lastId) return;
     this.#entries.insert(this.size, itemOf(entry));
     this.#lastId = id;
@@ -139,7 +139,7 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
     if (idOfEntry(ENTRIES.read(leaf, 0).name) <= this.#lastId) return;
     const content = ENTRIES.measure(leaf)!;
     this.#entries.appendLeaf(content);
-    this.#lastId = idOfEntry(ENTRIES.read(leaf, ENTRIES.skip(leaf, 0, content.size - 1)).name);
+    this.#lastId = copyOfId(ENTRIES.read(leaf, ENTRIES.skip(leaf, 0, content.size - 1)).name);
     this.#addedCount = incremented(this.#addedCount, content.size);
   }
 
@@ -153,4 +153,9 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
 /** A client can set a counter to the highest number that the format holds. It then stays there. */
 export function incremented(counter: number, by = 1): number {
   return Math.min(counter + by, Number.MAX_SAFE_INTEGER);
+}
+
+/** As a slice, the last id would keep its entry in memory, even after that entry has been removed. */
+function copyOfId(entry: StreamEntry): StreamId {
+  return copyOf(entry, 0, ID_BYTES);
 }
