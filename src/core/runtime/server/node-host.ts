@@ -363,7 +363,9 @@ export class NodeHost {
     const { pid } = protocol;
     const peers = [...change.members, ...(this.replica.configuration?.members ?? [])];
     const older = peers.find((peer) => {
-      return peer !== pid && this.links.isUp(peer) && this.links.versionOf(peer) < MEMBERS_VERSION;
+      // A link that has just closed is still reported as up, but has no version.
+      const version = peer !== pid && this.links.isUp(peer) ? this.links.versionOf(peer) : 0;
+      return version > 0 && version < MEMBERS_VERSION;
     });
     if (older === undefined) {
       return checkNextMembers?.(change.members) ?? this.replica.reconfigure(change);
