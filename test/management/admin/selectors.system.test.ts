@@ -73,3 +73,11 @@ it('does not take its own timeout for a missing leader', async () => {
     suggestions: ['Repeat the command with a longer --timeout.', 'omnikv status'],
   });
 });
+
+it('waits for nodes that are still starting', async () => {
+  let checkCount = 0;
+  const stateOf = () => Promise.resolve((checkCount += 1) <= 6 ? 'starting' : 'running');
+  const cluster = { ...overloadedCluster(0), stateOf, isListening: () => checkCount > 6 };
+  const { leader } = await findLeader(cluster as unknown as ManagedCluster, 100_000);
+  expect(leader.pid).toBe(2);
+});

@@ -27,7 +27,7 @@ type Asked = Pick<NodeAnswer, 'pid' | 'status'> & { readonly state: NodeState };
 /**
  * Waits up to `timeoutMs` for a leader, because an election may be in progress, and up to
  * `expectedMs` while nothing is known to prevent one. Throws `noLeaderError` after that time, or at
- * once if no node is running.
+ * once if no node is running or starting.
  */
 export async function findLeader(
   cluster: ManagedCluster,
@@ -43,7 +43,8 @@ export async function findLeader(
       throw new OmnikvError('OMNIKV_INTERRUPTED', 'the wait for a leader was interrupted');
     const quorum = await membersInForce(cluster, answers);
     const asked = answers.map(({ pid, status, process }) => ({ pid, status, state: process.kind }));
-    const running = answers.filter(({ process }) => process.kind === 'running');
+    // A start that fails for one node returns while the others are still starting.
+    const running = answers.filter(({ process }) => ['running', 'starting'].includes(process.kind));
     if (running.length > 0 && !isOver) {
       const listening = running.filter(({ pid }) => {
         return !cluster.pids.includes(pid) || cluster.isListening(pid);
