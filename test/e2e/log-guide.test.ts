@@ -121,3 +121,23 @@ it('a server that has missed a snapshot and a change of members catches up while
   expect(returned.find(`${count}: `)).toBe(three.find(`${count}: `));
   for (const { errors } of started) expect(errors).not.toContain('omnikv: server');
 }, 600_000);
+
+it('only a leader with a quorum answers a read', async () => {
+  await Promise.all(started.map((server) => server.kill()));
+  const directory = fs.mkdtempSync(join(project, 'reads-'));
+  const servers = [1, 2, 3].map((pid) => new Server(`${pid} create`, directory));
+  servers[0]!.type('lamp 4500');
+  for (const server of servers) await server.prints('1: lamp');
+  const answering = () => servers.find((server) => server.find('lamp is'));
+  await until(() => {
+    for (const server of servers) server.type('get lamp');
+    return answering() !== undefined;
+  }, 'an answer');
+  const leader = answering()!;
+  expect(leader.find('lamp is')).toBe('lamp is 4500');
+
+  await Promise.all(servers.filter((server) => server !== leader).map((server) => server.kill()));
+  leader.type('get desk');
+  await leader.prints('desk ');
+  expect(leader.find('desk ')).toMatch(/^desk not read: OMNIKV_(NO_QUORUM|NOT_LEADER)$/);
+}, 600_000);
