@@ -3,7 +3,10 @@
  */
 
 import { spawnSync } from 'node:child_process';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { codeBlocks, consoleExamples, expectExample } from '../support/console-examples.js';
 import { Examples } from '../support/examples.js';
@@ -42,6 +45,15 @@ beforeAll(async () => {
   examples = await Examples.compile(programs.map(({ source }) => source));
 });
 afterAll(() => examples.remove());
+
+it("a second run of the README's log prints the entry of the first run too", async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'omnikv-readme-log-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const { at } = programs.find(({ page }) => page === 'README.md')!;
+  const line = "{ key: 'a', value: 5n }\n";
+  expect(await examples.run(at, directory)).toBe(line);
+  expect(await examples.run(at, directory)).toBe(line.repeat(2));
+});
 
 describe('on one cluster', () => {
   const cluster = new TempCluster();
