@@ -33,11 +33,12 @@ const RECORDED_INTERNALS = new Set([
 ]);
 
 /** A member with the tag `internal` is not promised, and neither are the types that only it reaches. */
-function isPromised({ name, valueDeclaration }: ts.Symbol): boolean {
-  if (valueDeclaration === undefined) return true;
-  if (!ts.getJSDocTags(valueDeclaration).some(({ tagName }) => tagName.text === 'internal'))
-    return true;
-  const owner = valueDeclaration.parent;
+function isPromised({ name, valueDeclaration, declarations }: ts.Symbol): boolean {
+  // A member of a mapped type, such as `Omit`, has only the declarations of the original member.
+  const declaration = valueDeclaration ?? declarations?.[0];
+  if (declaration === undefined) return true;
+  if (!ts.getJSDocTags(declaration).some(({ tagName }) => tagName.text === 'internal')) return true;
+  const owner = declaration.parent;
   return ts.isClassLike(owner) && RECORDED_INTERNALS.has(`${owner.name?.text}.${name}`);
 }
 
