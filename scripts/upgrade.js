@@ -10,7 +10,7 @@
  * An upgrade from the last release also runs under BullMQ, which `node scripts/redis-clients.js` installs.
  * Every job must run exactly once.
  *
- * node scripts/upgrade.js --from 5d88333b --concurrency 16 --pause-ms 0
+ * node scripts/upgrade.js --from d025f619 --concurrency 16 --pause-ms 0
  */
 
 import { once } from 'node:events';
@@ -31,7 +31,7 @@ const FIRST = '35b0596';
 const SECOND = '220eb36';
 /** Release 0.2.0. Its gateway has only strings, and needs feature level 3. */
 const THIRD = '18c3494f';
-const PREVIOUS = '5d88333b';
+const PREVIOUS = 'd025f619';
 /** The feature levels of the releases from 0.3.0 on. */
 const LEVELS = {
   '38d8db21': 4,
@@ -39,6 +39,7 @@ const LEVELS = {
   da5c3d9a: 6,
   '22742a1d': 7,
   '0a76e47e': 7,
+  '5d88333b': 8,
   [PREVIOUS]: 8,
 };
 /** `restart redis` raises the level this far, and only `upgrade finish` goes further. */

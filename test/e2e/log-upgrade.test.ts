@@ -1,4 +1,7 @@
-/** The guide's three steps from 0.8.0 to a log with a name and snapshots, and the way back. */
+/**
+ * The guide's three steps from 0.8.0 to a log with a name and snapshots, and the way back. In between,
+ * the named servers go back to 0.9.0, which is the first release with names.
+ */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,19 +13,21 @@ import * as current from '../../src/core/index.js';
 import { collectWarnings } from '../entry-points/library/programs.js';
 import { ROOT } from '../style/sources.js';
 
-type Stage = '0.8.0' | 'upgraded' | 'named' | 'snapshots';
+type Stage = '0.8.0' | 'upgraded' | 'named' | 'snapshots' | '0.9.0';
 
 const warnings = collectWarnings();
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-log-upgrade-'));
 const codec = current.jsonCodec<number>();
 const servers = new Map<number, Awaited<ReturnType<typeof start>>>();
-let released: typeof current;
+const released = new Map<Stage, typeof current>();
 
 beforeAll(async () => {
   const { builtCommit, resolveCommit } = await import(
     join(ROOT, 'scripts/support/built-commit.js')
   );
-  released = await import(join(builtCommit(resolveCommit('5d88333b')), 'dist/esm/index.js'));
+  const load = (commit: string) =>
+    import(join(builtCommit(resolveCommit(commit)), 'dist/esm/index.js'));
+  released.set('0.8.0', await load('5d88333b')).set('0.9.0', await load('d025f619'));
 }, 600_000);
 afterAll(async () => {
   for (const { storage } of servers.values()) await storage.close();
@@ -30,7 +35,8 @@ afterAll(async () => {
 });
 
 async function start(pid: number, stage: Stage, method: 'create' | 'open') {
-  const library = stage === '0.8.0' ? released : current;
+  const library = released.get(stage) ?? current;
+  const hasSnapshots = stage === 'snapshots' || stage === '0.9.0';
   const logOptions = { sync: 'never', segmentBytes: 65_536 } as const;
   const storage = await library.PersistentStorage[method]<number>({
     path: join(directory, String(pid)),
@@ -43,15 +49,15 @@ async function start(pid: number, stage: Stage, method: 'create' | 'open') {
   const peers = [1, 2, 3].filter((peer) => peer !== pid);
   const server = new library.OmniPaxosConfig({ configurationId: 1, pid, peers }).build(storage, {
     ...(stage === 'named' && { clusterName: 'shop' }),
-    ...(stage === 'snapshots' && {
+    ...(hasSnapshots && {
       clusterName: 'shop',
       snapshots: { save, restore, everyEntries: 2 },
     }),
   });
-  const saved = stage === 'snapshots' ? undefined : await storage.loadSnapshot();
+  const saved = hasSnapshots ? undefined : await storage.loadSnapshot();
   if (saved !== undefined) restore(saved.bytes);
   const apply = () => {
-    if (stage !== 'snapshots') state.push(...server.readDecided(state.length));
+    if (!hasSnapshots) state.push(...server.readDecided(state.length));
     else for (const item of server.takeDecided()) if (item.kind === 'entry') state.push(item.entry);
   };
   return { library, storage, server, state, save, apply, reader: new library.MessageReader(codec) };
@@ -69,7 +75,8 @@ async function runUntil(isDone: () => boolean) {
       server.durable(await storage.flush());
       apply();
       for (const sent of server.takeOutgoingMessages()) {
-        const to = servers.get(sent.to)!;
+        const to = servers.get(sent.to);
+        if (to === undefined) continue;
         for (const message of to.reader.push(library.encodeMessage(sent, codec)))
           to.server.handleIncoming(message);
       }
@@ -93,14 +100,32 @@ it('a cluster of 0.8.0 gets its name and snapshots server by server, and returns
   await write(1);
   for (const { server, storage, save } of servers.values())
     server.compact(await storage.saveSnapshot(1, save()));
-  for (const stage of ['upgraded', 'named', 'snapshots', 'named', 'upgraded', '0.8.0'] as const) {
+  const switchTo = async (stage: Stage) => {
     for (const pid of [1, 2, 3]) {
       await restart(pid, stage);
       await write(pid);
       if (stage === 'snapshots')
         await runUntil(() => servers.get(pid)!.server.getCompactedIdx() > 1);
     }
-  }
+  };
+  /** Server 3 misses entries that the others then compact, so it needs a snapshot of their release. */
+  const catchUpAs = async (stage: Stage) => {
+    await servers.get(3)!.storage.close();
+    servers.delete(3);
+    const missedIdx = expected.length;
+    await runUntil(() => [1, 2].includes(servers.get(1)!.server.getCurrentLeader()?.pid ?? 3));
+    for (let count = 0; count < 4; count++) await write(1);
+    await runUntil(() =>
+      [...servers.values()].every(({ server }) => server.getCompactedIdx() > missedIdx),
+    );
+    servers.set(3, await start(3, stage, 'open'));
+    await write(3);
+  };
+  for (const stage of ['upgraded', 'named', 'snapshots'] as const) await switchTo(stage);
+  await catchUpAs('0.9.0');
+  await switchTo('0.9.0');
+  await catchUpAs('snapshots');
+  for (const stage of ['snapshots', 'named', 'upgraded', '0.8.0'] as const) await switchTo(stage);
   expect(warnings).toEqual([]);
 
   // The control: a name before the first step has ended reaches a server of 0.8.0.

@@ -29,9 +29,7 @@ build_base() {
   printf 'prefix=/usr/local\nregistry=http://%s:4873/\nupdate-notifier=false\n' "$HUB" \
     >"$context/opt/node/lib/node_modules/npm/npmrc"
   tar -C "$LAB_DIR/base" -c . | cmd_on docker docker import - localhost/debian:bookworm
-  # The Dockerfile of 0.8.0, from which the drills upgrade, names an exact version.
-  cmd_on docker docker build --quiet --tag node:24.16.0-slim --tag node:24-slim \
-    --file - /shared/base <<'END'
+  cmd_on docker docker build --quiet --tag node:24-slim --file - /shared/base <<'END'
 FROM localhost/debian:bookworm
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 COPY . /
