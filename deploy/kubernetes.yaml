@@ -69,7 +69,7 @@ metadata:
     app.kubernetes.io/instance: "omnikv"
     app.kubernetes.io/part-of: omnikv
   annotations:
-    omnikv/template: "37e964e8b2ae8e98"
+    omnikv/template: "462602c149318018"
 spec:
   serviceName: "omnikv"
   # --members must list exactly this many pods.
@@ -121,7 +121,7 @@ spec:
                     app.kubernetes.io/name: "omnikv"
       containers:
         - name: omnikv
-          image: "registry.example/omnikv:0.9.0"
+          image: "registry.example/omnikv:0.10.0"
           args:
             - run
             - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc
