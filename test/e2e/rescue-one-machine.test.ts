@@ -3,7 +3,15 @@
  * prints. The tests build on each other.
  */
 
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { afterAll, expect, it, vi } from 'vitest';
 
 import { ArchiverProcess } from '../support/archiver-process.js';
@@ -111,4 +119,22 @@ it('takes a backup file if no node is left', async () => {
   const line = advised(await paste(cluster, 'omnikv rescue --yes', 69), 'BACKUP');
   await paste(cluster, line.replace('BACKUP', safe.path('latest')));
   expect(await cluster.ok('get', 'later')).toBe('2');
+});
+
+it('keeps a source that is stored in data/rescue/', async () => {
+  await cluster.ok('stop');
+  const source = cluster.path('data', 'rescue', 'node2');
+  cpSync(cluster.path('data', 'node2'), source, { recursive: true });
+  for (const pid of [1, 2, 3]) rmSync(cluster.path('data', `node${pid}`), { recursive: true });
+  await cluster.ok('rescue', '--from', source, '--skip-unreadable', '--yes');
+  expect(await cluster.ok('get', 'later')).toBe('2');
+  expect(readdirSync(source)).toContain('IDENTITY');
+});
+
+it('means an empty working directory, and not its parent, in the form for a directory without a node', async () => {
+  const folder = cluster.path('drill');
+  mkdirSync(folder);
+  const words = ['rescue', safe.path('latest'), '--advertise', '127.0.0.1'];
+  const { stderr } = await cluster.run(words, { cwd: folder });
+  expect(stderr).toContain(`${folder} has no node`);
 });

@@ -1,6 +1,11 @@
 /** The entry point of the certificates module, which creates, stores and reads keys. */
 
-export { AuthorityDirectory, readText, replaceText } from './authority-directory.js';
+export {
+  AuthorityDirectory,
+  isRotationFile,
+  readText,
+  replaceText,
+} from './authority-directory.js';
 export { describeAuthority, isOwnAuthority, issuerOf, keyIdOf } from './authority-names.js';
 export {
   authorityFiles,

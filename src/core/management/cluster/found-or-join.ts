@@ -8,7 +8,7 @@
  * are reported.
  */
 
-import { existsSync } from 'node:fs';
+import { existsSync, lstatSync } from 'node:fs';
 
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { formatEndpoint } from '../../base/endpoint.js';
@@ -55,14 +55,29 @@ export async function foundOrJoin(options: FoundOrJoinOptions): Promise<void> {
     followMove(findCluster({ directory }), options);
     await rejoinIfPassedOver(findCluster({ directory }));
   } else {
-    if (!existsSync(foundingFile) && pendingKeys(layout).length === 0) requireEmpty(layout);
+    if (!isFounding(layout)) {
+      if (existsSync(foundingFile)) throw nameTaken(foundingFile);
+      if (pendingKeys(layout).length === 0) requireEmpty(layout);
+    }
     ensureDirectory(fileSystem, layout.configDirectory);
     writeFileAtomically(fileSystem, foundingFile, new Uint8Array());
     await waitForNode(new EmptyNode(options, layout), options);
   }
   // A node that has once been the whole list may have taken writes, and must keep serving.
   if (members.length === 1) removeIfThere(fileSystem, layout.founderFile(FOUNDER));
-  removeIfThere(fileSystem, foundingFile);
+  if (isFounding(layout)) removeIfThere(fileSystem, foundingFile);
+}
+
+/** Our `config/founding` is an empty file. */
+function isFounding({ foundingFile }: ClusterLayout): boolean {
+  const status = lstatSync(foundingFile, { throwIfNoEntry: false });
+  return status?.isFile() === true && status.size === 0;
+}
+
+function nameTaken(path: string): OmnikvError {
+  return new OmnikvError('OMNIKV_CLUSTER_EXISTS', `${path} does not belong to omnikv`, {
+    suggestions: ['Give that file another name, or name another directory with --dir.'],
+  });
 }
 
 function requireEmpty(layout: ClusterLayout): void {

@@ -12,7 +12,7 @@ import type { StateSource } from '../backup/state-source.js';
 import { ArchiverReports } from './archiver-reports.js';
 import { restartOfEmpty } from './local-node.js';
 import { PROBE_TIMEOUT_MS } from './member-watch.js';
-import type { RescueOptions, Restored } from './options.js';
+import { namedSources, type RescueOptions, type Restored } from './options.js';
 import { planRescue } from './plan.js';
 import { nothingReadable, notRescued, refusalOf, rescueOn, type Situation } from './refusals.js';
 import { replaceNodes } from './replace-nodes.js';
@@ -40,7 +40,7 @@ export async function rescueEmpty(
   const { archive, from, network, authority, operator, signal } = options;
   if ((archive === undefined && from.length === 0) || !network || !authority)
     throw incomplete(layout, options);
-  requireSwappable(layout.directory);
+  requireSwappable(layout.directory, { nodeCount: 1, sources: namedSources(options) });
   const reports = new ArchiverReports(nowMs);
   const found = await RescueSources.open({ ...options, reports, ignored: [], areNeeded: true });
   const situation = (): Situation => ({

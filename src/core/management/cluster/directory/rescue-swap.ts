@@ -10,6 +10,7 @@
  * node's files end in `data.old-TIME`, and none of them is deleted (M28).
  */
 
+import { accessSync, constants, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import * as z from 'zod/mini';
@@ -26,6 +27,7 @@ import {
   writing,
 } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
+import { nodeDataNames } from './rescue-files.js';
 
 type Place = Pick<Cluster, 'layout' | 'fileSystem'>;
 
@@ -47,10 +49,6 @@ export interface OldNode {
 /** The directory in which the new cluster is created before the swap. */
 export function stagedLayout({ layout, fileSystem }: Place): ClusterLayout {
   return new ClusterLayout({ directory: join(layout.rescueDirectory, 'new'), fileSystem });
-}
-
-export function nodeDataNames({ layout, fileSystem }: Place): readonly string[] {
-  return listIfThere(fileSystem, layout.dataDirectory).filter((name) => /^node\d/.test(name));
 }
 
 /** The staged cluster must be complete and durable, and no node may have the old data open. */
@@ -76,19 +74,22 @@ export function completeSwap(place: Place): string | undefined {
   const staged = stagedLayout(place);
   const aside = resolve(layout.directory, marker.aside);
   // Without this file the directory is no cluster, so not even an older release starts a mixture.
-  remove(place, layout.clusterFile);
+  remove(place, settingsAt(layout.clusterFile));
   move(place, dirname(copiesIn(layout)), aside);
   for (const name of marker.data) move(place, join(layout.dataDirectory, name), join(aside, name));
   const files = [dirname(staged.authorityFile), staged.configDirectory]
     .flatMap((directory) => listIfThere(fileSystem, directory).map((name) => join(directory, name)))
     .filter((path) => path !== staged.clusterFile)
     .map((path) => relative(staged.directory, path));
-  for (const file of marker.files)
-    if (!files.includes(file)) remove(place, join(layout.directory, file));
-  for (const file of files) copy(place, join(staged.directory, file), join(layout.directory, file));
+  for (const path of marker.files.map((file) => join(layout.directory, file))) {
+    const isReplaced = files.includes(relative(layout.directory, path));
+    if (!isReplaced && path !== layout.clusterFile) remove(place, path);
+  }
+  for (const file of files)
+    copy(place, join(staged.directory, file), settingsAt(join(layout.directory, file)));
   for (const name of nodeDataNames({ layout: staged, fileSystem }))
     move(place, join(staged.dataDirectory, name), join(layout.dataDirectory, name));
-  copy(place, staged.clusterFile, layout.clusterFile);
+  copy(place, staged.clusterFile, settingsAt(layout.clusterFile));
   remove(place, layout.rescueMarkerFile);
   return fileSystem.status(aside) === undefined ? undefined : aside;
 }
@@ -103,6 +104,21 @@ function readMarker({ layout: { rescueMarkerFile: path }, fileSystem }: Place) {
       suggestions: ['Keep a copy of this whole directory, and rescue in an empty one.'],
     },
   );
+}
+
+/**
+ * Returns the file to which a linked settings file leads, even while that file is missing, so that
+ * the link stays. A link into a read-only place is replaced instead, because the swap must complete.
+ */
+function settingsAt(path: string): string {
+  if (!path.endsWith('.toml')) return path;
+  try {
+    const target = resolve(realpathSync(dirname(path)), readlinkSync(path));
+    accessSync(dirname(target), constants.W_OK);
+    return target;
+  } catch {
+    return path;
+  }
 }
 
 function copiesIn(layout: ClusterLayout): string {
