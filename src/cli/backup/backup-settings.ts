@@ -17,6 +17,7 @@ import type { PlacedCluster } from '../../core/management/cluster/directory/comp
 import {
   configuredLocation,
   isBackupConfigured,
+  ownerOf,
   stopArchiver,
   type Cluster,
 } from '../../core/management/cluster/index.js';
@@ -43,7 +44,8 @@ export async function prepareBackup(
   flags: BackupConfig,
   running?: ArchiverRecord,
 ): Promise<BackupChange> {
-  const [old, config] = [readBackupConfig(cluster), withBackupFlags(cluster, flags)];
+  const config = withBackupFlags(cluster, flags);
+  const old = readBackupConfig(cluster);
   if (running === undefined || isDeepStrictEqual(old, config))
     await requireValidBackup(cluster, config);
   else await requireReplaceable(cluster, running, config);
@@ -107,6 +109,7 @@ function usesEnvironment({ location, credentialsFile }: BackupConfig): boolean {
 /** Turns the directory's backup off, unless `name` is another archive. Resolves to whether it did. */
 export async function turnBackupOff(cluster: Cluster, name: string | undefined): Promise<boolean> {
   if (!isBackupConfigured(cluster)) return false;
+  if (ownerOf(cluster, cluster.layout.backupConfigFile) === 'foreign') return false;
   if (name !== undefined && !(await isOwnArchive(cluster, name, cluster.clusterId))) return false;
   storeBackupConfig(cluster, undefined);
   await stopArchiver(cluster);

@@ -15,7 +15,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { identityOfCertificate } from '../../../src/core/io/certificates/certificate-fields.js';
 import {
-  authorityFiles,
   createKey,
   ensureAuthority,
   ensureNodeCredentials,
@@ -27,6 +26,12 @@ import {
 } from '../../../src/core/io/certificates/index.js';
 import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
 import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import { listOwn } from '../../../src/core/management/cluster/directory/own-files.js';
+
+function keysOf(of: ClusterLayout): string[] {
+  const own = listOwn({ layout: of, fileSystem: nodeFileSystem }, 'cluster');
+  return own.filter(({ name }) => name.startsWith('tls/')).map(({ path }) => path);
+}
 
 const clusterId = 'ab'.repeat(16);
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-certificates-'));
@@ -83,9 +88,9 @@ describe('the key files of a cluster', () => {
     mkdirSync(join(other.directory, 'tls'), { recursive: true });
     writeFileSync(other.authorityKeyFile, createKey().privateKey);
     writeFileSync(other.authorityFile, 'a file of the project');
-    expect(authorityFiles(other)).toEqual([]);
+    expect(keysOf(other)).toEqual([]);
     expect(() => readAuthority(other)).toThrow('not the key of an omnikv authority');
-    expect(authorityFiles(layout)).toEqual([layout.authorityKeyFile, layout.authorityFile]);
+    expect(keysOf(layout)).toEqual([layout.authorityKeyFile, layout.authorityFile]);
   });
 });
 

@@ -18,8 +18,7 @@ import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 import {
   refreshIgnoreFiles,
-  removeGitIgnore,
-  removeNestedIgnores,
+  removeIgnoreFiles,
   writeIgnoreFiles,
 } from '../../../src/core/management/cluster/directory/ignore-files.js';
 import { stagedLayout } from '../../../src/core/management/cluster/directory/rescue-swap.js';
@@ -74,7 +73,7 @@ it("adds the patterns of a later release, and respects the user's edits", () => 
   refreshIgnoreFiles(place);
   expect(place.read('.gitignore')).toContain('\n/tls/ca-*.key\n');
   expect(place.read('.gitignore')).not.toMatch(/^\/config\/(?:backup|redis)\.toml/m);
-  removeGitIgnore(place);
+  removeIgnoreFiles(place);
   expect(readdirSync(place.directory)).toEqual(['.gitignore']);
 });
 
@@ -88,8 +87,7 @@ it('hides a cluster in a subdirectory from Yarn, and removes those files with th
   refreshIgnoreFiles({ directory });
   expect(await warningsFor(directory, 'cluster')).toEqual([]);
   expect(readdirSync(join(directory, 'tls'))).toEqual(['.gitignore']);
-  removeGitIgnore({ directory });
-  removeNestedIgnores({ directory }, false);
+  removeIgnoreFiles({ directory });
   expect(readdirSync(directory)).toEqual([]);
 });
 

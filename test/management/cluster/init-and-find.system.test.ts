@@ -98,7 +98,7 @@ describe('init', () => {
     const init = initCluster({ directory, nodeCount: 5, mode: 'new', environment });
     await expect(init).rejects.toMatchObject({ code: 'OMNIKV_CLUSTER_EXISTS', exit: 73 });
     expect(readFileSync(cluster.layout.clusterFile, 'utf8')).toBe(before);
-    expect(readdirSync(join(directory, 'config'))).toHaveLength(4);
+    expect(readdirSync(join(directory, 'config'))).toHaveLength(5);
   });
 
   it('adds a Redis gateway to an existing cluster, and keeps its files', async () => {

@@ -188,7 +188,7 @@ describe('a path that cannot be changed', () => {
       const path = layout.nodeDataDirectory(pid);
       expect(readIdentity({ fileSystem, path })).toMatchObject({ clusterId, pid });
     }
-    expect(readdirSync(layout.configDirectory)).toHaveLength(4);
+    expect(readdirSync(layout.configDirectory)).toHaveLength(5);
   });
 
   it('a symlink to an unmounted disk is refused, so that its data is not orphaned', async () => {

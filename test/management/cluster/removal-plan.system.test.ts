@@ -19,7 +19,9 @@ it('destroy knows every file that the layout has in run/ and logs/', async () =>
     .map((member) => (typeof member === 'string' ? member : member.call(layout, 1)))
     .filter((path) => [layout.runDirectory, layout.logDirectory].includes(dirname(path)));
   expect(paths).toContain(layout.runFile(1));
-  for (const path of paths) writeFileSync(path, '');
+  // Without their settings, nothing would show that the empty logs are a gateway's and an archiver's.
+  for (const path of [...paths, layout.redisConfigFile, layout.backupConfigFile])
+    writeFileSync(path, '');
   const { files } = await planRemoval(fake.cluster);
   expect(paths.filter((path) => !files.includes(path))).toEqual([]);
 });

@@ -60,7 +60,7 @@ it.each([1, 3])('node %i is either untouched or wholly replaced, and never delet
   }
   const disk = worstCase(prepared);
   const files = settings.map((path) => join('/kv', path));
-  commitSwap(placeIn(disk), { aside: '/kv/data.old', files });
+  commitSwap(placeIn(disk), { aside: '/kv/data.old', data: [`node${pid}`], files });
   const committedLength = disk.changes.length;
   expect(completeSwap(placeIn(disk))).toBe('/kv/data.old');
 

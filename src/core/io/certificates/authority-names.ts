@@ -1,6 +1,12 @@
 /** Identifies authorities and keys. */
 
-import { createHash, createPublicKey, X509Certificate, type KeyObject } from 'node:crypto';
+import {
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  X509Certificate,
+  type KeyObject,
+} from 'node:crypto';
 
 import type { PublicAuthority } from '../../logic/kv/model/authority.js';
 import { decode, pemBlocks } from './credentials.js';
@@ -28,8 +34,42 @@ export function issuerOf(pem: string): string {
 
 /** False for an authority that the operator has added to a file. A rotation leaves those alone. */
 export function isOwnAuthority(certificate: string): boolean {
-  const { ca, subjectAltName } = parse(certificate);
-  return ca && subjectAltName?.startsWith('URI:omnikv://') === true;
+  const parsed = parse(certificate);
+  return parsed.ca && isOfOmnikv(parsed);
+}
+
+/** Says whose certificates a text has. Damaged ones count as neither. */
+export function describeCertificates(pem: string): {
+  readonly hasOwn: boolean;
+  readonly hasForeign: boolean;
+} {
+  const all = certificatesIn(pem);
+  return { hasOwn: all.some(isOfOmnikv), hasForeign: !all.every(isOfOmnikv) };
+}
+
+/** Whether `pem` has a certificate for the private key that omnikv has not issued. */
+export function hasForeignCertificate(pem: string, privateKey: string): boolean {
+  const foreign = certificatesIn(pem).filter((each) => !isOfOmnikv(each));
+  try {
+    return foreign.some((each) => each.checkPrivateKey(createPrivateKey(privateKey)));
+  } catch {
+    // A damaged key matches no certificate.
+    return false;
+  }
+}
+
+function isOfOmnikv({ subjectAltName }: X509Certificate): boolean {
+  return subjectAltName?.startsWith('URI:omnikv://') === true;
+}
+
+function certificatesIn(pem: string): X509Certificate[] {
+  return pemBlocks(pem, 'CERTIFICATE').flatMap((block) => {
+    try {
+      return new X509Certificate(block);
+    } catch {
+      return [];
+    }
+  });
 }
 
 function parse(certificate: string): X509Certificate {

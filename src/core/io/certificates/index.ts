@@ -6,9 +6,15 @@ export {
   readText,
   replaceText,
 } from './authority-directory.js';
-export { describeAuthority, isOwnAuthority, issuerOf, keyIdOf } from './authority-names.js';
 export {
-  authorityFiles,
+  describeAuthority,
+  describeCertificates,
+  hasForeignCertificate,
+  isOwnAuthority,
+  issuerOf,
+  keyIdOf,
+} from './authority-names.js';
+export {
   createKeyFile,
   ensureAuthority,
   ensureNodeCredentials,

@@ -16,6 +16,7 @@ import {
   type SettingFlags,
   type Settings,
 } from './settings-file.js';
+import type { BACKUP_KEYS } from './settings-keys.js';
 import { readTemplate } from './templates.js';
 
 export const DEFAULT_KEEP = '7d';
@@ -52,7 +53,7 @@ const SECRET_FILE = {
   },
 } as const;
 
-const SETTINGS: Settings<BackupConfig> = {
+const SETTINGS: Settings<BackupConfig, (typeof BACKUP_KEYS)[number]> = {
   location: {
     key: 'location',
     allowed: 'a directory, or s3://BUCKET/PATH without keys, a port or a query',

@@ -3,7 +3,8 @@
  *
  * This class never creates, changes or removes a file. If the sockets cannot be stored in `run/`
  * (N2), `run/sockets` names a directory with a short path for them, which
- * `cluster/directory/socket-directory.ts` creates.
+ * `cluster/directory/socket-directory.ts` creates. A new path also needs a row in the table of
+ * `cluster/directory/own-files.ts`, which decides what a command may change.
  *
  * An application often shares the directory, and nodemon restarts it whenever a `.json` file changes.
  * A file that a running process keeps rewriting must therefore have another extension.
@@ -40,6 +41,8 @@ export class ClusterLayout {
   readonly clusterFile: string;
   /** `destroy` first renames the marker to this path, so that an interrupted run can be resumed. */
   readonly destroyedFile: string;
+  /** Holds the path of the cluster directory, which reveals a copy. See `cluster-origin.ts`. */
+  readonly originFile: string;
   readonly configDirectory: string;
   readonly dataDirectory: string;
   readonly logDirectory: string;
@@ -89,6 +92,7 @@ export class ClusterLayout {
     this.configDirectory = join(this.#root, 'config');
     this.clusterFile = join(this.configDirectory, 'cluster.toml');
     this.destroyedFile = `${this.clusterFile}.destroyed`;
+    this.originFile = `${this.clusterFile}.origin`;
     this.dataDirectory = join(this.#root, 'data');
     this.logDirectory = join(this.#root, 'logs');
     this.runDirectory = join(this.#root, 'run');

@@ -12,6 +12,7 @@ import {
   type SettingFlags,
   type Settings,
 } from './settings-file.js';
+import type { REDIS_KEYS } from './settings-keys.js';
 
 export const DEFAULT_REDIS_PORT = 6_379;
 const MAX_NAMES = 64;
@@ -35,7 +36,7 @@ export interface RedisConfig {
   readonly clusterMode?: boolean | undefined;
 }
 
-const SETTINGS: Settings<RedisConfig> = {
+const SETTINGS: Settings<RedisConfig, (typeof REDIS_KEYS)[number]> = {
   port: {
     key: 'port',
     allowed: 'a whole number from 1024 to 65535',

@@ -6,8 +6,8 @@ import { OmnikvError } from '../../base/errors.js';
 import { configError, shown, type ConfigProblem } from './config-problem.js';
 import { readTomlDocument, type ReadTomlOptions } from './toml-document.js';
 
-interface Setting<Value> {
-  readonly key: string;
+interface Setting<Value, Key extends string = string> {
+  readonly key: Key;
   readonly allowed: string;
   /** A user may put a secret here by mistake, so no error quotes the value. */
   readonly mayBeSecret?: true;
@@ -28,7 +28,9 @@ export const SWITCH = {
   read: (value: unknown) => (typeof value === 'boolean' ? value : undefined),
 };
 
-export type Settings<Config> = { readonly [Name in keyof Required<Config>]: Setting<Config[Name]> };
+export type Settings<Config, Key extends string = string> = {
+  readonly [Name in keyof Required<Config>]: Setting<Config[Name], Key>;
+};
 
 /** For each setting, the name of its flag and the value, which is undefined if it was not given. */
 export type SettingFlags<Config> = Partial<Record<keyof Config, readonly [string, unknown]>>;

@@ -13,7 +13,7 @@ import { withNetwork } from '../../io/config/templates.js';
 import { formatEndpoint, isWildcard, type TcpEndpoint } from '../../base/endpoint.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 import type { Logger } from '../../io/platform/ports/index.js';
-import { reading, writeFileAtomically } from './directory/cluster-files.js';
+import { reading, writeSettings } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 
 interface CommandLine {
@@ -42,7 +42,7 @@ export function followMove(cluster: Cluster, given: CommandLine): void {
   const text = new TextDecoder().decode(reading(path, () => fileSystem.readFile(path)));
   const edited = withNetwork(text, given.network);
   if (edited === undefined) return;
-  writeFileAtomically(fileSystem, path, new TextEncoder().encode(edited));
+  writeSettings(fileSystem, path, edited);
   const [from, to, listen] = [stored.advertise, given.network.advertise, given.network.listen].map(
     formatEndpoint,
   );

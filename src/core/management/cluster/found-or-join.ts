@@ -8,7 +8,7 @@
  * are reported.
  */
 
-import { existsSync, lstatSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { formatEndpoint } from '../../base/endpoint.js';
@@ -30,6 +30,7 @@ import { listDamagedCopies } from './directory/damaged-copies.js';
 import { findCluster } from './directory/find-cluster.js';
 import { followMove } from './follow-move.js';
 import { logRedisFiles } from './directory/redis-files.js';
+import { clusterNames, ownerOf, requireNames } from './directory/own-files.js';
 import { findRemains, initCluster } from './init-cluster.js';
 import { joinCluster, pendingKeys, rejoinIfPassedOver } from './join-cluster.js';
 import {
@@ -51,33 +52,20 @@ export async function foundOrJoin(options: FoundOrJoinOptions): Promise<void> {
   const { directory, members } = options;
   const layout = new ClusterLayout({ directory, fileSystem });
   const { foundingFile } = layout;
+  const place = { layout, fileSystem };
   if (existsSync(layout.clusterFile)) {
     followMove(findCluster({ directory }), options);
     await rejoinIfPassedOver(findCluster({ directory }));
   } else {
-    if (!isFounding(layout)) {
-      if (existsSync(foundingFile)) throw nameTaken(foundingFile);
-      if (pendingKeys(layout).length === 0) requireEmpty(layout);
-    }
+    requireNames(place, clusterNames(place));
+    if (!existsSync(foundingFile) && pendingKeys(layout).length === 0) requireEmpty(layout);
     ensureDirectory(fileSystem, layout.configDirectory);
     writeFileAtomically(fileSystem, foundingFile, new Uint8Array());
     await waitForNode(new EmptyNode(options, layout), options);
   }
   // A node that has once been the whole list may have taken writes, and must keep serving.
   if (members.length === 1) removeIfThere(fileSystem, layout.founderFile(FOUNDER));
-  if (isFounding(layout)) removeIfThere(fileSystem, foundingFile);
-}
-
-/** Our `config/founding` is an empty file. */
-function isFounding({ foundingFile }: ClusterLayout): boolean {
-  const status = lstatSync(foundingFile, { throwIfNoEntry: false });
-  return status?.isFile() === true && status.size === 0;
-}
-
-function nameTaken(path: string): OmnikvError {
-  return new OmnikvError('OMNIKV_CLUSTER_EXISTS', `${path} does not belong to omnikv`, {
-    suggestions: ['Give that file another name, or name another directory with --dir.'],
-  });
+  if (ownerOf(place, foundingFile) === 'own') removeIfThere(fileSystem, foundingFile);
 }
 
 function requireEmpty(layout: ClusterLayout): void {

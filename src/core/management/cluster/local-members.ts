@@ -16,13 +16,14 @@ import { membershipOf, type Configuration } from '../../base/membership.js';
 import { nodeRandom } from '../../io/platform/node/node-random.js';
 import { createJoiningDirectory, readMembershipFile } from '../../io/storage/index.js';
 import {
-  listIfThere,
   removeIfThere,
   writeFileAtomically,
+  writeSettings,
   writing,
 } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { moveAside } from './directory/move-aside.js';
+import { listOwn, nodeNames, requireNames } from './directory/own-files.js';
 import { portTakerOf } from './directory/port-taker.js';
 import { forgetNode, inspectNode } from './processes/node-process.js';
 import { standingOf } from '../admin/nodes/current-members.js';
@@ -58,6 +59,10 @@ export function localProvisioner(
     joiningPids: (inForce) => joiningPids(cluster, inForce),
     create: (pids, members, replaced) =>
       withCliLock(cluster, { onStep, needsSpace: true }, async () => {
+        requireNames(
+          cluster,
+          pids.flatMap((pid) => nodeNames(cluster.layout, pid)),
+        );
         for (const [at, pid] of pids.entries()) {
           const old = configOfNode(cluster, replaced[at]);
           const isDown = old && (await inspectNode(cluster, old.omniPaxos.pid)).kind === 'down';
@@ -78,8 +83,7 @@ export function localProvisioner(
       // The node stops first, so a file with the old ports proves that it no longer uses the others.
       await stopNodes(cluster, { pids: [pid], onStep });
       await withCliLock(cluster, { onStep }, () => {
-        const path = cluster.layout.nodeConfigFile(pid);
-        writeFileAtomically(cluster.fileSystem, path, new TextEncoder().encode(text));
+        writeSettings(cluster.fileSystem, cluster.layout.nodeConfigFile(pid), text);
       });
     },
     async start(pids) {
@@ -207,9 +211,8 @@ export function retireNode(cluster: Cluster, pid: number): string {
   forgetNode(cluster, pid);
   const taker = portTakerOf(cluster, pid);
   if (taker !== undefined) removeIfThere(fileSystem, layout.replacesFile(taker));
-  const isOwn = (name: string): boolean => name === `node${pid}` || name.startsWith(`node${pid}.`);
-  const configNames = listIfThere(fileSystem, layout.configDirectory).filter(isOwn);
-  return moveAside(cluster, configNames, { isData: isOwn });
+  const own = listOwn(cluster, 'cluster').filter((entry) => entry.pid === pid);
+  return moveAside(cluster, own).target;
 }
 
 /**
@@ -217,9 +220,10 @@ export function retireNode(cluster: Cluster, pid: number): string {
  * data but no configuration file.
  */
 export function joiningPids(cluster: Cluster, inForce: Configuration): readonly number[] {
-  const { layout, fileSystem, pids } = cluster;
-  const names = listIfThere(fileSystem, layout.dataDirectory);
-  const made = names.map((name) => Number(/^node(\d+)$/.exec(name)?.[1] ?? 0));
-  const joining = [...pids, ...made].filter((pid) => standingOf(pid, inForce) === 'joining');
+  const data = listOwn(cluster, 'cluster').filter(({ name }) => /^data\/node\d+$/.test(name));
+  const made = data.flatMap(({ pid }) => pid ?? []);
+  const joining = [...cluster.pids, ...made].filter(
+    (pid) => standingOf(pid, inForce) === 'joining',
+  );
   return [...new Set(joining)].sort((a, b) => a - b);
 }

@@ -16,7 +16,7 @@ import {
   readIfThere,
   writeFileAtomically,
 } from '../../management/cluster/directory/cluster-files.js';
-import type { ReachedCluster } from '../../management/cluster/index.js';
+import { ownerOf, type ReachedCluster } from '../../management/cluster/index.js';
 import { machine } from '../../io/platform/machine.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
 import { otherOwnerOf } from '../../io/platform/node/ownership.js';
@@ -73,8 +73,8 @@ export function writeWriters(cluster: ReachedCluster, writers: readonly number[]
 }
 
 /**
- * Does nothing if the cluster has been destroyed, if a URL names it, or if it belongs to another
- * user.
+ * Does nothing if the cluster has been destroyed, if a URL names it, if it belongs to another
+ * user, or if another program's file has the name.
  */
 function store(
   { layout, pids }: ReachedCluster,
@@ -84,6 +84,7 @@ function store(
   if (layout === undefined || fileSystem.status(layout.clusterFile) === undefined) return;
   // The owner's next dashboard could not read a file that root wrote.
   if (otherOwnerOf(layout, pids) !== undefined) return;
+  if (ownerOf({ layout, fileSystem }, layout[file]) === 'foreign') return;
   ensureDirectory(fileSystem, layout.runDirectory);
   writeFileAtomically(fileSystem, layout[file], Buffer.from(`${JSON.stringify(content)}\n`));
 }

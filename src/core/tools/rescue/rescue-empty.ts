@@ -40,7 +40,11 @@ export async function rescueEmpty(
   const { archive, from, network, authority, operator, signal } = options;
   if ((archive === undefined && from.length === 0) || !network || !authority)
     throw incomplete(layout, options);
-  requireSwappable(layout.directory, { nodeCount: 1, sources: namedSources(options) });
+  requireSwappable(layout.directory, {
+    nodeCount: 1,
+    hasAuthority: true,
+    sources: namedSources(options),
+  });
   const reports = new ArchiverReports(nowMs);
   const found = await RescueSources.open({ ...options, reports, ignored: [], areNeeded: true });
   const situation = (): Situation => ({

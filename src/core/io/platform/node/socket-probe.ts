@@ -1,9 +1,9 @@
 /**
- * Tests whether a directory supports Unix sockets, by briefly listening on one. Many shared folders
- * do not, such as exFAT, FUSE and Docker on macOS.
+ * Tests Unix sockets by briefly using them. Many shared folders do not support any, such as exFAT, FUSE
+ * and Docker on macOS.
  */
 
-import { createServer } from 'node:net';
+import { createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
 
 /** The errors of `listen` on a file system without sockets. */
@@ -26,5 +26,16 @@ export function socketRefusal(directory: string): Promise<string | undefined> {
     server.listen(join(directory, `probe${process.pid}.sock`), () => {
       server.close(() => resolve(undefined));
     });
+  });
+}
+
+/** Whether a server listens at the path. One whose backlog is full counts too. */
+export function isListening(path: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createConnection(path, () => {
+      socket.destroy();
+      resolve(true);
+    });
+    socket.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EAGAIN'));
   });
 }

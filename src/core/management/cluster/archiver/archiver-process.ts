@@ -15,6 +15,7 @@ import {
 } from '../companions/companion-process.js';
 import type { PlacedCluster } from '../directory/companion-record.js';
 import type { Cluster } from '../directory/find-cluster.js';
+import { archiverNames } from '../directory/own-files.js';
 import { findArchiver, type ArchiverRecord } from '../directory/archiver-record.js';
 
 const POLL_MS = 50;
@@ -25,6 +26,7 @@ export const ARCHIVER: CompanionKind<ArchiverRecord> = {
   event: 'archiver',
   script: 'dist/cjs/archiver.cjs',
   logFile: (layout) => layout.backupLogFile,
+  names: archiverNames,
   find: findArchiver,
   inherits: (name) => isBucketVariable(name) || name === 'NODE_EXTRA_CA_CERTS',
 };

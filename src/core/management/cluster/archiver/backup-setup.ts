@@ -17,10 +17,12 @@ import {
 import { requireOwner } from '../../../io/platform/node/ownership.js';
 import { workingDirectory } from '../../../io/platform/surroundings.js';
 import type { PlacedCluster } from '../directory/companion-record.js';
-import { removeIfThere, writeFileAtomically } from '../directory/cluster-files.js';
+import { removeIfThere, writeSettings } from '../directory/cluster-files.js';
+import { archiverNames, requireNames } from '../directory/own-files.js';
 
 /** A flag that is omitted keeps its setting, so that no command ends the encryption or shortens `keep` by accident. */
 export function withBackupFlags(cluster: PlacedCluster, flags: BackupConfig): BackupConfig {
+  requireNames(cluster, [cluster.layout.backupConfigFile, ...archiverNames(cluster.layout)]);
   const { variables: stored, ...old }: Partial<BackupConfig> = readBackupConfig(cluster) ?? {};
   const { directory } = cluster.layout;
   const { origin = directory } = old;
@@ -41,8 +43,9 @@ export function storeBackupConfig(
   if (config !== undefined && isDeepStrictEqual(config, readBackupConfig(cluster))) return false;
   requireOwner(layout, layout.pids());
   const path = layout.backupConfigFile;
+  requireNames(cluster, [path]);
   if (config === undefined) removeIfThere(fileSystem, path);
-  else writeFileAtomically(fileSystem, path, Buffer.from(renderBackupFile(cluster, config)));
+  else writeSettings(fileSystem, path, renderBackupFile(cluster, config));
   return true;
 }
 

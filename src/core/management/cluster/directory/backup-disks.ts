@@ -10,6 +10,7 @@ import { isObject, parseJson } from '../../../base/json.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { readIfThere, removeIfThere, writeFileAtomically } from './cluster-files.js';
+import { requireNames } from './own-files.js';
 
 /** Returns the mount points by the archives' locations. A damaged file has none. */
 export function readMountPoints(layout: ClusterLayout): Map<string, string> {
@@ -32,6 +33,7 @@ export function storeMountPoint(
   // The owner's archiver could not read a file that root has written.
   if (all.size > 0 && process.getuid?.() === 0 && statSync(layout.configDirectory).uid !== 0)
     throw new OmnikvError('OMNIKV_USAGE', `only the directory's owner may change ${path}`);
+  requireNames({ layout, fileSystem: nodeFileSystem }, [path]);
   const text = `${JSON.stringify(Object.fromEntries(all))}\n`;
   if (all.size === 0) removeIfThere(nodeFileSystem, path);
   else writeFileAtomically(nodeFileSystem, path, Buffer.from(text));

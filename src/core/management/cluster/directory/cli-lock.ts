@@ -8,7 +8,6 @@
  */
 
 import { statSync, utimesSync } from 'node:fs';
-import { join } from 'node:path';
 
 import { encodeRunDirectoryFile, parseSpawnFile } from '../../../io/config/run-file.js';
 import { OmnikvError } from '../../../base/errors.js';
@@ -18,12 +17,13 @@ import { isOutOfSpace, systemError } from '../../../base/system-error.js';
 import {
   ensureDirectory,
   hasCode,
-  listIfThere,
   readIfThere,
   removeIfThere,
   writeFileAtomically,
 } from './cluster-files.js';
+import { requireOriginal } from './cluster-origin.js';
 import type { Cluster } from './find-cluster.js';
+import { listEntries, writerOf } from './own-files.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import { otherOwnerOf, requireOwner } from '../../../io/platform/node/ownership.js';
 
@@ -33,8 +33,6 @@ const LOCK_UPDATE_MS = 2_000;
 const LOCK_WAIT_MS = 5_000;
 const LOCK_POLL_MS = 25;
 const SHOW_WAIT_AFTER_MS = 300;
-/** Temporary names contain the id of the process that created them. */
-const LEFTOVER = /^(?:.+\.(?:json|toml)|sockets)\.(\d+)\.tmp$|^probe(\d+)\.sock$/;
 
 type LockedCluster = Pick<Cluster, 'layout' | 'fileSystem' | 'pids'>;
 
@@ -55,7 +53,7 @@ export interface CliLockOptions {
 /**
  * Runs `work` under the lock. It runs without the lock in another user's cluster that has no
  * `run/`, and on a full disk unless `needsSpace` is set. Throws `OMNIKV_CLUSTER_BUSY`,
- * `OMNIKV_WRONG_USER` or `OMNIKV_IO`.
+ * `OMNIKV_WRONG_USER` or `OMNIKV_IO`, and `OMNIKV_IDENTITY_MISMATCH` in a copy that shares its original's files.
  */
 export async function withCliLock<Result>(
   cluster: LockedCluster,
@@ -63,6 +61,7 @@ export async function withCliLock<Result>(
   work: () => Promise<Result> | Result,
 ): Promise<Result> {
   const { fileSystem, layout, pids } = cluster;
+  requireOriginal(cluster);
   if (options.anyUser !== true || options.needsSpace === true) requireOwner(layout, pids);
   // A `run/` that another user created would be closed to the owner.
   const hasRunDirectory = fileSystem.status(layout.runDirectory) !== undefined;
@@ -182,17 +181,15 @@ function readHolder(cluster: LockedCluster) {
 }
 
 /** Removes the temporary files of processes that were killed while they wrote them. */
-function removeLeftovers({ fileSystem, layout }: LockedCluster): void {
-  for (const directory of [layout.runDirectory, layout.configDirectory]) {
-    try {
-      for (const name of listIfThere(fileSystem, directory)) {
-        const [, writer, prober] = LEFTOVER.exec(name) ?? [];
-        const osPid = writer ?? prober;
-        if (osPid !== undefined && !exists(Number(osPid))) fileSystem.remove(join(directory, name));
-      }
-    } catch {
-      // A leftover is harmless, and must not keep the command from its work.
+function removeLeftovers(cluster: LockedCluster): void {
+  try {
+    for (const entry of listEntries(cluster, ['run', 'config'])) {
+      const osPid = writerOf(entry);
+      if (osPid !== undefined && !exists(osPid) && entry.owner === 'own')
+        cluster.fileSystem.remove(entry.path);
     }
+  } catch {
+    // A leftover is harmless, and must not keep the command from its work.
   }
 }
 

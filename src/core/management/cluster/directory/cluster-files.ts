@@ -4,7 +4,19 @@
  * Files are created with mode 0600 and directories with mode 0700 (D1).
  */
 
-import { existsSync, lstatSync, realpathSync, unlinkSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  lstatSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname } from 'node:path';
 
 import { OmnikvError } from '../../../base/errors.js';
@@ -54,8 +66,11 @@ export function ensureDirectory(fileSystem: FileSystem, path: string): void {
 
 /** Throws for a dangling link, so that data on an unmounted disk is not mistaken for no data. */
 export function requireLinkTarget(path: string): void {
-  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
-  if (isLink && !existsSync(path)) throw danglingLinkError(path);
+  if (isLink(path) && !existsSync(path)) throw danglingLinkError(path);
+}
+
+export function isLink(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
 }
 
 function danglingLinkError(path: string): OmnikvError {
@@ -93,6 +108,32 @@ export function writeFileAtomically(fileSystem: FileSystem, path: string, bytes:
   });
 }
 
+/** Stores a file of settings. If a user has linked it to a file elsewhere, the link stays (S15). */
+export function writeSettings(fileSystem: FileSystem, path: string, text: string): void {
+  writing(path, () => {
+    requireLinkTarget(path);
+    if (isLink(path)) replaceContent(path, text);
+    else writeFileAtomically(fileSystem, path, new TextEncoder().encode(text));
+  });
+}
+
+/** Replaces a file atomically and durably, and keeps its owner, its mode and any link to it. */
+export function replaceContent(given: string, text: string): void {
+  const path = realpathSync(given);
+  const old = statSync(path);
+  const temporary = `${path}.${randomBytes(4).toString('hex')}.tmp`;
+  try {
+    writeFileSync(temporary, text, { mode: 0o600, flag: 'wx', flush: true });
+    const { uid, gid } = statSync(temporary);
+    if (uid !== old.uid || gid !== old.gid) chownSync(temporary, old.uid, old.gid);
+    chmodSync(temporary, old.mode & 0o777);
+    renameSync(temporary, path);
+  } finally {
+    if (existsSync(temporary)) rmSync(temporary);
+  }
+  nodeFileSystem.syncDirectory(dirname(path));
+}
+
 export function removeIfThere(fileSystem: FileSystem, path: string): void {
   try {
     fileSystem.remove(path);
@@ -102,16 +143,16 @@ export function removeIfThere(fileSystem: FileSystem, path: string): void {
 }
 
 /**
- * Removes a directory if it is empty. If the path is a symbolic link to one, both the link and its
- * target are removed. Failures are ignored.
+ * Removes a directory if it is empty. Of a symbolic link to one, only the link is removed, unless
+ * `target` is `own`. Failures are ignored.
  */
-export function removeIfEmpty(directory: string): void {
+export function removeIfEmpty(directory: string, target: 'own' | 'foreign' = 'foreign'): void {
   try {
     const path = realpathSync(directory);
     if (!lstatSync(path).isDirectory()) return;
-    nodeFileSystem.remove(path);
-    if (lstatSync(directory, { throwIfNoEntry: false })?.isSymbolicLink() === true)
-      unlinkSync(directory);
+    if (target === 'own' || !isLink(directory)) nodeFileSystem.remove(path);
+    else if (nodeFileSystem.list(path).length > 0) return;
+    if (isLink(directory)) unlinkSync(directory);
   } catch {
     // The directory is not empty, is a mount point, or has a read-only parent. Leaving it is
     // harmless.

@@ -19,72 +19,79 @@ import {
   symlinkSync,
   unlinkSync,
 } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import { OmnikvError, reasonOf } from '../../../base/errors.js';
+import { commandLine } from '../../../base/text.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import {
   ensureDirectory,
   hasCode,
   listIfThere,
   reading,
+  removeIfEmpty,
   writeFileAtomically,
   writing,
 } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
-import { isIgnoreFile } from './ignore-files.js';
+import type { Entry } from './own-files.js';
 
-interface Move {
+export interface Move {
   readonly from: string;
   readonly to: string;
 }
 
-export interface MoveAsideOptions {
-  /** Selects the entries of `data/` to move. Default: all. */
-  readonly isData?: (name: string) => boolean;
-  /** The paths of files in `tls/` to move as well. */
-  readonly keyFiles?: readonly string[];
+export interface MovedAside {
+  /** The directory that now holds the files. */
+  readonly target: string;
+  /** In the order in which they were made. */
+  readonly moves: readonly Move[];
 }
 
-/**
- * Moves the files `configNames` in `config/` and the selected data. For `init --force`,
- * `configNames` includes the marker. Returns the directory that now holds them.
- */
-export function moveAside(
-  cluster: Cluster,
-  configNames: readonly string[],
-  { isData = () => true, keyFiles = [] }: MoveAsideOptions,
-): string {
+/** The entries of `data/` keep their paths below the target, and all others go to its `config/`. */
+export function moveAside(cluster: Cluster, entries: readonly Entry[]): MovedAside {
   const { layout, fileSystem } = cluster;
   const target = freeName(cluster);
   const configTarget = join(target, 'config');
-  const isMarker = (name: string) => (name === basename(layout.clusterFile) ? 0 : 1);
-  const names = [...configNames].sort((a, b) => isMarker(a) - isMarker(b));
-  // If data/ is a disk of its own, its lost+found belongs to the file system, and only root may move it.
-  const data = listIfThere(fileSystem, layout.dataDirectory).filter(
-    (name) => name !== 'lost+found' && !isSetAside(name) && !isIgnoreFile(name) && isData(name),
-  );
-  const moves: Move[] = [
-    ...names.map((name) => ({
-      from: join(layout.configDirectory, name),
-      to: join(configTarget, name),
-    })),
-    ...data.map((name) => ({ from: join(layout.dataDirectory, name), to: join(target, name) })),
-    ...keyFiles.map((from) => ({ from, to: join(configTarget, basename(from)) })),
-  ];
-  for (const directory of [target, configTarget]) ensureDirectory(fileSystem, directory);
-  moveAll(moves, [configTarget, target]);
+  const rank = ({ path }: Entry) => (path === layout.clusterFile ? 0 : 1);
+  const moves = [...entries]
+    .sort((a, b) => rank(a) - rank(b))
+    .map(({ path, name }) => {
+      const isData = name.startsWith('data/');
+      const to = isData ? join(target, relative('data', name)) : join(configTarget, basename(name));
+      return { from: path, to };
+    });
+  const made = [...new Set([target, configTarget, ...moves.map(({ to }) => dirname(to))])];
+  for (const directory of made) ensureDirectory(fileSystem, directory);
+  moveAll(moves, [...made].reverse());
   writing(target, () => {
-    const { configDirectory, dataDirectory, directory } = layout;
-    const changed = [configTarget, target, configDirectory, dataDirectory, directory];
-    for (const path of changed) if (fileSystem.status(path)) fileSystem.syncDirectory(path);
+    const changed = new Set([...made, ...moves.map(({ from }) => dirname(from)), layout.directory]);
+    for (const path of changed) fileSystem.syncDirectory(path);
   });
-  return target;
+  if (entries.some(({ role }) => role === 'rescue')) removeIfEmpty(layout.rescueDirectory);
+  return { target, moves };
+}
+
+/**
+ * Returns a shell command that undoes the moves. It restores the marker last, and overwrites nothing.
+ */
+export function moveBackCommand({ moves }: MovedAside): string {
+  const back = [...moves].reverse();
+  const folders = [...new Set(back.map(({ from }) => dirname(from)))];
+  // The first move was that of the marker.
+  const last = dirname(moves[0]!.from);
+  const ordered = [...folders.filter((folder) => folder !== last), last];
+  const commands = ordered.map((folder) => {
+    const paths = back.filter(({ from }) => dirname(from) === folder).map(({ to }) => to);
+    return commandLine(['mv', '-n', ...paths, `${folder}/`]);
+  });
+  const absent = commandLine(['test', '!', '-e', moves[0]!.from]);
+  return [absent, commandLine(['mkdir', '-p', '-m', '700', ...ordered]), ...commands].join(' && ');
 }
 
 /** Whether the name is `old-<timestamp>`, which set-aside data has inside a mounted `data/`. */
 export function isSetAside(path: string): boolean {
-  return /^old-\d{8}T\d{6}/.test(basename(path));
+  return /^old-\d{8}T\d{6}(?:-\d+)?$/.test(basename(path));
 }
 
 /** Lists all data that was ever moved aside. Only `damaged-copies.ts` deletes any. */

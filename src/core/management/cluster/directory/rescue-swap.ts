@@ -27,7 +27,6 @@ import {
   writing,
 } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
-import { nodeDataNames } from './rescue-files.js';
 
 type Place = Pick<Cluster, 'layout' | 'fileSystem'>;
 
@@ -42,6 +41,8 @@ const MARKER = z.object({
 export interface OldNode {
   /** An unused path on the file system of `data/`. */
   readonly aside: string;
+  /** The names in `data/` that belong to the node. */
+  readonly data: readonly string[];
   /** The node's files in `config/` and `tls/`. */
   readonly files: readonly string[];
 }
@@ -54,7 +55,7 @@ export function stagedLayout({ layout, fileSystem }: Place): ClusterLayout {
 /** The staged cluster must be complete and durable, and no node may have the old data open. */
 export function commitSwap(place: Place, old: OldNode): void {
   const { layout, fileSystem } = place;
-  const data = nodeDataNames(place);
+  const { data } = old;
   if (data.length + old.files.length > 0) ensureDirectory(fileSystem, copiesIn(layout));
   // A rename cannot move these files if `data/` is on a disk of its own.
   for (const path of old.files) copy(place, path, join(copiesIn(layout), basename(path)));
@@ -87,7 +88,7 @@ export function completeSwap(place: Place): string | undefined {
   }
   for (const file of files)
     copy(place, join(staged.directory, file), settingsAt(join(layout.directory, file)));
-  for (const name of nodeDataNames({ layout: staged, fileSystem }))
+  for (const name of listIfThere(fileSystem, staged.dataDirectory).filter(isNodeName))
     move(place, join(staged.dataDirectory, name), join(layout.dataDirectory, name));
   copy(place, staged.clusterFile, settingsAt(layout.clusterFile));
   remove(place, layout.rescueMarkerFile);
@@ -119,6 +120,10 @@ function settingsAt(path: string): string {
   } catch {
     return path;
   }
+}
+
+function isNodeName(name: string): boolean {
+  return /^node\d/.test(name);
 }
 
 function copiesIn(layout: ClusterLayout): string {

@@ -15,9 +15,10 @@ import { readTemplate } from '../../../io/config/templates.js';
 import { parseTcpEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 import { requireOwner } from '../../../io/platform/node/ownership.js';
 import { bind } from '../../../io/transport/port/bind.js';
-import { readIfThere, writeFileAtomically } from '../directory/cluster-files.js';
+import { readIfThere, writeSettings } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { writeIgnoreFiles } from '../directory/ignore-files.js';
+import { gatewayNames, requireNames } from '../directory/own-files.js';
 import { gatewayNetwork } from './gateway-network.js';
 import type { PlacedCluster } from '../directory/companion-record.js';
 import { findGateway } from './gateway-record.js';
@@ -46,9 +47,8 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
   const config = await planPort(cluster, wanted);
   const network = gatewayNetwork(config, cluster);
   const path = layout.redisConfigFile;
-  const before =
-    readIfThere(fileSystem, path, (bytes) => new TextDecoder().decode(bytes)) ??
-    readTemplate(fileSystem, 'redis.toml');
+  const stored = readIfThere(fileSystem, path, (bytes) => new TextDecoder().decode(bytes));
+  const before = stored ?? readTemplate(fileSystem, 'redis.toml');
   let text = withSetting(before, 'port', config.port);
   text = withSetting(text, 'no_password', config.noPassword);
   // Release 0.5.0 rejects this key, so it becomes a comment when the mode is off.
@@ -63,7 +63,7 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
     createKeyFile(passwordFile, `${randomBytes(16).toString('hex')}\n`);
     text = withSetting(text, 'password_file', PASSWORD_FILE);
   }
-  writeFileAtomically(fileSystem, path, new TextEncoder().encode(text));
+  if (text !== stored) writeSettings(fileSystem, path, text);
   const served = wanted.listen === undefined && config.port !== undefined ? undefined : network;
   const endpoint = served?.advertise ?? tcpEndpoint('127.0.0.1', config.port);
   return { endpoint, hasTls: served?.tls !== undefined, passwordFile, isChanged: text !== before };
@@ -71,10 +71,15 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
 
 /**
  * Returns the configuration with the wanted port, or else with its own, or else with 6379. Throws
- * `OMNIKV_PORT_IN_USE` if any program but the directory's gateway listens there.
+ * `OMNIKV_PORT_IN_USE` if any program but the directory's gateway listens there, and
+ * `OMNIKV_CLUSTER_EXISTS` if another program has one of the gateway's files.
  */
 export async function planPort(cluster: PlacedCluster, wanted: WantedPort): Promise<RedisConfig> {
+  const { layout } = cluster;
+  requireNames(cluster, [layout.redisConfigFile, ...gatewayNames(layout)]);
   const stored = readRedisConfig(cluster) ?? {};
+  if (wanted.noPassword !== true && stored.passwordFile === undefined)
+    requireNames(cluster, [join(layout.directory, PASSWORD_FILE)]);
   const endpointOf = ({ port, listen }: WantedPort): TcpEndpoint | undefined => {
     if (port !== undefined) return tcpEndpoint('127.0.0.1', port);
     return listen === undefined ? undefined : parseTcpEndpoint(listen, DEFAULT_REDIS_PORT);

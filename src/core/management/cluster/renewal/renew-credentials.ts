@@ -1,18 +1,5 @@
 /** Renews a client's credentials during a rotation of the authority. */
 
-import { randomBytes } from 'node:crypto';
-import {
-  chmodSync,
-  chownSync,
-  existsSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname } from 'node:path';
-
 import { advice, omnikv } from '../../../base/advice/index.js';
 import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.js';
 import { OmnikvError } from '../../../base/errors.js';
@@ -24,7 +11,6 @@ import {
   renewedFile,
   type RenewalAnswer,
 } from '../../../io/certificates/index.js';
-import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
 import { PORT_SERVICES } from '../../../io/port-services/index.js';
 import { callNode } from '../../../io/transport/port/node-service.js';
@@ -33,6 +19,7 @@ import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import { waitNotice } from '../../admin/nodes/wait-notice.js';
 import type { RemoteCluster } from '../directory/find-cluster.js';
 import { isTransient } from './error-kinds.js';
+import { replaceContent } from '../directory/cluster-files.js';
 
 export interface RenewOptions {
   readonly timeoutMs: number;
@@ -113,20 +100,10 @@ async function askForRenewal(
 
 /** Keeps the owner, the mode and any symbolic link, because another user's program may read the file. */
 export function replaceClientFile(given: string, content: string): void {
-  let temporary: string | undefined;
   try {
-    const path = realpathSync(given);
-    const old = statSync(path);
-    temporary = `${path}.${randomBytes(4).toString('hex')}.tmp`;
-    writeFileSync(temporary, content, { mode: 0o600, flag: 'wx', flush: true });
-    const { uid, gid } = statSync(temporary);
-    if (uid !== old.uid || gid !== old.gid) chownSync(temporary, old.uid, old.gid);
-    chmodSync(temporary, old.mode & 0o777);
-    renameSync(temporary, path);
-    nodeFileSystem.syncDirectory(dirname(path));
+    replaceContent(given, content);
   } catch (error) {
     const { code, message } = systemError(error, `${given} cannot be replaced`);
-    if (temporary !== undefined && existsSync(temporary)) rmSync(temporary);
     throw new OmnikvError(code, message, {
       suggestions: [
         advice`To write the new file to standard output: ${omnikv`authority renew --print`}`,

@@ -3,13 +3,13 @@
  * `run/redis.json`, and restores both if they are removed, as a node does with its files (S12).
  */
 
-import { lstatSync, symlinkSync } from 'node:fs';
+import { symlinkSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { requireSameCluster } from '../../../management/cluster/directory/companion-record.js';
 import { withCliLock } from '../../../management/cluster/directory/cli-lock.js';
-import { removeIfThere } from '../../../management/cluster/directory/cluster-files.js';
+import { isLink, removeIfThere } from '../../../management/cluster/directory/cluster-files.js';
 import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
 import { prepareSocketDirectory } from '../../../management/cluster/directory/socket-directory.js';
 import {
@@ -84,10 +84,6 @@ async function publish(options: DirectoryGatewayOptions): Promise<GatewayRecord>
     writeGatewayRecord(cluster, record);
     return record;
   });
-}
-
-function isLink(path: string): boolean {
-  return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
 }
 
 /** The link keeps the relative path `run/redis.sock` working when the socket is elsewhere. */

@@ -19,6 +19,7 @@ import type { RedisConfig } from '../../../io/config/redis-config.js';
 import { reasonOf } from '../../../base/errors.js';
 import { FileLogger, streamLogger } from '../../../io/platform/node/file-logger.js';
 import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
+import { gatewayNames, requireNames } from '../../../management/cluster/directory/own-files.js';
 import { requireOwner } from '../../../io/platform/node/ownership.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import { workingDirectory } from '../../../io/platform/surroundings.js';
@@ -99,8 +100,10 @@ async function serveSocket(server: GatewayServer, options: RunGatewayOptions): P
   }
 }
 
-function openLog({ layout, pids }: Cluster): FileLogger {
+function openLog(cluster: Cluster): FileLogger {
+  const { layout, pids } = cluster;
   requireOwner(layout, pids);
+  requireNames(cluster, gatewayNames(layout));
   return writing(layout.redisLogFile, () => new FileLogger({ path: layout.redisLogFile }));
 }
 
