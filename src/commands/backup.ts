@@ -119,6 +119,10 @@ export default class Backup extends ClusterCommand {
     timeout: snapshotTimeoutFlag(),
   };
 
+  protected override changesCluster(): boolean {
+    return this.argv.includes('--no-archive');
+  }
+
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Backup);
     if (args.file === '') throw usageError('backup', 'FILE is empty: it names the file to write');

@@ -119,7 +119,6 @@ export default class Start extends ClusterCommand {
     }
     const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
     const cluster = this.findCluster(flags);
-    this.#nameOuterCluster(cluster, flags);
     const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'down' });
     await this.noteFailures(cluster, pids);
     ignoreSuccessor(cluster, pids, flags['ignore-successor']);
@@ -203,19 +202,6 @@ export default class Start extends ClusterCommand {
     this.output.note(advice`next: ${isNew ? omnikv`put name alice` : omnikv`status`}`);
     this.output.note(
       advice`the nodes keep running when this terminal closes; to stop them: ${stopNodes()}`,
-    );
-  }
-
-  /**
-   * Names the enclosing cluster if it was found above the working directory. An empty directory
-   * inside a cluster gets no cluster of its own, because it may be the mount point of a disk that
-   * is not mounted yet.
-   */
-  #nameOuterCluster(cluster: Cluster, flags: DirectoryFlags): void {
-    const isNamed = flags.dir !== undefined || process.env.OMNIKV_DIR !== undefined;
-    if (isNamed || cluster.layout.directory === workingDirectory()) return;
-    this.output.note(
-      advice`this is the cluster of ${cluster.layout.directory}; to create one here: ${omnikv`init`}`,
     );
   }
 

@@ -40,3 +40,16 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
    */
   oneHost: ['chaos', 'cut', 'disk', 'link', 'scenario'],
 };
+
+/**
+ * These commands stop or change nodes, or replace keys in bulk. If one finds its cluster in a parent
+ * directory, it names that cluster first, because the user may not know of it (S16).
+ */
+// prettier-ignore
+export const CHANGING_COMMANDS: readonly string[] = [
+  'access password', 'access revoke', 'authority finish', 'authority rotate', 'authority switch',
+  'bench', 'chaos', 'crash', 'cut', 'dashboard', 'destroy', 'disk', 'heal', 'import', 'leader move',
+  'link', 'member abandon', 'member add', 'member remove', 'member replace', 'pause', 'quota',
+  'recover', 'rescue', 'restart', 'resume', 'run', 'scenario', 'start', 'stop', 'undo',
+  'upgrade finish',
+];
