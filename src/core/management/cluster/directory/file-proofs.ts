@@ -344,7 +344,7 @@ export const PROOFS = {
   knownMembers: byContentOr(isGuest)(/^\{"clusterId":/),
 
   nodeSettings: (evidence, _name, pid) => ownIf(hasNode(evidence, pid)),
-  nodeData(evidence, name, pid) {
+  nodeData: (evidence, name, pid) => {
     if (isOtherClustersData(evidence, name)) return 'shared';
     // A broken link may lead to a disk that is not mounted.
     const isUnmounted = evidence.isLink(name) && !evidence.exists(name);
