@@ -2,7 +2,6 @@
 
 import { describe, expect, test } from 'vitest';
 
-import { formatDouble } from '../../../src/core/logic/redis-commands/model/double.js';
 import { Glob } from '../../../src/core/logic/redis-commands/model/glob.js';
 import { sweep } from '../../support/sweep.js';
 import { parseReplies, type WireReply } from './differential/exchange.js';
@@ -259,18 +258,6 @@ test('a pattern matches subjects of any length', () => {
   expect(new Glob(subject).matches(subject)).toBe(true);
   expect(new Glob(`${'[a]'.repeat(100_000)}?`).matches(subject)).toBe(true);
   expect(new Glob(`${'a*'.repeat(50_000)}c`).matches(subject)).toBe(false);
-});
-
-test.each([
-  [0.1, '0.10000000000000001'],
-  [1e17, '1e+17'],
-  [1e16, '10000000000000000'],
-  [-0.0001, '-0.0001'],
-  [5e-324, '4.9406564584124654e-324'],
-  [2 ** -25, '2.9802322387695312e-08'],
-  [1_234_567_890_123_456.75, '1234567890123456.8'],
-])('the score %d is printed as %s, with a tie rounded to even', (score, text) => {
-  expect(formatDouble(score)).toBe(text);
 });
 
 test('a gateway records subscribers only for the topics within its prefix', () => {

@@ -3,6 +3,7 @@
 import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/model/reply.js';
 import type { Command } from './choices.js';
 import type { Exchange, WireReply } from './exchange.js';
+import { differsOnlyInScores } from './normalizers.js';
 import { withRealRedis, type RedisVersion } from './real-redis.js';
 import { IS_RECORDING, readRecording, writeRecording } from './recording.js';
 
@@ -38,7 +39,7 @@ export interface Comparison {
 /** Throws an error that shows the first command whose replies differ. omnikv must be empty. */
 export async function expectRepliesOfRedis(
   omnikv: Exchange,
-  { protocol, dialogueAt, recording, version, observers }: Comparison,
+  { protocol, dialogueAt, recording, version = '7.0', observers }: Comparison,
 ): Promise<void> {
   const startMs = await unixMsOf(omnikv);
   const dialogue = dialogueAt(startMs);
@@ -64,7 +65,9 @@ export async function expectRepliesOfRedis(
     commands[i]?.[0]?.toLowerCase() === 'xread' &&
     commands[i].includes('+') &&
     theirs[i]?.includes('Invalid stream ID') === true;
-  const at = ours.findIndex((reply, i) => reply !== theirs[i] && !isNewer(i));
+  const isSame = (reply: string, i: number): boolean =>
+    reply === theirs[i] || (version === '7.0' && differsOnlyInScores(reply, theirs[i] ?? ''));
+  const at = ours.findIndex((reply, i) => !isSame(reply, i) && !isNewer(i));
   if (at >= 0) throw new Error(describe(commands, at, ours[at]!, theirs[at]!));
 }
 

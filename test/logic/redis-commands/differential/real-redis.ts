@@ -12,7 +12,7 @@ import { untilListening } from '../../../support/until.js';
 import { SocketExchange, type Exchange } from './exchange.js';
 
 /**
- * omnikv spells scores and words errors as 7.0 does. Whatever is newer than 7.2 follows 8, or Valkey 9
+ * omnikv words errors as 7.0 does. Whatever is newer than 7.2 follows 8, or Valkey 9
  * if Redis lacks it.
  */
 export type RedisVersion = '7.0' | '7.2' | '8' | 'valkey';

@@ -1,4 +1,4 @@
-/** Reads and prints the doubles of Redis, such as scores, like C's `strtod` and `%.17g`. */
+/** Reads and prints the doubles of Redis, such as scores. Reading follows C's `strtod`. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { parseSmallInteger } from './arguments.js';
@@ -6,8 +6,15 @@ import { asCString, CommandError } from './errors.js';
 import type { Reply } from './reply.js';
 
 export const NOT_A_FLOAT = 'ERR value is not a valid float';
+/** Printing a score takes much longer than writing any other item of a reply. */
+export const SCORE_WORK = 25;
 
-const DIGITS = 17;
+/** Redis prints every digit of an integer up to this one, and of a larger one with few zeros at its end. */
+const MAX_EXACT_INTEGER = 2 ** 62;
+const MAX_ADDED_ZEROS = 7;
+/** Redis prints a fraction with an exponent only if it exceeds both of these. */
+const MAX_PLACES = 6;
+const MAX_PLAIN_EXPONENT = 3;
 /** The exact decimal form of any double is shorter. The bound keeps the time of a parse small. */
 const MAX_LENGTH = 2_048;
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
@@ -91,34 +98,21 @@ export function doubleReply(number: number): Reply {
   return { kind: 'double', text: formatDouble(number) };
 }
 
+/** Prints the fewest digits that read back as `number`, in the notation that Redis 7.4 chooses. */
 export function formatDouble(number: number): ByteString {
   if (Number.isSafeInteger(number)) return Object.is(number, -0) ? '-0' : String(number);
+  if (Number.isNaN(number)) return 'nan';
   if (number < 0) return `-${formatDouble(-number)}`;
   if (number === Infinity) return 'inf';
-  const scientific = roundToDigits(number);
-  const exponent = Number(scientific.slice(DIGITS + 2));
-  let end = DIGITS + 1;
-  while (scientific[end - 1] === '0') end -= 1;
-  const digits = scientific[0]! + scientific.slice(2, end);
-  if (exponent < -4 || exponent >= DIGITS) {
-    const power = String(Math.abs(exponent)).padStart(2, '0');
-    return `${withPoint(digits, 1)}e${exponent < 0 ? '-' : '+'}${power}`;
-  }
-  return exponent < 0 ? `0.${'0'.repeat(-exponent - 1)}${digits}` : withPoint(digits, exponent + 1);
-}
-
-/** Returns `d.dddde+d` with 17 digits. C rounds a tie to the even digit, and JavaScript rounds it up. */
-function roundToDigits(number: number): string {
-  const rounded = number.toExponential(DIGITS - 1);
-  // A tie has exactly 18 digits, so it has at most 25 binary places.
-  if (Number(rounded[DIGITS]) % 2 === 0 || !Number.isInteger(number * 2 ** 25)) return rounded;
-  const [exact = '', power = ''] = number.toExponential(60).split('e');
-  const isTie = exact.slice(DIGITS + 1) === '5'.padEnd(61 - DIGITS, '0');
-  const isEven = Number(exact[DIGITS]) % 2 === 0;
-  return isTie && isEven ? `${exact.slice(0, DIGITS + 1)}e${power}` : rounded;
-}
-
-function withPoint(digits: string, wholeCount: number): string {
-  if (digits.length <= wholeCount) return digits.padEnd(wholeCount, '0');
-  return `${digits.slice(0, wholeCount)}.${digits.slice(wholeCount)}`;
+  if (Number.isInteger(number) && number <= MAX_EXACT_INTEGER) return BigInt(number).toString();
+  const scientific = number.toExponential();
+  const markAt = scientific.indexOf('e');
+  const digits = scientific[0]! + scientific.slice(2, markAt);
+  const exponent = Number(scientific.slice(markAt + 1));
+  const placeCount = digits.length - 1 - exponent;
+  if (placeCount <= 0)
+    return -placeCount <= MAX_ADDED_ZEROS ? digits.padEnd(exponent + 1, '0') : scientific;
+  if (placeCount > MAX_PLACES && Math.abs(exponent) > MAX_PLAIN_EXPONENT) return scientific;
+  if (exponent < 0) return `0.${digits.padStart(placeCount, '0')}`;
+  return `${digits.slice(0, -placeCount)}.${digits.slice(-placeCount)}`;
 }

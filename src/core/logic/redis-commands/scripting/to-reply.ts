@@ -5,7 +5,6 @@ import { MAX_SCRIPT_REPLY_DEPTH } from '../../../base/limits.js';
 import {
   beforeZero,
   fieldOf,
-  formatNumber,
   LuaTable,
   textOf,
   toInteger,
@@ -14,6 +13,7 @@ import {
   type Value,
 } from '../../lua/index.js';
 import type { Context } from '../model/command.js';
+import { doubleReply, SCORE_WORK } from '../model/double.js';
 import { errorReply, type ErrorReply, type Reply } from '../model/reply.js';
 
 const ERR = fieldOf('err');
@@ -57,7 +57,10 @@ function scalarOf(table: LuaTable, context: Context): Reply | undefined {
   if (typeof status === 'string')
     return { kind: 'status', text: lineOf(beforeZero(status), context) };
   const double = table.getField(DOUBLE);
-  if (typeof double === 'number') return { kind: 'double', text: formatNumber(double, 17) };
+  if (typeof double === 'number') {
+    context.charge(SCORE_WORK);
+    return doubleReply(double);
+  }
   const bigNumber = table.getField(BIG_NUMBER);
   if (typeof bigNumber === 'string') return { kind: 'bigNumber', text: lineOf(bigNumber, context) };
   const verbatim = table.getField(VERBATIM);

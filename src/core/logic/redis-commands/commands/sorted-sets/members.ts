@@ -11,14 +11,14 @@ import {
   type Context,
   type Meter,
 } from '../../model/command.js';
-import { doubleOf, doubleReply, formatDouble } from '../../model/double.js';
+import { doubleOf, doubleReply, formatDouble, SCORE_WORK } from '../../model/double.js';
 import { CommandError, syntaxError, wrongArity } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import { lookupWork } from '../common/costs.js';
 import { notifyRemoval } from '../common/events.js';
 import { pickMany, pickOne, sampleOf } from '../common/sampling.js';
 import { scanElements } from '../common/scanning.js';
-import { membersReply, putScore, SCORE_WORK } from './scored-members.js';
+import { membersReply, putScore } from './scored-members.js';
 
 /** The options of ZADD, as bits. */
 const NX = 1;

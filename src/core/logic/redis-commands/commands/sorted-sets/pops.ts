@@ -5,6 +5,7 @@ import type { SortedSet } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { countOf } from '../../model/arguments.js';
 import { countedKeys, writeCommand, type Command, type Context } from '../../model/command.js';
+import { SCORE_WORK } from '../../model/double.js';
 import { syntaxError } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import {
@@ -16,7 +17,7 @@ import {
 } from '../common/blocking.js';
 import { reserveItems } from '../common/costs.js';
 import { pairsReply } from '../common/elements.js';
-import { pairOf, removeRanks, SCORE_WORK } from './scored-members.js';
+import { pairOf, removeRanks } from './scored-members.js';
 
 const ENDS = ['min', 'max'] as const;
 type End = (typeof ENDS)[number];

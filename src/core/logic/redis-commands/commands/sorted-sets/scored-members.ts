@@ -3,15 +3,12 @@
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
 import type { Context, Database } from '../../model/command.js';
-import { doubleReply } from '../../model/double.js';
+import { doubleReply, SCORE_WORK } from '../../model/double.js';
 import type { Reply } from '../../model/reply.js';
 import { hashWork, seekWork } from '../common/costs.js';
 import { mapped, pairsReply, type Span } from '../common/elements.js';
 import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
 import { notifyRemoval, storeResult } from '../common/events.js';
-
-/** Printing a score takes much longer than writing any other item of a reply. */
-export const SCORE_WORK = 25;
 
 export function pairOf({ member, score }: ScoredMember): readonly [Reply, Reply] {
   return [member, doubleReply(score)];
