@@ -8,11 +8,14 @@
 import { omnikv } from '../core/base/advice/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { nearest } from '../core/base/text.js';
+import { flagWordsOf, meantCommand } from './base/extra-words.js';
 import { FOR_DEVELOPMENT, OTHER_FLAGS, OTHER_WORDS, SERVER_WORDS } from './base/other-words.js';
 import { quoteForMessage } from './terminal/output.js';
 
 interface HookOptions {
   readonly id: string | undefined;
+  /** The command line from its first flag on. */
+  readonly argv?: readonly string[];
   readonly config: { readonly commandIDs: readonly string[] };
 }
 
@@ -20,16 +23,22 @@ export default function commandNotFound(options: HookOptions): never {
   const words = (options.id ?? '').split(':').filter((word) => word !== '');
   const commands = options.config.commandIDs.map((id) => id.replaceAll(':', ' '));
   // oclif propagates a hook's error immediately only if the error has an exit status.
-  throw Object.assign(describe(words, commands), { oclif: { exit: 64 } });
+  throw Object.assign(describe(words, commands, options.argv), { oclif: { exit: 64 } });
 }
 
-export function describe(words: readonly string[], commands: readonly string[]): OmnikvError {
+export function describe(
+  words: readonly string[],
+  commands: readonly string[],
+  flags: readonly string[] = [],
+): OmnikvError {
   const typed = words.join(' ');
   const known = commands.find((command) => typed.startsWith(`${command} `));
   if (known !== undefined) {
     const extra = quoteForMessage(typed.slice(known.length + 1));
+    const meant = meantCommand(known, words.slice(1));
+    const corrected = meant && omnikv`${known} ${flagWordsOf(meant)} ${flags}`;
     return new OmnikvError('OMNIKV_USAGE', `${known} takes no argument, and got ${extra}`, {
-      suggestions: [OTHER_FLAGS.get(typed) ?? omnikv`${known.split(' ')} --help`],
+      suggestions: [corrected ?? OTHER_FLAGS.get(typed) ?? omnikv`${known.split(' ')} --help`],
     });
   }
   const [first = ''] = words;

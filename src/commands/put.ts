@@ -1,6 +1,8 @@
 import { string } from '@oclif/core/flags';
-import { usageError } from '../cli/base/to-omnikv-error.js';
+import { helpOf, usageError } from '../cli/base/to-omnikv-error.js';
 import { checked, decodeText } from '../cli/base/value-argument.js';
+import { advice, again } from '../core/base/advice/index.js';
+import { OmnikvError } from '../core/base/errors.js';
 import type { Value } from '../core/runtime/client/index.js';
 import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
 import { PUT } from '../cli/verbs/writes.js';
@@ -34,7 +36,7 @@ export default class Put extends VerbCommand {
     }
     const path = typed === '-' ? '-' : flags.file;
     if (path === undefined) {
-      if (typed === undefined) throw usageError('put', 'put needs a value: omnikv put KEY VALUE');
+      if (typed === undefined) throw missingValue(key);
       await this.runVerb(flags, [key, typed]);
       return;
     }
@@ -42,6 +44,13 @@ export default class Put extends VerbCommand {
     const input = await readValue(path, flags.text === true);
     await this.runVerb(flags, [key, '-'], input);
   }
+}
+
+function missingValue(key: string): OmnikvError {
+  const fromInput = advice`to store standard input: ${again({}, { args: [key, '-'] })}`;
+  return new OmnikvError('OMNIKV_USAGE', 'put needs a value: omnikv put KEY VALUE', {
+    suggestions: [fromInput, helpOf('put')],
+  });
 }
 
 async function readValue(path: string, isText: boolean): Promise<Value> {

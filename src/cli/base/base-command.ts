@@ -118,6 +118,7 @@ export abstract class BaseCommand extends Command {
       command: this.commandName,
       flags: this.#flagNames(),
       example: this.#firstExample(),
+      invocation: this.output.invocation,
     };
     const known = isAnswered ? thrown.error : toOmnikvError(thrown, facts);
     const isNamed = givenDirectory(this.argv) !== undefined;

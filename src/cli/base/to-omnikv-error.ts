@@ -6,11 +6,18 @@
  * else is a bug and is reported as OMNIKV_INTERNAL, without a stack trace.
  */
 
-import { omnikv, type Advice } from '../../core/base/advice/index.js';
+import {
+  again,
+  omnikv,
+  type Advice,
+  type Invocation,
+  type TypedPart,
+} from '../../core/base/advice/index.js';
 import { oclifFlagProblemIn, oclifMissingFlagIn } from '../../core/base/error-texts.js';
 import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 import { systemError } from '../../core/base/system-error.js';
 import { nearest } from '../../core/base/text.js';
+import { meantCommand } from './extra-words.js';
 import { OTHER_FLAGS } from './other-words.js';
 import { printable } from '../../core/base/text.js';
 import { quoteForMessage } from '../terminal/output.js';
@@ -23,6 +30,7 @@ export interface CommandFacts {
   readonly flags: readonly string[];
   /** The first example in the command's help, such as `omnikv crash 2`. */
   readonly example?: string | undefined;
+  readonly invocation?: Invocation | undefined;
 }
 
 const NO_COMMAND: CommandFacts = { command: '', flags: [] };
@@ -89,7 +97,7 @@ function describeParseError(thrown: Error, facts: CommandFacts): ParseErrorText 
     const extra = thrown.args.map((arg: unknown) => quoteForMessage(String(arg))).join(', ');
     return {
       message: `too many arguments for ${facts.command}: ${extra}`,
-      hints: ['put quotes around an argument with spaces'],
+      hints: [...meantAdvice(facts), 'put quotes around an argument with spaces'],
     };
   }
   const plain = thrown.message.replaceAll(/\u001b\[[0-9;]*m/g, '');
@@ -103,6 +111,22 @@ function describeParseError(thrown: Error, facts: CommandFacts): ParseErrorText 
     .replaceAll(/\s+/g, ' ')
     .trim();
   return { message: text, hints: [] };
+}
+
+/** The flags that `get` and `mget` share. */
+const READ_FLAGS = ['dir', 'url', 'json', 'timeout', 'consistency', 'node'];
+
+function meantAdvice({ command, invocation }: CommandFacts): readonly Advice[] {
+  const parts = invocation?.parts ?? [];
+  const words = parts.flatMap((part) =>
+    part.flag === undefined ? part.words.slice(part.words[0] === '--' ? 1 : 0) : [],
+  );
+  const meant = meantCommand(command, words);
+  if (meant === undefined) return [];
+  const { name, args, flags } = meant;
+  // `mget` lacks flags such as --db, and would read other keys without them.
+  const isOwn = ({ flag }: TypedPart) => flag !== undefined && !READ_FLAGS.includes(flag);
+  return name !== undefined && parts.some(isOwn) ? [] : [again(flags, { name, args })];
 }
 
 const TAKES_KEYS = /^(?:put|get|del|incr|cas|scan)$/;

@@ -4,6 +4,7 @@
  */
 
 import { nearest } from '../../core/base/text.js';
+import { flagWordsOf, meantCommand } from '../base/extra-words.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { toFlag } from './fields.js';
 import { LineError } from './line-error.js';
@@ -72,7 +73,8 @@ function checkCount(
   const extra = args.at(-1)?.[1].type === 'keys' ? undefined : words[args.length];
   if (extra !== undefined) {
     const message = `one word too many: ${quoteForMessage(extra.text)}`;
-    throw new LineError(extra.at, message, ['put quotes around a word with spaces', usageOf(verb)]);
+    const next = ['put quotes around a word with spaces', usageOf(verb)];
+    throw new LineError(extra.at, message, [...meantLine(verb.name, words), ...next]);
   }
   const absent = args.slice(words.length).filter(([, { isRequired }]) => isRequired);
   if (absent.length === 0) return;
@@ -82,6 +84,18 @@ function checkCount(
     verb,
     `${verbWord.text} needs ${names}`,
   );
+}
+
+/** Returns only the words that change, because the line may have further flags. */
+function meantLine(name: string, words: readonly Word[]): string[] {
+  const meant = meantCommand(
+    name,
+    words.map(({ text }) => text),
+  );
+  if (meant === undefined) return [];
+  return [
+    meant.name === undefined ? flagWordsOf(meant).join(' ') : `${meant.name} in place of ${name}`,
+  ];
 }
 
 /** `word` is the last word of the statement. */

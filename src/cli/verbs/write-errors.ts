@@ -32,7 +32,7 @@ export function errorOfWrite(
       return conditionError(key, operation.condition, reply.actual);
     case 'notANumber':
       return unchanged('OMNIKV_NOT_A_NUMBER', key, 'holds text or bytes, not a number', [
-        keyCommand('put', [key, '5']),
+        'Native numbers are unsigned integers. A counter such as -1 or 1.5 is text, and needs a Redis client.',
       ]);
     case 'overflow':
       return unchanged('OMNIKV_OVERFLOW', key, 'would be larger than 18446744073709551615');

@@ -99,6 +99,8 @@ describe('a line of words', () => {
     ['get #a', 1, /needs KEY; # began a comment/, /quotes/],
     ['get a --default #1', 7, /needs a value; # began a comment/, /quotes/],
     ['put a 5 6', 9, /one word too many/, /quotes/],
+    ['put a 5 EX 60 XX', 9, /one word too many/, /--ttl 60s --if-present/],
+    ['get a b', 7, /one word too many/, /mget/],
     ['put a 18446744073709551616', 7, /too large/, /--text/],
     ['put a -1', 7, /no flag "-1"/, /quotes/],
     ['put a -', 7, /standard input/, /write '-' to store a dash/],

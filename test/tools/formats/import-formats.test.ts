@@ -237,9 +237,17 @@ it.each<[string | Buffer, RegExp]>([
   ['[{"key":"a","flags":0,"value":"not base64!"}]', /not base64/],
   ['a\\tb\t"x"\n', /backslash/],
   ['Dear reader\n', /format is not recognised/],
+  ['SET town "Zürich, CH"\nset size "3,5"\n', /Redis commands/],
+  ['# seed\nSELECT 1\nZADD prices 1 a\nPERSIST prices\n', /Redis commands/],
   [gzipSync(TABLE).subarray(0, 30), /incomplete gzip/],
 ])('names what is wrong with input %#', async (content, message) => {
   await expect(read(content)).rejects.toThrow(message);
+});
+
+it('reads a table in which some keys begin like a Redis command', async () => {
+  const { values } = await read('set top box,199\nlamp,45\n');
+  expect(values).toEqual({ 'set top box': 199n, lamp: 45n });
+  expect((await read('set top box,199\n', { format: 'csv' })).keyCount).toBe(1);
 });
 
 describe('an export', () => {

@@ -6,13 +6,13 @@
 import { advice, omnikv, type Advice } from '../../base/advice/index.js';
 import { OmnikvError, type ErrorId } from '../../base/errors.js';
 import { shellQuote } from '../../base/text.js';
-import { APPEND_ONLY_ADVICE, nameOfInput, type Input } from './input.js';
+import { APPEND_ONLY_ADVICE, nameOfInput, redisCommandsAdvice, type Input } from './input.js';
 
 interface KindEntry {
   /** Matches the first bytes, read as Latin-1. */
   readonly signature: RegExp;
   readonly what: string;
-  readonly advice: (file: string) => readonly Advice[];
+  readonly advice: (file: string, input: Input) => readonly Advice[];
 }
 
 const HEAD_BYTES = 512;
@@ -76,6 +76,12 @@ const KINDS = {
     what: 'an RDB file of Redis or Valkey',
     advice: (file) => [advice`to store its keys in a running cluster: ${omnikv`import ${file}`}`],
   },
+  // A log of Redis begins with a timestamp, SELECT or MULTI, and a file for mass insertion rarely does.
+  redisCommands: {
+    signature: /^\*\d+\r\n\$\d+\r\n(?!select\r|multi\r)[a-z]/i,
+    what: 'a file of Redis commands',
+    advice: (_file, input) => redisCommandsAdvice(input),
+  },
   redisLog: {
     signature: /^(?:#TS:\d+\r\n)?\*\d+\r\n\$\d+\r\n|^file \S+ seq \d+ type [bhi]\b/,
     what: "a part of Redis's append-only log",
@@ -113,5 +119,5 @@ export async function rejectOtherKind(
   const entry: KindEntry = KINDS[kind];
   const file = input.sizeBytes === undefined ? 'FILE' : input.path;
   const message = `${nameOfInput(input.path)} is ${entry.what}, which this command does not read`;
-  throw new OmnikvError(code, message, { suggestions: entry.advice(file) });
+  throw new OmnikvError(code, message, { suggestions: entry.advice(file, input) });
 }

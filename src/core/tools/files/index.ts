@@ -10,6 +10,7 @@ export {
   nameOfInput,
   openRawInput,
   readError,
+  redisCommandsAdvice,
 } from './input.js';
 export { isStandardOutput, writeOutput } from './output.js';
 export { openSeekable, type SeekableFile } from './seekable.js';

@@ -12,12 +12,13 @@ import {
   statSync,
 } from 'node:fs';
 import { Socket } from 'node:net';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 
-import { advice, omnikv, type Advice } from '../../base/advice/index.js';
+import { advice, omnikv, startNodes, type Advice } from '../../base/advice/index.js';
 import { isError, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
+import { shellQuote } from '../../base/text.js';
 
 const STANDARD_INPUT: ReadonlySet<string> = new Set(['-', '/dev/stdin', '/dev/fd/0']);
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
@@ -32,6 +33,16 @@ export const APPEND_ONLY_ADVICE = [
   'Only Redis can replay an append-only log: start redis-server --appendonly yes on a copy of it.',
   'Then import that server by its redis:// URL, or the file that redis-cli --rdb dump.rdb writes.',
 ] as const;
+
+export function redisCommandsAdvice(input: Pick<Input, 'path' | 'sizeBytes'>): readonly Advice[] {
+  const file = input.sizeBytes === undefined ? 'FILE' : shellQuote(resolve(input.path));
+  const feed = /\.gz$/i.test(input.path) ? `gzip -dc ${file} | ` : '';
+  const line = `${feed}redis-cli -s run/redis.sock --pipe${feed === '' ? ` < ${file}` : ''}`;
+  return [
+    `to run a file of Redis commands, type this in the cluster directory: ${line}`,
+    advice`if the cluster has no gateway yet: ${omnikv`init --redis`}, then ${startNodes()}`,
+  ];
+}
 
 export function nameOfInput(path: string): string {
   return path === '-' ? 'standard input' : JSON.stringify(path);

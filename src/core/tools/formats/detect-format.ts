@@ -3,11 +3,11 @@
  * it, unless the content is JSON or operations or begins with a `sep=` line.
  */
 
-import type { Input } from '../files/index.js';
+import { redisCommandsAdvice, type Input } from '../files/index.js';
 import { hasKnownHeader } from './csv-layout.js';
 import { ASSIGNMENT } from './read-env.js';
 import { isScanOutput } from './read-scan.js';
-import { MAX_RECORD_LENGTH } from './record.js';
+import { FormatError, MAX_RECORD_LENGTH } from './record.js';
 import { decoderFor, detectEncoding } from './text-input.js';
 
 export const IMPORT_FORMATS = [
@@ -38,6 +38,11 @@ const SAMPLE_BYTES = 64 * 1024;
 /** A row such as `del<TAB>yes` is also an operation, and running it would delete a key. */
 const TABLE_ROW = /^\w+\t[^\t]*$/;
 
+/** The commands with which a file for `redis-cli` typically fills a server. */
+const REDIS_COMMAND =
+  /^\s*(?:(?:[hm]?set(?:nx)?|hmset|p?setex|[lr]push|(?:[szx]|geo|pf)add|setbit|json\.set|[hz]?incrby|p?expire) +\S+ +\S|(?:select \d+|flushdb|flushall|multi|exec)\s*$)/i;
+
+/** Throws FormatError for Redis commands, which could pass for a table if their values have commas. */
 export async function detectFormat(input: Input, options: DetectOptions): Promise<DetectedFormat> {
   const { encoding } = options;
   const isOperation = (line: string): boolean => !TABLE_ROW.test(line) && options.isOperation(line);
@@ -68,6 +73,17 @@ export async function detectFormat(input: Input, options: DetectOptions): Promis
   if (name.endsWith('.tsv') && line.includes('\t') && !isScanOutput(lines)) return 'tsv';
   if (ASSIGNMENT.test(line) || name.endsWith('.env')) return 'env';
   if (hasKnownHeader(sample)) return 'csv';
+  const commandCount = lines.filter(
+    (each) => REDIS_COMMAND.test(each) && !isOperation(each),
+  ).length;
+  if (2 * commandCount > lines.length) {
+    throw new FormatError(
+      undefined,
+      'the lines are Redis commands, which import does not run',
+      ...redisCommandsAdvice(input),
+      '--format csv reads them as a table',
+    );
+  }
   if (lines.some(isOperation) || /^\s*(?:put|get|del|incr|cas) [^,;\t]*$/.test(line)) {
     return 'operations';
   }
