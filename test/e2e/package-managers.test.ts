@@ -7,6 +7,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { warnIfPublishable } from '../../src/cli/base/publish-guard.js';
 import { packagePath } from '../../src/core/base/package-path.js';
 import { packCopy, runAsUser } from '../support/installed-omnikv.js';
 
@@ -118,6 +119,30 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
       expect(listing.match(/(?<=^package\/var\/kv\/).*/gm)).toEqual(['config/app.json']);
     }
   });
+
+  if (name === 'yarn') {
+    it.each([
+      [['data/**'], true],
+      [['**/*'], true],
+      [['*'], true],
+      [['*.pem'], true],
+      [['tls/ca.key'], true],
+      [['data/**', '!data/node1'], true],
+      [['!data/node1/**', 'data/**'], false],
+      [['data', 'tls/'], false],
+      [['data/*.csv', 'config/*.json'], false],
+    ])('is warned exactly if the files %j pack keys or data', async (files, isPacked) => {
+      writeManifest({ files });
+      await run(pack);
+      const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+      expect(/^package\/(?:data\/node1\/|tls\/(?:ca\.key|client\.pem))/m.test(listing)).toBe(
+        isPacked,
+      );
+      const warnings: unknown[] = [];
+      await warnIfPublishable({ warn: (text) => void warnings.push(text) }, project, 'cluster');
+      expect(warnings).toEqual(isPacked ? [expect.stringMatching(/^Yarn/)] : []);
+    });
+  }
 
   if (name !== 'bun') return;
 

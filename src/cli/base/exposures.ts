@@ -31,6 +31,7 @@ interface Rule {
 /** `git check-ignore` exits with 0 for an ignored file, and with 128 outside a working tree. */
 const NOT_IGNORED = 1;
 const GIT_TIMEOUT_MS = 5_000;
+const GLOB_OPTIONS = { dot: true, nocomment: true, nonegate: true };
 const DOCKERFILE = /(?:^|\.)(?:Docker|Container)file(?:\.|$)/;
 /** Only a package that has a name and is not private can be published. */
 const MANIFEST = z.object({
@@ -85,6 +86,7 @@ function inPackage(root: string, path: string, files: readonly string[]): Exposu
   if (manifest === undefined) return [];
   const isYarn = projectsAround(root).some((each) => existsSync(join(each, 'yarn.lock')));
   const listed = manifest.files?.map((line) => ruleOf(root, line));
+  const isForced = (file: string): boolean => isYarn && yarnLists(root, manifest.files ?? [], file);
   const isPacked = (file: string): boolean => {
     const rules: Rule[] = [];
     for (let base = dirname(file); base !== root; base = dirname(base))
@@ -92,12 +94,31 @@ function inPackage(root: string, path: string, files: readonly string[]): Exposu
     if (listed === undefined) rules.unshift(...packageRules(root, { isYarn, root }));
     return (listed === undefined || matches(listed, file)) && !matches(rules, file);
   };
+  if (files.some(isForced)) {
+    const remedy = `move it, or narrow the glob that matches it in "files" of ${join(root, 'package.json')}`;
+    return [{ tool: 'Yarn', product: 'a package', remedy }];
+  }
   if (!files.some(isPacked)) return [];
   const remedy =
     listed === undefined
       ? remedyIn(packageIgnoreFile(root), path)
       : `exclude it from "files" in ${join(root, 'package.json')}`;
   return [{ tool: isYarn ? 'Yarn' : 'npm', product: 'a package', remedy }];
+}
+
+/**
+ * Whether an entry of `files` matches the file itself, and not only a directory above it. Yarn then packs
+ * the file even from a directory that a nested ignore file excludes. A negated match wins in any position,
+ * and an entry without a slash applies at every depth.
+ */
+function yarnLists(root: string, entries: readonly string[], file: string): boolean {
+  const matching = entries.filter((line) =>
+    minimatch(relative(root, file), ruleOf(root, line).glob, {
+      ...GLOB_OPTIONS,
+      matchBase: !line.includes('/'),
+    }),
+  );
+  return matching.length > 0 && !matching.some((line) => line.startsWith('!'));
 }
 
 function readManifest(root: string): z.infer<typeof MANIFEST> | undefined {
@@ -169,9 +190,8 @@ function ruleOf(base: string, line: string): Rule {
 
 /** The last rule that matches the file or one of its directories decides. */
 function matches(rules: readonly Rule[], file: string): boolean {
-  const options = { dot: true, nocomment: true, nonegate: true };
   const last = rules.findLast(({ base, glob }) =>
-    [glob, `${glob}/**`].some((each) => minimatch(relative(base, file), each, options)),
+    [glob, `${glob}/**`].some((each) => minimatch(relative(base, file), each, GLOB_OPTIONS)),
   );
   return last?.isNegated === false;
 }
