@@ -51,9 +51,20 @@ it('scenarios need three nodes, and a cluster that runs', () => {
   const words = (lab: Lab) =>
     scenarios(sceneOf(lab).picture).map((action) => action.words?.join(' '));
   const all = ['scenario quorum-loss', 'scenario constrained', 'scenario chained'];
-  expect(words({ nodes: 3, leader: 1 })).toEqual(all);
+  expect(words({ nodes: 4, leader: 1 })).toEqual(all);
+  expect(words({ nodes: 3, leader: 1 })).toEqual([undefined, ...all.slice(1)]);
   expect(words({ nodes: 2, leader: 1 })).toEqual([undefined, undefined, undefined]);
   expect(words({ nodes: 3, down: [1, 2, 3] })).toEqual(['start']);
+});
+
+it('a loss of the quorum is not offered if the leader and one follower can still write', () => {
+  const { picture } = sceneOf(FIVE);
+  const quorum = { readQuorumSize: 4, writeQuorumSize: 2 };
+  expect(scenarios(picture)[0]?.words).toEqual(['scenario', 'quorum-loss']);
+  expect(scenarios({ ...picture, quorum })[0]).toMatchObject({
+    words: undefined,
+    description: expect.stringContaining('are a quorum'),
+  });
 });
 
 it('heal is always offered, and is highlighted if there is something to heal', () => {

@@ -22,6 +22,8 @@ export interface Action {
 
 const ONE_HOST_ONLY = 'Link and disk faults need all nodes on this host.';
 const OWN_HOST_ONLY = "Only a command on the node's own host can do this.";
+const QUORUM_OF_TWO =
+  'In this cluster, the leader and one follower are a quorum. Try the five nodes of omnikv demo.';
 
 function spansHosts({ nodes, outsiders }: ClusterOverview): boolean {
   return [...nodes, ...outsiders].some(({ isRemote }) => isRemote === true);
@@ -77,7 +79,10 @@ export function scenarios(overview: ClusterOverview): readonly Action[] {
   const isPossible = overview.nodes.length >= 3;
   return SCENARIOS.map(({ name, label, description }) => {
     const words = isPossible ? ['scenario', name] : undefined;
-    return faultAction(overview, { key: undefined, label, description, words, tone: 'plain' });
+    const action: Action = { key: undefined, label, description, words, tone: 'plain' };
+    // The leader keeps its link to one follower, and needs only a write quorum.
+    const keepsQuorum = name === 'quorum-loss' && overview.quorum.writeQuorumSize <= 2;
+    return faultAction(overview, keepsQuorum ? disabled(action, QUORUM_OF_TWO) : action);
   });
 }
 
