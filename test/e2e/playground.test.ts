@@ -60,6 +60,18 @@ describe('omnikv playground', () => {
   });
 });
 
+/** Runs in the page. */
+async function placeOfFocus(): Promise<string> {
+  await new Promise(requestAnimationFrame);
+  const control = document.activeElement!;
+  if (control.closest('.details') !== null) return 'in the details';
+  const { left, top, right, bottom } = control.getBoundingClientRect();
+  const above = document.elementFromPoint((left + right) / 2, (top + bottom) / 2);
+  return control !== document.body && above?.closest('.details')
+    ? 'under the details'
+    : 'elsewhere';
+}
+
 /** Runs in the page. Steps through the scene, and lists the parts that are covered or out of view. */
 async function findHiddenParts(): Promise<string[]> {
   const hidden: string[] = [];
@@ -179,6 +191,28 @@ describe.skipIf(findChromium() === undefined)(`the playground${withoutBrowser()}
       await small.goto(`${pathToFileURL(file).href}#${id}`);
       await small.locator('.graph').waitFor();
       expect(await small.evaluate(findHiddenParts), id).toEqual([]);
+    }
+    await small.close();
+  });
+
+  it.each([
+    [390, 664],
+    [1366, 657],
+  ])('lets Tab reach the details, and no button under them, at %i by %i', async (width, height) => {
+    const small = await browser.newPage({ viewport: { width, height }, reducedMotion: 'reduce' });
+    small.setDefaultTimeout(0);
+    await small.goto(`${pathToFileURL(file).href}#election/20`);
+    for (const key of ['Tab', 'Shift+Tab']) {
+      await small.getByRole('button', { name: 'Inspect Accepted' }).first().press('Enter');
+      await small.getByLabel('Details').waitFor();
+      const places: string[] = [];
+      for (let count = 0; count < 40; count++) {
+        await small.keyboard.press(key);
+        places.push(await small.evaluate(placeOfFocus));
+      }
+      expect(places).not.toContain('under the details');
+      if (key === 'Tab') expect(places).toContain('in the details');
+      await small.keyboard.press('Escape');
     }
     await small.close();
   });

@@ -1,6 +1,7 @@
 /** Explains the selected message or server. The run goes on unchanged, and the card follows its steps. */
 
-import type { JSX } from 'preact';
+import type { JSX, Ref } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 
 import { UserText } from '../../page/draw/user-text.js';
 import { fieldsOfPacket, fieldsOfServer, type Field } from '../model/fields.js';
@@ -18,10 +19,11 @@ interface Content {
 
 export function Details(props: RunProps): JSX.Element | null {
   const content = contentOf(props);
+  const card = useCardFocus(props, content !== undefined);
   if (content === undefined) return null;
   const { title, quote, fields, buttons } = content;
   return (
-    <section class="card details" aria-label="Details">
+    <section class="card details" aria-label="Details" ref={card} tabIndex={-1}>
       <h2>
         {title}
         <button onClick={() => props.select(undefined)}>Close</button>
@@ -47,6 +49,24 @@ export function Details(props: RunProps): JSX.Element | null {
       {buttons}
     </section>
   );
+}
+
+/**
+ * On a narrow screen, the card floats above everything but the player. It then takes the focus when it
+ * opens, and closes when the focus moves to a control that it may cover.
+ */
+function useCardFocus({ selection, select }: RunProps, isShown: boolean): Ref<HTMLElement> {
+  const card = useRef<HTMLElement>(null);
+  useLayoutEffect(() => {
+    const isFloating = () => card.current && getComputedStyle(card.current).position === 'fixed';
+    const closeIfLeft = ({ target }: FocusEvent): void => {
+      if (isFloating() && !(target as Element).closest('.details, .player')) select(undefined);
+    };
+    if (isFloating()) card.current?.focus();
+    document.addEventListener('focusin', closeIfLeft);
+    return () => document.removeEventListener('focusin', closeIfLeft);
+  }, [selection, isShown]);
+  return card;
 }
 
 function contentOf(props: RunProps): Content | undefined {
