@@ -19,8 +19,9 @@ async function needsBuild() {
   // An unpacked tarball is already built, and lacks the build's scripts.
   if (!has('scripts/build')) return false;
   // A build first deletes dist/, from which the commands of a running cluster load their modules.
-  if (process.env.npm_command === 'link') return (await import('./build/staleness.js')).isStale();
-  return true;
+  // npm also runs this script when a project installs the clone by its path.
+  if (!['link', 'install'].includes(process.env.npm_command)) return true;
+  return (await import('./build/staleness.js')).isStale();
 }
 
 if (await needsBuild()) {

@@ -7,6 +7,8 @@ import { format, formatRatio } from '../../bench/harness/comparison.js';
 import { compareOutcomes } from '../../bench/sick/outcome.js';
 import { readRoot } from '../style/sources.js';
 
+const BENCHMARKS = 'docs/reference/benchmarks.md';
+
 /**
  * Returns the figure that a cell's ratio uses: the gap in a row about sick nodes, and otherwise the
  * last figure, such as 1730 for "etcd 3.7: 1,730/s".
@@ -25,12 +27,15 @@ function expectQuotient([own, other, ratio]: readonly string[]): void {
   );
 }
 
+function rowsIn(path: string): readonly (readonly string[])[] {
+  const lines = readRoot(path).split('\n');
+  return lines.filter((line) => line.startsWith('|')).map((row) => row.slice(0, -2).split(' | '));
+}
+
 /** Returns the cells of omnikv, the other system and the ratio, for each row that has a ratio. */
 function comparisonsIn(path: string): readonly (readonly string[])[] {
-  const rows = readRoot(path)
-    .split('\n')
-    .filter((line) => line.startsWith('|') && line.endsWith('× |'));
-  return rows.map((row) => row.slice(0, -2).split(' | ').slice(-3));
+  const rows = rowsIn(path).filter((cells) => /×(?: \w+)?$/.test(cells.at(-1)!));
+  return rows.map((cells) => cells.slice(-3));
 }
 
 it('a ratio is the quotient of the figures as they are printed', () => {
@@ -49,19 +54,31 @@ it('the ratio of a row about sick nodes is that of the gaps', () => {
   expectQuotient(compareOutcomes('', own, etcd).cells.slice(1));
 });
 
-it.each(['README.md', 'docs/reference/benchmarks.md'])(
-  'every ratio in %s fits its figures',
-  (path) => {
-    // A row that repeats a baseline has no figures.
-    const comparisons = comparisonsIn(path).filter(([own]) => own !== '');
-    expect(comparisons).not.toEqual([]);
-    for (const cells of comparisons) expectQuotient(cells);
-  },
-);
+it('every ratio of the benchmark page fits its figures', () => {
+  // A row that repeats a baseline has no figures.
+  const comparisons = comparisonsIn(BENCHMARKS).filter(([own]) => own !== '');
+  expect(comparisons).not.toEqual([]);
+  for (const cells of comparisons) expectQuotient(cells);
+});
+
+it('every factor of the README fits its figures, and names the right direction', () => {
+  const comparisons = comparisonsIn('README.md');
+  expect(comparisons).not.toEqual([]);
+  for (const [own = '', other = '', result = ''] of comparisons) {
+    const [factor, direction] = result.split(/(?<=×) /);
+    const isHigher = figureOf(own) > figureOf(other);
+    expectQuotient(isHigher ? [own, other, factor!] : [other, own, factor!]);
+    const speed = isHigher === own.endsWith('/s') ? 'faster' : 'slower';
+    const size = isHigher ? 'larger' : 'smaller';
+    expect(direction, `${own}, ${other}`).toBe(own.endsWith('MB') ? size : speed);
+  }
+});
 
 it('the README repeats only comparisons of the benchmark page', () => {
-  const figuresIn = (path: string) => comparisonsIn(path).map((cells) => cells.map(figureOf));
-  expect(figuresIn('docs/reference/benchmarks.md')).toEqual(
-    expect.arrayContaining(figuresIn('README.md')),
-  );
+  const measured = rowsIn(BENCHMARKS).map((cells) => cells.slice(1).map(figureOf));
+  for (const cells of comparisonsIn('README.md')) {
+    const [own, other] = cells.map(figureOf);
+    const isMeasured = measured.some(([first, ...rest]) => first === own && rest.includes(other!));
+    expect(isMeasured, cells.join(', ')).toBe(true);
+  }
 });

@@ -33,14 +33,14 @@ afterAll(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-it('npm link keeps a current build, which a running cluster needs', async () => {
+it('npm link and an installation from the clone keep a current build, which a running cluster needs', async () => {
   const builtAt = () => statSync(join(ROOT, 'oclif.manifest.json')).mtimeMs;
   const [before, project] = [builtAt(), join(directory, 'linked')];
   const env = { npm_config_prefix: project, npm_config_audit: 'false' };
   mkdirSync(join(project, 'lib'), { recursive: true });
   await execa({ cwd: ROOT, env })`npm link`;
   await execa({ cwd: project, env })`npm init --yes`;
-  await execa({ cwd: project, env })`npm link omnikv`;
+  await execa({ cwd: project, env })`npm install ${ROOT}`;
   expect(builtAt()).toBe(before);
 }, 900_000);
 

@@ -34,11 +34,11 @@ export function consoleExamples(page: string): ConsoleExample[] {
 /** One omnikv command without pipes or other shell syntax, apart from single quotes. */
 const PLAIN_COMMAND = /^omnikv (?:'[^']*'|[^'|&;<>$"#])*$/;
 
-/** Runs the example in the cluster's directory, and expects exit status 0 and the documented output. */
+/** Runs the example in the cluster's directory, and expects exit status 0 and the documented output. Returns its standard error. */
 export async function expectExample(
   cluster: TempCluster,
   { command, output }: ConsoleExample,
-): Promise<void> {
+): Promise<string> {
   const run = PLAIN_COMMAND.test(command) ? runPlain : runInShell;
   // On a busy machine, `status` can meet an election or links that are still connecting.
   const { status, stdout, stderr } = await until(async () => {
@@ -47,6 +47,7 @@ export async function expectExample(
   }, command);
   expect(status, `${command}\n${stdout}${stderr}`).toBe(0);
   if (output !== '') expect(stdout.trimEnd()).toBe(output);
+  return stderr;
 }
 
 interface Result {

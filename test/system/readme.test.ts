@@ -1,18 +1,26 @@
 /**
- * The README's commands run in order in an empty directory, and print what the README shows.
+ * The README's commands run in order in a new project under git, and print what the README shows.
  * test/redis-clients/readme.test.js runs its program and its undo.
  */
 
-import { afterAll, describe, expect, it } from 'vitest';
+import { writeFileSync } from 'node:fs';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { consoleExamples, expectExample } from '../support/console-examples.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 describe('README.md', () => {
   // Each command gets a process of its own, as it does for a user.
   const cluster = new TempCluster('', { process: 'own' });
+  beforeAll(async () => {
+    await execa({ cwd: cluster.directory })`git init --quiet`;
+    writeFileSync(cluster.path('package.json'), '{"name":"shop"}');
+  });
   afterAll(async () => await cluster.dispose());
 
-  it.each(consoleExamples('README.md'))('$command', (example) => expectExample(cluster, example));
+  it.each(consoleExamples('README.md'))('$command', async (example) => {
+    expect(await expectExample(cluster, example)).not.toContain('could publish');
+  });
 
   it('leaves nothing running', () => expect(cluster.livingProcesses()).toEqual([]));
 });
