@@ -2,7 +2,7 @@ import { ensureArchiver } from '../cli/backup/archiver.js';
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { noteNoneDown, notePaused, renderRecover } from '../cli/views/render-report.js';
-import { recoverNodes } from '../core/management/cluster/index.js';
+import { awaitOrphans, recoverNodes } from '../core/management/cluster/index.js';
 
 export default class Recover extends ClusterCommand {
   static override summary = 'Start nodes that are down, and wait until they catch up.';
@@ -18,6 +18,7 @@ export default class Recover extends ClusterCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Recover);
     const cluster = this.findCluster(flags);
+    await awaitOrphans(cluster);
     const selectors = args.nodes ?? [];
     const pids = await this.selectNodes(cluster, { selectors, fallback: 'down' });
     await this.noteFailures(cluster, pids);

@@ -26,14 +26,16 @@ import {
 } from '../cli/gateway-port.js';
 import { noteNoneDown, renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { OmnikvError, reasonOf } from '../core/base/errors.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { allPids } from '../core/management/admin/index.js';
+import { allPids, nodesThatAre } from '../core/management/admin/index.js';
 import {
+  awaitOrphans,
   completeRescue,
   findArchiver,
   ignoreSuccessor,
   initIfEmpty,
+  NodesFailedError,
   rejoinIfPassedOver,
   runInForeground,
   startNodes,
@@ -56,7 +58,8 @@ export default class Start extends ClusterCommand {
     'In an empty working directory it first creates a cluster of three nodes, unless --dir, ' +
     'OMNIKV_DIR, --foreground or NODES is given. Files whose names begin with a dot do ' +
     'not count. The nodes keep running after the command exits and the terminal closes; with --foreground ' +
-    'they stop when the command does. If config/redis.toml exists, it also starts the Redis gateway, and if config/backup.toml does, the archiver.';
+    'they stop when the command does. If config/redis.toml exists, it also starts the Redis gateway, and if config/backup.toml does, the archiver. ' +
+    'If a node cannot start, the command starts all the rest, and then fails.';
   static override examples = [
     '<%= config.bin %> start',
     '<%= config.bin %> start 2 --no-wait',
@@ -86,9 +89,8 @@ export default class Start extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Start);
-    if (flags.foreground && !flags.wait) {
+    if (flags.foreground && !flags.wait)
       throw usageError('start', '--foreground and --no-wait exclude each other');
-    }
     await completeRescue(flags.dir ?? workingDirectory());
     const wanted = flags.redis === undefined ? undefined : wantedPortOf(flags);
     const named = flags.foreground
@@ -113,12 +115,10 @@ export default class Start extends ClusterCommand {
       hasLeader: flags.wait,
       timeoutMs: flags.timeout,
     };
-    if (!choice.hasNodes) {
-      await this.#startWithoutNodes(flags, startGateway, archiver);
-      return;
-    }
+    if (!choice.hasNodes) return await this.#startWithoutNodes(flags, startGateway, archiver);
     const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
     const cluster = this.findCluster(flags);
+    await awaitOrphans(cluster);
     const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'down' });
     await this.noteFailures(cluster, pids);
     ignoreSuccessor(cluster, pids, flags['ignore-successor']);
@@ -131,7 +131,9 @@ export default class Start extends ClusterCommand {
       await this.#tryArchiver(cluster, { ...archiver, hasLeader: false });
       throw error;
     };
-    const report = await this.#startNodes(cluster, pids, flags).catch(failed);
+    const report = await this.#startNodes(cluster, pids, flags).catch((error: unknown) =>
+      this.#tryGateway(cluster, error, startGateway).then(() => failed(error)),
+    );
     const gateway = await this.#beside('the Redis gateway is not', startGateway()).catch(failed);
     const starting = ensureArchiver(this.output, cluster, {
       ...archiver,
@@ -187,6 +189,24 @@ export default class Start extends ClusterCommand {
       this.output.note(`the nodes are running, but ${problem}`);
       throw error;
     });
+  }
+
+  /** Starts the gateway after a node has failed, if other nodes may serve. Never rejects. */
+  async #tryGateway(
+    cluster: LocalCluster,
+    failure: unknown,
+    startGateway: () => Promise<StartedGateway | undefined>,
+  ): Promise<void> {
+    // Any other error has rejected the command as a whole, such as for another user's cluster.
+    if (!(failure instanceof NodesFailedError) && errorIdOf(failure) !== 'OMNIKV_START_TIMEOUT')
+      return;
+    const running = await nodesThatAre(cluster, 'running', 'starting').catch(() => []);
+    try {
+      if (running.length + cluster.network.remotePids.length === 0) return;
+      renderGatewayStart(this.output, await startGateway());
+    } catch (error) {
+      this.output.note(`the Redis gateway did not start either: ${reasonOf(error)}`);
+    }
   }
 
   /** Never rejects, because the nodes decide how the command ends. */

@@ -430,6 +430,11 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
       `At least ${count(limits.MIN_OPEN_FILES)}`,
       'The node does not start: `OMNIKV_PROCESS_LIMIT`',
     ],
+    [
+      'Deleted files that a node can rewrite',
+      '(`ulimit -n` − 2,048) / 2, and at least 16',
+      'The older ones must be put back',
+    ],
   ],
 };
 

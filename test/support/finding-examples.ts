@@ -175,6 +175,7 @@ export const EXAMPLES: Readonly<Record<FindingId, ClusterStatus>> = {
   zoneRisksWrites: inZones(['a', 'a', 'b']),
   zonesDifferInCase: inZones(['a', 'A', 'b']),
   leaderZoneEmpty: inZones(['a', 'b', 'c'], {}, 'd'),
+  configInvalid: thirdIs({ isConfigInvalid: true }),
   noFaultTolerance: three({ nodes: 2 }),
   nodeOutdated: allSay(NO_QUORUM, ALONE),
   nodeProblem: thirdIs({ problem: 'config/node3.toml is not valid' }),

@@ -13,6 +13,7 @@ export {
   type StoragePorts,
 } from './format/persistent-storage-config.js';
 export {
+  checkDirectory,
   createDataDirectory,
   listDataDirectory,
   readIdentity,
@@ -26,6 +27,7 @@ export {
   membershipRefusal,
   readMembershipFile,
 } from './directory/membership-file.js';
+export { ShortLogError } from './format/storage-errors.js';
 export type { HeldDirectory } from './open-data.js';
 export type {
   SnapshotDone,

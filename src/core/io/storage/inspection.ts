@@ -26,7 +26,7 @@ import { LogWalk, type SegmentBytes } from './recovery/log-walk.js';
 import { describeEnd, listSegments } from './recovery/recovery.js';
 import type { SegmentName } from './format/segment-header.js';
 import { EMPTY_STATE } from './format/stored-state.js';
-import { DamageError, missingSnapshot, withIo } from './format/storage-errors.js';
+import { DamageError, missingSnapshot, ShortLogError, withIo } from './format/storage-errors.js';
 
 /** A storage operation whose entries are still encoded. */
 export type InspectedOperation = StorageOperation<Uint8Array>;
@@ -35,6 +35,8 @@ export interface LogProblem {
   readonly file: string;
   readonly offset: number;
   readonly what: string;
+  /** Set if the only fault is that the log's end is missing (D50). */
+  readonly isShort?: true;
 }
 
 export type InspectedItem =
@@ -166,6 +168,8 @@ function readUnlessGone(
 export function problemOf(error: unknown, file: string): LogProblem | undefined {
   const codes: readonly string[] = ['OMNIKV_CORRUPT_DATA', 'OMNIKV_IDENTITY_MISMATCH'];
   if (!(error instanceof OmnikvError) || !codes.includes(error.code)) return undefined;
+  if (error instanceof ShortLogError)
+    return { file, offset: error.offset, what: error.message, isShort: true };
   return { file, offset: error instanceof DamageError ? error.offset : 0, what: error.message };
 }
 
@@ -294,7 +298,8 @@ export function verifyLog(options: InspectionOptions): LogVerification {
     }
     if (item.kind === 'problem') {
       verdict = 'corrupt';
-      problems.push({ file: item.file, offset: item.offset, what: item.what });
+      const { file, offset, what, isShort } = item;
+      problems.push({ file, offset, what, ...(isShort && { isShort }) });
     }
   }
   const entryCount = state.acceptedIdx - state.compactedIdx;

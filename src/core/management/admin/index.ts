@@ -87,3 +87,4 @@ export { logPositionOf, newestSurvivor, type LogPosition } from './diagnosis/new
 export { findingsOf, hasRetired, summaryOf } from './findings/findings.js';
 export { archiveLines } from './status/archive-health.js';
 export { backupNotes } from './status/backup-overview.js';
+export { nodesThatAre } from './nodes/node-contact.js';

@@ -3,9 +3,12 @@
  * lost its data must not restart with an empty log (P10, D3).
  */
 
+import { resolve } from 'node:path';
+
+import { restoreShortLog } from '../../base/advice/index.js';
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
 import type { NodeConfig } from '../../io/config/node-config.js';
-import { OmnikvError } from '../../base/errors.js';
+import { adviceFor, OmnikvError } from '../../base/errors.js';
 import { machine } from '../../io/platform/machine.js';
 import { nodeAsyncFiles } from '../../io/platform/node/node-async-files.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
@@ -19,6 +22,7 @@ import {
   bytesCodec,
   LogOptions,
   PersistentStorage,
+  ShortLogError,
   type PersistentStorageOptions,
   type StorageIdentity,
 } from '../../io/storage/index.js';
@@ -54,6 +58,11 @@ export async function openNodeStorage(
     keepForUndoMs: config.keepForUndoMs,
     keepForUndoBytes: config.keepForUndoBytes,
     logOptions: new LogOptions({ segmentBytes, sync }),
+  }).catch((error: unknown) => {
+    if (!(error instanceof ShortLogError)) throw error;
+    const last = restoreShortLog(resolve(path), layout.pids().length);
+    const suggestions = [adviceFor(error.code), last];
+    throw new OmnikvError(error.code, error.message, { suggestions, cause: error });
   });
   adoptMembershipFile(nodeFileSystem, { from: `${path}.members.json`, dataPath: path });
   return storage;

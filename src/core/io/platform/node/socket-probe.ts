@@ -1,6 +1,6 @@
 /**
- * Tests Unix sockets by briefly using them. Many shared folders do not support any, such as exFAT, FUSE
- * and Docker on macOS.
+ * Tests whether a directory supports Unix sockets, and whether a process listens on one. Many shared
+ * folders support none, such as exFAT, FUSE and Docker on macOS.
  */
 
 import { createConnection, createServer } from 'node:net';
@@ -15,6 +15,18 @@ const REFUSALS: ReadonlySet<string | undefined> = new Set([
   'EINVAL',
 ]);
 
+/** False if the socket is missing, or was left by a process that has exited. */
+export function acceptsConnections(path: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createConnection(path, () => {
+      socket.destroy();
+      resolve(true);
+    });
+    // EAGAIN means that the listener's queue is full.
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EAGAIN'));
+  });
+}
+
 /** Resolves to the error code if the file system does not support sockets, or else to undefined. */
 export function socketRefusal(directory: string): Promise<string | undefined> {
   return new Promise((resolve) => {
@@ -26,16 +38,5 @@ export function socketRefusal(directory: string): Promise<string | undefined> {
     server.listen(join(directory, `probe${process.pid}.sock`), () => {
       server.close(() => resolve(undefined));
     });
-  });
-}
-
-/** Whether a server listens at the path. One whose backlog is full counts too. */
-export function isListening(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = createConnection(path, () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EAGAIN'));
   });
 }

@@ -9,7 +9,7 @@
 import { crc32 } from '../../../base/codec/checksum.js';
 import type { FileHandle, FileSystem, FileSystemError } from '../../platform/ports/index.js';
 import { hex16 } from '../format/segment-header.js';
-import { corruptData, ioError } from '../format/storage-errors.js';
+import { ioError, ShortLogError } from '../format/storage-errors.js';
 import { LOCK_FILE } from './data-directory.js';
 
 /** A segment and a record that the log has reached. Each is 0 if it is not known. */
@@ -97,7 +97,7 @@ export function requireNotedRecord(
   const lastLsn = end.position.nextLsn - 1;
   if (lastLsn >= lsn) return;
   const what = `the log ends with record ${lastLsn}, but had reached record ${lsn}; the file was cut, or replaced by an older copy`;
-  throw corruptData(file, end.offset, what);
+  throw new ShortLogError(`${file} at offset ${end.offset}: ${what}`, end.offset);
 }
 
 /** The file is optional, and may be left from a process of another user. */

@@ -15,6 +15,16 @@ export class DamageError extends OmnikvError {
   }
 }
 
+/** The log is valid, but ends before the point that its LOCK file has noted (D50). */
+export class ShortLogError extends OmnikvError {
+  constructor(
+    message: string,
+    readonly offset = 0,
+  ) {
+    super('OMNIKV_CORRUPT_DATA', message);
+  }
+}
+
 export function corruptData(file: string, offset: number, what: string): OmnikvError {
   return new DamageError(file, offset, what);
 }

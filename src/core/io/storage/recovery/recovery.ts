@@ -7,7 +7,6 @@
  * disk (D18).
  */
 
-import { OmnikvError } from '../../../base/errors.js';
 import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { FileSystem, FileSystemError, Logger } from '../../platform/ports/index.js';
 import { logPathOf } from '../directory/data-directory.js';
@@ -27,7 +26,7 @@ import {
   type SegmentName,
 } from '../format/segment-header.js';
 import type { OpenSegment, RecordsEnd } from '../log/segment-writer.js';
-import { corruptData, dataMissing, withIo } from '../format/storage-errors.js';
+import { corruptData, dataMissing, ShortLogError, withIo } from '../format/storage-errors.js';
 
 export interface RecoveryOptions {
   readonly fileSystem: FileSystem;
@@ -97,7 +96,7 @@ function segmentsAmong(
   });
   if (segments.at(-1)!.seq < notedSeq) {
     const message = `${logPath}: the last segment, number ${notedSeq}, is missing`;
-    throw new OmnikvError('OMNIKV_CORRUPT_DATA', message);
+    throw new ShortLogError(message);
   }
   return segments;
 }

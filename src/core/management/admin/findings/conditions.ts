@@ -123,6 +123,7 @@ export const CONDITIONS = {
   zoneRisksWrites:       { severity: 'warning',  read: placement.zoneRisksWrites,        alerts: ['OmnikvZoneLossRisksWrites'] },
   zonesDifferInCase:     { severity: 'warning',  read: placement.zonesDifferInCase,      alerts: SETUP },
   leaderZoneEmpty:       { severity: 'warning',  read: placement.leaderZoneEmpty,        alerts: SETUP },
+  configInvalid:         { severity: 'warning',  read: members.configInvalid,            alerts: HOST_ONLY },
   noFaultTolerance:      { severity: 'warning',  read: members.noFaultTolerance,         alerts: SETUP },
 
   nodeOutdated:          { severity: 'note',     read: members.outdated,                 alerts: ['OmnikvNoLeader'] },

@@ -118,11 +118,12 @@ export class NodeContact {
 
   /** Asks a node on this host. */
   async askOne(pid: number, timeoutMs: number): Promise<NodeAnswer> {
-    const { isListening, isStarved, isRunnable } = this.#cluster;
+    const { isListening, isServedUnseen, isStarved, isRunnable } = this.#cluster;
     const askedAtMs = nowMs();
-    // A tool that throttles a node suspends it most of the time, and yet the node answers.
     const stateOf = async (node: number): Promise<NodeState> => {
       const state = await this.#cluster.stateOf(node);
+      if ((await isServedUnseen?.(node)) === true) return 'running';
+      // A tool that throttles a node suspends it most of the time, and yet the node answers.
       const mayRunSoon = nowMs() - askedAtMs < Math.min(timeoutMs, MAX_THROTTLED_MS);
       return state === 'paused' && mayRunSoon && isStarved?.(node) === true ? 'running' : state;
     };

@@ -41,7 +41,7 @@ export function untilChanged<Content>(
 export async function nodeConfigOf(
   cluster: Cluster,
   pid: number,
-): Promise<Pick<NodeConfig, 'omniPaxos' | 'digest' | 'zone' | 'network'>> {
+): Promise<Pick<NodeConfig, 'omniPaxos' | 'digest' | 'zone' | 'network' | 'http'>> {
   const { fileSystem, layout } = cluster;
   const { loadNodeConfig } = await import('../../../io/config/node-config.js');
   return untilChanged(cluster, layout.nodeConfigFile(pid), () => {

@@ -11,6 +11,7 @@ import { adviceOf, OmnikvError } from '../../../base/errors.js';
 import type { NodeConfig } from '../../../io/config/node-config.js';
 import { differenceOf } from '../../../base/membership.js';
 import type { Cluster } from './find-cluster.js';
+import { configuredPorts, portConflict } from './node-ports.js';
 
 export interface ConfigReport {
   readonly pid: number;
@@ -61,16 +62,31 @@ export async function validateCluster(cluster: Cluster): Promise<readonly Config
   });
 }
 
+/**
+ * Like `validateCluster`, but also reports ports that two nodes share. Those do not make a file
+ * invalid for a start, because the first of the two nodes can run.
+ */
+export async function checkNodeFiles(cluster: Cluster): Promise<readonly ConfigReport[]> {
+  const ports = await configuredPorts(cluster, cluster.pids);
+  return (await validateCluster(cluster)).map((report) => {
+    return { ...report, error: report.error ?? portConflict(cluster, report.pid, ports) };
+  });
+}
+
 /** Throws one combined error if the file of any of these nodes is invalid. */
 export async function requireValid(cluster: Cluster, pids: readonly number[]): Promise<void> {
   const reports = await validateCluster(cluster);
   const errors = reports.flatMap(({ pid, error }) => {
     return error === undefined || !pids.includes(pid) ? [] : [error];
   });
-  const [first] = errors;
-  if (first === undefined) return;
+  if (errors.length > 0) throw combinedError(errors);
+}
+
+/** Joins the messages, and keeps the code and the advice of the first error. */
+export function combinedError(errors: readonly OmnikvError[]): OmnikvError {
+  const first = errors[0]!;
   const message = errors.map((error) => error.message).join('\n');
-  throw new OmnikvError(first.code, message, { suggestions: adviceOf(first) });
+  return new OmnikvError(first.code, message, { suggestions: adviceOf(first), cause: first });
 }
 
 interface Attempt<Result> {

@@ -9,7 +9,13 @@
  * looks the same.
  */
 
-import { advice, replaceLostData } from '../../../base/advice/index.js';
+import {
+  advice,
+  replaceLostData,
+  restoreInPlace,
+  restoreShortLog,
+  type Advice,
+} from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import type { Configuration } from '../../../base/membership.js';
 import {
@@ -35,25 +41,28 @@ export async function checkCopy(cluster: Cluster): Promise<void> {
   const { verifyLog } = await import('../../../io/storage/index.js');
   const { fileSystem, layout } = cluster;
   const states = new Map<number, StoredState>();
-  let damage: string | undefined;
+  const damaged = new Map<number, LogVerification>();
   for (const pid of cluster.pids) {
     const path = layout.nodeDataDirectory(pid);
     // A node without data is rejected separately, when it is launched (P10).
     if (fileSystem.status(`${path}/IDENTITY`) === undefined) continue;
-    const { verdict, problems, state } = verifyLog({ fileSystem, path });
-    if (verdict === 'corrupt')
-      damage ??= `node ${pid}: ${problems[0]?.what ?? 'its log is damaged'}`;
-    else states.set(pid, state);
+    const log = verifyLog({ fileSystem, path });
+    if (log.verdict === 'corrupt') damaged.set(pid, log);
+    else states.set(pid, log.state);
   }
   // If no copy can start, the other nodes may. Each damaged one then reports its own error (D50).
-  if (damage !== undefined && states.size > 0 && !copied.some((pid) => states.has(pid))) return;
+  if (damaged.size > 0 && states.size > 0 && !copied.some((pid) => states.has(pid))) return;
+  // A damaged copy may be the newest one, so the others cannot be proven to have every decided entry.
   const problem =
-    damage ?? findInconsistency(membersOnly(states), await readQuorumSizeOf(cluster, states));
-  if (problem !== undefined) throw inconsistent(cluster, copied, problem);
+    describeDamage(damaged) ??
+    findInconsistency(membersOnly(states), await readQuorumSizeOf(cluster, states));
+  if (problem !== undefined)
+    throw inconsistent(cluster, copied, problem, waysToRestore(cluster, states, damaged));
   for (const pid of copied) forgetRunFile(cluster, pid);
 }
 
 type States = ReadonlyMap<number, StoredState>;
+type Logs = ReadonlyMap<number, LogVerification>;
 
 /** The newest configuration in any of the logs, or undefined if the members never changed. */
 function newestIn(states: States): Configuration | undefined {
@@ -108,19 +117,47 @@ function isCopied(cluster: Cluster, pid: number): boolean {
   return named !== '' && data !== undefined && named !== data;
 }
 
+function describeDamage(damaged: Logs): string | undefined {
+  const lines = [...damaged].map(([pid, { problems }]) => {
+    return `the log of node ${pid} is damaged: ${problems[0]?.what}`;
+  });
+  return lines.length === 0 ? undefined : lines.join('; ');
+}
+
+/** A restore needs no agreement between the copies, because it creates a new cluster from the newest. */
+function waysToRestore({ layout, pids }: Cluster, states: States, damaged: Logs): Advice[] {
+  const intact = [...states.keys()].map((pid) => layout.nodeDataDirectory(pid));
+  if (intact.length > 0) {
+    const lost =
+      damaged.size === 0
+        ? 'the writes since it was copied'
+        : `any write that only node ${[...damaged.keys()].join(', ')} had, or that is later than the copy`;
+    return [
+      advice`If these files are all that is left, create a new cluster from the newest intact node. It lacks ${lost}, and the old files are moved aside: ${restoreInPlace(intact, pids.length)}`,
+    ];
+  }
+  const [longest] = [...damaged]
+    .filter(([, { problems }]) => problems[0]?.isShort)
+    .sort(([, a], [, b]) => compareLogs(b.state, a.state));
+  return longest ? [restoreShortLog(layout.nodeDataDirectory(longest[0]), pids.length)] : [];
+}
+
 function inconsistent(
   { layout }: Cluster,
   copied: readonly number[],
   problem: string,
+  ways: readonly Advice[],
 ): OmnikvError {
   const paths = copied.map((pid) => layout.nodeDataDirectory(pid)).join(', ');
+  const lost = advice` Without the original, move the copy away, and treat that data as lost. ${replaceLostData()}`;
   return new OmnikvError(
     'OMNIKV_INCONSISTENT_COPY',
-    `the data in ${paths} was copied from a running cluster, and is inconsistent: ${problem}`,
+    `the data in ${paths} was copied from a running cluster, or moved after a crash, and is inconsistent: ${problem}`,
     {
       suggestions: [
-        'If you have copied the whole cluster, stop the nodes of the original, copy it again, then start both.',
-        advice`If a copy has replaced the data of a node, put the original back. Without the original, move the copy away, and treat that data as lost. ${replaceLostData()}`,
+        'If the original cluster still exists, stop its nodes, copy it again, then start both.',
+        advice`If a copy has replaced the data of a node, put the original back.${ways.length === 0 ? lost : ''}`,
+        ...ways,
       ],
     },
   );

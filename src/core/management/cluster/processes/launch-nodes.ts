@@ -3,11 +3,11 @@
  *
  * Each new process is recorded in a spawn file in `run/`, so a concurrent command finds it and
  * waits for the same processes. An invalid configuration of any node to be spawned prevents all
- * spawns, whereas a missing data directory affects only its node (P10).
+ * spawns, whereas a fault of a node's data (P10) or of its log file affects only that node.
  */
 
 import { replaceLostData, startNodes } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
+import { adviceOf, EXIT, OmnikvError } from '../../../base/errors.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
@@ -23,8 +23,8 @@ import {
   type NodeProcess,
 } from './node-process.js';
 import { prepareSocketDirectory } from '../directory/socket-directory.js';
-import { spawnNode, type SpawnedNode } from './spawn-node.js';
-import { requireValid } from '../directory/validate-cluster.js';
+import { createLogFile, spawnNode, type SpawnedNode } from './spawn-node.js';
+import { combinedError, validateCluster } from '../directory/validate-cluster.js';
 import { recordExit } from './node-failure.js';
 
 export interface LaunchOptions {
@@ -51,7 +51,7 @@ export async function launchNodes(
     const nodes = await inspectNodes(cluster);
     const found = new Map(nodes.map(({ pid, process }) => [pid, process]));
     const isDown = (pid: number) => found.get(pid)?.kind === 'down';
-    const loggerFiles = await readLoggerFiles(cluster, options.pids.filter(isDown));
+    const fileErrors = await checkFiles(cluster, options.pids.filter(isDown));
     ensureDirectory(cluster.fileSystem, cluster.layout.runDirectory);
     const isAnyNodeRunning = nodes.some(({ process }) => process.kind !== 'down');
     await prepareSocketDirectory(cluster, { isAnyNodeRunning });
@@ -60,7 +60,7 @@ export async function launchNodes(
     const launched: LaunchedNode[] = [];
     for (const pid of options.pids) {
       const process = found.get(pid) ?? { kind: 'down' };
-      launched.push(await launchOne(cluster, options, { pid, process, loggerFiles }));
+      launched.push(await launchOne(cluster, options, { pid, process, fileErrors }));
     }
     return launched;
   });
@@ -69,7 +69,7 @@ export async function launchNodes(
 interface LaunchOne {
   readonly pid: number;
   readonly process: NodeProcess;
-  readonly loggerFiles: ReadonlyMap<number, string>;
+  readonly fileErrors: ReadonlyMap<number, OmnikvError>;
 }
 
 async function launchOne(
@@ -77,7 +77,7 @@ async function launchOne(
   options: LaunchOptions,
   one: LaunchOne,
 ): Promise<LaunchedNode> {
-  const { pid, process, loggerFiles } = one;
+  const { pid, process, fileErrors } = one;
   if (isLive(process)) {
     const { osPid, identity } = process;
     const isPaused = process.kind === 'paused';
@@ -88,25 +88,45 @@ async function launchOne(
     return { kind, pid, identity, spawned: undefined };
   }
   const error =
-    process.kind === 'stale' ? staleError(pid, process.problem) : dataError(cluster, pid);
+    process.kind === 'stale'
+      ? staleError(pid, process.problem)
+      : (fileErrors.get(pid) ?? dataError(cluster, pid));
   if (error !== undefined) return { kind: 'refused', pid, error };
-  const loggerFile = loggerFiles.get(pid) ?? cluster.layout.defaultLogFile(pid);
+  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
+  const { loggerFile } = loadNodeConfig({
+    fileSystem: cluster.fileSystem,
+    layout: cluster.layout,
+    pid,
+  });
+  try {
+    createLogFile(cluster, loggerFile);
+  } catch (cause) {
+    if (!(cause instanceof OmnikvError)) throw cause;
+    return { kind: 'refused', pid, error: cannotStart(pid, cause) };
+  }
   const { purpose, channel } = options;
   const spawned = await spawnNode(cluster, { pid, loggerFile, purpose, channel });
   options.onStep?.(`node ${pid} spawned (process ${spawned.identity.osPid})`);
   return { kind: 'spawned', pid, identity: spawned.identity, spawned };
 }
 
-/** Returns the log file of each node to spawn. Throws if any of their configurations is invalid. */
-async function readLoggerFiles(
+/** Throws if a setting of these nodes is wrong. Returns the errors of damaged or unreadable files. */
+async function checkFiles(
   cluster: Cluster,
   pids: readonly number[],
-): Promise<ReadonlyMap<number, string>> {
+): Promise<ReadonlyMap<number, OmnikvError>> {
   if (pids.length === 0) return new Map();
-  await requireValid(cluster, pids);
-  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
-  const { fileSystem, layout } = cluster;
-  return new Map(pids.map((pid) => [pid, loadNodeConfig({ fileSystem, layout, pid }).loggerFile]));
+  const invalid = (await validateCluster(cluster)).flatMap(({ pid, error }) => {
+    return error !== undefined && pids.includes(pid) ? [{ pid, error }] : [];
+  });
+  const errors = invalid.map(({ error }) => error);
+  if (errors.some(({ exit }) => exit === EXIT.invalidConfig)) throw combinedError(errors);
+  return new Map(invalid.map(({ pid, error }) => [pid, cannotStart(pid, error)]));
+}
+
+export function cannotStart(pid: number, cause: OmnikvError): OmnikvError {
+  const message = `node ${pid} cannot start: ${cause.message}`;
+  return new OmnikvError(cause.code, message, { suggestions: adviceOf(cause), cause });
 }
 
 /** A node whose data is gone must not start empty under its old id (P10). */

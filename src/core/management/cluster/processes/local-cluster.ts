@@ -3,11 +3,14 @@
  * have more nodes on other hosts.
  */
 
+import { existsSync } from 'node:fs';
+
 import type { ManagedCluster, NodeAnswer, NodeDetails } from '../../admin/nodes/managed-cluster.js';
 import { encodeLinksFile, readLinksFile, type LinksFile } from '../../../io/config/links-file.js';
 import { formatEndpoint } from '../../../base/endpoint.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
+import { acceptsConnections } from '../../../io/platform/node/socket-probe.js';
 import { describeArchiver } from '../directory/archiver-record.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import { reading, writeFileAtomically } from '../directory/cluster-files.js';
@@ -17,7 +20,7 @@ import { findCluster, type Cluster, type FindClusterOptions } from '../directory
 import { knownMembership, networkOf } from '../directory/cluster-network.js';
 import { portTakerOf } from '../directory/port-taker.js';
 import { membersByFiles } from '../directory/stored-membership.js';
-import { validateCluster } from '../directory/validate-cluster.js';
+import { checkNodeFiles } from '../directory/validate-cluster.js';
 import { inspectNode, type NodeProcess } from './node-process.js';
 import { findFailure } from './node-failure.js';
 
@@ -47,6 +50,11 @@ export function manage(cluster: Cluster): LocalCluster {
       return process.kind;
     },
     isListening: (pid) => fileSystem.status(layout.socketPath(pid)) !== undefined,
+    async isServedUnseen(pid) {
+      const process = inspected.get(pid);
+      if (process === undefined || osPidOf(process) !== undefined) return false;
+      return await isSocketServed(cluster, pid);
+    },
     isStarved: (pid) => fileSystem.status(layout.starvedFile(pid)) !== undefined,
     isRunnable(pid) {
       const process = inspected.get(pid);
@@ -67,6 +75,20 @@ export function manage(cluster: Cluster): LocalCluster {
         writeFileAtomically(fileSystem, path, encodeLinksFile(change(readLinks())));
       }),
   };
+}
+
+function osPidOf(process: NodeProcess): number | undefined {
+  return process.kind === 'down' ? undefined : process.osPid;
+}
+
+async function isSocketServed({ layout }: Cluster, pid: number): Promise<boolean> {
+  try {
+    return await acceptsConnections(layout.socketPath(pid));
+  } catch (error) {
+    // The directory has no place for its sockets until its nodes have been started.
+    if (!(error instanceof OmnikvError)) throw error;
+    return false;
+  }
 }
 
 async function validConfigOf(cluster: Cluster, pid: number) {
@@ -90,24 +112,27 @@ function readableTakerOf(cluster: Cluster, pid: number): number | undefined {
 
 async function detailsOf(
   cluster: Cluster,
-  { pid, status, problem }: NodeAnswer,
+  { pid, process: { kind }, status, problem }: NodeAnswer,
   process: NodeProcess = { kind: 'down' },
 ): Promise<NodeDetails> {
   const { fileSystem, layout } = cluster;
+  // A node that serves its socket is running, even if its process and its data cannot be seen from here.
+  const isUnseen = kind === 'running' && osPidOf(process) === undefined;
   const runFile = 'runFile' in process ? process.runFile : undefined;
   const config = await compareConfig(cluster, pid, status?.configDigest ?? runFile?.configDigest);
   const data = layout.nodeDataDirectory(pid);
   // A node rejects such a directory on every file system where `chmod` would help (D1).
   const isWritableByOthers = ((fileSystem.status(data)?.mode ?? 0) & 0o022) !== 0;
   return {
-    osPid: process.kind === 'down' ? undefined : process.osPid,
+    osPid: osPidOf(process),
     startedAt: runFile?.startedAt,
     version: status?.version ?? runFile?.version,
-    problem: (process.kind === 'stale' ? process.problem : problem) ?? config.problem,
-    failure: process.kind === 'down' ? await findFailure(cluster, pid) : undefined,
+    problem: (process.kind === 'stale' && !isUnseen ? process.problem : problem) ?? config.problem,
+    failure: process.kind === 'down' && !isUnseen ? await findFailure(cluster, pid) : undefined,
     isConfigChanged: config.isChanged,
+    isConfigInvalid: config.problem !== undefined,
     replacedBy: readableTakerOf(cluster, pid),
-    hasData: fileSystem.status(`${data}/IDENTITY`) !== undefined,
+    hasData: isUnseen || fileSystem.status(`${data}/IDENTITY`) !== undefined,
     isDataOpenToAll: process.kind === 'running' && isWritableByOthers,
   };
 }
@@ -117,13 +142,17 @@ async function compareConfig(
   pid: number,
   runningDigest: string | undefined,
 ): Promise<{ readonly isChanged: boolean; readonly problem?: string | undefined }> {
-  if (runningDigest === undefined || runningDigest === '') return { isChanged: false };
+  const isRunning = runningDigest !== undefined && runningDigest !== '';
   try {
-    if ((await nodeConfigOf(cluster, pid)).digest === runningDigest) return { isChanged: false };
+    const { digest } = await nodeConfigOf(cluster, pid);
+    if (!isRunning || digest === runningDigest) return { isChanged: false };
   } catch (error) {
     if (!(error instanceof OmnikvError)) throw error;
+    // A node that is being removed has lost its file, which is no mistake.
+    const hasFile = existsSync(cluster.layout.nodeConfigFile(pid));
+    if (!isRunning) return { isChanged: false, problem: hasFile ? error.message : undefined };
   }
   // Status must not recommend a restart that would be rejected.
-  const report = (await validateCluster(cluster)).find((file) => file.pid === pid);
+  const report = (await checkNodeFiles(cluster)).find((file) => file.pid === pid);
   return { isChanged: true, problem: report?.error?.message };
 }

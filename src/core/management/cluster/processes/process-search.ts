@@ -130,6 +130,12 @@ export async function processesStartedIn(
     .map(({ identity }) => identity);
 }
 
+/** The nodes that a command has spawned for this directory. Their data is not read, and may be gone. */
+export async function nodesSpawnedIn(cluster: PlacedCluster): Promise<readonly NodeCommand[]> {
+  const nodes = await machine.processes.nodes();
+  return nodes.filter((node) => node.isSpawned && placeOf(cluster, node) === 'here');
+}
+
 /** Returns all node processes that this user may inspect, grouped by their `--dir`. */
 export async function findNodesByDirectory(): Promise<ReadonlyMap<string, readonly NodeCommand[]>> {
   const found = new Map<string, readonly NodeCommand[]>();

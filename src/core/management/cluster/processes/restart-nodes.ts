@@ -21,6 +21,7 @@ import {
   type StartReport,
 } from './start-nodes.js';
 import { requireSavedData } from './require-saved-data.js';
+import { requireStartable } from './start-obstacles.js';
 import { stopNodes } from './stop-nodes.js';
 import { requireValid } from '../directory/validate-cluster.js';
 import { inspectNodes, isLive } from './node-process.js';
@@ -57,13 +58,16 @@ export async function restartNodes(
   // rolling restart.
   const isAlone = pids.length < 2 && manage(cluster).network.remotePids.length === 0;
   if (options.mode === 'atOnce' || isAlone) {
+    await requireStartable(cluster, [pids]);
     await stopNodes(cluster, { pids, onStep, onStopping, needsSpace: true });
     return await startNodes(cluster, options);
   }
   const nodes: StartedNode[] = [];
   let report: StartReport | undefined;
   const isAborted = (): boolean => options.signal?.aborted === true;
-  for (const pid of await rollingOrder(cluster, pids)) {
+  const order = await rollingOrder(cluster, pids);
+  await requireStartable(cluster, oneByOne(order));
+  for (const pid of order) {
     if (!isAborted()) await requireSpare(cluster, pid, options);
     // The earlier nodes may have taken minutes.
     if (!options.isForced && report !== undefined) await requireSavedData(cluster, [pid]);
@@ -80,7 +84,8 @@ export async function restartNodes(
 
 /**
  * Throws `OMNIKV_DEGRADED` unless the cluster would keep a quorum while these nodes are down, all at
- * once or each in turn. It changes nothing, so a supervisor can then do the restart.
+ * once or each in turn, and throws as `restartNodes` does for a node that could not start. It changes
+ * nothing, so a supervisor can then do the restart.
  */
 export async function checkRestart(
   cluster: Cluster,
@@ -89,12 +94,18 @@ export async function checkRestart(
   const { pids, mode } = options;
   await requireValid(cluster, pids);
   if (!options.isForced) await requireSavedData(cluster, pids);
-  for (const group of mode === 'rolling' ? pids.map((pid) => [pid]) : [pids]) {
+  for (const group of mode === 'rolling' ? oneByOne(pids) : [pids]) {
     const loss = await lastingLoss(cluster, group, options);
     if (loss === undefined) continue;
     const next = loss.cause === 'tooFewMembers' ? ACCEPT_OUTAGE : omnikv`status`;
     throw new OmnikvError('OMNIKV_DEGRADED', loss.message, { suggestions: [next] });
   }
+  const steps = mode === 'rolling' ? oneByOne(await rollingOrder(cluster, pids)) : [pids];
+  await requireStartable(cluster, steps);
+}
+
+function oneByOne(pids: readonly number[]): readonly (readonly number[])[] {
+  return pids.map((pid) => [pid]);
 }
 
 /** A restart would replace a supervisor's process with one that the supervisor does not know. */

@@ -10,6 +10,7 @@ import type { Cluster } from '../directory/find-cluster.js';
 import { launchNodes, type LaunchedNode } from './launch-nodes.js';
 import { awaitReadiness, quorumNote, type Readiness } from './readiness.js';
 import { inspectNodes } from './node-process.js';
+import { launchError } from './start-failures.js';
 import { membersByFiles } from '../directory/stored-membership.js';
 import { quorumSizeOf } from '../../admin/nodes/current-members.js';
 
@@ -61,7 +62,8 @@ async function reportLaunch(
   cluster: Cluster,
   launched: readonly LaunchedNode[],
 ): Promise<StartReport> {
-  for (const node of launched) if (node.kind === 'refused') throw node.error;
+  const refused = launched.filter((node) => node.kind === 'refused');
+  if (refused.length > 0) throw launchError(cluster, refused, []);
   const runningCount = (await inspectNodes(cluster)).filter(({ process }) => {
     return process.kind === 'starting' || process.kind === 'running';
   }).length;

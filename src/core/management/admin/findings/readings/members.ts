@@ -153,6 +153,15 @@ export const problem: Reading = ({ status }) =>
     return text === undefined ? [] : { nodes: [pid], sentence: `node ${pid}: ${text}` };
   });
 
+export const configInvalid: Reading = ({ status }) =>
+  together(
+    status.nodes.filter((node) => node.isConfigInvalid),
+    (pids) => ({
+      sentence: `${withVerb(pids, 'has', 'have')} an invalid configuration file`,
+      actions: [advice`correct it before the next start, and check it: ${omnikv`config`}`],
+    }),
+  );
+
 export const configChanged: Reading = ({ status }) =>
   status.nodes
     .filter((node) => node.isConfigChanged && node.problem === undefined)
