@@ -1,25 +1,31 @@
 import { ClusterCommand, nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { readNodeConfig } from '../cli/base/node-config-file.js';
-import { renderTable, toJson, type JsonObject } from '../cli/terminal/output.js';
+import type { JsonObject } from '../cli/terminal/output.js';
+import { hasSetting, settingLines, sharedSettings } from '../cli/views/render-config.js';
 import {
+  checkNodeFiles,
   isBackupConfigured,
   isGatewayConfigured,
   requireValidGateway,
-  validateCluster,
   type Cluster,
   type ConfigReport,
 } from '../core/management/cluster/index.js';
-import type { NodeConfig } from '../core/io/config/node-config.js';
+import type { Setting, SettingValue } from '../core/io/config/node-settings.js';
 import { formatEndpoint, tcpEndpoint } from '../core/base/endpoint.js';
 import { adviceOf, OmnikvError } from '../core/base/errors.js';
 
 type FileReport = Omit<ConfigReport, 'pid'>;
 
+interface NodeFile {
+  readonly json: JsonObject;
+  readonly settings: readonly Setting[];
+}
+
 export default class Config extends ClusterCommand {
   static override readonly effect = 'reads';
   static override summary = 'Show and check the configuration of nodes and the gateway.';
   static override description =
-    'Defaults are filled in. Each file is checked on its own, against the files of the other nodes, and ' +
+    'The settings that all nodes share come first, and their defaults are filled in. Each file is checked on its own, against the files of the other nodes, and ' +
     'against its data directory. The files that config/redis.toml and config/backup.toml name are checked too. Errors name the file, line and key.';
   static override examples = ['<%= config.bin %> config', '<%= config.bin %> config 2 --json'];
   static override args = {
@@ -35,8 +41,7 @@ export default class Config extends ClusterCommand {
     const choice = this.chooseProcesses(this.namedProcesses(args.nodes, flags), flags);
     const reports = choice.hasNodes ? await this.#validate(flags, choice.selectors) : [];
     const cluster = this.findGatewayDirectory(flags);
-    const nodes: JsonObject[] = [];
-    for (const report of reports) nodes.push(...(await this.#show(cluster, report)));
+    const nodes = await this.#showNodes(cluster, reports);
     const files = reports.map((report) => ({ pid: report.pid, ...fileToJson(report) }));
     const hasGateway = choice.gateway !== 'no' && isGatewayConfigured(cluster);
     if (choice.gateway === 'named' && !hasGateway)
@@ -59,7 +64,7 @@ export default class Config extends ClusterCommand {
   async #validate(flags: DirectoryFlags, selectors: readonly string[]): Promise<ConfigReport[]> {
     const cluster = this.findCluster(flags);
     const pids = await this.selectNodes(cluster, { selectors, fallback: 'all' });
-    return (await validateCluster(cluster)).filter(({ pid }) => pids.includes(pid));
+    return (await checkNodeFiles(cluster)).filter(({ pid }) => pids.includes(pid));
   }
 
   #showGateway(cluster: Cluster): Promise<FileReport> {
@@ -68,7 +73,11 @@ export default class Config extends ClusterCommand {
       const { port, passwordFile, noPassword } = config;
       if (port !== undefined && passwordFile === undefined && noPassword !== true)
         this.output.note(`port ${port} needs OMNIKV_REDIS_PASSWORD when the gateway starts`);
-      return config;
+      const { http } = config;
+      return {
+        ...config,
+        ...(http && { http: formatEndpoint(tcpEndpoint(http.host, http.port)) }),
+      };
     });
   }
 
@@ -83,8 +92,8 @@ export default class Config extends ClusterCommand {
     try {
       const config = await read();
       this.output.line(`# ${path}`);
-      const rows = Object.entries(config).map(([name, value]) => [snakeCase(name), toText(value)]);
-      for (const row of renderTable(rows)) this.output.line(row);
+      const entries = Object.entries(config) as [string, SettingValue | undefined][];
+      this.#print(entries.map(([name, value]) => ({ table: '', key: snakeCase(name), value })));
       return { path, error: undefined };
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
@@ -94,23 +103,42 @@ export default class Config extends ClusterCommand {
     }
   }
 
-  /**
-   * Prints one node's configuration. For a file that cannot be parsed, prints its path and error.
-   */
-  async #show(cluster: Cluster, { pid, path, error }: ConfigReport): Promise<JsonObject[]> {
-    this.output.line(`# ${path}${error === undefined ? '' : ': not valid'}`);
-    if (error !== undefined) this.output.prose(error.message);
-    try {
-      const { omniPaxos, ...server } = await readNodeConfig(cluster, pid);
-      const node = { ...Object.fromEntries(Object.entries(omniPaxos)), ...server, path };
-      const shown = { ...node, ...addressesOf(server) };
-      const rows = Object.entries(shown).map(([name, value]) => [snakeCase(name), toText(value)]);
-      for (const row of renderTable(rows)) this.output.line(row);
-      return [node];
-    } catch (unreadable) {
-      if (unreadable instanceof OmnikvError && error !== undefined) return [];
-      throw unreadable;
+  /** For a file that cannot be parsed, this prints only its path and its error. */
+  async #showNodes(cluster: Cluster, reports: readonly ConfigReport[]): Promise<JsonObject[]> {
+    const files = await Promise.all(reports.map((report) => readNodeFile(cluster, report)));
+    const parsed = files.filter((file) => file !== undefined);
+    const shared = sharedSettings(parsed.map(({ settings }) => settings));
+    const pids = reports.filter((_, at) => files[at] !== undefined).map(({ pid }) => pid);
+    if (shared.length > 0) this.output.line(`# shared by nodes ${pids.join(', ')}`);
+    this.#print(shared);
+    for (const [at, { path, error }] of reports.entries()) {
+      this.output.line(`# ${path}${error === undefined ? '' : ': not valid'}`);
+      if (error !== undefined) this.output.prose(error.message);
+      this.#print(files[at]?.settings.filter((setting) => !hasSetting(shared, setting)) ?? []);
     }
+    return parsed.map(({ json }) => json);
+  }
+
+  #print(settings: readonly Setting[]): void {
+    for (const line of settingLines(settings)) this.output.line(line);
+  }
+}
+
+/** Returns undefined for an invalid file that cannot be parsed. */
+async function readNodeFile(
+  cluster: Cluster,
+  { pid, path, error }: ConfigReport,
+): Promise<NodeFile | undefined> {
+  const { listNodeSettings } = await import('../core/io/config/node-settings.js');
+  try {
+    const { omniPaxos, ...server } = await readNodeConfig(cluster, pid);
+    return {
+      json: { ...Object.fromEntries(Object.entries(omniPaxos)), ...server, path },
+      settings: listNodeSettings({ fileSystem: cluster.fileSystem, layout: cluster.layout, pid }),
+    };
+  } catch (unreadable) {
+    if (unreadable instanceof OmnikvError && error !== undefined) return undefined;
+    throw unreadable;
   }
 }
 
@@ -128,22 +156,7 @@ function errorOf(reports: readonly FileReport[]): OmnikvError | undefined {
   return new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions });
 }
 
-/** The addresses in the form in which the file has them. */
-function addressesOf({ network, http }: Pick<NodeConfig, 'network' | 'http'>) {
-  return {
-    network:
-      network &&
-      `listen ${formatEndpoint(network.listen)}, advertise ${formatEndpoint(network.advertise)}`,
-    http: http && `listen ${formatEndpoint(tcpEndpoint(http.host, http.port))}`,
-  };
-}
-
 /** Converts a name to the spelling of the TOML files. */
 function snakeCase(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-}
-
-function toText(value: unknown): string {
-  if (value === undefined) return '-';
-  return typeof value === 'string' ? value : toJson(value);
 }

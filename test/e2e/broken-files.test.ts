@@ -97,7 +97,7 @@ describe('configuration', () => {
     ).toEqual([false, true, false]);
     writeFileSync(path, original);
     expect(await cluster.ok('config')).not.toContain('not valid');
-    expect(await cluster.ok('config', '2')).toMatch(/pid +2/);
+    expect(await cluster.ok('config', '2')).toMatch(/^pid = 2$/m);
     await heal();
   });
 
