@@ -4,7 +4,16 @@
  */
 
 import { once } from 'node:events';
-import { chmodSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
@@ -51,6 +60,22 @@ const OBSTACLES: readonly Obstacle[] = [
     cause: /is gone/,
     isLatent: false,
     place: (cluster, pid) => move(cluster.path(`data/node${pid}`), cluster.path(`away${pid}`)),
+  },
+  {
+    name: 'a disk that cannot be read',
+    status: 74,
+    cause: /ELOOP/,
+    isLatent: false,
+    place(cluster, pid) {
+      // Permissions would not stop root, so a link leads to itself.
+      const data = cluster.path(`data/node${pid}`);
+      const undo = move(data, cluster.path(`away${pid}`));
+      symlinkSync(data, data);
+      return () => {
+        unlinkSync(data);
+        undo();
+      };
+    },
   },
   {
     name: 'a damaged log',
@@ -183,7 +208,7 @@ describe.each(SHAPES)('of %i nodes, %i blocked', (nodeCount, blockedCount) => {
     await cluster.ok('crash', 'all');
     await during(obstacle, async () => {
       for (const command of ['start', 'recover']) {
-        if (command === 'recover') await cluster.ok('crash', 'all');
+        if (command === 'recover' && free.length > 0) await cluster.ok('crash', free.join());
         await expectFailure(obstacle, command);
         expect(running(), command).toEqual(obstacle.blocksAll ? [] : free);
       }

@@ -28,6 +28,7 @@ import type { LogVerification } from '../../../io/storage/index.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { forgetRunFile, readRunFile } from './node-process.js';
 import { membersByFiles } from '../directory/stored-membership.js';
+import { unreadableData } from '../directory/unreadable-data.js';
 
 type StoredState = LogVerification['state'];
 
@@ -112,6 +113,7 @@ function mayForget({ promise }: StoredState, { n, configurationId }: Ballot): bo
 }
 
 function isCopied(cluster: Cluster, pid: number): boolean {
+  if (unreadableData(cluster, pid) !== undefined) return false;
   const named = readRunFile(cluster, pid)?.dataIdentity ?? '';
   const data = cluster.fileSystem.status(cluster.layout.nodeDataDirectory(pid))?.identity;
   return named !== '' && data !== undefined && named !== data;

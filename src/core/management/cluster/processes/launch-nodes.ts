@@ -24,6 +24,7 @@ import {
 } from './node-process.js';
 import { prepareSocketDirectory } from '../directory/socket-directory.js';
 import { createLogFile, spawnNode, type SpawnedNode } from './spawn-node.js';
+import { unreadableData } from '../directory/unreadable-data.js';
 import { combinedError, validateCluster } from '../directory/validate-cluster.js';
 import { recordExit } from './node-failure.js';
 
@@ -48,7 +49,7 @@ export async function launchNodes(
   options: LaunchOptions,
 ): Promise<readonly LaunchedNode[]> {
   return await withCliLock(cluster, { ...options, needsSpace: true }, async () => {
-    const nodes = await inspectNodes(cluster);
+    const nodes = await inspectReadable(cluster);
     const found = new Map(nodes.map(({ pid, process }) => [pid, process]));
     const isDown = (pid: number) => found.get(pid)?.kind === 'down';
     const fileErrors = await checkFiles(cluster, options.pids.filter(isDown));
@@ -64,6 +65,12 @@ export async function launchNodes(
     }
     return launched;
   });
+}
+
+/** Omits the nodes whose data cannot be read, which `dataError` rejects. */
+export function inspectReadable(cluster: Cluster): ReturnType<typeof inspectNodes> {
+  const readable = cluster.pids.filter((pid) => unreadableData(cluster, pid) === undefined);
+  return inspectNodes(cluster, readable);
 }
 
 interface LaunchOne {
@@ -131,6 +138,8 @@ export function cannotStart(pid: number, cause: OmnikvError): OmnikvError {
 
 /** A node whose data is gone must not start empty under its old id (P10). */
 export function dataError(cluster: Cluster, pid: number): OmnikvError | undefined {
+  const unreadable = unreadableData(cluster, pid);
+  if (unreadable !== undefined) return cannotStart(pid, unreadable);
   const path = cluster.layout.nodeDataDirectory(pid);
   if (cluster.fileSystem.status(`${path}/IDENTITY`) !== undefined) return undefined;
   const isThere = cluster.fileSystem.status(path) !== undefined;

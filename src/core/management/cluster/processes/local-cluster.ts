@@ -20,6 +20,7 @@ import { findCluster, type Cluster, type FindClusterOptions } from '../directory
 import { knownMembership, networkOf } from '../directory/cluster-network.js';
 import { portTakerOf } from '../directory/port-taker.js';
 import { membersByFiles } from '../directory/stored-membership.js';
+import { unreadableData } from '../directory/unreadable-data.js';
 import { checkNodeFiles } from '../directory/validate-cluster.js';
 import { inspectNode, type NodeProcess } from './node-process.js';
 import { findFailure } from './node-failure.js';
@@ -45,7 +46,11 @@ export function manage(cluster: Cluster): LocalCluster {
     network: networkOf(cluster),
     connect: () => connectToCluster(cluster),
     async stateOf(pid) {
-      const process = await inspectNode(cluster, pid);
+      const process = await inspectNode(cluster, pid).catch((error: unknown): NodeProcess => {
+        // One failed disk must not hide the other nodes. `isServedUnseen` tells whether this one runs.
+        if (unreadableData(cluster, pid) === undefined) throw error;
+        return { kind: 'down' };
+      });
       inspected.set(pid, process);
       return process.kind;
     },
@@ -121,18 +126,24 @@ async function detailsOf(
   const runFile = 'runFile' in process ? process.runFile : undefined;
   const config = await compareConfig(cluster, pid, status?.configDigest ?? runFile?.configDigest);
   const data = layout.nodeDataDirectory(pid);
+  const unreadable = unreadableData(cluster, pid);
+  const mode = unreadable ? 0 : (fileSystem.status(data)?.mode ?? 0);
   // A node rejects such a directory on every file system where `chmod` would help (D1).
-  const isWritableByOthers = ((fileSystem.status(data)?.mode ?? 0) & 0o022) !== 0;
+  const isWritableByOthers = (mode & 0o022) !== 0;
   return {
     osPid: osPidOf(process),
     startedAt: runFile?.startedAt,
     version: status?.version ?? runFile?.version,
-    problem: (process.kind === 'stale' && !isUnseen ? process.problem : problem) ?? config.problem,
+    problem:
+      (process.kind === 'stale' && !isUnseen ? process.problem : problem) ??
+      config.problem ??
+      unreadable?.message,
     failure: process.kind === 'down' && !isUnseen ? await findFailure(cluster, pid) : undefined,
     isConfigChanged: config.isChanged,
     isConfigInvalid: config.problem !== undefined,
     replacedBy: readableTakerOf(cluster, pid),
-    hasData: isUnseen || fileSystem.status(`${data}/IDENTITY`) !== undefined,
+    hasData:
+      isUnseen || unreadable !== undefined || fileSystem.status(`${data}/IDENTITY`) !== undefined,
     isDataOpenToAll: process.kind === 'running' && isWritableByOthers,
   };
 }

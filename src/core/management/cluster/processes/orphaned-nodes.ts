@@ -11,6 +11,7 @@ import { OmnikvError } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import type { Cluster } from '../directory/find-cluster.js';
+import { unreadableData } from '../directory/unreadable-data.js';
 import { waitUntilGone } from './node-process.js';
 import { nodesSpawnedIn } from './process-search.js';
 
@@ -19,7 +20,9 @@ const EXIT_TIMEOUT_MS = 10_000;
 
 /** Returns the processes that have not exited, because they are paused or hung. */
 export async function awaitOrphans(cluster: Cluster): Promise<readonly ProcessIdentity[]> {
-  const hasData = (pid: number) => existsSync(`${cluster.layout.nodeDataDirectory(pid)}/IDENTITY`);
+  const hasData = (pid: number): boolean =>
+    existsSync(`${cluster.layout.nodeDataDirectory(pid)}/IDENTITY`) ||
+    unreadableData(cluster, pid) !== undefined;
   if (cluster.pids.every(hasData)) return [];
   const orphans = (await nodesSpawnedIn(cluster))
     .filter(({ pid }) => pid !== 'any' && !hasData(pid))

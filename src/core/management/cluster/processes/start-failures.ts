@@ -4,6 +4,7 @@ import { advice, forNode, omnikv, type Advice } from '../../../base/advice/index
 import { adviceOf, OmnikvError } from '../../../base/errors.js';
 import { networkOf } from '../directory/cluster-network.js';
 import type { Cluster } from '../directory/find-cluster.js';
+import { unreadableData } from '../directory/unreadable-data.js';
 
 export interface StartFailure {
   readonly pid: number;
@@ -51,8 +52,10 @@ export function launchError(
 function hasNoData(cluster: Cluster, failures: readonly StartFailure[]): boolean {
   const { fileSystem, layout, pids } = cluster;
   if (failures.some(({ error }) => error.code !== 'OMNIKV_DATA_MISSING')) return false;
-  if (pids.some((pid) => fileSystem.status(`${layout.nodeDataDirectory(pid)}/IDENTITY`)))
-    return false;
+  const mayHaveData = (pid: number): boolean =>
+    unreadableData(cluster, pid) !== undefined ||
+    fileSystem.status(`${layout.nodeDataDirectory(pid)}/IDENTITY`) !== undefined;
+  if (pids.some(mayHaveData)) return false;
   return networkOf(cluster).remotePids.length === 0;
 }
 

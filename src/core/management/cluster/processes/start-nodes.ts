@@ -7,9 +7,8 @@ import { stopNodes, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
-import { launchNodes, type LaunchedNode } from './launch-nodes.js';
+import { inspectReadable, launchNodes, type LaunchedNode } from './launch-nodes.js';
 import { awaitReadiness, quorumNote, type Readiness } from './readiness.js';
-import { inspectNodes } from './node-process.js';
 import { launchError } from './start-failures.js';
 import { membersByFiles } from '../directory/stored-membership.js';
 import { quorumSizeOf } from '../../admin/nodes/current-members.js';
@@ -64,7 +63,7 @@ async function reportLaunch(
 ): Promise<StartReport> {
   const refused = launched.filter((node) => node.kind === 'refused');
   if (refused.length > 0) throw launchError(cluster, refused, []);
-  const runningCount = (await inspectNodes(cluster)).filter(({ process }) => {
+  const runningCount = (await inspectReadable(cluster)).filter(({ process }) => {
     return process.kind === 'starting' || process.kind === 'running';
   }).length;
   return {

@@ -21,8 +21,8 @@ import {
   wasSupervised,
   type NodePort,
 } from '../directory/node-ports.js';
-import { cannotStart, dataError } from './launch-nodes.js';
-import { inspectNodes, isLive, type NodeProcess } from './node-process.js';
+import { cannotStart, dataError, inspectReadable } from './launch-nodes.js';
+import { isLive, type NodeProcess } from './node-process.js';
 import { findServer, nodeEnvironment } from './spawn-node.js';
 import { combineFailures, type StartFailure } from './start-failures.js';
 
@@ -37,7 +37,7 @@ export async function requireStartable(
   cluster: Cluster,
   steps: readonly (readonly number[])[],
 ): Promise<void> {
-  const nodes = await inspectNodes(cluster);
+  const nodes = await inspectReadable(cluster);
   const processes: Processes = new Map(nodes.map(({ pid, process }) => [pid, process]));
   const isDown = (pid: number): boolean => processes.get(pid)?.kind === 'down';
   const pids = steps.flat().filter((pid) => !wasSupervised(cluster, pid));
