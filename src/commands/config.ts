@@ -26,7 +26,7 @@ export default class Config extends ClusterCommand {
   static override summary = 'Show and check the configuration of nodes and the gateway.';
   static override description =
     'The settings that all nodes share come first, and their defaults are filled in. Each file is checked on its own, against the files of the other nodes, and ' +
-    'against its data directory. The files that config/redis.toml and config/backup.toml name are checked too. Errors name the file, line and key.';
+    'against its data directory. The files that config/redis.toml and config/backup.toml name are checked too.';
   static override examples = ['<%= config.bin %> config', '<%= config.bin %> config 2 --json'];
   static override args = {
     nodes: nodesArgument({

@@ -26,7 +26,7 @@ import {
 } from '../cli/gateway-port.js';
 import { noteNoneDown, renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../core/base/errors.js';
+import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { allPids, nodesThatAre } from '../core/management/admin/index.js';
 import {
@@ -201,8 +201,11 @@ export default class Start extends ClusterCommand {
     if (!(failure instanceof NodesFailedError) && errorIdOf(failure) !== 'OMNIKV_START_TIMEOUT')
       return;
     const running = await nodesThatAre(cluster, 'running', 'starting').catch(() => []);
+    // Other hosts still serve after a failure of this disk, but not a node that was removed or retired.
+    const { exit } = failure as OmnikvError;
+    const isDiskFault = exit === EXIT.corrupt || exit === EXIT.ioError;
     try {
-      if (running.length + cluster.network.remotePids.length === 0) return;
+      if (running.length === 0 && !(isDiskFault && cluster.network.remotePids.length > 0)) return;
       renderGatewayStart(this.output, await startGateway());
     } catch (error) {
       this.output.note(`the Redis gateway did not start either: ${reasonOf(error)}`);

@@ -85,6 +85,16 @@ describe('start', () => {
     await cluster.ok('start');
     expect(cluster.livingProcesses()).toHaveLength(2);
   });
+
+  it('offers no empty cluster to a host whose peers on other hosts may have the data', async () => {
+    const cluster = new TempCluster();
+    onTestFinished(() => cluster.dispose());
+    await cluster.ok('init', '--nodes', '1', '--listen', '127.0.0.1:16664');
+    rmSync(cluster.path('data'), { recursive: true });
+    const { status, stderr } = await cluster.run(['start']);
+    expect(status).toBe(65);
+    expect(stderr).not.toContain('init --force');
+  });
 });
 
 describe('init right after the files of a running cluster were removed', () => {

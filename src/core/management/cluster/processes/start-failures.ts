@@ -2,7 +2,7 @@
 
 import { advice, forNode, omnikv, type Advice } from '../../../base/advice/index.js';
 import { adviceOf, OmnikvError } from '../../../base/errors.js';
-import { networkOf } from '../directory/cluster-network.js';
+import { nodeConfigOf } from '../directory/file-cache.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { unreadableData } from '../directory/unreadable-data.js';
 
@@ -35,30 +35,29 @@ export function combineFailures(
 }
 
 /** The error of a launch in which some nodes have failed, while those in `alive` run. */
-export function launchError(
+export async function launchError(
   cluster: Cluster,
   failures: readonly StartFailure[],
   alive: readonly number[],
-): OmnikvError {
+): Promise<OmnikvError> {
   const remark = alive.length === 0 ? undefined : `node ${alive.join(', ')} still running`;
+  const isMissing = failures.every(({ error }) => error.code === 'OMNIKV_DATA_MISSING');
+  const startOver = advice`To discard all keys and users for good, and begin an empty cluster with the default node settings: ${omnikv`init --force --nodes ${cluster.pids.length}`}`;
   return combineFailures(
     failures,
     remark,
-    hasNoData(cluster, failures) ? [startOver(cluster)] : [],
+    isMissing && (await hasNoData(cluster)) ? [startOver] : [],
   );
 }
 
-/** Whether no member has data left. A member on another host may have it. */
-function hasNoData(cluster: Cluster, failures: readonly StartFailure[]): boolean {
-  const { fileSystem, layout, pids } = cluster;
-  if (failures.some(({ error }) => error.code !== 'OMNIKV_DATA_MISSING')) return false;
-  const mayHaveData = (pid: number): boolean =>
-    unreadableData(cluster, pid) !== undefined ||
-    fileSystem.status(`${layout.nodeDataDirectory(pid)}/IDENTITY`) !== undefined;
-  if (pids.some(mayHaveData)) return false;
-  return networkOf(cluster).remotePids.length === 0;
-}
-
-function startOver({ pids }: Cluster): Advice {
-  return advice`To discard all keys and users for good, and begin an empty cluster with default node settings and new certificates: ${omnikv`init --force --nodes ${pids.length}`}`;
+/** A node with a port may have peers on other hosts, and has lost the list of them with its data. */
+async function hasNoData(cluster: Cluster): Promise<boolean> {
+  const { fileSystem, layout } = cluster;
+  for (const pid of cluster.pids) {
+    if (unreadableData(cluster, pid) !== undefined) return false;
+    if (fileSystem.status(`${layout.nodeDataDirectory(pid)}/IDENTITY`) !== undefined) return false;
+    const config = await nodeConfigOf(cluster, pid).catch(() => undefined);
+    if (config === undefined || config.network !== undefined) return false;
+  }
+  return true;
 }

@@ -62,7 +62,7 @@ async function reportLaunch(
   launched: readonly LaunchedNode[],
 ): Promise<StartReport> {
   const refused = launched.filter((node) => node.kind === 'refused');
-  if (refused.length > 0) throw launchError(cluster, refused, []);
+  if (refused.length > 0) throw await launchError(cluster, refused, []);
   const runningCount = (await inspectReadable(cluster)).filter(({ process }) => {
     return process.kind === 'starting' || process.kind === 'running';
   }).length;
