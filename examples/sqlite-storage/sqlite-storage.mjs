@@ -1,4 +1,7 @@
-// A Storage for OmniPaxos in one SQLite file, for entries that JSON keeps unchanged. It needs Node 24 or newer.
+// A Storage for OmniPaxos in a SQLite database, for entries that JSON keeps unchanged. It needs Node 24 or newer.
+//
+// The database has two files, PATH and PATH-wal. The second holds the newest promises and entries until close().
+// Always keep and move both, because SQLite opens the first one alone without an error, and those writes are then lost.
 //
 // Batches collect in one open transaction, where reads already see them, and a flush commits it. So call
 // server.durable(await storage.flush()) in your loop. node:sqlite blocks the event loop during that commit.
@@ -72,6 +75,23 @@ export class SqliteStorage {
       this.#write(() => this.#sql('UPDATE state SET holder = ?').run(JSON.stringify(given)));
     } else if (!isDeepStrictEqual(JSON.parse(holder), given)) {
       throw new OmnikvError('OMNIKV_CONFIG_CHANGED', `the data was written with ${holder}`);
+    }
+  }
+
+  holdToClusterName(clusterName) {
+    // A database from before this method existed has no such table.
+    this.#write(() => this.#db.exec('CREATE TABLE IF NOT EXISTS cluster (name TEXT NOT NULL)'));
+    const name = this.#sql('SELECT name FROM cluster').get()?.name;
+    if (name === undefined) {
+      this.#write(() => this.#sql('INSERT INTO cluster VALUES (?)').run(clusterName));
+    } else if (name !== clusterName) {
+      const message = `the data belongs to the cluster "${name}", not to "${clusterName}"`;
+      const suggestions = [
+        "Check the server's path and clusterName.",
+        `If "${name}" was mistyped at this server's first start, run: UPDATE cluster SET name = 'NAME'`,
+        'To rename the cluster, stop all its servers, and run that statement in the database of each.',
+      ];
+      throw new OmnikvError('OMNIKV_CONFIG_CHANGED', message, { suggestions });
     }
   }
 

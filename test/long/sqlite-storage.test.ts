@@ -89,6 +89,12 @@ const MISTAKES: readonly (readonly [mistake: string, test: string, ...edits: Edi
     ['bytes FROM snapshots WHERE idx = ?', 'bytes FROM snapshots WHERE idx >= ? ORDER BY idx DESC'],
   ],
   ['a snapshot that is not replaced', 'loadSnapshot()', ['OR REPLACE', 'OR IGNORE']],
+  ['a name that is not kept', 'holdToClusterName()', ['TABLE IF NOT', 'TEMP TABLE IF NOT']],
+  [
+    'a name that ignores case',
+    'holdToClusterName()',
+    ['name !== clusterName', 'name.toLowerCase() !== clusterName.toLowerCase()'],
+  ],
   ['a signed digest', 'saveSnapshot()', ['crc32(bytes)', 'crc32(bytes) | (1 << 31)']],
 ];
 

@@ -51,6 +51,19 @@ it('a storage that adds its own fields to a stop sign fails', async () => {
 });
 
 it.each([
+  ['lacks holdToClusterName passes', {}, 0],
+  ['accepts every name fails', { holdToClusterName: () => undefined }, 2],
+])('a storage that %s the tests of the name', async (_, methods, failedCount) => {
+  const create = () => Object.assign(new MemoryStorage<string>(), methods);
+  const tests = storageContract({ ...OPTIONS, create }).filter(({ name }) =>
+    name.startsWith('holdToClusterName'),
+  );
+  const results = await Promise.allSettled(tests.map(({ run }) => run()));
+  expect(results).toHaveLength(2);
+  expect(results.filter(({ status }) => status === 'rejected')).toHaveLength(failedCount);
+});
+
+it.each([
   ['create', undefined],
   ['open', undefined],
   ['crash', () => undefined],

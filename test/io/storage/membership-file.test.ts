@@ -1,5 +1,6 @@
 /** M12: data is bound to the membership under which its first promise was made. */
 
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
 import type { FlexibleQuorum } from '../../../src/core/base/membership.js';
@@ -14,6 +15,8 @@ interface Change {
   readonly pid?: number;
   readonly peers?: readonly number[];
   readonly flexibleQuorum?: FlexibleQuorum;
+  readonly clusterName?: string;
+  readonly isJoining?: boolean;
 }
 
 /** One run of a server: opens the data, makes a promise if asked to, and closes it. */
@@ -42,10 +45,10 @@ async function live(
   }
 }
 
-async function usedData(): Promise<StorageBench> {
+async function usedData(change: Change = {}): Promise<StorageBench> {
   const bench = new StorageBench();
   await (await bench.create()).close();
-  await live(bench, {}, { promises: true });
+  await live(bench, change, { promises: true });
   return bench;
 }
 
@@ -131,5 +134,100 @@ describe('data in which nothing was promised (M12)', () => {
     expect(textOf(bench)).toBe(
       '{"configurationId":1,"pid":1,"peers":[2,3],"readQuorumSize":2,"writeQuorumSize":2}\n',
     );
+  });
+});
+
+describe("the cluster's name (Z16)", () => {
+  const [SHOP, BANK] = [{ clusterName: 'shop' }, { clusterName: 'bank' }];
+  const FIXTURE = readFileSync(
+    new URL('../../fixtures/named-members.json', import.meta.url),
+    'utf8',
+  );
+  const setText = (bench: StorageBench, text: string) =>
+    bench.fileSystem.setBytes(FILE, new TextEncoder().encode(text));
+
+  it('is stored in the recorded format, and another name changes nothing', async () => {
+    const bench = await usedData(SHOP);
+    expect(textOf(bench)).toBe(FIXTURE);
+    const storage = await bench.open();
+    const before = storage.state();
+    const build = () =>
+      new OmniPaxos({ configurationId: 1, pid: 1, peers: [2, 3], ...BANK }, storage);
+    expect(build).toThrow(
+      expect.objectContaining({
+        code: 'OMNIKV_CONFIG_CHANGED',
+        message: '/data belongs to the cluster "shop", but this server has the clusterName "bank"',
+      }),
+    );
+    expect([await storage.flush(), storage.state(), textOf(bench)]).toEqual([0, before, FIXTURE]);
+    await storage.close();
+    await live(bench, SHOP);
+  });
+
+  it('can be changed as the error suggests', async () => {
+    const bench = await usedData({ clusterName: 'shpo' });
+    await expect(live(bench, SHOP)).rejects.toMatchObject({
+      suggestions: expect.arrayContaining([
+        expect.stringMatching(/mistyped.*correct clusterName in \/data\/members.json/),
+        expect.stringMatching(/rename.*clusterName in the members.json/),
+      ]) as string[],
+    });
+    setText(bench, textOf(bench).replace('shpo', 'shop'));
+    await live(bench, SHOP);
+  });
+
+  it('is adopted by data without one, and survives a server without one', async () => {
+    const bench = await usedData();
+    await live(bench, SHOP);
+    await live(bench, {}, { promises: true });
+    expect(textOf(bench)).toBe(FIXTURE);
+    await expect(live(bench, BANK)).rejects.toThrow('the cluster "shop"');
+  });
+
+  it('is not adopted from a server that is rejected for another reason', async () => {
+    const bench = await usedData();
+    await expect(live(bench, { ...BANK, pid: 4 })).rejects.toThrow('written by node 1');
+    await live(bench, SHOP);
+  });
+
+  it('leaves a joiner a joiner', async () => {
+    const bench = await usedData();
+    setText(bench, textOf(bench).replace('}', ',"isJoining":true}'));
+    await live(bench, { ...SHOP, isJoining: true });
+    expect(JSON.parse(textOf(bench))).toEqual({ ...JSON.parse(FIXTURE), isJoining: true });
+  });
+
+  it('does not bind data in which nothing was promised', async () => {
+    const bench = new StorageBench();
+    await (await bench.create()).close();
+    setText(bench, FIXTURE.replace('shop', 'shpo'));
+    await live(bench, SHOP, { promises: true });
+    expect(textOf(bench)).toBe(FIXTURE);
+  });
+
+  it('is adopted at a later start if the disk is full', async () => {
+    const bench = await usedData();
+    const before = textOf(bench);
+    bench.fileSystem.fault = ({ path }) => (path === `${FILE}.tmp` ? 'ENOSPC' : undefined);
+    await live(bench, SHOP);
+    expect(textOf(bench)).toBe(before);
+    bench.fileSystem.fault = () => undefined;
+    await live(bench, SHOP);
+    expect(textOf(bench)).toBe(FIXTURE);
+  });
+
+  it('is whole or absent if the process dies while the data adopts it', async () => {
+    const bench = await usedData();
+    const unnamed = textOf(bench);
+    const found = new Set<string>();
+    const startLength = bench.fileSystem.changes.length;
+    await live(bench, SHOP);
+    for (let length = startLength; length <= bench.fileSystem.changes.length; length++) {
+      const after = StorageBench.after(bench.fileSystem.killedAfter(length));
+      found.add(textOf(after));
+      await live(after, SHOP);
+      expect(textOf(after)).toBe(FIXTURE);
+    }
+    expect([...found]).toEqual([unnamed, FIXTURE]);
   });
 });

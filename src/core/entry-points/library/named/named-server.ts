@@ -16,7 +16,8 @@ import { Trimmer } from './trimmer.js';
 export interface ClusterOptions {
   /**
    * The same name on all servers of one cluster, and on no others. Servers with a name compare their
-   * settings, notice lost data, and can `trim`. All their peers need omnikv 0.9 or later.
+   * settings, notice lost data, and can `trim`. All their peers need omnikv 0.9 or later. A
+   * `PersistentStorage` records its first name, and `build` throws OMNIKV_CONFIG_CHANGED for another.
    */
   readonly clusterName: string;
   /** Lets the server take snapshots, compact its log, and send the snapshots to its peers. */

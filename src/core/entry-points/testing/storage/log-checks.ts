@@ -20,6 +20,7 @@ const MEMBERSHIP: Membership = {
   readQuorumSize: 2,
   writeQuorumSize: 3,
 };
+const CLUSTER_NAME = "shop's café";
 const NEXT: Configuration = { ...MEMBERSHIP, configurationId: 2, sinceIdx: 5, lastPid: LAST_PID };
 
 export function ballot(n: number): Ballot {
@@ -175,7 +176,46 @@ export const LOG_CHECKS: Checks = {
     await log.restart();
     log.storage.holdToMembership(1, MEMBERSHIP);
   },
+
+  'holdToClusterName(), if present, rejects another name': async (log) => {
+    if (log.storage.holdToClusterName === undefined) return;
+    startAs(log, CLUSTER_NAME);
+    log.submit({ kind: 'setPromise', ballot: ballot(1) });
+    // A server without a name may use the data, and must leave the name in place.
+    await log.restart();
+    startAs(log, undefined);
+    log.submit({ kind: 'setPromise', ballot: ballot(2) });
+    await log.restart();
+    await expectName(log);
+  },
+
+  'holdToClusterName(), if present, gives its first name to data that has none': async (log) => {
+    if (log.storage.holdToClusterName === undefined) return;
+    startAs(log, undefined);
+    log.submit({ kind: 'setPromise', ballot: ballot(1) });
+    await log.restart();
+    startAs(log, CLUSTER_NAME);
+    log.submit({ kind: 'setPromise', ballot: ballot(2) });
+    await log.flush();
+    await (log.options.crash === undefined ? log.restart() : log.crash());
+    await expectName(log);
+  },
 };
+
+/** Makes the calls with which a server begins to use its storage. */
+function startAs<T>({ storage }: CheckedStorage<T>, clusterName: string | undefined): void {
+  storage.holdToMembership?.(1, MEMBERSHIP);
+  if (clusterName !== undefined) storage.holdToClusterName?.(clusterName);
+}
+
+async function expectName<T>(log: CheckedStorage<T>): Promise<void> {
+  for (const other of ['bank', CLUSTER_NAME.toUpperCase()]) {
+    const error = thrownBy(() => startAs(log, other));
+    log.expect(`the code of the error for the name ${other}`, error?.code, 'OMNIKV_CONFIG_CHANGED');
+    await log.restart();
+  }
+  startAs(log, CLUSTER_NAME);
+}
 
 export const CRASH_CHECKS: Checks = {
   'a crash loses no durable batch, and never a part of a batch': async (log) => {
