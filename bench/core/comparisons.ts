@@ -1,4 +1,4 @@
-/** Compares the protocol core in memory with the Rust crate, or with another checkout. */
+/** Compares the protocol core in memory with the Rust crate or another checkout, and large bursts with small ones. */
 
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,12 +8,17 @@ import { compare, type Comparison, type Rounds } from '../harness/comparison.js'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const RATE_SCRIPT = fileURLToPath(new URL('rate.js', import.meta.url));
+const BURST_SCRIPT = fileURLToPath(new URL('burst.js', import.meta.url));
 const RUST_PATH = join(ROOT, 'bench/core/rust');
 
 const LOADS = [
   { what: '256 entries at a time', batchSize: 256, entryCount: 1_000_000, atLeast: 0.7 },
   { what: 'one entry at a time', batchSize: 1, entryCount: 200_000, atLeast: 0.25 },
 ];
+
+/** The large burst stays within the limit on undecided entries. Both sizes append the same total. */
+const LARGE_BURST = { entryCount: 50_000, repetitions: 3 };
+const SMALL_BURST = { entryCount: 5_000, repetitions: 30 };
 
 /** A program that takes a batch size and an entry count, and prints entries per second. */
 interface RateProgram {
@@ -57,6 +62,34 @@ export async function compareCore(
         [rateOf(own, clusterName ?? ''), rateOf(other)],
         rounds,
         goal,
+      ),
+    );
+  }
+  return comparisons;
+}
+
+/** Ten times the entries would take 10 times as long in linear time, and 100 times in quadratic time. */
+export async function compareBursts(
+  rounds: Pick<Rounds, 'count'>,
+  clusterName = '',
+): Promise<Comparison[]> {
+  const comparisons: Comparison[] = [];
+  for (const role of ['leader', 'follower']) {
+    const msOf =
+      ({ entryCount, repetitions }: typeof LARGE_BURST) =>
+      async (): Promise<number> => {
+        const args = [ROOT, role, String(entryCount), String(repetitions), clusterName];
+        return Number((await execa(process.execPath, [BURST_SCRIPT, ...args])).stdout);
+      };
+    comparisons.push(
+      await compare(
+        `CPU time of a burst of ${LARGE_BURST.entryCount.toLocaleString('en')} appends at a ${role}`,
+        'ms',
+        `${SMALL_BURST.entryCount.toLocaleString('en')} appends`,
+        [msOf(LARGE_BURST), msOf(SMALL_BURST)],
+        // Each process warms itself up.
+        { ...rounds, warmUpRounds: 0 },
+        { atMost: 15 },
       ),
     );
   }

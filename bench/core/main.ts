@@ -4,24 +4,31 @@
  * npm run bench -- core --pairs 5
  *
  * The comparison needs `cargo`. `--against COMMIT` builds that commit and compares with it instead.
+ * `--only burst` skips that comparison, and only checks that a burst takes linear time.
  * `--name NAME` gives the servers of this checkout a `clusterName`.
  */
 
 import { readArguments } from '../harness/arguments.js';
 import { runScript } from '../harness/script.js';
-import { targetOf } from '../harness/comparison.js';
+import { targetOf, type Comparison } from '../harness/comparison.js';
 import { builtCommit, commitOf } from '../gate/builds.js';
 import { reportTargets } from '../harness/targets.js';
-import { checkoutProgram, compareCore, rustProgram } from './comparisons.js';
+import { checkoutProgram, compareBursts, compareCore, rustProgram } from './comparisons.js';
 
 await runScript('core', async () => {
-  const given = readArguments({ against: '', name: '', pairs: '5' });
+  const given = readArguments({ against: '', name: '', only: 'rate,burst', pairs: '5' });
   const [revision] = given.list('against');
   const rounds = { count: given.count('pairs') };
-  const other =
-    revision === undefined
-      ? await rustProgram()
-      : checkoutProgram(revision, builtCommit(commitOf(revision)));
-  const figures = await compareCore(other, rounds, given.list('name')[0]);
+  const [name] = given.list('name');
+  const parts = given.subset('only');
+  const figures: Comparison[] = [];
+  if (parts.includes('rate')) {
+    const other =
+      revision === undefined
+        ? await rustProgram()
+        : checkoutProgram(revision, builtCommit(commitOf(revision)));
+    figures.push(...(await compareCore(other, rounds, name)));
+  }
+  if (parts.includes('burst')) figures.push(...(await compareBursts(rounds, name)));
   reportTargets({ targets: figures.map(targetOf), figures }, given.isJson);
 });

@@ -5,6 +5,7 @@
  * a finding, because findings are replayed without it.
  */
 
+import type { Fifo } from '../../../src/core/base/fifo.js';
 import type { Scenario } from '../model/scenario.js';
 import type { Server } from '../model/server.js';
 
@@ -12,7 +13,7 @@ import type { Server } from '../model/server.js';
 const NOT_STATE = new Set(
   [
     // Constants, and what is derived from other fields.
-    '_storage _options _stopSigns _events _undecided _incoming _lastChunk',
+    '_storage _options _stopSigns _events _undecided _incoming _lastChunk _minAfter',
     // Only `isSynchronised` reads this.
     '_reportedIdx',
     // Timers, and what decides only when a request is repeated.
@@ -93,6 +94,8 @@ class Writer {
     if (type === Object) this.#addPlain(value as Record<string, unknown>);
     else if (type === Array) for (const item of value as unknown[]) this.add(item);
     else if (type === Map || type === Set) this.#addByPid(value as Map<number, unknown>);
+    // The search loads its own copy of the protocol, and so of this class.
+    else if (type.name === 'Fifo') this.#addQueue(value as Fifo<unknown>);
     else this.#addShared(value, type);
     this.codes.push(END);
   }
@@ -107,6 +110,10 @@ class Writer {
   /** Ballots are the most frequent objects. */
   #addBallot({ configurationId, n, priority, pid }: Record<string, unknown>): void {
     this.codes.push(codeOf(configurationId), codeOf(n), codeOf(priority), codeOf(pid));
+  }
+
+  #addQueue(queue: Fifo<unknown>): void {
+    for (let at = 0; at < queue.length; at++) this.add(queue.at(at));
   }
 
   #addByPid(collection: Map<number, unknown>): void {

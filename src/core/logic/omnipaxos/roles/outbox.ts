@@ -53,6 +53,8 @@ export class Outbox<T> {
    */
   configurationId: ConfigurationId = 0;
   #held: Held<T>[] = [];
+  /** No held message waits for a lower position, so that a slow disk does not slow down `take`. */
+  #minAfter: StoragePosition = Infinity;
 
   constructor(options: OutboxOptions<T>) {
     this.#options = options;
@@ -64,12 +66,18 @@ export class Outbox<T> {
     const after = this.#positionOf(WAITS_FOR[body.kind]);
     if (isRetried(body)) this.#dropSuperseded(to, body, after);
     this.#held.push({ after, message: { configurationId, from: pid, to, body } });
+    this.#minAfter = Math.min(this.#minAfter, after);
   }
 
   take(durablePosition: StoragePosition): Message<T>[] {
+    if (durablePosition < this.#minAfter) return [];
     const queue = this.#held;
     let releasedCount = 0;
-    for (const { after } of queue) if (after <= durablePosition) releasedCount++;
+    this.#minAfter = Infinity;
+    for (const { after } of queue) {
+      if (after <= durablePosition) releasedCount++;
+      else this.#minAfter = Math.min(this.#minAfter, after);
+    }
     // This runs several times per entry, so it allocates only the result, at its exact size.
     const released = new Array<Message<T>>(releasedCount);
     let waitingCount = 0;
