@@ -250,6 +250,54 @@ describe('save and restore', () => {
     expect(restored.map(({ length }) => length)).toEqual([0]);
   });
 
+  describe('of a state of 3 MB, with entries of 100 bytes,', () => {
+    const newStorage = () => new MemoryStorage<string>({ sizeOf: () => 100 });
+    const save = () => new Uint8Array(3_000_000);
+
+    /** Returns the index of each new snapshot, in thousands. */
+    function write(
+      server: ReturnType<typeof alone>,
+      storage: MemoryStorage<string>,
+      count: number,
+    ) {
+      const indices = new Set<number>([storage.state().snapshotIdx]);
+      for (let done = 0; done < count; done += 5_000) {
+        server.appendAll(Array<string>(5_000).fill('a'));
+        // The second call finds the entries applied.
+        for (let call = 0; call < 2; call++) Array.from(server.takeDecided());
+        indices.add(storage.state().snapshotIdx);
+      }
+      return [...indices].slice(1).map((idx) => idx / 1_000);
+    }
+
+    it.each<[string, Partial<SnapshotOptions>, number[]]>([
+      ['wait by default until the log has grown as much', {}, [10, 40]],
+      ['keep an explicit interval', { everyEntries: 10_000 }, [10, 20, 30, 40]],
+      [
+        'wait only for 10,000 entries if the state is small instead',
+        { save: () => Uint8Array.of(1) },
+        [10, 20, 30, 40],
+      ],
+    ])('%s', (_, options, expected) => {
+      const storage = newStorage();
+      const server = alone({ save, everyEntries: undefined, ...options }, storage);
+      expect(write(server, storage, 40_000)).toEqual(expected);
+    });
+
+    it('count the log from before a restart, and obey a request', () => {
+      const storage = newStorage();
+      const start = () => alone({ save, everyEntries: undefined }, storage);
+      expect(write(start(), storage, 25_000)).toEqual([10]);
+      const server = start();
+      expect(write(server, storage, 15_000)).toEqual([40]);
+      server.append('a');
+      Array.from(server.takeDecided());
+      server.snapshot();
+      Array.from(server.takeDecided());
+      expect(storage.state().snapshotIdx).toBe(40_001);
+    });
+  });
+
   it('lose no entry if save fails', () => {
     const server = alone({ save: () => 'text' as never });
     server.appendAll(['a', 'b']);

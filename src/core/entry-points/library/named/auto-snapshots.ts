@@ -1,10 +1,15 @@
 /** Decides when the program's state is saved and restored, and how far the log is then compacted. */
 
 import { OmnikvError } from '../../../base/errors.js';
-import { DEFAULT_SNAPSHOT_ENTRIES, MAX_LIBRARY_SNAPSHOT_BYTES } from '../../../base/limits.js';
+import {
+  DEFAULT_SNAPSHOT_ENTRIES,
+  logBytesBetweenSnapshots,
+  MAX_LIBRARY_SNAPSHOT_BYTES,
+} from '../../../base/limits.js';
 import { infoOf } from '../../../io/storage/own-snapshots.js';
 import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Handshake } from './handshake.js';
+import { LogGrowth } from './log-growth.js';
 import type { ServerContext } from './server-context.js';
 import type { SnapshotSender } from './snapshot-sender.js';
 import type { StoredSnapshot } from './stored-snapshot.js';
@@ -16,7 +21,11 @@ export interface SnapshotOptions {
   readonly save: () => Uint8Array;
   /** Replaces your whole state with one that any server has saved. You may keep the bytes. */
   readonly restore: (bytes: Uint8Array) => void;
-  /** The number of entries between two snapshots. Default: 10,000. */
+  /**
+   * The number of entries between two snapshots. By default, a snapshot waits for 10,000 entries, and
+   * until the log has grown by the last snapshot's size. Above 32 MiB, the log must grow only by
+   * 32 MiB or by half that size, whichever is more.
+   */
   readonly everyEntries?: number | undefined;
 }
 
@@ -33,6 +42,7 @@ export class AutoSnapshots<T> {
   readonly #context: ServerContext<T>;
   readonly #parts: Parts<T>;
   readonly #options: SnapshotOptions;
+  readonly #growth: LogGrowth<T>;
   #isRequested = false;
   /** The log is compacted to `minIdx` at once, and to `maxIdx` as the active peers get there. */
   #compaction = { minIdx: 0, maxIdx: 0 };
@@ -41,6 +51,7 @@ export class AutoSnapshots<T> {
     this.#context = context;
     this.#parts = parts;
     this.#options = options;
+    this.#growth = new LogGrowth(context);
   }
 
   request(): void {
@@ -75,6 +86,7 @@ export class AutoSnapshots<T> {
     const dueIdx = stored.idx + (isUrgent || this.#isRequested ? 1 : everyEntries);
     if (appliedIdx < dueIdx || appliedIdx > this.#context.server.getDecidedIdx()) return;
     if (!stored.canSave || (!isUrgent && sender.isHolding())) return;
+    if (!isUrgent && !this.#isRequested && !this.#hasLogGrown(appliedIdx)) return;
     const configuration = stored.configurationAt(appliedIdx);
     if (configuration === 'unknown') return;
     const bytes = this.#callSave();
@@ -95,6 +107,14 @@ export class AutoSnapshots<T> {
     if (info === undefined || server.getCompactedIdx() >= this.#compaction.maxIdx) return;
     const idx = this.#compactableIdx();
     if (idx > server.getCompactedIdx()) compact(info, idx);
+  }
+
+  /** By default, the work for snapshots stays in proportion to the writes, however large the state is. */
+  #hasLogGrown(appliedIdx: LogIndex): boolean {
+    const { info } = this.#parts.stored;
+    if (info === undefined || this.#options.everyEntries !== undefined) return true;
+    const leastBytes = logBytesBetweenSnapshots(info.sizeBytes);
+    return this.#growth.reaches(leastBytes, info.snapshotIdx, appliedIdx);
   }
 
   /** A running peer that is less than one snapshot behind gets entries, which is much cheaper. */

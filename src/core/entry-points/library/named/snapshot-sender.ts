@@ -7,6 +7,7 @@ import { MAX_LOG_BEHIND_SERVED_BYTES } from '../../../base/limits.js';
 import { copyValue } from '../../../io/storage/format/copy-value.js';
 import type { LogIndex, Pid } from '../../../logic/omnipaxos/model/ballot.js';
 import { CHUNK_BYTES, type SnapshotRequest } from './control-messages.js';
+import { LogGrowth } from './log-growth.js';
 import type { ServerContext } from './server-context.js';
 import type { StoredSnapshot } from './stored-snapshot.js';
 
@@ -15,7 +16,6 @@ const HOLD_TIMEOUTS = 30;
 /** A receiver is silent while it saves and restores, so it gets one more timeout for each such size. */
 const BYTES_PER_TIMEOUT = 4_000_000;
 const MAX_WAITING_REQUESTS = 16;
-const PAGE_BYTES = 1_000_000;
 
 interface Receiver {
   progressAtTick: number;
@@ -30,12 +30,12 @@ export class SnapshotSender<T> {
   readonly #receivers = new Map<Pid, Receiver>();
   /** The requests that arrived while the snapshot was being loaded. */
   readonly #waiting: { readonly from: Pid; readonly request: SnapshotRequest }[] = [];
-  /** The size of the entries from `snapshotIdx` to `toIdx`. */
-  #heldLog = { snapshotIdx: 0, toIdx: 0, sizeBytes: 0 };
+  readonly #heldLog: LogGrowth<T>;
 
   constructor(context: ServerContext<T>, stored: StoredSnapshot<T>) {
     this.#context = context;
     this.#stored = stored;
+    this.#heldLog = new LogGrowth(context);
   }
 
   get hasReceivers(): boolean {
@@ -46,19 +46,8 @@ export class SnapshotSender<T> {
   isHolding(): boolean {
     const { info } = this.#stored;
     if (info === undefined || !this.hasReceivers) return false;
-    const { server, storage } = this.#context;
-    const { snapshotIdx } = info;
-    if (this.#heldLog.snapshotIdx !== snapshotIdx)
-      this.#heldLog = { snapshotIdx, toIdx: snapshotIdx, sizeBytes: 0 };
-    const held = this.#heldLog;
     const maxBytes = Math.max(MAX_LOG_BEHIND_SERVED_BYTES, 2 * info.sizeBytes);
-    while (held.toIdx < server.getDecidedIdx() && held.sizeBytes < maxBytes) {
-      for (const entry of server.readDecided(held.toIdx, PAGE_BYTES)) {
-        held.toIdx += 1;
-        held.sizeBytes += storage.sizeOf(entry);
-      }
-    }
-    return held.sizeBytes < maxBytes;
+    return !this.#heldLog.reaches(maxBytes, info.snapshotIdx, this.#context.server.getDecidedIdx());
   }
 
   handleRequest(from: Pid, request: SnapshotRequest): void {
