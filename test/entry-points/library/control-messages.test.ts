@@ -41,10 +41,12 @@ it('control messages survive the codec, and keep their bytes', () => {
   `);
 });
 
+const OPTIONAL = ['configuration', 'entryDigest'];
+
 it.each(BODIES)('a server names each malformed field of $kind, and stays usable (Z9)', (body) => {
   const { server } = new Programs().start(1);
   for (const field of Object.keys(body))
-    for (const value of [-1, null, {}, 'x'.repeat(70_000)])
+    for (const value of [-1, {}, 'x'.repeat(70_000), ...(OPTIONAL.includes(field) ? [] : [null])])
       expect(() => server.handleIncoming(messageOf({ ...body, [field]: value }))).toThrow(
         `malformed message: body.${field}`,
       );

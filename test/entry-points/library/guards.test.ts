@@ -83,6 +83,56 @@ it.each([
   expect(warnings.some((text) => text.includes('entry differs'))).toBe(isAltered);
 });
 
+it('a network may turn undefined into null, as MessagePack does, and entries keep their nulls', async () => {
+  const cluster = new Programs({ everyEntries: 10 });
+  cluster.serialise = (message) => JSON.parse(JSON.stringify(message, (_, value) => value ?? null));
+  for (const pid of [1, 2, 3]) cluster.start(pid);
+  await cluster.settle(30);
+  cluster.start(4);
+  await cluster.reconfigure([1, 2, 4]);
+  cluster.leader!.server.appendAll([null, { note: null }]);
+  await cluster.settle(0);
+  expect(cluster.log.slice(-2)).toEqual(['null', '{"note":null}']);
+  expect([cluster.at(4).state.idx, cluster.at(4).installCount, warnings]).toEqual([33, 1, []]);
+});
+
+describe('a fromIdx beyond the log', () => {
+  it.each(['shop', undefined])('causes one warning (clusterName: %s)', async (clusterName) => {
+    const cluster = await Programs.three({ clusterName });
+    for (const { server } of cluster.running) Array.from(server.takeDecided({ fromIdx: 100 }));
+    await cluster.write(5 * TIMEOUT);
+    for (const pid of [1, 2, 3]) expect(warningsOf(pid)).toEqual(once('fromIdx 100 is beyond'));
+  });
+
+  it('causes none while the server is cut off or catches up', async () => {
+    const cluster = await Programs.three();
+    cluster.kill(1);
+    await cluster.settle(20);
+    cluster.route = ({ from, to }) => (from === 1 || to === 1 ? [] : [0]);
+    const { server } = cluster.restart(1);
+    Array.from(server.takeDecided({ fromIdx: 20 }));
+    await cluster.run(20 * TIMEOUT);
+    cluster.route = ({ body }) => ['entries' in body ? 5 * TIMEOUT : 0];
+    await cluster.until(() => server.getDecidedIdx() === 20);
+    await cluster.run(5 * TIMEOUT);
+    expect(warnings).toEqual([]);
+  });
+
+  it("causes none if it follows a state that the leader's program writes", async () => {
+    const cluster = await Programs.three();
+    const leader = cluster.leader!;
+    const follower = cluster.at((leader.pid % 3) + 1);
+    follower.isReading = false;
+    cluster.route = ({ to }) => [to === follower.pid ? 4 : 0];
+    for (let tick = 0; tick < 10 * TIMEOUT; tick++) {
+      await cluster.write(1);
+      Array.from(follower.server.takeDecided({ fromIdx: leader.state.idx }));
+    }
+    expect(leader.state.idx).toBeGreaterThan(follower.server.getAcceptedIdx());
+    expect(warnings).toEqual([]);
+  });
+});
+
 it('the digest of an entry ignores the order of keys, survives cycles, and never changes', () => {
   const cycle: Record<string, unknown> = {
     b: [2n, new Date(3)],

@@ -310,6 +310,13 @@ describe('save and restore', () => {
     ]);
   });
 
+  it('cause a warning at the start if save is async', () => {
+    alone({});
+    expect(warnings).toEqual([]);
+    alone({ save: (async () => new Uint8Array()) as never });
+    expect(warnings).toEqual([expect.stringContaining('snapshots.save must be synchronous')]);
+  });
+
   it('are checked at the start, and exclude manual compaction', () => {
     expect(() => alone({ restore: async () => undefined })).toThrow('synchronous');
     expect(() => alone({ save: undefined as never })).toThrow('save and restore');
