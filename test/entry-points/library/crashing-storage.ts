@@ -6,11 +6,12 @@ import {
   type SavedSnapshot,
   type Storage,
   type StorageBatch,
+  type StorageWithSnapshots,
 } from '../../../src/core/index.js';
 import { infoOf } from '../../../src/core/io/storage/own-snapshots.js';
 
 /** A storage of a program's own. A crash loses its unflushed batches and unfinished snapshots. */
-export class CrashingStorage<T> implements Storage<T> {
+export class CrashingStorage<T> implements StorageWithSnapshots<T> {
   readonly failure = undefined;
   durablePosition = 0;
   entryBytes = 20;

@@ -2,7 +2,7 @@
 
 export { MemoryStorage, type MemoryStorageOptions } from './memory-storage.js';
 export { PersistentStorage, type OpenedStorage } from './persistent-storage.js';
-export type { SavedSnapshot } from './own-snapshots.js';
+export type { SavedSnapshot, StorageWithSnapshots } from './own-snapshots.js';
 export {
   LogOptions,
   PersistentStorageConfig,

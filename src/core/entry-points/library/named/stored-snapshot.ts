@@ -7,15 +7,18 @@ import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/er
 import type { Configuration } from '../../../base/membership.js';
 import { copyBytes } from '../../../io/storage/format/copy-value.js';
 import { MemoryStorage } from '../../../io/storage/memory-storage.js';
-import { isSameSnapshot, type SavedSnapshot } from '../../../io/storage/own-snapshots.js';
+import {
+  isSameSnapshot,
+  keepsSnapshots,
+  type SavedSnapshot,
+  type StorageWithSnapshots,
+} from '../../../io/storage/own-snapshots.js';
 import { PersistentStorage } from '../../../io/storage/persistent-storage.js';
 import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
 import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.js';
 import { storedStateOf } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { ServerContext } from './server-context.js';
 import { configurationOfTrim, describeSnapshot, isTrim } from './trim-record.js';
-
-type SnapshotMethods = Pick<PersistentStorage<unknown>, 'saveSnapshot' | 'loadSnapshot'>;
 
 /**
  * The configuration at a snapshot's index, or undefined if the members had never changed. A storage
@@ -34,7 +37,7 @@ export class StoredSnapshot<T> {
   info: SnapshotInfo | undefined;
   configuration: SnapshotConfiguration;
   readonly #context: ServerContext<T>;
-  readonly #methods: SnapshotMethods | undefined;
+  readonly #methods: StorageWithSnapshots<T> | undefined;
   #isOpen = false;
   #bytes: Uint8Array | undefined;
   #isBusy = false;
@@ -47,8 +50,7 @@ export class StoredSnapshot<T> {
   constructor(context: ServerContext<T>, { isAutomatic }: { readonly isAutomatic: boolean }) {
     const { storage, server } = context;
     this.#context = context;
-    if ('saveSnapshot' in storage && 'loadSnapshot' in storage)
-      this.#methods = storage as SnapshotMethods;
+    if (keepsSnapshots(storage)) this.#methods = storage;
     if (isAutomatic) this.requireSupport();
     const { snapshotIdx } = storedStateOf(storage);
     this.#isOpen = snapshotIdx === 0;

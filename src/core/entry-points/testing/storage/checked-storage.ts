@@ -4,7 +4,7 @@ import { AssertionError } from 'node:assert';
 import { inspect } from 'node:util';
 
 import { MemoryStorage } from '../../../io/storage/memory-storage.js';
-import type { PersistentStorage } from '../../../io/storage/persistent-storage.js';
+import type { StorageWithSnapshots } from '../../../io/storage/own-snapshots.js';
 import type { LogIndex, StoragePosition } from '../../../logic/omnipaxos/model/ballot.js';
 import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
 import type { StopSigns } from '../../../logic/omnipaxos/model/stop-sign.js';
@@ -38,8 +38,6 @@ export interface StorageContractOptions<T, S extends Storage<T> = Storage<T>> {
   readonly stopSigns?: StopSigns<T> | undefined;
 }
 
-type SnapshotMethods = Pick<PersistentStorage<unknown>, 'saveSnapshot' | 'loadSnapshot'>;
-
 const SHOWN_STEPS = 8;
 
 export function show(value: unknown): string {
@@ -56,7 +54,7 @@ function describeOperation(operation: StorageOperation<unknown>): string {
 }
 
 export class CheckedStorage<T> {
-  storage: Storage<T> & Partial<SnapshotMethods>;
+  storage: Storage<T> & Partial<StorageWithSnapshots<T>>;
   readonly options: StorageContractOptions<T>;
   readonly #directory: string;
   #model = new MemoryStorage<T>();
