@@ -4,13 +4,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { assert } from './assert.js';
+import { OmnikvError } from './errors.js';
 
 let root: string | undefined;
 
 /** Returns the absolute form of a path that is relative to omnikv's package.json. */
 export function packagePath(path: string): string {
-  root ??= findRoot(dirname(fileURLToPath(import.meta.url)));
+  // A user's bundler leaves `import.meta` empty if it writes CommonJS.
+  const url = import.meta.url as string | undefined;
+  if (url === undefined) throw bundledError();
+  root ??= findRoot(dirname(fileURLToPath(url)));
   return join(root, path);
 }
 
@@ -23,6 +26,13 @@ export function readVersion(): string {
 function findRoot(directory: string): string {
   if (existsSync(join(directory, 'package.json'))) return directory;
   const parent = dirname(directory);
-  assert(parent !== directory, "cannot find omnikv's package.json");
+  if (parent === directory) throw bundledError();
   return findRoot(parent);
+}
+
+function bundledError(): OmnikvError {
+  const message = "this call needs the files of omnikv's package, which a bundle does not contain";
+  return new OmnikvError('OMNIKV_UNSUPPORTED_PLATFORM', message, {
+    suggestions: ['Leave omnikv out of the bundle, as with --external:omnikv in esbuild.'],
+  });
 }
