@@ -9,6 +9,7 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { MAX_UNDECIDED_BYTES } from '../../src/core/base/limits.js';
 import { ROOT } from '../style/sources.js';
 import { codeBlocks } from '../support/console-examples.js';
 import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.js';
@@ -27,13 +28,17 @@ class Server {
   readonly child;
   readonly closed;
   errors = '';
+  orderCount = 0;
 
   constructor(args: string, cwd = project) {
     this.child = spawn(process.execPath, [join(project, 'server.mjs'), ...args.split(' ')], {
       cwd,
     });
     this.closed = once(this.child, 'close');
-    createInterface(this.child.stdout).on('line', (line) => this.lines.add(line));
+    createInterface(this.child.stdout).on('line', (line) => {
+      this.lines.add(line);
+      this.orderCount = Number(/^(?:restored )?(\d+)/.exec(line)?.[1] ?? this.orderCount);
+    });
     this.child.stderr.on('data', (bytes) => (this.errors += bytes));
     this.child.stdin.on('error', () => undefined);
     started.push(this);
@@ -56,6 +61,13 @@ class Server {
     await until(isPrinted, () => `"${start}": ${this.errors.slice(-500)}`);
   }
 
+  async hasOrders(count: number) {
+    await until(
+      () => this.orderCount >= count,
+      () => `${count} orders: ${this.errors.slice(-500)}`,
+    );
+  }
+
   async kill() {
     this.child.kill('SIGKILL');
     await this.closed;
@@ -67,7 +79,7 @@ beforeAll(async () => {
   fs.symlinkSync(join(ROOT, 'node_modules/@types'), join(project, 'node_modules/@types'));
   const source = codeBlocks('docs/embed/replicated-log.md', 'ts')[0]!;
   expect(source).toContain('7000 + id');
-  const ports = `[${(await freePorts(4)).join()}][id - 1]`;
+  const ports = `[${(await freePorts(5)).join()}][id - 1]`;
   const program = source.replace('7000 + id', ports).replaceAll('127.0.0.1', HOST);
   fs.writeFileSync(join(project, 'server.mts'), program);
   const args = '--strict --target es2023 --module nodenext --types node --skipLibCheck server.mts';
@@ -140,4 +152,36 @@ it('only a leader with a quorum answers a read', async () => {
   leader.type('get desk');
   await leader.prints('desk ');
   expect(leader.find('desk ')).toMatch(/^desk not read: OMNIKV_(NO_QUORUM|NOT_LEADER)$/);
+}, 600_000);
+
+it('a long input is decided, and an order that is too large is reported once', async () => {
+  await Promise.all(started.map((server) => server.kill()));
+  const directory = fs.mkdtempSync(join(project, 'bulk-'));
+  const servers = [1, 2, 3].map((pid) => new Server(`${pid} create`, directory));
+  const [first] = servers as [Server];
+  first.type(`piano ${'x'.repeat(MAX_UNDECIDED_BYTES)}`);
+  const count = sweep({ part: 5_000, whole: 100_000 });
+  for (let number = 1; number <= count; number++) first.type(`order${number} lamp`);
+  for (let step = 2_500; step <= count; step += 2_500)
+    for (const server of servers) await server.hasOrders(step);
+  // Without its peers, the server cannot have this order decided, and repeats all that still wait.
+  await servers[1]!.kill();
+  await servers[2]!.kill();
+  first.type('desk 1');
+  const returned = [2, 3].map((pid) => new Server(`${pid} open`, directory));
+  for (const server of [first, ...returned]) await server.hasOrders(count + 1);
+  expect(first.errors.match(/bytes exceed the limit/g)).toHaveLength(1);
+}, 600_000);
+
+it('a joiner finds the cluster after all its first members have left', async () => {
+  await Promise.all(started.map((server) => server.kill()));
+  const directory = fs.mkdtempSync(join(project, 'joiner-'));
+  const servers = [1, 2, 3, 4].map((pid) => new Server(`${pid} create`, directory));
+  const [first, four] = [servers.slice(0, 3), servers[3]!];
+  first[0]!.type('lamp 4500');
+  await four.prints('1: lamp');
+  await four.prints('members 4', () => first.forEach((server) => server.type('members 4')));
+  await four.prints('leading');
+  await Promise.all(first.map((server) => server.kill()));
+  await new Server('5 create 4', directory).prints('1: lamp');
 }, 600_000);

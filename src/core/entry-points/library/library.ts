@@ -29,7 +29,10 @@ export interface PersistentStorage<T> extends PortableStorage<T> {}
 
 /** Opens logs on disk. Only one process at a time can have a given log open. */
 export const PersistentStorage = Object.freeze({
-  /** Creates a new log. Throws OMNIKV_STORAGE_EXISTS if one exists already. */
+  /**
+   * Creates a new log. Throws OMNIKV_STORAGE_EXISTS if one exists already. The path may be a mount
+   * point. Files in its `lost+found` prevent a new log, but only if your process can read that folder.
+   */
   create<T>(config: PersistentStorageSettings<T>): Promise<PersistentStorage<T>> {
     return PortableStorage.create(withPorts(config));
   },
