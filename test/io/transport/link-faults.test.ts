@@ -67,7 +67,7 @@ describe('a silent cut (N11)', () => {
     const [a, b] = await pair();
     a.links.setFaults(BOTH);
     await b.server.close();
-    await until(() => a.links.versionOf(2) === 0, 'the connection is gone');
+    await until(() => a.links.versionOf(2) === undefined, 'the connection is gone');
     expect(a.events).toEqual(['up 2']);
     expect(a.links.isUp(2)).toBe(true);
     a.links.setFaults([]);

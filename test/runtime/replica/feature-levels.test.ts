@@ -14,7 +14,7 @@ const NEW_OPERATION: Operation = { kind: 'decrement', key: 'n', by: 1n };
 
 /** A cluster with data whose peers all report `versions.all`. */
 function olderCluster() {
-  const versions = { all: 7 };
+  const versions: { all: number | undefined } = { all: 7 };
   const world = new ReplicaWorld(3, undefined, { versionOf: () => versions.all });
   const write = (operation: Operation) => {
     const leader = world.elect();
@@ -99,6 +99,17 @@ describe('the feature level', () => {
     expect(finish()).toMatchObject({ code: 'OMNIKV_OVERLOADED' });
     expect(finish()).toEqual({ kind: 'pong' });
     expect(levels()).toEqual([8, 8, 8]);
+  });
+
+  it('is not raised if the link to an older member has closed again when it is reported', () => {
+    const { world, versions, write, levels, restart } = olderCluster();
+    const [upgraded, older] = world.followers(world.elect());
+    versions.all = PROTOCOL_VERSIONS.highest;
+    restart(upgraded!.pid);
+    versions.all = undefined;
+    restart(older!.pid);
+    expect(write(NEW_OPERATION)).toMatchObject({ code: 'OMNIKV_UPGRADE_PENDING' });
+    expect(levels()).toEqual([1, 1, 1]);
   });
 
   it('is not raised while a member is older, and the error names that member', () => {

@@ -32,7 +32,7 @@ function sentTo(
     queue: (to: number) => sent.push(to) > 0,
     flush: () => undefined,
     rejectFrame: () => undefined,
-    versionOf: (pid: number) => versions[pid] ?? 0,
+    speaks: (pid: number, version: number) => (versions[pid] ?? 0) >= version,
     waitingBytes: () => 0,
   };
   sendToPeers(links, messages);
@@ -62,7 +62,7 @@ function linksWith({ waitingBytes = 0, version = 4 }) {
     queue: () => false,
     flush: () => undefined,
     rejectFrame: () => undefined,
-    versionOf: () => version,
+    speaks: (_pid: number, needed: number) => version >= needed,
     waitingBytes: () => waitingBytes,
   };
 }

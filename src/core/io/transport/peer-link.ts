@@ -145,9 +145,9 @@ export class PeerLink {
     return this.#isReportedUp;
   }
 
-  /** The negotiated protocol version, or 0 if the outbound connection is not open. */
-  get version(): number {
-    return this.#outbound.kind === 'open' ? this.#outbound.version : 0;
+  /** The negotiated protocol version, or undefined if the outbound connection is not open. */
+  get version(): number | undefined {
+    return this.#outbound.kind === 'open' ? this.#outbound.version : undefined;
   }
 
   get rttMs(): number | undefined {

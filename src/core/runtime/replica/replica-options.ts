@@ -70,10 +70,10 @@ export interface ReplicaOptions {
   /** Returns false while a snapshot chunk would delay heartbeats to the peer. Default: true. */
   readonly canSendChunkTo?: (pid: number) => boolean;
   /**
-   * The protocol version of a connected peer. Default: every peer is current, and the log's feature
-   * level (its format version) is raised when an operation first needs it.
+   * The protocol version of a peer, or undefined if its link has closed. Default: every peer is current,
+   * and the log's feature level (its format version) is raised when an operation first needs it.
    */
-  readonly versionOf?: (pid: number) => number;
+  readonly versionOf?: (pid: number) => number | undefined;
   /** The reader of the advice in rejections. Default: a user at a shell. */
   readonly audience?: Audience;
   /**
