@@ -55,7 +55,7 @@ const MODULES = {
   checker:   { imports: ['client', 'kv/operations', REAL_TIME], types: ['kv', 'wire', PORTS] },
   compat:    { imports: ['checker/recording', 'client', 'kv/model', 'kv/operations', REAL_TIME], types: ['kv', 'omnipaxos', 'wire', PORTS], node: ['util'] },
   load:      { imports: ['client', PORTS], types: ['kv'] },
-  simulator: { imports: ['archive/(model|read|write)', 'object-store/store', 'checker', 'client/(callback-client|coordination|reads)', 'redis-commands/(batch|model/errors)', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client', 'redis-commands/model'] },
+  simulator: { imports: ['archive/(model|read|write)', 'object-store/store', 'checker', 'client/(callback-client|coordination|reads)', 'redis-commands/(batch|model/errors)', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'transport/receipts', 'wire', PORTS], types: ['client', 'redis-commands/model'] },
   admin:     { imports: ['client', 'config', 'kv/model', 'kv/execute/execute-authority', 'wire/(archive-summary|client-traffic|node-conditions)', 'platform/node/(node-random|scrypt)', 'redis-commands/batch', BALLOT, LINK_FAULT, DISK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'redis-commands/batch', 'redis-commands/commands/feature-level', 'platform', 'port-services', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['execa', 'proper-lockfile', 'zod'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },

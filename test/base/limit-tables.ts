@@ -418,7 +418,12 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
     [
       'Silence of a node while a client waits',
       `${time(2 * nodeLink.SILENCE_MS)}, plus twice the handshake's duration over TCP`,
-      'The client reconnects and retries. A value must therefore upload within this time',
+      'The client reconnects and retries',
+    ],
+    [
+      'A link between hosts',
+      'At least 2 Mbit/s',
+      `A transfer may start again, as does any request after ${time(limits.MAX_TRANSFER_MS)}`,
     ],
     [
       'Round trip between nodes',

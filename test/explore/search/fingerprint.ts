@@ -19,6 +19,7 @@ const NOT_STATE = new Set(
     // Timers, and what decides only when a request is repeated.
     'asked _ticks _tick _resendTicks _askedAtTick _askedAtIdx _answeredAtTick _behindSince _hasGap',
     '_reportedIdx _lost _knownLeader _sources _silent _waitsSinceTick _unansweredCount',
+    '_delay _stage _isRepeated',
     // Flow control.
     'transferPace inflight inflightBytes windowBytes _fetchedBytes _fetchedPosition',
     // What only the real election and M6 read.

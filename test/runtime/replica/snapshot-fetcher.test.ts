@@ -43,6 +43,7 @@ function offerOf(digest: number): SnapshotOffer {
 function fetcherOf(send: (to: number) => void, unresponsive = new Set<number>()): SnapshotFetcher {
   return new SnapshotFetcher({
     isOccupied: () => false,
+    receivedBytes: () => 0,
     ...{
       store: STORE,
       offer: offerOf(7),
@@ -80,6 +81,7 @@ it.each([
     const snapshot = { ...offerOf(7).snapshot, sizeBytes: 2 * bytes.length };
     const fetcher = new SnapshotFetcher({
       isOccupied: () => false,
+      receivedBytes: () => 0,
       ...{ store: STORE, offer: { ...offerOf(7), snapshot, decidedIdx: 109 }, offeredBy: 2 },
       ...{ isFirst: example.isFirst, connected: new Set([2, leader]), send: () => undefined },
       leader: () => leader,
@@ -105,6 +107,7 @@ it('reports progress as a share of the decided log, not of the snapshot', () => 
   const snapshot = { ...offerOf(7).snapshot, sizeBytes: bytes.length };
   const fetcher = new SnapshotFetcher({
     isOccupied: () => false,
+    receivedBytes: () => 0,
     ...{ store: STORE, offer: { ...offerOf(7), snapshot, decidedIdx: 90 }, isFirst: true },
     ...{ offeredBy: 2, connected: new Set([2]), send: () => undefined, leader: () => 0 },
     isResponsive: () => true,
@@ -211,6 +214,7 @@ it('asks the leader only for the head of its offer, which makes it keep the snap
   const asked: string[] = [];
   const fetcher = new SnapshotFetcher({
     isOccupied: () => false,
+    receivedBytes: () => 0,
     ...{
       store: STORE,
       offer: offerOf(7),
@@ -234,6 +238,7 @@ it("requests a dead node's outstanding chunks from another node at once", () => 
   const connected = new Set([2, leader]);
   const fetcher = new SnapshotFetcher({
     isOccupied: () => false,
+    receivedBytes: () => 0,
     ...{ store: STORE, offer: offerOf(7), isFirst: true, offeredBy: 2, connected },
     send: (to) => asked.push(to),
     leader: () => leader,
@@ -257,6 +262,7 @@ it('does not keep re-requesting chunks over a slow link', () => {
   let [askedCount, isOver] = [0, false];
   const fetcher = new SnapshotFetcher({
     isOccupied: () => false,
+    receivedBytes: () => 0,
     store: {
       ...STORE,
       create: () => ({ ...STORE.create(0), write: (_chunk, done) => done(undefined) }),
@@ -287,6 +293,7 @@ it('rejects a snapshot that it cannot read, because naming it in the log is irre
   const ends: unknown[] = [];
   const fetcher = new SnapshotFetcher({
     isOccupied: () => false,
+    receivedBytes: () => 0,
     ...{ store: STORE, offer: offerOf(7), isFirst: true, offeredBy: 2, connected: new Set([2]) },
     send: () => undefined,
     leader: () => 0,
@@ -309,6 +316,7 @@ describe('an offer', () => {
     } as unknown as Consensus;
     const snapshots = new Snapshots({
       isOccupied: () => false,
+      receivedBytes: () => 0,
       ...{ pid: 1, consensus, stateMachine: new KvStateMachine(), connected: new Set([2, leader]) },
       settings: { store: STORE, clusterId: '0'.repeat(32) },
       requestCount: () => 0,

@@ -68,21 +68,24 @@ describe('on slow links, a leader is replaced', () => {
   });
 });
 
-it('a relayed write crosses a slow link once', async () => {
-  const { cluster, world, followers } = await slowLinkCluster();
-  const value = { kind: 'bytes', value: new Uint8Array(BYTES_PER_SECOND) } as const;
-  const operation = { kind: 'put', key: 'large', value, condition: undefined } as const;
-  const command = { kind: 'oneShot', nonce: new Uint8Array(16), floorIdx: 0, operation } as const;
-  const body = { kind: 'execute', command } as const;
-  const request = { id: 1, deadlineMs: 5_000, isRelayable: true, body, commandBytes: undefined };
-  const replies: string[] = [];
-  world.node(followers[0]).handle((replica) => {
-    replica.submit({ reply: (_id, { kind }) => void replies.push(kind) }, request);
-  });
-  await cluster.pass(2_200);
-  expect(replies).toEqual(['executed']);
-  expect(world.marks.counts()['request relayed']).toBe(1);
-});
+it.each([5_000, 500])(
+  'a relayed write with a deadline of %i ms crosses a slow link once',
+  async (deadlineMs) => {
+    const { cluster, world, followers } = await slowLinkCluster();
+    const value = { kind: 'bytes', value: new Uint8Array(BYTES_PER_SECOND) } as const;
+    const operation = { kind: 'put', key: 'large', value, condition: undefined } as const;
+    const command = { kind: 'oneShot', nonce: new Uint8Array(16), floorIdx: 0, operation } as const;
+    const body = { kind: 'execute', command } as const;
+    const request = { id: 1, deadlineMs, isRelayable: true, body, commandBytes: undefined };
+    const replies: string[] = [];
+    world.node(followers[0]).handle((replica) => {
+      replica.submit({ reply: (_id, { kind }) => void replies.push(kind) }, request);
+    });
+    await cluster.pass(2_200);
+    expect(replies).toEqual(['executed']);
+    expect(world.marks.counts()['request relayed']).toBe(1);
+  },
+);
 
 it('steady writes do not keep a leader whose links have a long delay', async () => {
   const { cluster, world, put, leader, followers, setWeather } = await slowLinkCluster(FAIR);

@@ -5,6 +5,8 @@ import { MiB } from './units.js';
 export const DEFAULT_COMMAND_TIMEOUT_MS = 5_000;
 /** A command that sends many requests retries each for this long, unless it has `--timeout`. */
 export const LONG_COMMAND_TIMEOUT_MS = 60_000;
+/** Progress extends the time of one request only up to this, so that a trickle cannot hold memory (R14). */
+export const MAX_TRANSFER_MS = 600_000;
 
 /**
  * The most writes that may wait on a node to be proposed. The same limit applies separately to the

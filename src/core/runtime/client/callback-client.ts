@@ -208,11 +208,10 @@ export class CallbackClient implements Sender {
     busyMs,
     isPersistent,
     awaitsOutcome,
+    isTransfer,
   }: SendOptions): CallLimits {
-    if (
-      (deadlineMs ?? signal ?? attemptMs ?? busyMs ?? isPersistent ?? awaitsOutcome) === undefined
-    )
-      return this.#defaults;
+    const given = deadlineMs ?? signal ?? attemptMs ?? busyMs ?? isPersistent ?? awaitsOutcome;
+    if ((given ?? isTransfer) === undefined) return this.#defaults;
     return {
       deadlineMs: deadlineMs ?? this.#defaults.deadlineMs,
       signal: signal ?? this.#defaults.signal,
@@ -220,6 +219,7 @@ export class CallbackClient implements Sender {
       busyMs,
       isPersistent: isPersistent ?? this.#defaults.isPersistent,
       awaitsOutcome,
+      isTransfer,
     };
   }
 

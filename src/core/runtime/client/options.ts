@@ -128,6 +128,11 @@ export interface SendOptions extends Omit<CallOptions, 'signal'> {
    */
   readonly awaitsOutcome?: boolean;
   /**
+   * The deadline counts from the last moment at which a large request or response made progress on the
+   * call's connection (R14). This is for omnikv's own transfers, never for a deadline that a user has set.
+   */
+  readonly isTransfer?: boolean;
+  /**
    * Delays a write under a session until the gate opens. Its deadline runs meanwhile. Renewals and
    * releases of locks are not delayed.
    */

@@ -32,10 +32,11 @@ export function persistentClient({ sender }: Client, options: PersistenceOptions
     const { deadlineMs = options.deadlineMs, signal = options.signal } = given;
     if (cluster === 'lost' || deadlineMs < options.deadlineMs) return { ...given, signal };
     const isPersistent = given.isPersistent ?? cluster === 'answers';
-    if (deadlineMs >= LONG_COMMAND_TIMEOUT_MS) return { ...given, isPersistent, signal };
+    const extended = { ...given, isPersistent, isTransfer: true, signal };
+    if (deadlineMs >= LONG_COMMAND_TIMEOUT_MS) return extended;
     // A leader that is cut off holds a write until its attempt ends. The next attempt finds the new leader.
     const attemptMs = given.attemptMs ?? deadlineMs;
-    return { ...given, deadlineMs: LONG_COMMAND_TIMEOUT_MS, attemptMs, isPersistent, signal };
+    return { ...extended, deadlineMs: LONG_COMMAND_TIMEOUT_MS, attemptMs };
   };
   return new Client({
     send: (request, given, settle) => {

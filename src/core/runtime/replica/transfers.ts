@@ -38,6 +38,8 @@ interface Inbound {
 }
 
 export class Transfers {
+  /** The bytes that have arrived from all peers. */
+  receivedBytes = 0;
   readonly #options: TransfersOptions;
   readonly #inbound = new Map<number, Inbound>();
 
@@ -50,9 +52,17 @@ export class Transfers {
     return this.#options.clock.nowMs() - this.#inboundOf(pid).slowAtMs < OCCUPIED_MS;
   }
 
+  /** When a slow frame last made progress to or from any peer. */
+  get movedAtMs(): number {
+    let atMs = -Infinity;
+    for (const { slowAtMs } of this.#inbound.values()) atMs = Math.max(atMs, slowAtMs);
+    return atMs;
+  }
+
   /** See `Replica.bytesArrived`. */
   onBytes(from: number, sizeBytes: number, openBytes: number): void {
     const link = this.#inboundOf(from);
+    this.receivedBytes += sizeBytes;
     link.sizeBytes += sizeBytes;
     if (link.sizeBytes < BULK_BYTES && openBytes === 0 && link.openedAtMs === Infinity) return;
     const nowMs = this.#options.clock.nowMs();

@@ -10,7 +10,11 @@ import type { AnswerTo } from '../../logic/wire/requests.js';
 import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
 import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
-import { readLogPages, reportArchive } from '../../runtime/client/archive-calls.js';
+import {
+  LOG_READ_OPTIONS,
+  readLogPages,
+  reportArchive,
+} from '../../runtime/client/archive-calls.js';
 import type { Client } from '../../runtime/client/index.js';
 import { nextTurn } from '../backup/ended.js';
 import { openNewSnapshot } from '../backup/new-snapshot.js';
@@ -152,13 +156,16 @@ export class RealCluster implements ArchivedCluster {
       const entries = await this.#continue(this.#backlog);
       if (entries.length > 0) return { ...leader, entries, isContinued: true };
     }
-    const leader = await client.send({ kind: 'decidedLog', fromIdx });
+    const leader = await client.send({ kind: 'decidedLog', fromIdx }, LOG_READ_OPTIONS);
     const unpacked = unpackEntries(leader.entries);
     if (!unpacked.ok) throw new OmnikvError('OMNIKV_PROTOCOL', unpacked.error.reason);
     const nextIdx = fromIdx + unpacked.value.length;
     const backlogOf = (node: number | undefined): Backlog => {
       const range = { fromIdx: nextIdx, toIdx: leader.decidedIdx };
-      const pages = readLogPages((request) => client.send(request, { node }), range);
+      const pages = readLogPages(
+        (request) => client.send(request, { ...LOG_READ_OPTIONS, node }),
+        range,
+      );
       return (this.#backlog = { leader, pages, nextIdx, usedAtMs: performance.now() });
     };
     backlogOf(undefined);

@@ -14,7 +14,7 @@ export async function downloadSnapshot(
   { node, snapshotIdx }: { readonly node: number; readonly snapshotIdx: number },
   signal: AbortSignal | undefined,
 ): Promise<TemporaryFile | undefined> {
-  const options = { node, signal, deadlineMs: SNAPSHOT_DOWNLOAD_IDLE_MS };
+  const options = { node, signal, deadlineMs: SNAPSHOT_DOWNLOAD_IDLE_MS, isTransfer: true };
   const request = (position: number) => {
     const piece = client.send({ kind: 'snapshotBytes', snapshotIdx, position }, options);
     // After one piece has failed, the later ones are never awaited.

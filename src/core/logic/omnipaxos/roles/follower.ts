@@ -175,11 +175,13 @@ export class Follower<T> {
   /**
    * Handles a peer's decided index. Without a ballot it proves nothing about this log, so this
    * server only requests the missing decided entries from that peer, and only after an election
-   * timeout without progress.
+   * timeout without progress. A large message of the leader that is still arriving is progress, and
+   * the peer may be behind the same narrow link (R14).
    */
   handleDecidedHint(from: Pid, decidedIdx: LogIndex): void {
-    const { log, electionTickTimeout } = this.#context;
+    const { log, election, electionTickTimeout } = this.#context;
     if (decidedIdx <= log.decidedIdx) return;
+    if (election.backlogs.has(log.promise.pid)) this.#behindSince = undefined;
     if (this.#behindSince?.decidedIdx !== log.decidedIdx) {
       this.#behindSince = { tick: this.#tick, decidedIdx: log.decidedIdx };
     } else if (this.#tick - this.#behindSince.tick >= electionTickTimeout) {

@@ -62,6 +62,8 @@ export interface Ending {
   readonly isInDoubt: boolean;
   readonly requestId: string | undefined;
   readonly refusal: Refusal | undefined;
+  /** Whether the deadline has passed while a large request or response was making progress. */
+  readonly isLinkMoving: boolean;
   readonly waitedMs: number;
   readonly nodeCount: number;
   readonly reachableCount: number;
@@ -69,9 +71,16 @@ export interface Ending {
   readonly connectError: OmnikvError | undefined;
 }
 
+const STILL_MOVING =
+  ', while data was still crossing a slow link; raise --timeout, or deadlineMs in a program';
+
 /** Returns the error for a call that got no response by its deadline, or that fails early. */
 export function errorOf(ending: Ending): OmnikvError {
   if (ending.isInDoubt) return unknownOutcome(ending);
+  if (ending.isLinkMoving) {
+    const message = `no answer within ${Math.round(ending.waitedMs)} ms${STILL_MOVING}`;
+    return new OmnikvError('OMNIKV_TIMEOUT', message);
+  }
   if (isQuorumMissing(ending.refusal)) {
     const { reachableCount, nodeCount } = ending;
     return new OmnikvError(
@@ -106,8 +115,9 @@ export function abortedError(
 
 function unknownOutcome(ending: Ending): UnknownOutcomeError {
   const { requestId } = ending;
+  const cause = ending.isLinkMoving ? STILL_MOVING : '';
   return new UnknownOutcomeError(
-    `the request was sent, and its outcome is not known after ${Math.round(ending.waitedMs)} ms`,
+    `the request was sent, and its outcome is not known after ${Math.round(ending.waitedMs)} ms${cause}`,
     {
       requestId,
       ...(requestId === undefined

@@ -14,7 +14,7 @@ import { nonceKey } from '../../../logic/kv/model/nonce.js';
 import { hasEqualBytes } from '../../../base/bytes.js';
 import { MAX_WAITING_REQUESTS } from '../../../base/limits.js';
 import type { ClientCommand } from '../../../logic/wire/client-messages.js';
-import type { Proposal, Waiter } from './request.js';
+import { isStillTravelling, type Proposal, type Waiter } from './request.js';
 
 /**
  * How many settled proposals at the front of the queue, or idle sessions, accumulate before they
@@ -126,9 +126,10 @@ export class PendingProposals {
 
   /**
    * Removes and returns the waiters whose deadline has passed. An original request is removed with
-   * its proposal, which stays pending as long as one of its retries waits.
+   * its proposal, which stays pending as long as one of its retries waits. `movedAtMs` is
+   * `Transfers.movedAtMs`.
    */
-  takeExpired(nowMs: number): readonly Waiter[] {
+  takeExpired(nowMs: number, movedAtMs = -Infinity): readonly Waiter[] {
     const expired: Waiter[] = [];
     for (const proposal of this.all()) {
       proposal.duplicates &&= proposal.duplicates.filter((retry) => {
@@ -138,6 +139,7 @@ export class PendingProposals {
         return false;
       });
       if (proposal.deadlineAtMs > nowMs || (proposal.duplicates?.length ?? 0) > 0) continue;
+      if (isStillTravelling(proposal, nowMs, movedAtMs)) continue;
       expired.push(proposal);
       this.settle(proposal);
     }

@@ -258,8 +258,8 @@ export class Proposer {
     for (const proposal of this.#takeArrived()) refuse(proposal, refusal);
   }
 
-  expire(nowMs: number): void {
-    for (const waiter of this.#pending.takeExpired(nowMs)) {
+  expire(nowMs: number, movedAtMs: number): void {
+    for (const waiter of this.#pending.takeExpired(nowMs, movedAtMs)) {
       answerUnknown(waiter, 'the deadline passed before the request was known to be decided');
     }
     for (const proposal of this.#takeArrived()) {

@@ -14,7 +14,12 @@
  * the client retries (C4).
  */
 
-import { RELAY_FOR_OTHERS_MS, RELAY_TIMEOUT_MS, RELAY_SUSPICION_MS } from '../../../base/limits.js';
+import {
+  MAX_TRANSFER_MS,
+  RELAY_FOR_OTHERS_MS,
+  RELAY_TIMEOUT_MS,
+  RELAY_SUSPICION_MS,
+} from '../../../base/limits.js';
 import type { ServerReply, ServerReplyBody } from '../../../logic/wire/client-messages.js';
 import type { ReplicaRequest } from '../../../logic/wire/client-request-codec.js';
 import type { ReceivedRelay, RelayMessage } from '../../../logic/wire/relay-codec.js';
@@ -147,8 +152,8 @@ export class Relay {
   /** Fails requests at their deadline, and retries unanswered ones. Called every few ticks. */
   onTick(nowMs: number): void {
     for (const relayed of this.#relayed.all()) {
-      if (nowMs >= relayed.deadlineAtMs) this.#lose(relayed, DEADLINE_PASSED);
-      else if (this.#options.isOccupied(relayed.via)) relayed.sentAtMs = nowMs;
+      if (this.#options.isOccupied(relayed.via)) relayed.sentAtMs = relayed.movedAtMs = nowMs;
+      if (nowMs >= endOf(relayed)) this.#lose(relayed, DEADLINE_PASSED);
       else if (relayed.isOwn && nowMs - relayed.sentAtMs >= relayed.timeoutMs) {
         this.#suspect(relayed.via, nowMs);
         relayed.timeoutMs *= 2;
@@ -168,7 +173,12 @@ export class Relay {
   #begin(fields: Waiter & Pick<Relayed, 'request' | 'via' | 'isOwn'>, nowMs: number): void {
     // One round trip to the neighbour, one from there to the leader, and one to decide.
     const timeoutMs = RELAY_TIMEOUT_MS + 3 * this.#options.roundTripMs();
-    const relayed = this.#relayed.add({ ...fields, timeoutMs, sentAtMs: nowMs });
+    const relayed = this.#relayed.add({
+      ...fields,
+      timeoutMs,
+      sentAtMs: nowMs,
+      movedAtMs: -Infinity,
+    });
     if (relayed === undefined) refuse(fields, TOO_MANY);
     else this.#send(relayed, fields.via, nowMs);
   }
@@ -228,6 +238,14 @@ export class Relay {
     if (isWrite) answerUnknown(relayed, 'the request was relayed, but no result came back');
     else refuse(relayed, refusal);
   }
+}
+
+/**
+ * A request outlasts its deadline while the link makes progress (R14). Its client would only send it
+ * again, and a large copy would miss the deadline too. A client that has its own deadline keeps it.
+ */
+function endOf({ arrivedAtMs, deadlineAtMs, movedAtMs, timeoutMs }: Relayed): number {
+  return Math.max(deadlineAtMs, Math.min(movedAtMs + timeoutMs, arrivedAtMs + MAX_TRANSFER_MS));
 }
 
 /**

@@ -15,6 +15,8 @@ export interface Relayed extends Waiter {
   readonly isOwn: boolean;
   via: number;
   sentAtMs: number;
+  /** When a slow frame last made progress on the link to `via`. */
+  movedAtMs: number;
   /** How long to wait for the next answer; doubled after each timeout. */
   timeoutMs: number;
   /** The nodes that may still answer. */

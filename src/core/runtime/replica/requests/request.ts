@@ -6,6 +6,7 @@
  * certainly not applied") or unknown (C4).
  */
 
+import { MAX_TRANSFER_MS } from '../../../base/limits.js';
 import type { Actor } from '../../../base/audit.js';
 import type { ErrorId } from '../../../base/errors.js';
 import type {
@@ -128,3 +129,19 @@ export const DEADLINE_PASSED: Refusal = {
   message: 'the deadline passed before the request was proposed',
   leader: 0,
 };
+
+/** Sending a smaller write again costs little, even on a slow link. */
+const LARGE_WRITE_BYTES = 64 * 1_024;
+
+/**
+ * Whether a proposed write outlasts its deadline, because a slow link to a peer has made progress at
+ * `movedAtMs`. After an "unknown", the client would only upload the whole write again (R14).
+ */
+export function isStillTravelling(
+  { sizeBytes, arrivedAtMs, deadlineAtMs }: Waiter & { readonly sizeBytes: number },
+  nowMs: number,
+  movedAtMs: number,
+): boolean {
+  if (sizeBytes < LARGE_WRITE_BYTES || nowMs - arrivedAtMs > MAX_TRANSFER_MS) return false;
+  return nowMs - movedAtMs < deadlineAtMs - arrivedAtMs;
+}

@@ -75,6 +75,7 @@ function observedConnector({ id, world, life, onAttempt }: GatewayProcessOptions
         onAttempt(request.body);
         return connection.send(request);
       },
+      receivedBytes: () => connection.receivedBytes?.() ?? 0,
       close: () => connection.close(),
     };
   };

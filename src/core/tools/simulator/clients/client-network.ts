@@ -12,6 +12,7 @@ import { checksumOf, type EventTrace } from '../base/event-trace.js';
 import type { Life } from '../base/life.js';
 import type { RunPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
+import { bottleneckBetween, type HostLink } from '../network/host-link.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
 import { SimulatedConnection } from './simulated-connection.js';
 
@@ -30,6 +31,8 @@ export type AnswerListener = (body: ServerReplyBody) => void;
 export class ClientNetwork {
   /** A test sets this to add a one-way latency between all clients and a node. */
   readonly distancesUs = new Map<number, number>();
+  /** The clients and the nodes on distant hosts. A change affects only later connections. */
+  readonly hosts = { ofClients: new Map<number, HostLink>(), ofNodes: new Map<number, HostLink>() };
   readonly #options: ClientNetworkOptions;
   /** For each node, the connections that must be closed when it dies. */
   readonly #connections = new Map<number, SimulatedConnection[]>();
@@ -49,13 +52,20 @@ export class ClientNetwork {
     return (pid, handlers) => {
       const { queue, prng, plan, nodes, onRequest, trace } = this.#options;
       const node = nodes.get(pid)!;
+      const [here, there] = [this.hosts.ofClients.get(clientId), this.hosts.ofNodes.get(pid)];
       const connection = new SimulatedConnection({
+        bottlenecks: {
+          toNode: bottleneckBetween(here, there),
+          toClient: bottleneckBetween(there, here),
+        },
         queue,
         client,
         node,
         handlers,
-        // With a limit of one byte, the client meets backpressure after every request.
-        highWaterBytes: prng.pick([1, CLIENT_HIGH_WATER_BYTES]),
+        // With a limit of one byte, the client meets backpressure after every request. On a distant
+        // host, that would allow only one request for each crossing.
+        highWaterBytes:
+          here === there ? prng.pick([1, CLIENT_HIGH_WATER_BYTES]) : CLIENT_HIGH_WATER_BYTES,
         drawLatencyUs: () => {
           const distanceUs = this.distancesUs.get(pid) ?? 0;
           return (

@@ -57,7 +57,11 @@ export class Connection {
   /** With `splitAt`, the frame arrives in two chunks, each with its own latency. */
   send(frame: Uint8Array, splitAt?: number): void {
     if (this.#state !== 'open') return;
-    if (this.path.weather.bytesPerSecond !== undefined) {
+    if (this.path.bottleneck !== undefined) {
+      this.path.bottleneck.carry(this, frame, (piece, isFrameEnd) => {
+        if (this.#state === 'open') this.#enqueue(piece, { isFrameEnd });
+      });
+    } else if (this.path.weather.bytesPerSecond !== undefined) {
       for (let at = 0; at < frame.length; at += PIECE_BYTES) {
         const end = at + PIECE_BYTES;
         this.#enqueue(frame.subarray(at, end), { isFrameEnd: end >= frame.length });
@@ -81,6 +85,7 @@ export class Connection {
   /** Ends the connection and drops everything in flight. */
   end(): void {
     this.#state = 'ended';
+    this.path.bottleneck?.drop(this);
     this.#chunks = [];
     this.#first = 0;
     this.#apart = [];

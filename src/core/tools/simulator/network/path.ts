@@ -8,6 +8,7 @@
 
 import type { NetworkPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
+import type { Bottleneck } from './host-link.js';
 
 /** Temporary loss and latency on one path, in addition to the run's network-wide faults. */
 export interface LinkWeather {
@@ -23,6 +24,8 @@ export const FAIR: LinkWeather = { lossProbability: 0, extraLatencyUs: 0 };
 export class Path {
   isCut = false;
   weather = FAIR;
+  /** The link of a distant host, if one of the two nodes is there. */
+  bottleneck: Bottleneck | undefined;
   /** Nothing arrives before this time. Frames in flight are delayed, not lost. */
   clogUntilUs = 0;
   readonly from: number;
@@ -56,6 +59,7 @@ export class Path {
     const { minLatencyUs, meanLatencyUs, distanceUs, siteCount } = this.#plan;
     const latencyUs = minLatencyUs + this.prng.exponential(meanLatencyUs);
     const isFar = (this.from - this.to) % siteCount !== 0;
-    return Math.round(latencyUs + (isFar ? distanceUs : 0) + this.weather.extraLatencyUs);
+    const extraUs = this.weather.extraLatencyUs + (this.bottleneck?.latencyUs ?? 0);
+    return Math.round(latencyUs + (isFar ? distanceUs : 0) + extraUs);
   }
 }

@@ -16,6 +16,7 @@ import type { NetworkPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 import { Connection } from './connection.js';
 import { FrameFate, type NetworkEvent } from './frame-fate.js';
+import type { HostLink } from './host-link.js';
 import { LinkEnd } from './link-end.js';
 import { FAIR, Path, type LinkWeather } from './path.js';
 
@@ -144,6 +145,14 @@ export class SimulatedNetwork {
   /** Sets the extra loss and latency of a path until the next call. Connections stay open. */
   setWeather(from: number, to: number, weather: LinkWeather): void {
     this.#path(from, to).weather = weather;
+  }
+
+  /** Puts a node that has not started yet on a distant host. All other nodes must exist by now. */
+  place(pid: number, host: HostLink): void {
+    for (const path of this.#pathsFrom(pid).values()) {
+      path.bottleneck = host.outbound;
+      this.#path(path.to, pid).bottleneck = host.inbound;
+    }
   }
 
   /** Whether both ends hold this direction's connection. It may still be silently cut. */

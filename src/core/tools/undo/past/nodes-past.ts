@@ -154,7 +154,7 @@ export class NodesPast implements Past {
     range: { fromIdx: number; toIdx: number },
   ): AsyncGenerator<Uint8Array[], void> {
     const { nodeClient, signal } = this.#access;
-    const options = { node, signal, deadlineMs: SNAPSHOT_DOWNLOAD_IDLE_MS };
+    const options = { node, signal, deadlineMs: SNAPSHOT_DOWNLOAD_IDLE_MS, isTransfer: true };
     try {
       yield* readLogPages((request) => nodeClient.send(request, options), range);
     } catch (error) {
