@@ -18,6 +18,7 @@ import { CONFIRMED_READ_MUTANTS } from './mutants/confirmed-reads.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
 import { COST_MUTANTS } from './mutants/costs.js';
 import { DISK_MUTANTS } from './mutants/disk.js';
+import { DISTANT_HOST_MUTANTS } from './mutants/distant-host.js';
 import { DAMAGE_MUTANTS } from './mutants/damage.js';
 import { DOWNTIME_MUTANTS } from './mutants/downtime.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
@@ -97,6 +98,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONFIRMED_READ_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...SLOW_LINK_MUTANTS,
+  ...DISTANT_HOST_MUTANTS,
   ...PREFERRED_LEADER_MUTANTS,
   ...FULL_STORE_MUTANTS,
   ...EVICTION_MUTANTS,

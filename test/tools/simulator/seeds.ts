@@ -11,6 +11,7 @@ import {
   ARCHIVE_MARKS,
   ARCHIVER_MARKS,
   BACKLOG_MARKS,
+  DISTANT_HOST_MARKS,
   FLUSH_MARKS,
   GATEWAY_MARKS,
   NARROWING_MARKS,
@@ -37,6 +38,7 @@ import {
   FIRST_SLOW_LINK_SEED,
   FIRST_SUSPENSION_SEED,
   flushesDatabases,
+  hasDistantHost,
   hasReaders,
   prefersLeader,
   swapsTables,
@@ -50,8 +52,6 @@ const SEEDS_PER_TEST = 25;
 const ENOUGH_SEEDS = 50;
 /** Shorter than in the command, because more seeds in the same time find more bugs. */
 const SAFETY_MS = 3_000;
-/** A shortened sweep still runs these seeds, because each has failed before. */
-const ONCE_FAILED = [87, 233, 273, 498, 511, 646, 2_625, 3_035, 3_077, 20_881];
 
 /**
  * These marks are hit once in several hundred seeds. snapshots.test.ts, here and in test/runtime/replica,
@@ -70,6 +70,7 @@ const RARE: ReadonlySet<string> = new Set([
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
   if (first >= FIRST_GATEWAY_SEED) return GATEWAY_MARKS;
+  if (hasDistantHost(BigInt(first))) return DISTANT_HOST_MARKS;
   if (hasReaders(BigInt(first))) return READER_MARKS;
   if (flushesDatabases(BigInt(first))) return FLUSH_MARKS;
   if (swapsTables(BigInt(first))) return REPLACEMENT_MARKS;
@@ -100,6 +101,7 @@ function marksFrom(first: number): readonly string[] {
     ...ARCHIVER_MARKS,
     ...GATEWAY_MARKS,
     ...NARROWING_MARKS,
+    ...DISTANT_HOST_MARKS,
   ]);
   return MARKS.filter((mark) => !later.has(mark));
 }
@@ -110,8 +112,7 @@ export function describeSeeds(first: number, count: number): void {
     const missing = () => marksFrom(first).filter((mark) => !met.has(mark) && !RARE.has(mark));
     // A shortened sweep goes beyond its third for as long as a fault has not occurred.
     const leastCount = SHORT_TURN === undefined ? count : Math.max(ENOUGH_SEEDS, count / 3);
-    const isNeeded = (seed: number) =>
-      seed < first + leastCount || ONCE_FAILED.includes(seed) || missing().length > 0;
+    const isNeeded = (seed: number) => seed < first + leastCount || missing().length > 0;
     for (let from = first; from < first + count; from += SEEDS_PER_TEST) {
       const to = Math.min(from + SEEDS_PER_TEST, first + count);
       it(

@@ -27,6 +27,7 @@ import { ACCOUNTS, TransferCheck } from './checks/transfers.js';
 import { Application } from './clients/application.js';
 import { startBank } from './clients/bank.js';
 import { startCache } from './clients/cache.js';
+import { DistantHost } from './distant-host/distant-host.js';
 import { describeCall } from './process/connection.js';
 import { startPubSub } from './clients/pubsub.js';
 import { startQueues, startWaiterPairs } from './clients/queues.js';
@@ -53,6 +54,11 @@ export async function simulateSeed(options: SimulationOptions): Promise<Simulati
   };
   process.on('unhandledRejection', onError);
   const loop = new EventLoop(world);
+  if (plan.distantHost !== undefined) {
+    await new DistantHost(loop, plan.distantHost, prng.split('distant host')).run().catch(onError);
+    process.off('unhandledRejection', onError);
+    return run.finish();
+  }
   const fleet = new GatewayFleet(loop, plan.gateways, prng.split('gateways'));
   const application = new Application(loop, fleet, plan.gateways, prng.split('Redis clients'));
   await runClients(run, application).catch(onError);

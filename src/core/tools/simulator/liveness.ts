@@ -142,7 +142,8 @@ export function requireNewMember(world: World): void {
   }
 }
 
-function askForMember(world: World, pid: number): void {
+/** Asks the leader, if there is one, to add the node and to remove all damaged members. */
+export function askForMember(world: World, pid: number): void {
   const leader = world.pids.find((each) => {
     const node = world.node(each);
     return node.state === 'running' && node.consensus.status().isServing;

@@ -9,6 +9,7 @@
 import { checkHistory } from '../checker/index.js';
 import { ArchiveRun } from './archive/archive-run.js';
 import {
+  drawDistantHostPlan,
   drawGatewayPlan,
   drawPlan,
   drawSwapPlan,
@@ -30,6 +31,7 @@ import {
   swapsTables,
   drawFlushPlan,
   drawReaderPlan,
+  hasDistantHost,
   hasReaders,
   flushesDatabases,
   type RunPlan,
@@ -129,16 +131,22 @@ function hasFeaturesFrom(options: SimulationOptions, first: bigint): boolean {
   return workload === undefined && seed >= first && !runsGateways(seed) && !isPlain(options);
 }
 
-/** Runs with readers, and most with narrowing, omit the costly features, so that more fit in a search. */
+/**
+ * Runs with readers or a distant host, and most with narrowing, omit the costly features, so that more
+ * fit in a search.
+ */
 function isPlain(options: SimulationOptions): boolean {
-  if (options.workload === undefined && hasReaders(options.seed)) return true;
-  return narrowingOf(options) !== undefined && options.seed % 10n !== 0n;
+  const { seed, workload } = options;
+  if (workload === undefined && (hasReaders(seed) || hasDistantHost(seed))) return true;
+  return narrowingOf(options) !== undefined && seed % 10n !== 0n;
 }
 
 function planOf(options: SimulationOptions, prng: Prng): RunPlan {
   const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, workload } = options;
   if (workload === undefined && runsGateways(options.seed))
     return drawGatewayPlan(prng.split('plan'), nodeCount, safetyMs);
+  if (workload === undefined && hasDistantHost(options.seed))
+    return drawDistantHostPlan(prng.split('plan'), nodeCount);
   if (workload === undefined && swapsTables(options.seed))
     return drawSwapPlan(prng.split('plan'), nodeCount, safetyMs);
   if (workload === undefined && flushesDatabases(options.seed))
@@ -180,7 +188,9 @@ export function startRun(options: SimulationOptions): StartedRun {
     onTrace,
     workload,
     onExit: (pid) => nemesisBox.nemesis?.restartLater(pid),
-    onPartSent: (pid) => nemesisBox.nemesis?.interruptParts(pid),
+    onPartSent: (pid) => {
+      if (plan.distantHost === undefined) nemesisBox.nemesis?.interruptParts(pid);
+    },
   });
   const nemesis = new Nemesis({
     plan: plan.nemesis,

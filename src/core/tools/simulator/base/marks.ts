@@ -101,6 +101,15 @@ export const BACKLOG_MARKS = [
   'leader replaced on slow links',
 ] as const;
 
+/** The marks of runs with a host behind a narrow link. */
+export const DISTANT_HOST_MARKS = [
+  'overload of a distant gateway ended',
+  'distant node joined by the log',
+  'distant node joined by a snapshot',
+  'large write of a distant gateway',
+  'log read by a distant archiver',
+] as const;
+
 /** The marks of runs with Redis gateways. */
 export const GATEWAY_MARKS = [
   'gateway killed',
@@ -213,6 +222,7 @@ export const MARKS = [
   ...ARCHIVER_MARKS,
   ...GATEWAY_MARKS,
   ...NARROWING_MARKS,
+  ...DISTANT_HOST_MARKS,
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

@@ -8,6 +8,7 @@
  */
 
 import { WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
+import { MiB } from '../../../base/limits/units.js';
 import type { FlexibleQuorum } from '../../../base/membership.js';
 import type { SnapshotDistances } from '../../../runtime/replica/snapshot/snapshotter.js';
 import type { Prng } from './prng.js';
@@ -22,6 +23,7 @@ export type RedisPlan = Readonly<ReturnType<typeof drawRedis>>;
 export type SlowDiskPlan = Readonly<ReturnType<typeof drawSlowDisks>>;
 export type OutagePlan = Readonly<ReturnType<typeof drawOutages>>;
 export type GatewayPlan = Readonly<ReturnType<typeof drawGateways>>;
+export type DistantHostPlan = Readonly<ReturnType<typeof drawDistantHost>>;
 export type CachePlan = Readonly<ReturnType<typeof drawCache>>;
 export type PreferencePlan = Readonly<ReturnType<typeof drawPreference>>;
 export type NarrowingPlan = Readonly<ReturnType<typeof drawNarrowing>>;
@@ -144,6 +146,14 @@ export function hasReaders(seed: bigint): boolean {
   return seed >= FIRST_READER_SEED && seed <= LAST_READER_SEED;
 }
 
+export const FIRST_DISTANT_HOST_SEED = 17_001n;
+const LAST_DISTANT_HOST_SEED = 18_000n;
+
+/** In one range of seeds, a gateway, an archiver and a new node share one narrow link (R14). */
+export function hasDistantHost(seed: bigint): boolean {
+  return seed >= FIRST_DISTANT_HOST_SEED && seed <= LAST_DISTANT_HOST_SEED;
+}
+
 /** Only an even number of members has a half that is too small for an ordinary quorum. */
 const NARROWING_NODE_COUNTS = [2, 2, 3, 4, 4, 4, 4, 4, 5, 6];
 
@@ -216,6 +226,8 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     parts: usesRedis && options.hasSmallParts === true ? drawParts(prng.split('parts')) : undefined,
     /** Only `drawGatewayPlan` sets this. */
     gateways: undefined as GatewayPlan | undefined,
+    /** Only `drawDistantHostPlan` sets this. */
+    distantHost: undefined as DistantHostPlan | undefined,
     slowDisks,
     countsDowntime,
     narrowing: options.narrows && drawNarrowing(prng.split('narrowing'), options.narrows),
@@ -272,6 +284,87 @@ export function drawGatewayPlan(prng: Prng, nodeCount: number | undefined, safet
     disk: isCache ? { ...plan.disk, capacityBytes: Infinity } : plan.disk,
     clients: { ...plan.clients, count: own.chance(0.1) && !isCache ? 1 : 0 },
     faults: [...plan.faults.filter((name) => !isCache || name !== 'full disk'), ...faults.present],
+  };
+}
+
+/**
+ * The plan of a run with a distant host. That run bounds the time and the bytes of each transfer, so it
+ * has no faults. It moves megabytes, so its files have realistic sizes.
+ */
+export function drawDistantHostPlan(prng: Prng, nodeCount: number | undefined): RunPlan {
+  const own = prng.split('distant host');
+  const plan = drawGatewayPlan(prng, nodeCount ?? own.pick([1, 2, 2, 3]), 0);
+  const distantHost = drawDistantHost(own);
+  const pointBytes = distantHost.joinsBySnapshot ? distantHost.storeBytes : 64 * MiB;
+  const calm = withoutFaults(plan);
+  return {
+    ...calm,
+    distantHost,
+    gateways: { ...plan.gateways, cache: undefined },
+    hasBacklogs: true,
+    cluster: {
+      ...calm.cluster,
+      snapshots: { pointBytes, keptBytes: 16 * MiB },
+      segmentBytes: MiB,
+      tailCacheBytes: 16 * MiB,
+      sessionLimit: 1_024,
+    },
+    clients: { ...calm.clients, count: 0 },
+    faults: ['distant host'],
+  };
+}
+
+/** The narrowest and longest link is the one that the manual promises to work. */
+function drawDistantHost(prng: Prng) {
+  const bytesPerSecond = prng.pick([250_000, 250_000, prng.int(250_000, 500_000)]);
+  return {
+    bytesPerSecond,
+    roundTripMs: prng.pick([300, prng.int(20, 300)]),
+    /** The data that the new node must fetch. */
+    storeBytes: prng.int(8, 12) * bytesPerSecond,
+    joinsBySnapshot: prng.chance(0.5),
+    /** This value needs far longer than a client waits for a silent node. */
+    largeBytes: prng.int(4, 7) * bytesPerSecond,
+  };
+}
+
+/** Removes all faults from a plan. The latencies are then those of one machine. */
+export function withoutFaults(plan: RunPlan): RunPlan {
+  const never = Object.fromEntries(Object.keys(plan.nemesis).map((name) => [name, Infinity]));
+  return {
+    ...plan,
+    coordination: undefined,
+    parts: undefined,
+    nemesis: { ...plan.nemesis, ...never },
+    cluster: {
+      ...plan.cluster,
+      flexibleQuorum: undefined,
+      electionTickTimeout: 30,
+      leaderPriorities: Array.from({ length: plan.cluster.nodeCount }, () => 0),
+    },
+    disk: {
+      ...plan.disk,
+      syncLatencyUs: 300,
+      writeLatencyUs: 30,
+      spikeProbability: 0,
+      errorProbability: 0,
+      syncErrorProbability: 0,
+      shortWriteProbability: 0,
+      capacityBytes: Infinity,
+    },
+    network: {
+      ...plan.network,
+      minLatencyUs: 50,
+      meanLatencyUs: 200,
+      lossProbability: 0,
+      duplicateProbability: 0,
+      reorderProbability: 0,
+      breakProbability: 0,
+      isCutSilent: true,
+      bytesPerSecond: Infinity,
+      distanceUs: 0,
+    },
+    clients: { count: 3, meanLatencyUs: 200, breakProbability: 0 },
   };
 }
 
