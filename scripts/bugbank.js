@@ -3,7 +3,7 @@
  *
  * Each mutant is compiled into reports/bugbank, and simulated with the seeds 1, 2, 3 and so on, as
  * in the simulator's own tests. A seed that also fails without the mutation proves nothing, and is
- * skipped. --write records the seeds in test/bugbank/seeds.ts.
+ * skipped. --write records the seeds that a test replays in test/bugbank/seeds.ts.
  *
  * npm run bugbank -- --cap 2000 --only 1,2,3 --minutes 5 --write
  */
@@ -98,7 +98,7 @@ function record(seeds) {
 rmSync(place, { recursive: true, force: true });
 compileAll('src/core');
 writeFileSync(join(place, 'package.json'), '{"type":"module"}');
-const { MUTANTS, applyEdits, SEEDS } = await loadBugBank(join(place, 'bank'));
+const { MUTANTS, applyEdits, SEEDS, isWorthRecording } = await loadBugBank(join(place, 'bank'));
 
 const only = options.only === '' ? undefined : new Set(options.only.split(',').map(Number));
 const waiting = MUTANTS.filter(({ id, unseenBySimulator }) =>
@@ -125,6 +125,9 @@ if (tried.length > 0) {
 }
 process.stdout.write('\n');
 const seeds = new Map(SEEDS);
-for (const { mutant, found } of killed) seeds.set(mutant.id, found.seed);
+for (const { mutant, found } of killed) {
+  if (isWorthRecording(mutant, BigInt(found.seed))) seeds.set(mutant.id, found.seed);
+  else seeds.delete(mutant.id);
+}
 if (options.write) record(seeds);
 process.exitCode = killed.length === total ? 0 : 1;

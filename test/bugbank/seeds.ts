@@ -1,21 +1,28 @@
 /**
- * For each mutant, a seed of the simulator that notices it.
+ * A seed of the simulator that notices the mutant, for the mutants that test/long/bugbank.test.ts replays.
  *
  * The hunt tries consecutive seeds from the mutant's `firstSeed`, as the simulator's own tests do.
  * Written anew by `npm run bugbank -- --write`, as whatever changes what a seed does may require.
  */
+
+import { runsGateways } from '../../src/core/tools/simulator/base/plan.js';
+import type { Mutant } from './mutant.js';
+
+/**
+ * Whether a test can afford to replay the mutant. A change to the source may change the run of its seed,
+ * so the test must be able to find another one soon.
+ */
+export function isWorthRecording({ firstSeed = 1n }: Mutant, seed: bigint): boolean {
+  return seed < firstSeed + 12n || runsGateways(firstSeed);
+}
 
 /** Keyed by the id of the mutant. */
 export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [1, 1n],
   [2, 1n],
   [3, 1n],
-  [4, 67n],
   [9, 1n],
   [10, 1n],
-  [12, 23n],
-  [13, 36n],
-  [17, 27n],
   [18, 1n],
   [19, 9n],
   [20, 4n],
@@ -24,46 +31,28 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [23, 2n],
   [29, 1n],
   [30, 1n],
-  [31, 20n],
-  [32, 20n],
   [34, 1n],
-  [36, 58n],
-  [37, 243n],
-  [38, 85n],
   [42, 1n],
   [43, 10n],
-  [46, 146n],
   [50, 2n],
-  [51, 25n],
   [52, 4n],
-  [53, 28n],
-  [54, 17n],
   [55, 1n],
   [56, 4n],
-  [57, 67n],
   [58, 1n],
   [59, 9n],
   [60, 1n],
   [61, 1n],
   [62, 4n],
-  [64, 13n],
   [65, 1n],
   [66, 4n],
   [67, 1n],
-  [69, 49n],
-  [76, 13n],
   [78, 2n],
   [80, 2n],
-  [81, 13n],
   [82, 6n],
   [83, 2n],
   [84, 2n],
-  [85, 22n],
   [86, 6n],
   [87, 6n],
-  [88, 49n],
-  [89, 43n],
-  [90, 20n],
   [93, 2n],
   [94, 2n],
   [96, 1001n],
@@ -87,8 +76,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [118, 1001n],
   [119, 1001n],
   [120, 1001n],
-  [121, 2026n],
-  [122, 2069n],
   [124, 2002n],
   [133, 20006n],
   [137, 1008n],
@@ -96,15 +83,11 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [143, 1006n],
   [145, 1001n],
   [146, 1001n],
-  [160, 4043n],
   [164, 4001n],
   [165, 4001n],
   [166, 4007n],
   [167, 5007n],
-  [168, 5021n],
   [169, 5003n],
-  [172, 5013n],
-  [177, 3026n],
   [178, 3005n],
   [185, 3502n],
   [187, 3501n],
@@ -139,7 +122,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [361, 6011n],
   [362, 6011n],
   [364, 20002n],
-  [367, 5061n],
   [395, 1011n],
   [400, 12001n],
   [401, 12001n],
@@ -147,7 +129,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [801, 13004n],
   [1330, 15001n],
   [1331, 15001n],
-  [1332, 15053n],
   [1500, 17002n],
   [1501, 17008n],
   [1502, 17002n],

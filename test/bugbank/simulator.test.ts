@@ -7,17 +7,11 @@ import { describe, expect, it } from 'vitest';
 
 import { MUTANTS } from './mutants.js';
 import { isNoticedBySimulator } from './noticed-by-simulator.js';
-import { SEEDS } from './seeds.js';
 
 /** One each of replication, leader election and durability. */
 const CANARIES = [30, 21, 1];
 
 describe('the simulator', () => {
-  it('has a seed for every mutant that it can see, and no other', () => {
-    const visible = MUTANTS.filter((mutant) => mutant.unseenBySimulator === undefined);
-    expect([...SEEDS.keys()].sort((a, b) => a - b)).toEqual(visible.map(({ id }) => id));
-  });
-
   it.each(MUTANTS.filter(({ id }) => CANARIES.includes(id)))(
     'notices mutant $id: $title',
     async ({ id }) => {

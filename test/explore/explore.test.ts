@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 
 import type { Edit } from '../bugbank/mutant.js';
 import { MUTANTS } from '../bugbank/mutants.js';
-import { SEEDS } from '../bugbank/seeds.js';
 import { FOUND } from './generated/found.js';
 import { hasPassed, runJob, type Job } from './job.js';
 import { loadProtocol, PROTOCOL_FOLDER } from './model/load-protocol.js';
@@ -41,8 +40,11 @@ describe('the mutants of the protocol', () => {
     edits.some(({ file }) => file.startsWith(PROTOCOL_FOLDER)),
   );
 
-  it('each have a seed, a scenario, or else a reason why they have neither', () => {
-    const unseen = mutants.filter(({ id, scenarios = [] }) => !SEEDS.has(id) && !scenarios.length);
+  it('are each seen by the simulator or by a scenario, or else say why not', () => {
+    const unseen = mutants.filter(
+      ({ unseenBySimulator, scenarios = [] }) =>
+        unseenBySimulator !== undefined && !scenarios.length,
+    );
     const excused = MUTANTS.filter(({ unseenBySearch }) => unseenBySearch !== undefined);
     expect(excused.map(({ id }) => id)).toEqual(unseen.map(({ id }) => id));
   });

@@ -2,15 +2,11 @@
 
 import { expect, it } from 'vitest';
 
-import { runsGateways } from '../../src/core/tools/simulator/base/plan.js';
 import { MUTANTS } from '../bugbank/mutants.js';
 import { isNoticedBySimulator } from '../bugbank/noticed-by-simulator.js';
 import { SEEDS } from '../bugbank/seeds.js';
 
-const EASY = MUTANTS.filter(
-  ({ id, firstSeed = 1n }) =>
-    (SEEDS.get(id) ?? Infinity) < firstSeed + 12n || runsGateways(firstSeed),
-);
+const EASY = MUTANTS.filter(({ id }) => SEEDS.has(id));
 
 it.each(EASY)('the simulator notices mutant $id: $title', { timeout: 900_000 }, async ({ id }) => {
   expect(await isNoticedBySimulator(id, 200), `npm run bugbank -- --only ${id}`).toBe(true);
