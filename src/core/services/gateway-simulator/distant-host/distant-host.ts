@@ -6,6 +6,7 @@
  * expose a transfer that is repeated but still ends.
  */
 
+import { reasonOf } from '../../../base/errors.js';
 import { LOG_READ_OPTIONS, readLogPages } from '../../../runtime/client/archive-calls.js';
 import { CallbackClient } from '../../../runtime/client/callback-client.js';
 import { Client } from '../../../runtime/client/client.js';
@@ -120,14 +121,17 @@ export class DistantHost {
   /** The value crosses the link twice: to the leader, and back to the distant node. */
   async #requireLargeWrite(writer: Connection): Promise<void> {
     const { largeBytes } = this.#plan;
+    const { repeatedCount } = writer.process;
     const [call] = writer.send(['SET', 'large', 'x'.repeat(largeBytes)]);
     await this.#require('large write of a distant gateway', {
       linkBytes: 2 * largeBytes,
       isDone: () => call!.reply === '+OK' && this.#isCurrent(),
     });
+    // The node on the gateway's own host can relay a second attempt, which then costs few bytes.
+    if (writer.process.repeatedCount > repeatedCount) this.#fail('a large write was sent again');
   }
 
-  /** Reads the log as an archiver does, which asks again after any failure. */
+  /** Reads the log as an archiver does, with several pages in flight. */
   async #requireArchive(): Promise<void> {
     const world = this.#world;
     const life = this.#life;
@@ -148,8 +152,7 @@ export class DistantHost {
       for await (const page of readLogPages((request) => client.send(request, options), range))
         fromIdx += page.length;
     };
-    const persist = (): void => void follow().catch(() => life.after(RETRY_MS, persist));
-    persist();
+    follow().catch((error: unknown) => this.#fail(`an archiver has failed: ${reasonOf(error)}`));
     await this.#require('log read by a distant archiver', {
       linkBytes: entries.reduce((sum, { length }) => sum + length, 0),
       isDone: () => fromIdx >= entries.length,

@@ -210,9 +210,7 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     'large writes on slow links',
     hasBacklogs ? 0.5 : 0,
     0,
-    () => {
-      return logUniform(prng.split('slow links'), 60_000, 200_000);
-    },
+    () => logUniform(prng.split('slow links'), 60_000, 200_000),
   );
   const clientCount = prng.split('clients').int(1, 3);
   return {
