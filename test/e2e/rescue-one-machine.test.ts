@@ -138,3 +138,15 @@ it('means an empty working directory, and not its parent, in the form for a dire
   const { stderr } = await cluster.run(words, { cwd: folder });
   expect(stderr).toContain(`${folder} has no node`);
 });
+
+it('takes the writes from an archive that was turned on while the survivor was down', async () => {
+  await cluster.ok('crash', '3');
+  await cluster.ok('start', '1,2', '--backup', safe.path('unreported'));
+  await cluster.ok('put', 'archived', '3');
+  const exported = async () => (await safe.run(['export', 'unreported', '--native-only'])).stdout;
+  await until(async () => (await exported()).includes('"archived"'), 'the last write');
+  await cluster.ok('stop');
+  for (const pid of [1, 2]) rmSync(cluster.path('data', `node${pid}`), { recursive: true });
+  await cluster.ok('rescue', '--skip-unreadable', '--yes');
+  expect(await cluster.ok('get', 'archived')).toBe('3');
+});

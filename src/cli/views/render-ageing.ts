@@ -61,6 +61,8 @@ export function noteAgeing(
       overdueKeyCount + fields.overdueCount === 0
         ? ''
         : ` and ${fate}${hasFlag ? '; --keep-deadlines keeps all of them' : ''}`;
-    output.note(`the data is ${formatDuration(ageing.ageMs)} old: ${expired}${consequence}`);
+    output.note(
+      `the TTLs have run for another ${formatDuration(ageing.ageMs)}: ${expired}${consequence}`,
+    );
   }
 }

@@ -23,7 +23,7 @@ it.each([
   ['unknown', archived('/a', { windowStartMs: null, error: 'it has no state to restore yet' })],
   ['none', archived('/a', { ageMs: null })],
   ['in /a, on the same disk as the nodes', archived('/a', { sharesDisk: true })],
-  ['in /a, on another file system than the nodes', archived('/a', { sharesDisk: false })],
+  ['in /a', archived('/a', { sharesDisk: false })],
   ['in /a on db1', archived('/a')],
   ['in the bucket s3://a/b', archived('s3://a/b')],
   ['an archive', archived('/a', { location: undefined })],

@@ -121,6 +121,27 @@ it("reports the time of a survivor's last stamp", async () => {
   expect((await compare({ decided: 16 })).ends[0]!.timeMs).toBe(START_MS + 14);
 });
 
+it('reports no time from entries that a deposed leader may have appended alone', async () => {
+  expect((await compare({ decided: 16, accepted: 30 })).ends[0]!.timeMs).toBe(START_MS + 14);
+});
+
+it('reports no time from an entry that a later leader has overwritten', async () => {
+  const path = join(world.root, 'overwritten');
+  const late = encodeCommand({ kind: 'stamp', wallMs: START_MS + 20_000 });
+  await writeNodeData(path, async ({ write }) => {
+    await write({ kind: 'appendOnPrefix', fromIdx: 0, entries: [...LOG.slice(0, 15), late] });
+    await write(
+      { kind: 'appendOnPrefix', fromIdx: 15, entries: LOG.slice(15, 16) },
+      { kind: 'setDecidedIdx', idx: 16 },
+    );
+  });
+  const { ends } = await findNewestSource(
+    await openCatalog(world.directory),
+    await readNodes([path]),
+  );
+  expect(ends[0]!.timeMs).toBe(START_MS + 14);
+});
+
 it('rejects sources whose decided entries differ', async () => {
   await expect(compare({ decided: 30, differsAt: 13 })).rejects.toThrow(
     /different decided entries at index 13/,

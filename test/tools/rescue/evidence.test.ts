@@ -34,3 +34,15 @@ it('M30: accepts a copy only if it is of that archive, and has the reported entr
   expect(await problemsOfCopy(1)).toEqual([expect.stringContaining('ends before that')]);
   expect(await problemsOfCopy(0, false)).toEqual(['it is on the host another-host']);
 });
+
+it.each([
+  ['no report', undefined, ['/new']],
+  ['the report of an earlier location', '/new-old', ['/new-old', '/new']],
+  ['its own report', '/new', ['/new']],
+  ['the report of its continuation after a restore', '/new/abc', ['/new/abc']],
+])('M30: knows the configured archive once, with %s', (_, path, paths) => {
+  const reports = new ArchiverReports(() => 0);
+  reports.noteConfigured({ ...REMOTE, path: '/new' });
+  if (path) reports.noteFile([{ id: 'ab', location: { ...REMOTE, path }, reportedAtMs: 0 }]);
+  expect(reports.known.map(({ location }) => location?.path)).toEqual(paths);
+});

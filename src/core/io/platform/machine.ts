@@ -5,8 +5,8 @@
  * share the portable ones.
  */
 
-import { lstatSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { lstatSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 
 import { residentBytes } from './node/resident-bytes.js';
 import type { HeldDirectories } from './ports/held-directories.js';
@@ -78,8 +78,9 @@ export interface Machine {
    */
   lowerOtherThreads(): void;
   /**
-   * Returns a function that tests whether a path is a mount point. Resolve symlinks first. Only the
-   * Linux adapter detects a bind mount within one file system.
+   * Returns a function that tests whether a path is a mount point or a btrfs subvolume, across which
+   * no file can be renamed. A link is neither. Only the Linux adapter detects a bind mount within one
+   * file system.
    */
   newMountCheck(): (path: string) => boolean;
   /**
@@ -89,6 +90,17 @@ export interface Machine {
   networkDiskOf(path: string): string | undefined;
   /** A shell command, for error hints, that shows which process holds a data directory. */
   readonly holderCommand: string;
+}
+
+/** Resolves the links among the parents, but not the last name. */
+function realPathOf(path: string): string {
+  return join(realpathSync(dirname(path)), basename(path));
+}
+
+/** On overlayfs, a file may have the device number of its layer, so only directories are compared. */
+function isOtherDevice(path: string): boolean {
+  const status = lstatSync(path);
+  return status.isDirectory() && status.dev !== statSync(dirname(path)).dev;
 }
 
 const linux: Machine = {
@@ -117,7 +129,7 @@ const linux: Machine = {
   lowerOtherThreads: () => lowerOtherThreads(process.pid),
   newMountCheck() {
     const mounted = readMountPoints();
-    return (path) => mounted.has(path);
+    return (path) => mounted.has(realPathOf(path)) || isOtherDevice(path);
   },
   networkDiskOf: (path) => networkDiskOf(path),
   holderCommand: 'ss -xlp | grep omnikv-data',
@@ -147,7 +159,7 @@ function createPortable(): Machine {
     closeInheritedFiles: () => undefined,
     setLowPriority: () => true,
     lowerOtherThreads: () => undefined,
-    newMountCheck: () => (path) => lstatSync(path).dev !== lstatSync(dirname(path)).dev,
+    newMountCheck: () => isOtherDevice,
     networkDiskOf: () => undefined,
     holderCommand: 'lsof +D data',
   };

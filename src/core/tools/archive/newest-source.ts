@@ -11,7 +11,7 @@ import { runTask } from './real-store.js';
 export interface SourceEnd {
   readonly path: string;
   readonly endIdx: number;
-  /** Undefined for a node whose log has no entry with a time. */
+  /** Undefined for a node whose log has no decided entry with a time. */
   readonly timeMs: number | undefined;
   /** False for a node whose log shares no index with the archive. */
   readonly isCompared: boolean;

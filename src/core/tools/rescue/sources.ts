@@ -1,5 +1,6 @@
 /** Opens and checks everything that a rescue could restore, chooses the newest, and loads its state (M30). */
 
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
@@ -50,7 +51,7 @@ export interface Choice {
 }
 
 export interface SourcesOptions
-  extends Pick<RescueOptions, 'archive' | 'from' | 'operator'>, ArchiveSelection {
+  extends Pick<RescueOptions, 'archive' | 'configured' | 'from' | 'operator'>, ArchiveSelection {
   readonly reports: ArchiverReports;
   /** False if the survivors have every write. They then watch only the archives that are at hand. */
   readonly areNeeded: boolean;
@@ -77,13 +78,15 @@ export class RescueSources {
 
   /** Throws only for a source that the operator has named. */
   static async open(options: SourcesOptions): Promise<RescueSources> {
-    const { archive, from, reports } = options;
+    const { archive, configured, from, reports } = options;
     const copies = await readNodes(from.filter((path) => !isArchive(path)));
     const { clusterId = copies[0]?.clusterId } = options;
     for (const { path, clusterId: own } of copies) {
       if (own !== clusterId) throw notRescued(`${path} belongs to another cluster`);
       reports.noteFile(readBackupsFile(fileSystem, join(path, BACKUPS_FILE)).archives);
     }
+    // Without the cluster's id, the configured location could yield the archive of another cluster.
+    if (configured && clusterId) reports.noteConfigured({ ...configured, host: hostname() });
     const named = [...(archive === undefined ? [] : [archive]), ...from.filter(isArchive)];
     const key = (await askForAccess(named, options)) ?? options.key;
     const backup =

@@ -100,9 +100,10 @@ function describePlace({ location, host, sharesDisk }: BackupPlace, isOneHost: b
   const place = printableLine(
     isOneHost && sharesDisk !== null ? location : `${location} on ${host}`,
   );
-  if (sharesDisk === null) return `in ${place}`;
+  // Different device numbers prove nothing, because each btrfs subvolume and ZFS dataset has its own.
+  if (sharesDisk !== true) return `in ${place}`;
   const nodes = isOneHost ? 'the nodes' : "that host's node";
-  return `in ${place}, on ${sharesDisk ? 'the same disk as' : 'another file system than'} ${nodes}`;
+  return `in ${place}, on the same disk as ${nodes}`;
 }
 
 function isBucket(location = ''): boolean {

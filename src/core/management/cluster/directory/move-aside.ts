@@ -15,7 +15,6 @@ import {
   realpathSync,
   renameSync,
   rmdirSync,
-  statSync,
   symlinkSync,
   unlinkSync,
 } from 'node:fs';
@@ -23,6 +22,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import { OmnikvError, reasonOf } from '../../../base/errors.js';
 import { commandLine } from '../../../base/text.js';
+import { machine } from '../../../io/platform/machine.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import {
   ensureDirectory,
@@ -163,8 +163,7 @@ export function freeName({ layout, fileSystem }: Cluster): string {
   const time = new Date().toISOString().replaceAll(/[-:]|\..*/g, '');
   const base = reading(dataDirectory, () => {
     const path = placeOf(dataDirectory);
-    const status = statSync(path, { throwIfNoEntry: false });
-    const isOwnDisk = status !== undefined && status.dev !== statSync(dirname(path)).dev;
+    const isOwnDisk = fileSystem.status(path) !== undefined && machine.newMountCheck()(path);
     return isOwnDisk ? join(path, `old-${time}`) : `${path}.old-${time}`;
   });
   for (let attempt = 1; ; attempt += 1) {

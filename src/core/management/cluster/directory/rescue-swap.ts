@@ -20,6 +20,7 @@ import { parseJson } from '../../../base/json.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import {
   ensureDirectory,
+  hasCode,
   listIfThere,
   readIfThere,
   removeIfThere,
@@ -73,10 +74,9 @@ export function completeSwap(place: Place): string | undefined {
   const { layout, fileSystem } = place;
   const marker = readMarker(place);
   const staged = stagedLayout(place);
-  const aside = resolve(layout.directory, marker.aside);
   // Without this file the directory is no cluster, so not even an older release starts a mixture.
   remove(place, settingsAt(layout.clusterFile));
-  move(place, dirname(copiesIn(layout)), aside);
+  const aside = createAside(place, resolve(layout.directory, marker.aside));
   for (const name of marker.data) move(place, join(layout.dataDirectory, name), join(aside, name));
   const files = [dirname(staged.authorityFile), staged.configDirectory]
     .flatMap((directory) => listIfThere(fileSystem, directory).map((name) => join(directory, name)))
@@ -93,6 +93,38 @@ export function completeSwap(place: Place): string | undefined {
   copy(place, staged.clusterFile, settingsAt(layout.clusterFile));
   remove(place, layout.rescueMarkerFile);
   return fileSystem.status(aside) === undefined ? undefined : aside;
+}
+
+/**
+ * Moves the copied settings to `planned`, or into `data/` if that is a mount. Releases up to 0.9.0
+ * planned a place beside a bind mount, which no rename can reach.
+ */
+function createAside(place: Place, planned: string): string {
+  const copies = dirname(copiesIn(place.layout));
+  const aside = actualAside(place, planned);
+  try {
+    move(place, copies, aside);
+    return aside;
+  } catch (error) {
+    if (!isAcrossMounts(error)) throw error;
+    move(place, copies, insideData(place, planned));
+    return insideData(place, planned);
+  }
+}
+
+/** Where the old files are, if the swap planned to move them to `planned`. */
+export function actualAside(place: Place, planned: string): string {
+  const inside = insideData(place, planned);
+  const exists = (path: string): boolean => place.fileSystem.status(path) !== undefined;
+  return !exists(planned) && exists(inside) ? inside : planned;
+}
+
+function insideData({ layout }: Place, aside: string): string {
+  return join(layout.dataDirectory, basename(aside).replace(/^.*\.old-/, 'old-'));
+}
+
+function isAcrossMounts(error: unknown): boolean {
+  return error instanceof OmnikvError && hasCode(error.cause ?? {}, 'EXDEV');
 }
 
 function readMarker({ layout: { rescueMarkerFile: path }, fileSystem }: Place) {
@@ -138,10 +170,22 @@ function move({ fileSystem }: Place, from: string, to: string): void {
   writing(to, () => {
     if (fileSystem.status(to) === undefined) {
       if (fileSystem.status(from) === undefined) return;
-      fileSystem.rename(from, to);
+      try {
+        fileSystem.rename(from, to);
+      } catch (cause) {
+        throw hasCode(cause, 'EBUSY') ? mountInTheWay(from, cause) : cause;
+      }
     }
     for (const path of [to, from]) fileSystem.syncDirectory(dirname(path));
   });
+}
+
+function mountInTheWay(path: string, cause: unknown): OmnikvError {
+  const message = `the rescue cannot be completed, because ${path} is a mount point`;
+  const suggestions = [
+    'Mount that disk elsewhere, and repeat the command. The disk keeps the old data, and the rescued node needs none of it.',
+  ];
+  return new OmnikvError('OMNIKV_IO', message, { suggestions, cause });
 }
 
 function copy({ fileSystem }: Place, from: string, to: string): void {
