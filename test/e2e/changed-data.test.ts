@@ -1,5 +1,6 @@
 /** D50: what a cluster does after a node's segment was cut, or its directory exchanged for a copy. */
 
+import { execFileSync } from 'node:child_process';
 import {
   cpSync,
   readdirSync,
@@ -12,6 +13,7 @@ import {
 import { basename } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
+import { connect } from '../../src/core/entry-points/api/index.js';
 import { GUARD_FILE } from '../../src/core/io/platform/ports/index.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -73,6 +75,32 @@ describe('a node that must read a segment that was cut', () => {
     await cluster.ok('recover', pid);
     expect(await cluster.ok('get', 'order')).toBe('paid');
   });
+});
+
+it('an emptied segment that the snapshot covers stops no write, and its flush is reported as lost', async () => {
+  const cluster = new TempCluster('c');
+  onTestFinished(() => cluster.dispose());
+  await cluster.ok('init', '--nodes', '1', '--redis');
+  await cluster.ok('start');
+  await cluster.ok('put', 'flushed', '1');
+  execFileSync('redis-cli', ['-s', 'run/redis.sock', 'flushall'], { cwd: cluster.directory });
+  await cluster.ok('put', 'order', 'paid');
+  const kv = await connect({ dir: cluster.directory, deadlineMs: 60_000 });
+  onTestFinished(() => kv.close());
+  for (let count = 0; count < 22; count++) await kv.put('pad', 'v'.repeat(900_000));
+  await cluster.ok('backup', '../snapshot.omnikv');
+  const log = cluster.path('data/node1/log');
+  const first = readdirSync(log)
+    .sort()
+    .find((name) => name.endsWith('.seg'))!;
+  truncateSync(`${log}/${first}`, 0);
+  await until(() => !readdirSync(log).includes(first), 'the trim');
+  await kv.put('later', 'yes');
+  expect(await cluster.ok('logs', '1')).toContain('segmentGivenUp');
+  const { stderr } = await cluster.run(['undo', '--dry-run']);
+  expect(stderr.replaceAll(/\s+/g, ' ')).toContain('were deleted or damaged');
+  await cluster.ok('restart');
+  expect(await cluster.ok('get', 'order')).toBe('paid');
 });
 
 describe('a data directory that is exchanged for an older copy', () => {

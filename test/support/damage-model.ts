@@ -1,5 +1,5 @@
 /**
- * Hosts of `omnikv run --members` whose data gets damaged, around the real decisions (M23 to M27).
+ * Hosts of `omnikv run --members` whose data gets damaged, around the real decisions (M23 to M27, M32).
  *
  * Each answer, redemption and change to a disk is a step of its own, so a host can be killed between
  * any two, and can act on stale answers. The log is modelled by its length: an entry is decided when
@@ -17,6 +17,7 @@ import {
   isRepeatedDamage,
   nextStep,
   nextStepWhileDamaged,
+  nextStepWhileWithdrawn,
   planRelease,
   wait,
   whyNotReplaced,
@@ -69,6 +70,8 @@ export class DamageModel {
   readonly killedAfter = new Set<string>();
   readonly prng: Prng;
   nowMs = 0;
+  /** A control replaces this decision. */
+  nextStepWhileWithdrawn = nextStepWhileWithdrawn;
   readonly #list: readonly string[];
 
   constructor(seed: string, size = 3) {
@@ -99,6 +102,11 @@ export class DamageModel {
   damage(host: Host): void {
     this.kill(host);
     if (host.data !== undefined) host.data.isDamaged = true;
+  }
+
+  /** The process goes on, and its memory may now be the last copy of a write. */
+  damageWhileRunning({ data }: Host): void {
+    if (data !== undefined) data.isDamaged = true;
   }
 
   loseDisk(host: Host): void {
@@ -155,9 +163,42 @@ export class DamageModel {
     if (host.exit !== undefined) return;
     const { clusterId, pid } = host.data!;
     const cluster = this.#cluster(clusterId);
-    while (cluster.members.includes(pid) || pid > Math.max(...cluster.members)) yield 'running';
+    while (cluster.members.includes(pid) || pid > Math.max(...cluster.members)) {
+      if (host.data!.isDamaged) return yield* this.#giveUpMemory(host, host.data!);
+      yield 'running';
+    }
     // A node with a higher id has entered first, so this one joins again (M5).
     host.data = undefined;
+  }
+
+  /** Returns when the process ends. The next one finds the damage or the mark. */
+  *#giveUpMemory(host: Host, data: Data): Generator<string, void> {
+    const own = { clusterId: data.clusterId, pid: data.pid, address: host.address };
+    const cluster = this.#cluster(data.clusterId);
+    const isRepeated = isRepeatedDamage(own, markedCopies(host), this.nowMs);
+    while (!this.#append(cluster)) yield 'probed';
+    yield 'withdrawn';
+    const known = { memberAddresses: this.#list, isRepeated };
+    for (;;) {
+      const answers = new Map<string, DamageAnswer>();
+      for (const other of this.#others(host)) {
+        answers.set(other.address, this.#answerDamaged(other, own));
+        yield 'asked while withdrawn';
+      }
+      const step = this.nextStepWhileWithdrawn(own, answers, known);
+      if (step.kind === 'end') {
+        assert.ok(!cluster.members.includes(data.pid), 'M32: a member gives up its memory');
+        return;
+      }
+      const welcome = step.kind === 'join' ? this.#redeem(host, step.invitation) : undefined;
+      if (welcome === undefined) continue;
+      const { isCovered } = this.#evidenceFor(data, welcome.clusterId);
+      yield 'redeemed while withdrawn';
+      if (whyNotReplaced(own, welcome) !== undefined) continue;
+      assert.ok(isCovered && !isRepeated, 'M32: the memory is given up too early');
+      data.markedAtMs = this.nowMs;
+      return;
+    }
   }
 
   *#replace(host: Host, data: Data): Generator<string, string | undefined> {
@@ -321,7 +362,7 @@ export class DamageModel {
 
   #isRunning({ id }: Cluster, pid: number): boolean {
     return this.hosts.some(({ step, data }) => {
-      return step === 'running' && data?.clusterId === id && data.pid === pid;
+      return step === 'running' && data?.clusterId === id && data.pid === pid && !data.isDamaged;
     });
   }
 

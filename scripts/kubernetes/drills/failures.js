@@ -1,4 +1,4 @@
-/** Machines are drained, lose their power, or are cut off, under every way to connect. */
+/** Machines are drained, lose their power, or are cut off, under every way to connect. A pod's data is damaged. */
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -119,5 +119,15 @@ export async function* failures() {
   await lab('power-on', 'm8');
   await jobs.untilWorking();
   yield "the application's gateway starts again after a reboot of its machine";
+
+  await moveLeader(release, second);
+  await jobs.check();
+  await release.exec(second, "sh -c 'truncate -s 0 data/node*/log/*.seg'");
+  await until('the damaged node to replace itself', async () => {
+    return (await release.logOf(`jobs-${second}`)).includes('replaced-itself');
+  });
+  await release.untilReady();
+  assert.equal(await release.memberCount(), 3);
+  yield `the leader's segments are emptied, and its pod heals by itself ${await jobs.check(PROMISE)}`;
   await release.close();
 }

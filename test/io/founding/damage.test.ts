@@ -2,7 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { answerToDamaged, whyNotReplaced } from '../../../src/core/io/founding/index.js';
+import {
+  answerToDamaged,
+  nextStepWhileDamaged,
+  nextStepWhileWithdrawn,
+  whyNotReplaced,
+} from '../../../src/core/io/founding/index.js';
 import { DamageModel, DAY_MS, runMixedFaults } from '../../support/damage-model.js';
 import { sweep } from '../../support/sweep.js';
 
@@ -89,6 +94,84 @@ describe('without such a quorum', LONG, () => {
 it('no mix of faults founds a cluster or gives up the last copy of a write', LONG, () => {
   const killedAfter = new Set(SEEDS.flatMap((seed) => [...runMixedFaults(seed).killedAfter]));
   expect(STEPS.filter((step) => !killedAfter.has(step))).toEqual([]);
+});
+
+describe('M32: nodes that are damaged while they run', LONG, () => {
+  function damaged(seed: string, count: number, size = 3) {
+    const model = new DamageModel(seed, size);
+    const hosts = model.prng.shuffle(model.hosts).slice(0, count);
+    for (const host of hosts) model.damageWhileRunning(host);
+    return { model, hosts };
+  }
+
+  it.each([
+    [1, 3],
+    [2, 5],
+  ])(
+    'replace themselves if they are %i of %i, although all are killed at random',
+    (count, size) => {
+      const killedAfter = new Set<string>();
+      for (const seed of SEEDS) {
+        const { model } = damaged(seed, count, size);
+        model.run(200, model.prng.pick([0, 0.15]));
+        model.run(600);
+        expect([model.isHealthy, model.clusters.length], seed).toEqual([true, 1]);
+        for (const step of model.killedAfter) killedAfter.add(step);
+      }
+      expect([...killedAfter]).toEqual(
+        expect.arrayContaining(['withdrawn', 'redeemed while withdrawn']),
+      );
+    },
+  );
+
+  it.each([2, 3])('stay connected, and keep their memory, if they are %i of 3', (count) => {
+    for (const seed of SEEDS) {
+      const { model, hosts } = damaged(seed, count);
+      model.run(300);
+      expect(new Set(hosts.map(({ step }) => step)), seed).toEqual(new Set(['probed']));
+    }
+  });
+
+  function afterWithdrawal(seed: string) {
+    const { model, hosts } = damaged(seed, 1);
+    const host = hosts[0]!;
+    while (host.step !== 'withdrawn') model.step(host);
+    return { model, host, others: model.hosts.filter((each) => each !== host) };
+  }
+
+  it('keep their memory if a restored cluster answers, which a node that ends at any rejection does not', () => {
+    const run = (decide?: typeof nextStepWhileWithdrawn) => {
+      const { model, host, others } = afterWithdrawal('restored');
+      if (decide) model.nextStepWhileWithdrawn = decide;
+      model.restore(others);
+      model.run(200);
+      return host.step;
+    };
+    expect(run()).toBe('asked while withdrawn');
+    const endsAtOnce: typeof nextStepWhileWithdrawn = (_, answers) => {
+      const step = nextStepWhileDamaged(answers);
+      return step.kind === 'join' ? step : { ...step, kind: step.kind === 'stop' ? 'end' : 'wait' };
+    };
+    expect(() => run(endsAtOnce)).toThrow('M32');
+  });
+
+  it('end once their members have removed them', () => {
+    const { model, host } = afterWithdrawal('removed');
+    model.remove(host);
+    for (let count = 0; count < 3; count++) model.step(host);
+    expect(host.process).toBeUndefined();
+  });
+
+  it('do not believe a node that their own half has abandoned', () => {
+    const own = { clusterId: 'a', pid: 1, address: 'db1' };
+    const answer = { kind: 'rejected', text: 'node 1 is not a member of the cluster' } as const;
+    const stepWith = (memberAddresses: readonly string[]) =>
+      nextStepWhileWithdrawn(own, new Map([['db3', answer]]), {
+        memberAddresses,
+        isRepeated: true,
+      });
+    expect([stepWith(['db2']).kind, stepWith(['db2', 'db3']).kind]).toEqual(['wait', 'end']);
+  });
 });
 
 describe('the checks of a replacement', () => {

@@ -7,6 +7,7 @@ import { verifyLog } from '../../../src/core/io/storage/inspection.js';
 import { crashStates } from '../../support/crash-states.js';
 import { entry, StorageBench } from '../../support/storage-bench.js';
 import { sweep } from '../../support/sweep.js';
+import { writeSnapshot } from '../../support/write-snapshot.js';
 import {
   ACCIDENTS,
   OPTIONAL_TARGETS,
@@ -218,6 +219,45 @@ describe.each(['cut', 'deleted'])('a read of a segment that was %s', (accident) 
 
   it('stops a log that is not watched', async () => {
     expect((await afterRead(0)).run.log.failure).toBeDefined();
+  });
+});
+
+describe('an emptied segment', () => {
+  /** The snapshot reaches further than the compaction, as it does on a node that keeps a tail. */
+  async function emptied(snapshotIdx: number) {
+    const run = await new RunningLog().create();
+    await run.append(30);
+    await writeSnapshot(run.log.snapshots, snapshotIdx);
+    run.log.submit([
+      { kind: 'setDecidedIdx', idx: snapshotIdx },
+      { kind: 'setSnapshot', snapshotIdx, compactedIdx: 1 },
+    ]);
+    await run.append();
+    const first = run.segments[0]!;
+    run.disk.setBytes(first, new Uint8Array(0));
+    await run.inspect();
+    return { run, first };
+  }
+
+  it.each([40, 50, 60])('stops no write if the snapshot at %i covers it', async (snapshotIdx) => {
+    const { run, first } = await emptied(snapshotIdx);
+    run.log.submit([{ kind: 'setSnapshot', snapshotIdx, compactedIdx: run.log.idxAfterDamage! }]);
+    run.log.dropDamaged();
+    await run.inspect();
+    const count = run.confirmedCount;
+    // Until the trim, a start may reject the log, but never finds a shorter one.
+    for (let i = 0; i < 3; i++) await run.append().then(() => run.nextStart());
+    await settle();
+    expect([run.confirmedCount, run.segments.includes(first)]).toEqual([count + 3, false]);
+    expect([run.named('.aside'), await run.nextStart()]).toEqual([[], 'whole']);
+  });
+
+  it('still holds the writes if it has an entry that the snapshot lacks', async () => {
+    const { run } = await emptied(5);
+    const count = run.confirmedCount;
+    run.log.dropDamaged();
+    await run.append();
+    expect([run.log.idxAfterDamage, run.confirmedCount]).toEqual([undefined, count]);
   });
 });
 

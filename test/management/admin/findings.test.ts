@@ -232,6 +232,27 @@ it('a node with a damaged log does not count as a spare', () => {
   expect(sentenceOn(three({ says: { 2: { conditions } } }))).toContain('may not survive');
 });
 
+describe('the advice for damaged logs', () => {
+  const damaged = { conditions: [{ kind: 'filesDamaged', files: ['1.seg'] }] } as const;
+  const adviceFor = (status: ClusterStatus) =>
+    renderAll(findingsOf(status).find(({ id }) => id === 'filesDamaged')!.actions);
+
+  it('is the replacement if a leader stores writes without that node', () => {
+    const status = three({ says: { 2: damaged } });
+    expect(adviceFor(status).join()).toMatch(
+      /^The other nodes have every write.*member replace 2$/,
+    );
+    expect(sentenceOn(status)).not.toContain('writes wait');
+  });
+
+  it('begins with a backup, and the summary says that writes wait, if too few nodes store', () => {
+    const status = three({ says: { 2: damaged, 3: damaged } });
+    expect(adviceFor(status)[0]).toContain('backup saved.omnikv');
+    expect(adviceFor(status).at(-1)).toMatch(/restore saved.omnikv --force$/);
+    expect(sentenceOn(status)).toContain('writes wait');
+  });
+});
+
 describe('the warnings of a node', () => {
   const known: NodeCondition = { kind: 'snapshotDamaged', reason: 'a checksum' };
 

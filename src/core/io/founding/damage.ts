@@ -16,6 +16,9 @@ import type { Answer } from './messages.js';
 /** A second damage within this time suggests a failing disk. */
 export const REPEATED_DAMAGE_MS = 24 * 60 * 60 * 1_000;
 
+export const REPEATED_DAMAGE =
+  'this is the second damage within a day, so the disk is probably failing';
+
 /** The damaged node, as its configuration files name it. This is also its question to the others. */
 export interface DamagedNode {
   readonly clusterId: string;
@@ -100,7 +103,7 @@ export function answerToDamaged(
   if (roster.lastPid === 0) return later('its log lists no nodes yet');
   const logged = roster.nodes.filter(({ standing }) => standing === 'member');
   if (!logged.some((each) => each.pid === damaged.pid)) {
-    return { kind: 'rejected', text: `${node} is not a member of the cluster` };
+    return { kind: 'rejected', text: notAMember(damaged) };
   }
   // The roster keeps a removed node for a moment, and this node may not know a new one yet.
   if (!members.includes(damaged.pid)) return later(`it does not know ${node} as a member`);
@@ -109,6 +112,11 @@ export function answerToDamaged(
   const other = logged.find((each) => each.address === damaged.address && each.pid !== damaged.pid);
   if (other !== undefined) return later(`node ${other.pid} has the address ${damaged.address}`);
   return { kind: 'invite' };
+}
+
+/** The answer has no field for its reason, so every release must keep these words. */
+function notAMember({ pid: id }: DamagedNode): string {
+  return `node ${id} is not a member of the cluster`;
 }
 
 function later(reason: string): DamageAnswer {
@@ -129,6 +137,31 @@ export function nextStepWhileDamaged(answers: ReadonlyMap<string, DamageAnswer>)
     return `${address}: ${answer.text}`;
   });
   return { kind: rejections.length > 0 ? 'stop' : 'wait', reason: reasons.join('; ') };
+}
+
+export type WithdrawnStep =
+  | { readonly kind: 'join'; readonly invitation: string }
+  | { readonly kind: 'wait'; readonly reason: string }
+  | { readonly kind: 'end'; readonly reason: string };
+
+/**
+ * The next step of a node that has withdrawn, and whose memory may be the last copy of a write (M32).
+ * A rejection is no reason to end, unless one of the node's own members has gone on without it, and so
+ * has every write. A member that this node's half has abandoned answers alike, but lacks that half's (M18).
+ */
+export function nextStepWhileWithdrawn(
+  own: DamagedNode,
+  answers: ReadonlyMap<string, DamageAnswer>,
+  known: { readonly memberAddresses: readonly string[]; readonly isRepeated: boolean },
+): WithdrawnStep {
+  const isRemoved = known.memberAddresses.some((address) => {
+    const answer = answers.get(address);
+    return answer?.kind === 'rejected' && answer.text === notAMember(own);
+  });
+  if (isRemoved) return { kind: 'end', reason: notAMember(own) };
+  if (known.isRepeated) return { kind: 'wait', reason: REPEATED_DAMAGE };
+  const step = nextStepWhileDamaged(answers);
+  return step.kind === 'join' ? step : { kind: 'wait', reason: step.reason };
 }
 
 /**

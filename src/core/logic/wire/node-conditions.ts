@@ -8,7 +8,6 @@ import {
   elsewhere,
   omnikv,
   renderAdvice,
-  replaceNodes,
   UPGRADE_NODES,
   type Advice,
 } from '../../base/advice/index.js';
@@ -99,7 +98,7 @@ const RELATIONS: Readonly<Record<Rival['relation'], string>> = {
 
 const CHOOSE_SIBLING = advice`Keep the cluster that the applications have written to, or else the one with more of the old log. Stop the other one, after you have saved its keys on its host: ${elsewhere(omnikv`export --output other.jsonl`)}`;
 
-const SAVE_DAMAGED = advice`Do not stop the node before you have saved the data from memory: ${omnikv`backup saved.omnikv`}. If a majority of the nodes is intact, replace each damaged one: ${replaceNodes()}. Otherwise stop all nodes, with --force if that is refused, and restore the file: ${omnikv`restore saved.omnikv --force`}`;
+const SAVE_DAMAGED = advice`Do not stop the node before you have saved the data from memory: ${omnikv`backup saved.omnikv`}. The next steps depend on the other nodes: ${omnikv`why`}`;
 
 function describeBranch(branch: Branch): string {
   const { restoredAtMs, sourceIdx, entryCount, nodeCount, gatewayCount } = branch;

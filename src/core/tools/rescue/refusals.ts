@@ -51,6 +51,7 @@ export function refusalOf(plan: RescuePlan, situation: Situation): OmnikvError {
       return notRescued(
         `an omnikv node answers at the address of ${name(plan.pid)}, so that host is not lost`,
         advice`The cluster may have gone on there. Check on that host: ${elsewhere(omnikv`status`)}`,
+        advice`If that node has only begun to replace a damaged one, and is no member yet, stop it and keep its files. Then: ${again()}`,
       );
     case 'growing':
       return notRescued(

@@ -71,7 +71,7 @@ export interface ClusterExplanation {
   readonly connections?: { readonly dials: readonly FailedDial[] };
   /** Set if the members that are left can go on through `member abandon`. */
   readonly lostHalf?: LostHalf | undefined;
-  /** The members that have damaged data, and have asked a running node to replace them. */
+  /** The members that could not start for damaged data, and have asked a running node to replace them. */
   readonly damaged?: readonly number[];
   /** The running member with the newest log, on whose host a rescue belongs. */
   readonly newestPid?: number | undefined;
@@ -95,7 +95,11 @@ export function explainStatus(
 ): ClusterExplanation {
   const deadNodes = status.nodes.flatMap(({ pid, failure }) => (failure ? [{ pid, failure }] : []));
   const isArchiveKnown = status.nodes.some((node) => node.status?.archive !== undefined);
-  const damaged = [...new Set(status.nodes.flatMap((node) => node.status?.damagedPeers ?? []))];
+  const askers = new Set(status.nodes.flatMap((node) => node.status?.damagedPeers ?? []));
+  // A withdrawn node asks too, but still has its memory, which the finding `filesDamaged` saves.
+  const damaged = [...askers].filter((pid) => {
+    return status.nodes.find((node) => node.pid === pid)?.status === undefined;
+  });
   // A damaged node on this host counts as down, but starting it again is no remedy.
   const nodes = overview.nodes.map((node) => {
     return node.state === 'down' && damaged.includes(node.pid) ? { ...node, hasData: false } : node;
