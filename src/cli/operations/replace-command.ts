@@ -58,6 +58,8 @@ interface ReplaceContext extends SaveContext {
   readonly open: () => Promise<ImportData>;
   /** Adds to the preview, before the command asks. */
   readonly review?: () => Promise<void>;
+  /** Called once this run, or an earlier one, is known to have replaced the keys. */
+  readonly onReplaced?: () => void;
   /** Runs when the replaced keys are saved, and returns further fields of the JSON result. */
   readonly followUp?: (replacement: Pick<Replacement, 'id' | 'undo'>) => Promise<JsonObject>;
 }
@@ -174,6 +176,7 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
       },
       step: (step, work, share) => runMeasuredStep(output, LABELS[step], work, share),
       report: (event) => {
+        if (event.kind !== 'sourceChanged') context.onReplaced?.();
         if (event.kind === 'sourceChanged') output.warn(event.warning);
         else if (event.kind === 'exchanged') {
           const rendered = renderReplacement(output, event.data, false, context.wording);

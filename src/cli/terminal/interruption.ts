@@ -15,8 +15,8 @@ const SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 export class Interruption {
   readonly #abort = new AbortController();
-  readonly #onSignal = (name: NodeJS.Signals): void => this.#abortBy(name);
-  readonly #onOutputFailure = (): void => this.#abortBy('SIGPIPE');
+  readonly #onSignal = (name: NodeJS.Signals): void => this.abort(name);
+  readonly #onOutputFailure = (): void => this.abort('SIGPIPE');
   #by = '';
   #isActive = false;
 
@@ -57,12 +57,13 @@ export class Interruption {
   /** Handles Ctrl-C. Returns false if the command should exit immediately. */
   interrupt(): boolean {
     if (!this.#isActive || this.isInterrupted) return false;
-    this.#abortBy('SIGINT');
+    this.abort('SIGINT');
     return true;
   }
 
-  #abortBy(signal: NodeJS.Signals): void {
-    if (!this.isInterrupted) this.#by = signal;
+  /** Interrupts the command. `by` names the signal or another cause. */
+  abort(by: string): void {
+    if (!this.isInterrupted) this.#by = by;
     this.#abort.abort();
   }
 

@@ -13,6 +13,7 @@ import {
 } from '../../core/tools/undo/index.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import type { JsonObject } from '../terminal/output.js';
+import { guardingMemory } from './memory-guard.js';
 import { flushToJson } from './render-flushes.js';
 import { archiveLocations } from './undo-archive.js';
 import { needOf } from './undo-context.js';
@@ -35,12 +36,19 @@ import {
 } from './undo-source.js';
 
 /** Returns the JSON result. */
-export async function runUndo(context: UndoContext): Promise<JsonObject> {
+export function runUndo(context: UndoContext): Promise<JsonObject> {
+  return guardingMemory(context.interruption, (onReplaced) => undoKeys(context, onReplaced));
+}
+
+async function undoKeys(context: UndoContext, onReplaced: () => void): Promise<JsonObject> {
   const { flags, client, output } = context;
   const isDryRun = flags['dry-run'] === true;
   let target = flags['keep-jobs'] === true ? await chooseForCarrying(context) : undefined;
   const earlier = target && earlierUndoOf(target);
-  if (earlier !== undefined) return await resumeCarrying(target!, earlier, context);
+  if (earlier !== undefined) {
+    onReplaced();
+    return await resumeCarrying(target!, earlier, context);
+  }
   if (target !== undefined) checkCarrying(target, '; nothing was replaced');
   let source: UndoSource | undefined;
   let jobs: JobReview | undefined;
@@ -72,7 +80,7 @@ export async function runUndo(context: UndoContext): Promise<JsonObject> {
     ? await rehearseReplacement(await open(), { ...context, review, wording }, () =>
         Promise.resolve(client),
       )
-    : await runReplacement({ ...context, ...steps, name: 'undo', wording });
+    : await runReplacement({ ...context, ...steps, name: 'undo', wording, onReplaced });
   const answer = { ...source?.answer, ...jobs?.answer, ...result };
   if (finishedId !== undefined && result.resumed === true)
     await reportLaterFlush(finishedId, answer, context);

@@ -258,7 +258,7 @@ const registry = {
   },
   OMNIKV_PROCESS_LIMIT: {
     exit: EXIT.ioError,
-    meaning: 'The limit on open files (ulimit -n) or on file size (ulimit -f) is too low.',
+    meaning: 'The limit on open files (ulimit -n), file size (ulimit -f) or memory is too low.',
     next: { kind: 'raiseLimits' },
   },
   OMNIKV_OUTPUT: {

@@ -10,7 +10,12 @@ import { basename, dirname, join } from 'node:path';
 
 import { residentBytes } from './node/resident-bytes.js';
 import type { HeldDirectories } from './ports/held-directories.js';
-import { readCpuQuota, readMemoryLimit } from './linux/control-group.js';
+import {
+  newGroupMemoryGauge,
+  readCpuQuota,
+  readMemoryLimit,
+  type GroupMemory,
+} from './linux/control-group.js';
 import { NodeDirectFiles } from './linux/direct-files.js';
 import { linuxDirectoryGuard, namedGuard } from './linux/directory-guard.js';
 import { readAbstractGuards } from './linux/guard-holders.js';
@@ -61,6 +66,8 @@ export interface Machine {
   cpuQuota(): number;
   /** The lowest limit on the memory of this process's control groups. Infinity if none is known. */
   memoryLimit(): number;
+  /** Returns a function that measures the tightest of those groups, if any has a limit. */
+  newGroupMemoryGauge(): () => GroupMemory | undefined;
   /** The memory that this process really holds, or NaN if that cannot be read now. */
   heldBytes(): number;
   /** The file descriptors that would leak into a child process. Empty except on Linux. */
@@ -122,6 +129,7 @@ const linux: Machine = {
   isRunnable: (osPid) => readProcessStat(osPid)?.state === 'R',
   cpuQuota: () => readCpuQuota(),
   memoryLimit: () => readMemoryLimit(),
+  newGroupMemoryGauge: () => newGroupMemoryGauge(),
   heldBytes: readHeldBytes,
   inheritableFiles,
   closeInheritedFiles,
@@ -152,6 +160,7 @@ function createPortable(): Machine {
     isRunnable: () => undefined,
     cpuQuota: () => Infinity,
     memoryLimit: () => Infinity,
+    newGroupMemoryGauge: () => () => undefined,
     heldBytes: residentBytes,
     // Inherited descriptors cannot be told from Node's own here. On macOS, Node passes none on to
     // its children.

@@ -81,10 +81,15 @@ async function openPlace(location: string, key: EncryptionKey | undefined): Prom
 }
 
 /** The state is held in memory. Throws OMNIKV_NOT_ARCHIVED, OMNIKV_CORRUPT_DATA or OMNIKV_IO. */
-export async function archiveSource(catalog: Catalog, moment: Moment): Promise<ArchiveSource> {
+export async function archiveSource(
+  catalog: Catalog,
+  moment: Moment,
+  signal?: AbortSignal,
+): Promise<ArchiveSource> {
   const gapTime = timeOfOpenGap(inHistory(catalog.contents, moment.history));
   const { stateMachine, loggedBytes, timeMs, history, isTimeConfirmed } = await runTask(
     replayMoment(catalog, moment),
+    signal,
   ).catch((error: unknown) => explainCold(error, catalog, [moment]));
   const { warnings } = catalog;
   if (moment.kind === 'latest' && gapTime !== undefined) warnings.push(describeOpenGap(gapTime));

@@ -15,11 +15,11 @@ import type { ArchiveKeys, ArchiveStore, Sink, Source, Task } from './model/port
 /** Each chunk of output is a round trip to the thread pool. */
 const GZIP_OPTIONS = { chunkSize: 2 ** 16 };
 
-export async function runTask<Result>(task: Task<Result>): Promise<Result> {
+export async function runTask<Result>(task: Task<Result>, signal?: AbortSignal): Promise<Result> {
   let step = task.next();
   while (step.done !== true) {
     step = await (step.value as Promise<unknown>).then(
-      (value) => task.next(value),
+      (value) => (signal?.aborted === true ? task.throw(signal.reason) : task.next(value)),
       (error: unknown) => task.throw(error),
     );
   }

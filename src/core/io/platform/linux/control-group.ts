@@ -1,6 +1,6 @@
 /** Reads the limits of this process's control group, in version 1 or 2; see cgroups(7). */
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 const ROOT = '/sys/fs/cgroup';
@@ -27,6 +27,60 @@ export function readMemoryLimit(read: (path: string) => string = readIfPossible)
   );
   // A group without a limit has "max" or a huge number.
   return Math.min(...files.map((file) => Number(read(file))).filter((bytes) => bytes > 0));
+}
+
+export interface GroupMemory {
+  readonly limitBytes: number;
+  /** What the processes of the group can still allocate before the kernel kills one of them. */
+  readonly freeBytes: number;
+}
+
+/**
+ * Returns a function that measures the group with the least free memory, or undefined if none has a
+ * limit. Cached files count as free, because the kernel drops them first. So does the swap space that
+ * the group may use.
+ */
+export function newGroupMemoryGauge(
+  read: (path: string) => string = readIfPossible,
+  listProcesses: () => readonly string[] = () => readdirSync('/proc'),
+): () => GroupMemory | undefined {
+  const swapFreeBytes = 1_024 * (fieldOf(read('/proc/meminfo'), 'SwapFree:') ?? 0);
+  const groups = groupsOf('memory', read).flatMap(({ path, isUnified }) => {
+    const numberIn = (name: string): number => Number.parseInt(read(`${path}/memory.${name}`), 10);
+    const limitBytes = numberIn(isUnified ? 'max' : 'limit_in_bytes');
+    // A group without a limit has "max" or a huge number.
+    if (!(limitBytes < Number.MAX_SAFE_INTEGER)) return [];
+    const allowed = isUnified
+      ? numberIn('swap.max')
+      : numberIn('memsw.limit_in_bytes') - limitBytes;
+    const swapBytes = Number.isNaN(allowed) ? swapFreeBytes : Math.min(allowed, swapFreeBytes);
+    return [{ path, isUnified, limitBytes, swapBytes }];
+  });
+  let neighbours: readonly string[] | undefined;
+  // Some sandboxes show a limit but no statistics. The group's processes are then summed.
+  const sumOfProcesses = (): number => {
+    const own = read('/proc/self/cgroup');
+    neighbours ??= listProcesses().filter((name) => {
+      return /^\d+$/.test(name) && read(`/proc/${name}/cgroup`) === own;
+    });
+    const sizes = neighbours.map((name) => fieldOf(read(`/proc/${name}/status`), 'RssAnon:') ?? 0);
+    return 1_024 * sizes.reduce((sum, each) => sum + each, 0);
+  };
+  return () => {
+    const measured = groups.map(({ path, isUnified, limitBytes, swapBytes }) => {
+      const stat = read(`${path}/memory.stat`);
+      const [own, shared = 0] = (isUnified ? ['anon', 'shmem'] : ['total_rss', 'total_shmem']).map(
+        (name) => fieldOf(stat, name),
+      );
+      return { limitBytes, freeBytes: limitBytes + swapBytes - (own ?? sumOfProcesses()) - shared };
+    });
+    return measured.sort((a, b) => a.freeBytes - b.freeBytes)[0];
+  };
+}
+
+function fieldOf(text: string, name: string): number | undefined {
+  const found = new RegExp(`^${name}\\s+(\\d+)`, 'm').exec(text);
+  return found === null ? undefined : Number(found[1]);
 }
 
 /** The directories of the groups that contain this process. A unified one is of version 2. */

@@ -161,7 +161,8 @@ export class ArchivePast implements Past {
   }
 
   stateAt(moment: Moment): Promise<ArchiveSource> {
-    return archiveSource(this.#catalog, { ...moment, history: this.#resolve(moment.history) });
+    const history = this.#resolve(moment.history);
+    return archiveSource(this.#catalog, { ...moment, history }, this.#options.signal);
   }
 
   async readEntries(from: Entry, toIdx: number, onEntry: OnEntry): Promise<void> {

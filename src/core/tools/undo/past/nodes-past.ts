@@ -199,6 +199,7 @@ export class NodesPast implements Past {
         if (part.kind === 'end') stateMachine.endLoading(snapshotIdx);
         else stateMachine.load(part);
         await nextTurn();
+        this.#access.signal.throwIfAborted();
       }
     } finally {
       file.close();

@@ -30,7 +30,9 @@ function restoreSteps({ status }: Facts, stop: string): readonly Advice[] {
   const own = members.find(({ isRemote }) => isRemote !== true) ?? members[0];
   const isOneHost = members.every(({ isRemote }) => isRemote !== true);
   if (own?.address === undefined || (isOneHost && members.length > 1))
-    return [advice`${stop}, with --force if that is refused, and restore the file: ${omnikv`restore saved.omnikv --force`}`];
+    return [
+      advice`${stop}, with --force if that is refused, and restore the file: ${omnikv`restore saved.omnikv --force`}`,
+    ];
   const hosts = members.flatMap(({ pid, address = '' }) => {
     const endpoint = readTcpEndpoint(address);
     if (pid === own.pid || typeof endpoint === 'string') return [];
