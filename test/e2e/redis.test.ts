@@ -102,6 +102,20 @@ describe('in a cluster from init --redis', () => {
     expect(await cluster.ok('metrics', '1')).toMatch(/^omnikv_keys 2$.*^omnikv_expiring_keys 1$/ms);
   });
 
+  it("INFO counts a node's resident memory beside the gateway's", async () => {
+    const residentBytes = async () =>
+      Number(/used_memory_rss:(\d+)/.exec(await ask({ path }, 'INFO memory'))?.[1]);
+    const before = await residentBytes();
+    // The gateway sees none of these bytes.
+    const fill = "for i = 1, 100 do redis.call('set', KEYS[1] .. i, string.rep('x', 100000)) end";
+    for (let part = 0; part < 10; part++) await ask({ path }, `EVAL "${fill}" 1 filler${part}:`);
+    await until(async () => (await residentBytes()) > before + 75e6, 'the memory of the data');
+    await ask(
+      { path },
+      `EVAL "for _, key in ipairs(redis.call('keys', 'filler*')) do redis.call('del', key) end" 0`,
+    );
+  });
+
   it('commands on nodes leave the gateway alone, and restart replaces it', async () => {
     const { osPid } = await gatewayOf('status');
     await cluster.ok('stop', '1');

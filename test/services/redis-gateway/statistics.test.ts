@@ -2,6 +2,7 @@
 
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 
+import { OmnikvError } from '../../../src/core/base/errors.js';
 import {
   Recorder,
   type Discard,
@@ -385,6 +386,29 @@ test('the probes of monitoring tools get an answer or advice', async () => {
   expect(
     await redis.run('MODULE LIST', 'LATENCY LATEST', 'LASTSAVE', 'CONFIG SET maxmemory 1gb'),
   ).toEqual([[], [], expect.any(Number), expect.stringContaining('omnikv quota')]);
+});
+
+test('LASTSAVE confirms no rejected BGSAVE, at any gateway', async () => {
+  const [before, saving] = await redis.run('LASTSAVE', 'BGSAVE');
+  expect(saving).toContain('omnikv backup');
+  await cluster.pass(5_000);
+  const other = cluster.startGateway().connect();
+  expect([before, ...(await redis.run('LASTSAVE')), ...(await other.run('LASTSAVE'))]).toEqual([
+    1, 1, 1,
+  ]);
+});
+
+test('INFO asks for one status a second, and omits the resident memory if no node answers', async () => {
+  const own = cluster.startGateway();
+  own.intercept = ({ kind }) =>
+    kind === 'status' ? new OmnikvError('OMNIKV_UNREACHABLE', 'no node answers') : undefined;
+  const connection = own.connect();
+  await connection.run('PING');
+  const countStatuses = () => own.requests.filter(({ kind }) => kind === 'status').length;
+  const before = countStatuses();
+  for (let count = 0; count < 3; count++)
+    expect(await info('memory', connection)).not.toHaveProperty('used_memory_rss');
+  expect(countStatuses() - before).toBe(1);
 });
 
 test('CLIENT KILL MAXAGE closes only the old connections', async () => {
