@@ -3,14 +3,13 @@
  * are evaluated here, because asking them would run the project's scripts or need a daemon.
  */
 
-import { existsSync } from 'node:fs';
+import { existsSync, opendirSync, type Dir } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { escape, minimatch } from 'minimatch';
 import * as z from 'zod/mini';
 
 import {
   DOCKER_IGNORE,
-  namesIn,
   projectsAround,
   textOf,
 } from '../../core/management/cluster/directory/ignore-files.js';
@@ -147,7 +146,7 @@ function packageRules(base: string, { isYarn, root }: { isYarn: boolean; root: s
 
 /** Docker reads one ignore file for each Dockerfile, and no nested ones. All of its patterns start at the root. */
 function inImages(root: string, path: string, files: readonly string[]): Exposure[] {
-  const names = namesIn(root);
+  const names = dockerFilesIn(root);
   const ignoreFiles = names
     .filter((name) => DOCKERFILE.test(name) && !DOCKER_IGNORE.test(name))
     .map((name) => {
@@ -166,6 +165,22 @@ function inImages(root: string, path: string, files: readonly string[]): Exposur
     if (files.every((file) => matches(rules, file))) return [];
     return { tool: 'Docker', product: 'an image', remedy: remedyIn(join(root, name), path) };
   });
+}
+
+/** The directory may be an archive with too many names to hold. One that cannot be listed has none. */
+function dockerFilesIn(directory: string): string[] {
+  const names: string[] = [];
+  let entries: Dir | undefined;
+  try {
+    entries = opendirSync(directory);
+    for (let entry; (entry = entries.readSync()) !== null;)
+      if (DOCKERFILE.test(entry.name) || DOCKER_IGNORE.test(entry.name)) names.push(entry.name);
+    return names.sort();
+  } catch {
+    return [];
+  } finally {
+    entries?.closeSync();
+  }
 }
 
 function remedyIn(ignoreFile: string, path: string): string {

@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { packEntries } from '../../../src/core/logic/wire/packed-entries.js';
 import { objectsOf } from '../../../src/core/tools/archive/model/contents.js';
 import { leaseName, nameOf } from '../../../src/core/tools/archive/model/names.js';
+import { planPrune } from '../../../src/core/tools/archive/model/plan-upkeep.js';
 import { pass, positionAt } from '../../../src/core/tools/archive/model/position.js';
 import {
   encodeBlock,
@@ -12,9 +13,11 @@ import {
   LOG_HEAD,
 } from '../../../src/core/tools/archive/model/records.js';
 import { countParts, partsOf } from '../../../src/core/tools/archive/model/runs.js';
+import { Catalog } from '../../../src/core/tools/archive/read/catalog.js';
 import { replayMoment } from '../../../src/core/tools/archive/read/replay.js';
 import { PACE } from '../../../src/core/tools/archive/write/context.js';
 import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.js';
+import { StoreClient } from '../../../src/core/tools/simulator/archive/simulated-store.js';
 import { sweep } from '../../support/sweep.js';
 import { BUCKET_STORIES } from './bucket-stories.js';
 import { LATEST, Scenario } from './scenarios.js';
@@ -28,14 +31,14 @@ describe('the archiver', () => {
 });
 
 /** Adds the names of a merged archive that ends now. The archiver lists them, but never reads them. */
-function addPast({ store, cluster }: Scenario, dayCount: number): void {
+function addPast({ store, cluster }: Scenario, dayCount: number, snapshotMs = DAY_MS): void {
   const [history, bytes] = ['000000-00000000', new Uint8Array(1)];
   const perDay = DAY_MS / PACE.mergeMs;
   for (let idx = 0; idx < dayCount * perDay; idx++) {
     const fromMs = cluster.trueMs - dayCount * DAY_MS + idx * PACE.mergeMs;
     const span = { firstIdx: idx, endIdx: idx + 1, fromMs, toMs: fromMs + PACE.mergeMs };
     store.objects.set(nameOf({ kind: 'log', history, era: 0, form: 'merged', ...span }), bytes);
-    if (idx % perDay === 0)
+    if (idx % (snapshotMs / PACE.mergeMs) === 0)
       store.objects.set(nameOf({ kind: 'snapshot', history, idx, timeMs: fromMs }), bytes);
   }
 }
@@ -60,6 +63,91 @@ it('needs at most a fifth more requests for --keep 90d than for 7d (Y26)', () =>
   expect(quarter!.list - week!.list).toBeGreaterThan(20);
   expect(quarter!.list / week!.list).toBeLessThan(1.2);
   expect(totalOf(quarter) / totalOf(week)).toBeLessThan(1.2);
+});
+
+describe('a merged archive of months', () => {
+  function writersCatalog(s: Scenario) {
+    const catalog = new Catalog(new StoreClient(s.store));
+    catalog.foldedForm = 'merged';
+    atOnce(catalog.refresh());
+    return catalog;
+  }
+
+  function aged(dayCount: number, snapshotMs?: number): Scenario {
+    const s = new Scenario();
+    addPast(s, dayCount, snapshotMs);
+    return s;
+  }
+
+  it.each([
+    ['a lower --keep', { keepMs: 7 * DAY_MS, maxBytes: Infinity }],
+    ['a new --max-size', { keepMs: 400 * DAY_MS, maxBytes: 1_000 }],
+  ])('is pruned after %s with work in proportion to its size', (_, retention) => {
+    const [month, four] = [30, 120].map((dayCount) => {
+      const s = aged(dayCount, 600_000);
+      const { contents } = writersCatalog(s);
+      let visitCount = 0;
+      const logs = contents.logs.map((log) => ({
+        ...log,
+        get endIdx() {
+          visitCount += 1;
+          return log.endIdx;
+        },
+      }));
+      const pruning = planPrune({ ...contents, logs }, { ...retention, nowMs: s.cluster.trueMs });
+      expect(pruning!.objects.length).toBeGreaterThan(logs.length);
+      return visitCount;
+    });
+    expect(four! / month!).toBeLessThan(4.5);
+  });
+
+  it("takes a few entries for each day in its writer's catalog", () => {
+    const [month, four] = [30, 120].map((dayCount) => {
+      const s = aged(dayCount);
+      const { contents } = writersCatalog(s);
+      expect(contents.logs.flatMap(partsOf).map(({ name }) => name)).toEqual(s.names('.log'));
+      return objectsOf(contents).length;
+    });
+    expect((four! - month!) / 90).toBeLessThan(10);
+  });
+
+  it.each([
+    ['missing', undefined, /an object between .* is missing/],
+    ['resized', new Uint8Array(2), /has 2 bytes instead of 1/],
+  ])('has its writer notice an object that is %s within a run', (_, bytes, problem) => {
+    const s = aged(30);
+    const catalog = writersCatalog(s);
+    const { name } = partsOf(catalog.contents.logs.findLast(({ run }) => run)!)[5]!;
+    const problems: string[] = [];
+    catalog.onLoss = (loss) => problems.push(loss.problem);
+    atOnce(catalog.refresh());
+    expect(problems).toEqual([]);
+    if (bytes === undefined) s.store.delete(name);
+    else s.store.objects.set(name, bytes);
+    atOnce(catalog.refresh());
+    expect(problems).toEqual([expect.stringMatching(problem)]);
+  });
+
+  it('reports no loss if listings fold its runs anew while they are deleted', () => {
+    const s = aged(20);
+    const catalog = writersCatalog(s);
+    const problems: string[] = [];
+    catalog.onLoss = (loss) => problems.push(loss.problem);
+    const retention = { keepMs: 2.5 * DAY_MS, maxBytes: Infinity, nowMs: s.cluster.trueMs };
+    const { objects } = planPrune(catalog.contents, retention)!;
+    expect(objects.some((object) => object.kind === 'log' && object.run)).toBe(true);
+    const kept = [...s.store.objects.keys()].length - countParts(objects);
+    for (const [at, object] of objects.entries()) {
+      // The listing begins before the deletion, and ends after it.
+      const listing = at % 100 === 0 ? catalog.refresh() : undefined;
+      listing?.next();
+      atOnce(catalog.delete(object));
+      if (listing) atOnce(listing);
+    }
+    atOnce(catalog.refresh());
+    expect(problems).toEqual([]);
+    expect([s.store.objects.size, countParts(objectsOf(catalog.contents))]).toEqual([kept, kept]);
+  });
 });
 
 /** Stores what an archiver with --append-only would, with a write every quarter of an hour. */

@@ -3,12 +3,14 @@
  * the socket that guards a node's data, it works between hosts that share a disk.
  */
 
-import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, opendirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { withIo } from '../../io/storage/format/storage-errors.js';
+import { namesIn } from '../object-store/directory-names.js';
 import { storeError } from '../object-store/directory-store.js';
+import { isArchiveName } from './model/names.js';
 import type { Lease } from './model/ports.js';
 import type { MountGuard } from './mount-guard.js';
 import { awaited } from './real-store.js';
@@ -29,13 +31,18 @@ export function requireArchiveDirectory(directory: string): void {
     if (status?.isDirectory() === false)
       throw unusable(`${directory} is a file, and an archive is a directory`);
     if (status === undefined) return;
-    // The folder of a restored cluster can lack its pointer, which that cluster's archiver stores again (Y37).
-    const entries = readdirSync(directory, { withFileTypes: true });
-    const others = entries.filter((entry) => !entry.isDirectory() || !CLUSTER_ID.test(entry.name));
-    rejectForeign(
-      directory,
-      others.map(({ name }) => name),
-    );
+    const entries = opendirSync(directory);
+    const names: string[] = [];
+    try {
+      for (let entry; (entry = entries.readSync()) !== null;) {
+        if (isArchiveName(entry.name)) return;
+        // The folder of a restored cluster can lack its pointer, which that cluster's archiver stores again (Y37).
+        if (!entry.isDirectory() || !CLUSTER_ID.test(entry.name)) names.push(entry.name);
+      }
+    } finally {
+      entries.closeSync();
+    }
+    rejectForeign(directory, names.sort());
   });
 }
 
@@ -74,9 +81,8 @@ async function lock(directory: string, onCompromised: () => void): Promise<() =>
     });
     if (release !== undefined) {
       // A killed writer of format 1 leaves the snapshot that it was downloading.
-      for (const name of readdirSync(directory)) {
-        if (name.startsWith('incoming.tmp')) rmSync(join(directory, name), { force: true });
-      }
+      for (const name of await namesIn(directory, (each) => each.startsWith('incoming.tmp')))
+        rmSync(join(directory, name), { force: true });
       return release;
     }
     const renewedMs = statSync(lockfilePath, { throwIfNoEntry: false })?.mtimeMs;

@@ -44,7 +44,7 @@ export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
 
 /** Each request to a bucket costs money. */
 const DEFAULT_INTERVAL_MS = { directory: 1_000, bucket: 5_000 };
-const DEFAULT_PACE = { directory: { ...PACE, listAllMs: PACE.listMs }, bucket: PACE };
+const DEFAULT_PACE = { directory: { ...PACE, freeNameCount: 3_000 }, bucket: PACE };
 /** The archiver repeats failed calls itself, and must report an outage meanwhile. */
 const STORE_RETRY_MS = 5_000;
 /** How long a stop waits for the leader's last entries, and for the store to accept them. */

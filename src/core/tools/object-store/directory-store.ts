@@ -5,13 +5,14 @@
 
 import { randomBytes } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
-import { link, mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { link, mkdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 
 import { adviceOf, isError } from '../../base/errors.js';
 import { systemError } from '../../base/system-error.js';
 import { codeOf, syncDirectoryIfPossible, writeSyncedFile } from '../files/synced-file.js';
+import { namesIn } from './directory-names.js';
 import { alreadyExists, chunksOf, listAll, StoreError } from './store.js';
 import type {
   Chunks,
@@ -89,11 +90,11 @@ export class DirectoryStore implements ObjectStore {
   /** A directory has no order, so its names are in memory during the call. */
   async scan(visit: (object: StoredObject) => void, { from = '' }: ScanOptions = {}) {
     try {
-      const names = (await readdir(this.location)).filter((name) => name >= from).sort();
-      for (const [at, name] of names.entries()) {
-        if (at % FILES_PER_TURN === 0) await setImmediate();
+      let count = 0;
+      for (const name of await namesIn(this.location, (each) => each >= from)) {
+        if (count++ % FILES_PER_TURN === 0) await setImmediate();
         if (PARTIAL_FILE.test(name)) continue;
-        const status = statSync(join(this.location, name), { throwIfNoEntry: false });
+        const status = statSync(`${this.location}/${name}`, { throwIfNoEntry: false });
         if (status?.isFile() === true) visit({ name, sizeBytes: status.size });
       }
     } catch (cause) {
@@ -119,8 +120,8 @@ export class DirectoryStore implements ObjectStore {
   async #sweep(beforeMs: number): Promise<void> {
     this.#nextSweepMs = performance.now() + ABANDONED_MS;
     try {
-      for (const name of await readdir(this.location)) {
-        if (!PARTIAL_FILE.test(name) || name.startsWith(this.#partialPrefix)) continue;
+      for (const name of await namesIn(this.location, (each) => PARTIAL_FILE.test(each))) {
+        if (name.startsWith(this.#partialPrefix)) continue;
         const path = join(this.location, name);
         if (statSync(path).mtimeMs < beforeMs) await rm(path, { force: true });
       }

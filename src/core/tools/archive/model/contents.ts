@@ -60,7 +60,8 @@ export function byPlace(a: SnapshotObject, b: SnapshotObject): number {
 }
 
 function byHistory(a: ArchiveObject, b: ArchiveObject): number {
-  return a.history < b.history ? -1 : Number(a.history > b.history);
+  if (a.history === b.history) return 0;
+  return a.history < b.history ? -1 : 1;
 }
 
 function byStart(a: LogObject, b: LogObject): number {

@@ -50,6 +50,9 @@ const LOG_NAME =
 const POINTER_NAME = /^([\da-f]{32})\.successor(-beside)?$/;
 const LEASE_NAME = /^(\d{16})\.lease$/;
 
+/** Consecutive objects share this string, because plans compare histories far faster by identity. */
+let lastHistory = '';
+
 export function digitsOf(idx: number): string {
   return String(idx).padStart(16, '0');
 }
@@ -75,7 +78,8 @@ export function parseObject(stored: StoredObject): ArchiveObject | undefined {
   const { name, sizeBytes, isCold } = stored;
   const match = LOG_NAME.exec(name) ?? SNAPSHOT_NAME.exec(name);
   if (match === null) return undefined;
-  const history = match[1]!;
+  if (match[1] !== lastHistory) lastHistory = match[1]!;
+  const history = lastHistory;
   const field = (at: number): number => Number(match[at]);
   if (name.endsWith('.snapshot'))
     return { kind: 'snapshot', ...stored, history, idx: field(2), timeMs: field(3) };

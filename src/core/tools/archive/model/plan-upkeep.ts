@@ -20,8 +20,22 @@ const SNAPSHOT_DISTANCE_BYTES = 32 * 2 ** 20;
 const MIN_SNAPSHOT_AGE_MS = 600_000;
 const MAX_SNAPSHOT_AGE_MS = 86_400_000;
 
+interface Replacements {
+  readonly replaced: ReadonlyMap<LogObject, readonly LogObject[]>;
+  readonly rest: readonly LogObject[];
+}
+
+/** Several plans ask this of the same contents in each second. */
+const replacements = new WeakMap<Contents, Replacements>();
+
 /** Separates the objects that a merged one has replaced from the rest. */
-export function findReplaced({ logs }: Contents) {
+export function findReplaced(contents: Contents): Replacements {
+  const found = replacements.get(contents) ?? separateReplaced(contents);
+  replacements.set(contents, found);
+  return found;
+}
+
+function separateReplaced({ logs }: Contents): Replacements {
   const replaced = new Map<LogObject, LogObject[]>();
   const rest: LogObject[] = [];
   let merged: LogObject | undefined;
@@ -83,15 +97,11 @@ export function planPrune(
   );
   const snapshots = [...contents.snapshots, ...cold].sort(byPlace);
   const all = objectsOf(contents);
-  const below = (at: number) => all.filter((object) => isBelow(object, snapshots[at]!));
+  const steps = stepsBetween(snapshots, all);
   let agedAt = -1;
   for (const [at, snapshot] of snapshots.entries()) {
-    const previous = snapshots[at - 1];
-    const added = below(at).filter(
-      (object) => previous === undefined || !isBelow(object, previous),
-    );
-    if (previous?.history === snapshot.history) added.push(snapshot);
-    const lastMs = added.reduce((max, object) => Math.max(max, lastTimeOf(object)), 0);
+    const isContinued = snapshots[at - 1]?.history === snapshot.history;
+    const lastMs = Math.max(steps[at]!.lastMs, isContinued ? snapshot.timeMs : 0);
     if (lastMs < nowMs - keepMs) agedAt = at;
     // Objects from a clock that was far ahead go with the first later ones that are old enough.
     else if (lastMs <= nowMs + keepMs) break;
@@ -99,11 +109,30 @@ export function planPrune(
   // The next snapshot must fit before anything that it replaces can go.
   const excessBytes = sizeOf(all) + (snapshots.at(-1)?.sizeBytes ?? 0) - maxBytes;
   let at = agedAt;
-  while (at < snapshots.length - 1 && (at < 0 ? 0 : sizeOf(below(at))) < excessBytes) at += 1;
-  const objects = at < 0 ? [] : below(at);
-  const base = snapshots.slice(at).find((snapshot) => contents.snapshots.includes(snapshot));
-  if (objects.length === 0 || base === undefined) return undefined;
-  return { base, objects, isForSize: at > Math.max(agedAt, 0) };
+  let freedBytes = steps.slice(0, at + 1).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  while (at < snapshots.length - 1 && freedBytes < excessBytes)
+    freedBytes += steps[(at += 1)]!.sizeBytes;
+  const objects = at < 0 ? [] : all.filter((object) => isBelow(object, snapshots[at]!));
+  if (objects.length === 0) return undefined;
+  const unreadable = new Set<SnapshotObject>(cold);
+  const base = snapshots.slice(at).find((snapshot) => !unreadable.has(snapshot));
+  return base && { base, objects, isForSize: at > Math.max(agedAt, 0) };
+}
+
+/** For each snapshot, sums up the objects that are below it, but not below the previous one. */
+function stepsBetween(snapshots: readonly SnapshotObject[], objects: readonly ArchiveObject[]) {
+  const steps = snapshots.map(() => ({ lastMs: 0, sizeBytes: 0 }));
+  // The objects are nearly in order, so each search begins where the previous one has ended.
+  let at = 0;
+  for (const object of objects) {
+    while (at > 0 && isBelow(object, snapshots[at - 1]!)) at -= 1;
+    while (at < snapshots.length && !isBelow(object, snapshots[at]!)) at += 1;
+    const step = steps[at];
+    if (step === undefined) continue;
+    step.lastMs = Math.max(step.lastMs, lastTimeOf(object));
+    step.sizeBytes += object.sizeBytes;
+  }
+  return steps;
 }
 
 /** Whether no state from the snapshot on needs the object. */

@@ -1,16 +1,17 @@
 /**
- * An archive that is never merged gains 17,000 objects a day. A catalog folds consecutive ones into
- * a run, which plans treat like a merged object, and which needs 12 bytes for each of its parts.
+ * An archive gains 17,000 objects a day if it is never merged, and otherwise 100,000 a year. A catalog
+ * folds consecutive ones into a run, which plans treat like one merged object, and which needs 12 bytes
+ * for each of its parts.
  */
 
-import { nameOf, type ArchiveObject, type LogObject } from './names.js';
+import { nameOf, type ArchiveObject, type LogObject, type Run } from './names.js';
 
 const MAX_STEP = 2 ** 32 - 1;
 
 /** Whether `partsOf` can rebuild the object. An empty one is damaged, and must stay visible. */
 export function isFoldable(log: LogObject): boolean {
   const fits = stepsOf(log).every((step) => step >= 0 && step <= MAX_STEP);
-  return log.form === 'plain' && log.sizeBytes > 0 && fits && nameOf(log) === log.name;
+  return log.sizeBytes > 0 && fits && nameOf(log) === log.name;
 }
 
 export function continuesRun(last: LogObject, log: LogObject): boolean {
@@ -22,7 +23,8 @@ export function continuesRun(last: LogObject, log: LogObject): boolean {
 export function fold(parts: readonly LogObject[]): LogObject {
   const { name: lastName, endIdx, toMs } = parts.at(-1)!;
   const sizeBytes = parts.reduce((sum, part) => sum + part.sizeBytes, 0);
-  const steps = Uint32Array.from(parts.flatMap(stepsOf));
+  const steps = new Uint32Array(3 * parts.length);
+  for (const [at, part] of parts.entries()) steps.set(stepsOf(part), 3 * at);
   return { ...parts[0]!, endIdx, toMs, sizeBytes, run: { lastName, steps } };
 }
 
@@ -49,6 +51,11 @@ export function runOf(object: ArchiveObject): LogObject['run'] {
 /** Whether the name sorts among those of the object's parts. */
 export function spansName(object: ArchiveObject, name: string): boolean {
   return object.name <= name && name <= (runOf(object)?.lastName ?? object.name);
+}
+
+/** The size of the run's part at that position. */
+export function partBytesOf({ steps }: Run, at: number): number | undefined {
+  return steps[3 * at + 2];
 }
 
 export function countParts(objects: readonly ArchiveObject[]): number {

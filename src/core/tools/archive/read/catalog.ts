@@ -11,7 +11,7 @@ import type { ArchiveStore, Sink, Task } from '../model/ports.js';
 import { VERSION_MARK } from '../model/records.js';
 import { partsOf, runOf, spansName } from '../model/runs.js';
 import { Format1Files } from './format-1.js';
-import { Listing } from './listing.js';
+import { Listing, type FoldedForm } from './listing.js';
 import { isDamage, withReader, type ObjectReader, type Origin } from './object-reader.js';
 
 /** A damaged header looks like a wrong key, so this many objects must reject the key. */
@@ -33,8 +33,7 @@ export class Catalog implements Origin {
   otherNames: readonly StoredObject[] = [];
   /** How many names all listings have shown so far. */
   listedCount = 0;
-  /** A catalog that merges or deletes objects must not fold them into runs. */
-  mayFold = true;
+  foldedForm: FoldedForm = 'plain';
   /** If set, a cold object counts as lost. Otherwise a read of one throws, so the user can thaw it. */
   givesUpCold = false;
   /** Whether a read has met cold storage. The listing does not show every cold tier. */
@@ -111,7 +110,7 @@ export class Catalog implements Origin {
   *refresh(from = ''): Task {
     const changed = new Set(this.#deleting === undefined ? [] : [this.#deleting]);
     const known = () => [...this.#objects.values()].filter(({ name }) => name >= from);
-    const listing = new Listing(known(), this.mayFold);
+    const listing = new Listing(known(), this.foldedForm);
     this.#changes.add(changed);
     try {
       yield* this.#list(listing, from);
@@ -126,9 +125,12 @@ export class Catalog implements Origin {
         runOf(each) && special.some((name) => spansName(each, name)) ? partsOf(each) : [each],
       )
       .filter(({ name }) => !changed.has(name));
-    const problems = listed.map((object) => this.#problemOf(object));
+    const problems = listed.map((object) => this.#problemOf(object, listing));
     const cooled = listed.filter(({ name, isCold }) => isCold && !this.#objects.get(name)?.isCold);
-    const lost = listing.missing.filter(({ name }) => !changed.has(name));
+    const changes = [...changed];
+    const lost = listing.missing.filter((each) =>
+      runOf(each) ? !changes.some((name) => spansName(each, name)) : !changed.has(each.name),
+    );
     const gone = lost.map(({ name }) => name);
     for (const name of gone) this.#forget(name);
     for (const { name } of known()) if (!changed.has(name)) this.#objects.delete(name);
@@ -220,7 +222,12 @@ export class Catalog implements Origin {
   }
 
   /** Only one deletion may be in progress. */
-  *delete({ name }: ArchiveObject): Task {
+  *delete(object: ArchiveObject): Task {
+    for (const { name } of partsOf(object)) yield* this.#deleteStored(name);
+  }
+
+  *#deleteStored(name: string): Task {
+    this.#unfold(name);
     const [known, problem] = [this.#objects.get(name), this.#problems.get(name)];
     this.checkWritable();
     this.#forget(name);
@@ -261,12 +268,12 @@ export class Catalog implements Origin {
       listing.addObject(object);
   }
 
-  #problemOf(object: ArchiveObject): string | undefined {
+  #problemOf(object: ArchiveObject, { resized }: Listing): string | undefined {
     const { name, sizeBytes } = object;
     const path = `${this.store.location}/${name}`;
     const known = this.#objects.get(name) ?? object;
     if (runOf(object) !== undefined) return undefined;
-    const knownBytes = partsOf(known)[0]!.sizeBytes;
+    const knownBytes = resized.get(name) ?? partsOf(known)[0]!.sizeBytes;
     if (isFormat1(name) && sizeBytes >= knownBytes) return this.#format1.problems.get(name);
     if (sizeBytes !== knownBytes) return `${path} has ${sizeBytes} bytes instead of ${knownBytes}`;
     return sizeBytes === 0 ? `${path} is empty` : undefined;
@@ -297,13 +304,21 @@ export class Catalog implements Origin {
   #reject(object: ArchiveObject, problem: string): void {
     const { name } = object;
     if (this.#problems.has(name)) return;
-    const run = [...this.#objects.values()].find((each) => runOf(each) && spansName(each, name));
-    for (const part of run === undefined ? [] : partsOf(run)) this.#objects.set(part.name, part);
+    this.#unfold(name);
     if (!this.#objects.has(name)) return;
     const before = this.onLoss && this.contents;
     this.#problems.set(name, problem);
     this.#contents = undefined;
     this.onLoss?.({ problem, objects: [object], before: before! });
+  }
+
+  /** Replaces the run that contains the name by its parts. A listing may have folded it at any time. */
+  #unfold(name: string): void {
+    const known = this.#objects.get(name);
+    if (known !== undefined && runOf(known) === undefined) return;
+    const run =
+      known ?? [...this.#objects.values()].find((each) => runOf(each) && spansName(each, name));
+    for (const part of run === undefined ? [] : partsOf(run)) this.#objects.set(part.name, part);
   }
 
   #forget(name: string): void {

@@ -1,14 +1,16 @@
 /**
  * Lists the store, and counts what it has lost.
  *
- * Providers charge for each page of a listing. The frequent listings therefore cover only the objects
- * that the latest state needs, so their cost does not grow with --keep (Y26).
+ * Providers charge for each page of a listing, and a directory needs a call for each file. The frequent
+ * listings therefore cover only the objects that the latest state needs, so their cost does not grow
+ * with --keep (Y26).
  */
 
 import { lastTimeOf, lossesOf, objectsOf } from '../model/contents.js';
 import { GapCounter } from '../model/gap-counter.js';
 import { firstNeededName } from '../model/plan-upkeep.js';
 import type { Task } from '../model/ports.js';
+import { countParts } from '../model/runs.js';
 import type { Context } from './context.js';
 
 const PAGE_LENGTH = 1_000;
@@ -39,7 +41,7 @@ export class StoreWatch {
     this.#context = context;
     this.#owner = owner;
     this.#pauseMs = context.pace.listMs;
-    context.catalog.mayFold = context.isAppendOnly === true;
+    context.catalog.foldedForm = context.isAppendOnly === true ? 'plain' : 'merged';
     context.catalog.givesUpCold = true;
   }
 
@@ -74,9 +76,8 @@ export class StoreWatch {
 
   /** Is called after each `listMs`. */
   *list(): Task {
-    const { catalog, host, pace, isAppendOnly } = this.#context;
-    const allMs = isAppendOnly === true ? pace.verifyMs : pace.listAllMs;
-    const isAllDue = host.nowMs() - this.#listedAllAtMs >= allMs;
+    const { catalog, host, pace } = this.#context;
+    const isAllDue = host.nowMs() - this.#listedAllAtMs >= this.#wholePauseMs();
     if (!isAllDue && host.nowMs() - this.#listedAtMs < this.#pauseMs - pace.listMs / 2) return;
     try {
       const from = isAllDue ? undefined : firstNeededName(catalog.contents);
@@ -106,6 +107,14 @@ export class StoreWatch {
 
   countGaps(isCurrent: boolean): number {
     return this.#gaps.count(this.#context.catalog.contents, isCurrent, this.#owner.keptSinceMs());
+  }
+
+  #wholePauseMs(): number {
+    const { catalog, pace, isAppendOnly } = this.#context;
+    if (isAppendOnly === true) return pace.verifyMs;
+    if (pace.freeNameCount === 0) return pace.listAllMs;
+    const share = countParts(objectsOf(catalog.contents)) / pace.freeNameCount;
+    return Math.min(pace.listAllMs, pace.listMs * share);
   }
 
   /** Returns true if something is lost. */

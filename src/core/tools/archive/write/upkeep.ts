@@ -14,7 +14,7 @@ import {
 import type { Sink, Task } from '../model/ports.js';
 import { isSameLog, pass, type Position } from '../model/position.js';
 import { encodeBlock, encodeFirst, LOG_HEAD } from '../model/records.js';
-import { countParts } from '../model/runs.js';
+import { countParts, runOf } from '../model/runs.js';
 import type { Context } from './context.js';
 import type { ArchiveHistory } from './log-copier.js';
 
@@ -166,7 +166,9 @@ export class Upkeep {
   *#readBack(object: ArchiveObject): Task {
     const { catalog } = this.#context;
     if (yield* catalog.verify(object)) return;
-    if (this.#context.isAppendOnly !== true) yield* catalog.delete(object);
+    // The other parts of a run are intact.
+    if (this.#context.isAppendOnly !== true && runOf(object) === undefined)
+      yield* catalog.delete(object);
     throw damaged(`${catalog.store.location}/${object.name} was damaged when it was read back`);
   }
 

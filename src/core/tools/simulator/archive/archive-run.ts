@@ -37,6 +37,7 @@ const PACE = {
   reportMs: 1_000,
   listMs: 700,
   listAllMs: 2_000,
+  freeNameCount: 0,
   mergeMs: 800,
   verifyMs: 3_000,
   retryMs: 500,
