@@ -1,11 +1,10 @@
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
 import { indexFlag } from '../cli/base/flags.js';
-import { LogTail } from '../cli/views/log-tail.js';
+import { ProcessLog } from '../cli/views/process-log.js';
 import {
   logLineToJson,
   logLineToText,
-  parseLogLine,
   sortByTime,
   type LogLine,
 } from '../cli/views/render-log-line.js';
@@ -46,32 +45,26 @@ export default class Logs extends ClusterCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Logs);
     const { selectors, hasNodes, gateway, archiver } = this.chooseProcesses(args.nodes, flags);
-    const tails: { readonly pid: LogLine['pid']; readonly tail: LogTail }[] = [];
+    const logs: ProcessLog[] = [];
     if (hasNodes) {
       const cluster = this.findCluster(flags);
       for (const pid of await this.selectNodes(cluster, { selectors, fallback: 'all' })) {
-        tails.push({ pid, tail: new LogTail(await loggerFileOf(cluster, pid)) });
+        logs.push(new ProcessLog(pid, await loggerFileOf(cluster, pid)));
       }
     }
     if (gateway !== 'no') {
       const { layout } = this.findGatewayDirectory(flags);
-      tails.push({ pid: 'redis', tail: new LogTail(layout.redisLogFile) });
+      logs.push(new ProcessLog('redis', layout.redisLogFile));
     }
     if (archiver !== 'no') {
       const { layout } = this.findGatewayDirectory(flags);
-      tails.push({ pid: 'backup', tail: new LogTail(layout.backupLogFile) });
+      logs.push(new ProcessLog('backup', layout.backupLogFile));
     }
     const lineCount = flags.lines ?? DEFAULT_LINE_COUNT;
-    this.#show(
-      tails.flatMap(({ pid, tail }) =>
-        tail.readLast(lineCount).map((text) => parseLogLine(pid, text)),
-      ),
-    );
+    this.#show(logs.flatMap((log) => log.readLast(lineCount)));
     while (flags.follow) {
       await new Promise((resolve) => setTimeout(resolve, FOLLOW_MS));
-      this.#show(
-        tails.flatMap(({ pid, tail }) => tail.readNew().map((text) => parseLogLine(pid, text))),
-      );
+      this.#show(logs.flatMap((log) => log.readNew()));
     }
   }
 

@@ -1,11 +1,21 @@
 /** `start`, `status` and `why` name the cause of a node's death; a moved directory causes none. */
 
-import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
+import { MAX_NODE_LOG_BYTES } from '../../src/core/base/limits.js';
 import { connect } from '../../src/core/entry-points/api/index.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
 
 const cluster = new TempCluster('lab');
 afterAll(async () => await cluster.dispose());
@@ -51,6 +61,32 @@ it('distinguishes a kill from a stop', async () => {
   expect((await cluster.run(['start'])).stderr).toContain('earlier, node 1 died');
   await cluster.ok('stop');
   expect((await cluster.run(['status'])).stderr).not.toContain('died');
+});
+
+it('names the heap limit, and shows it in the log, after two rotations', async () => {
+  const [leak, trigger] = [cluster.path('../leak.cjs'), cluster.path('../trigger')];
+  writeFileSync(
+    leak,
+    `setInterval(() => {
+      const all = [];
+      while (require('fs').existsSync(${JSON.stringify(trigger)})) all.push(Array(1e5).fill(0.5));
+    }, 200).unref();`,
+  );
+  const environment = { OMNIKV_NODE_OPTIONS: `--max-old-space-size=128 --require ${leak}` };
+  expect(await cluster.run(['start'], { environment })).toMatchObject({ status: 0 });
+  const log = cluster.path('logs/node1.log');
+  for (let count = 0; count < 2; count++) {
+    const { ino } = statSync(log);
+    appendFileSync(log, `{"padding":"${'x'.repeat(1_024)}"}\n`.repeat(MAX_NODE_LOG_BYTES / 1_024));
+    // The node logs the signal, and then finds the file full.
+    for (const osPid of cluster.livingProcesses()) process.kill(osPid, 'SIGUSR1');
+    await until(() => (statSync(log, { throwIfNoEntry: false })?.ino ?? ino) !== ino, 'a new log');
+  }
+  writeFileSync(trigger, '');
+  await until(() => cluster.livingProcesses().length === 0, 'the death of the node');
+  await expectExplained('heap limit', '--max-old-space-size');
+  expect(await cluster.ok('logs', '-n', '200')).toContain('heap out of memory');
+  expect(statSync(`${log}.stderr`).size).toBeLessThan(100_000);
 });
 
 it('names an invalid OMNIKV_NODE_OPTIONS', async () => {

@@ -20,6 +20,8 @@ export interface LogLine<Pid extends Writer = Writer> {
   readonly pid: Pid;
   readonly text: string;
   readonly fields: JsonObject | undefined;
+  /** When a line without fields was written, if that is known. */
+  readonly time?: string;
 }
 
 export function parseLogLine<Pid extends Writer>(pid: Pid, text: string): LogLine<Pid> {
@@ -35,7 +37,7 @@ export function parseLogLine<Pid extends Writer>(pid: Pid, text: string): LogLin
 export function sortByTime<Line extends LogLine>(lines: readonly Line[]): Line[] {
   const lastTimes = new Map<Writer, string>();
   const timed = lines.map((line) => {
-    const time = line.fields?.time;
+    const time = line.fields?.time ?? line.time;
     if (typeof time === 'string') lastTimes.set(line.pid, time);
     return { line, time: lastTimes.get(line.pid) ?? '' };
   });

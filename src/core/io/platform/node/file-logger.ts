@@ -14,9 +14,18 @@ import { MAX_NODE_LOG_BYTES } from '../../../base/limits.js';
 import type { Logger } from '../ports/index.js';
 
 const MAX_WAITING_BYTES = 1024 * 1024;
+const STANDARD_ERROR = 2;
 
 type Level = 'info' | 'warn' | 'error';
 type Fields = Readonly<Record<string, unknown>>;
+
+/**
+ * Node.js cannot point its standard error at another file, and V8 writes the cause of a crash there.
+ * When that file's lines are due for deletion, the logger therefore empties it and gives it this name.
+ */
+export function crashFileOf(logPath: string): string {
+  return `${logPath}.stderr`;
+}
 
 export interface FileLoggerOptions {
   readonly path: string;
@@ -155,7 +164,18 @@ export class FileLogger implements Logger {
       done();
       return;
     }
-    fs.rename(this.#path, `${this.#path}.1`, () => this.#openAnew(done));
+    const older = `${this.#path}.1`;
+    this.#spareStandardError(older, () => fs.rename(this.#path, older, () => this.#openAnew(done)));
+  }
+
+  #spareStandardError(path: string, done: () => void): void {
+    fs.lstat(path, { bigint: true }, (pathError, found) => {
+      fs.fstat(STANDARD_ERROR, { bigint: true }, (fileError, own) => {
+        const areKnown = pathError === null && fileError === null;
+        if (!areKnown || found.ino !== own.ino || found.dev !== own.dev) done();
+        else fs.truncate(path, () => fs.rename(path, crashFileOf(this.#path), () => done()));
+      });
+    });
   }
 }
 

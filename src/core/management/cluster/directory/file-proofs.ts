@@ -358,12 +358,14 @@ export const PROOFS = {
   gatewaySettings: (evidence, name) => ownIf(isSettings(evidence, name, REDIS_KEYS)),
   gatewayFile: byContentOr(hasGateway),
   gatewayLog: logOf(hasGateway),
+  gatewayOutput: logOf(hasGateway, true),
   password,
   socket,
 
   backupSettings: (evidence, name) => ownIf(isSettings(evidence, name, BACKUP_KEYS)),
   archiverFile: byContentOr(hasArchiver),
   archiverLog: logOf(hasArchiver),
+  archiverOutput: logOf(hasArchiver, true),
 
   authority: (evidence: Evidence) => ownIf(hasAuthority(evidence)),
   authorityKey,

@@ -10,6 +10,7 @@ import { join, relative } from 'node:path';
 
 import { nameTaken } from '../../../base/name-taken.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { crashFileOf } from '../../../io/platform/node/file-logger.js';
 import { listIfThere } from './cluster-files.js';
 import { Evidence, PROOFS, type Owner, type Place, type Proof } from './file-proofs.js';
 
@@ -58,9 +59,11 @@ const TABLE: readonly Row[] = [
   ['data/rescue/(?:new|old)', 'rescue', PROOFS.stagedFolder],
   [String.raw`data/old-\d{8}T\d{6}(?:-\d+)?`, 'setAside', PROOFS.uniqueName],
 
-  [`logs/${NODE}.log(?:.1)?`, 'runtime', PROOFS.nodeLog],
+  [`logs/${NODE}.log(?:.1|.stderr)?`, 'runtime', PROOFS.nodeLog],
   [`logs/${GATEWAY}.log(?:.1)?`, 'runtime', PROOFS.gatewayLog],
+  [`logs/${GATEWAY}.log.stderr`, 'runtime', PROOFS.gatewayOutput],
   ['logs/backup.log(?:.1)?', 'runtime', PROOFS.archiverLog],
+  ['logs/backup.log.stderr', 'runtime', PROOFS.archiverOutput],
 
   [`run/${NODE}(?:.spawn)?.json`, 'runtime', PROOFS.nodeFile(/"osPid"/)],
   [`run/${NODE}.failure.json`, 'runtime', PROOFS.nodeFile(/"OMNIKV_/)],
@@ -239,5 +242,5 @@ export function archiverNames(layout: ClusterLayout): readonly string[] {
 }
 
 function withRotated(logFile: string): readonly string[] {
-  return [logFile, `${logFile}.1`];
+  return [logFile, `${logFile}.1`, crashFileOf(logFile)];
 }

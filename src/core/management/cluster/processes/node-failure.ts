@@ -20,6 +20,7 @@ import {
 } from '../../../io/config/run-file.js';
 import { adviceFor } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
+import { crashFileOf } from '../../../io/platform/node/file-logger.js';
 import { readIfThere, writeFileAtomically } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { exitCauseOf } from './exit-cause.js';
@@ -93,7 +94,7 @@ export async function recordExit(
 function readOutput({ layout }: Cluster, record: SpawnRecord): readonly string[] {
   const log = resolve(layout.directory, record.outputFile);
   try {
-    const files = [`${log}.1`, log].flatMap((path) => {
+    const files = [crashFileOf(log), `${log}.1`, log].flatMap((path) => {
       const status = statSync(path, { bigint: true, throwIfNoEntry: false });
       return status === undefined
         ? []
@@ -101,7 +102,8 @@ function readOutput({ layout }: Cluster, record: SpawnRecord): readonly string[]
     });
     const first = files.findIndex(({ inode }) => inode === record.outputInode);
     return files.slice(first === -1 ? files.length : first).flatMap(({ path, size }, at) => {
-      return readLines(path, Math.max(at === 0 ? record.outputOffset : 0, size - TAIL_BYTES));
+      const isShared = at === 0 && path !== crashFileOf(log);
+      return readLines(path, Math.max(isShared ? record.outputOffset : 0, size - TAIL_BYTES));
     });
   } catch {
     return [];
