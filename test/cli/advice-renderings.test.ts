@@ -144,6 +144,15 @@ describe.each(Object.keys(audiencesOf('')))('for the audience %s', (name) => {
   });
 });
 
+it('continues an archive on a host that is left, because that of its archiver may be gone', () => {
+  const location = { path: 's3://b/kv', host: 'db1', isEncrypted: true };
+  const lines = renderLines([{ kind: 'startArchiver', location }], audiencesOf('/kv').login!);
+  expect(lines.map(({ text }) => text)).toEqual([
+    'on the host of any node: sudo -iu omnikv omnikv start backup --backup s3://b/kv --backup-keep DURATION --backup-key-file FILE --backup-credentials-file FILE',
+    'or, if it ran by itself and db1 still exists, there with the flags that it had: omnikv backup s3://b/kv --follow --keep DURATION --key-file FILE',
+  ]);
+});
+
 it("moves the archiver's pod off a lost machine, which Kubernetes does not do by itself", () => {
   expect(commandsOf([{ kind: 'startArchiver' }], audiencesOf('/kv').pod!)).toEqual([
     'kubectl -n shop delete pod kv-backup-0 --force',

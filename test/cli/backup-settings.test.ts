@@ -40,8 +40,8 @@ it('no variable of the environment outranks the endpoint in a credentials file',
 it('run stores its flags as soon as it can', async () => {
   const cluster = directoryWith('not toml');
   const [location, logger] = [join(cluster.layout.directory, 'archive'), { error: vi.fn() }];
-  await new Promise<void>((resolve) => {
-    storeFlags(cluster, { location }, { logger, onLate: resolve, retryMs: 1 });
+  await new Promise((resolve) => {
+    expect(storeFlags(cluster, { location }, { logger, onLate: resolve, retryMs: 1 })).toBe(false);
     rmSync(cluster.layout.backupConfigFile);
   });
   expect(logger.error).toHaveBeenCalledOnce();

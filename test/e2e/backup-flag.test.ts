@@ -5,18 +5,24 @@ import { cpSync, existsSync, readFileSync, renameSync, writeFileSync } from 'nod
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import type { ArchiverRecord } from '../../src/core/management/cluster/directory/archiver-record.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { backupIn, untilArchiver } from '../support/kept-backup.js';
 import { MockBucket } from '../support/mock-bucket.js';
 import { RunProcess } from '../support/run-process.js';
 import { S3_KEYS, useS3Endpoint } from '../support/s3-server.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { pace, until } from '../support/until.js';
 
 function newCluster(): TempCluster {
   const cluster = new TempCluster('c');
   onTestFinished(() => cluster.dispose());
   return cluster;
+}
+
+async function untilMetric(cluster: TempCluster, state: string): Promise<void> {
+  const sample = `omnikv_archiver_state{state="${state}"} 1`;
+  await until(async () => (await cluster.ok('metrics')).includes(sample), sample);
 }
 
 describe('with start', () => {
@@ -31,6 +37,7 @@ describe('with start', () => {
     expect(await cluster.ok('status')).toContain(
       'backup: none; to keep one: omnikv start --backup PLACE',
     );
+    expect(await cluster.ok('metrics')).not.toContain('omnikv_archiver_state{');
     await cluster.ok('keygen', key);
     expect(await cluster.ok('start', '--backup', '../archive', '--backup-key-file', key)).toContain(
       'the archive is up to date',
@@ -66,6 +73,7 @@ describe('with start', () => {
     renameSync(key, `${key}.away`);
     await cluster.ok('start');
     await untilArchiver(cluster, 'failing');
+    await untilMetric(cluster, 'failing');
     const { status, stdout, stderr } = await cluster.run(['status']);
     expect(status).toBe(0);
     expect(stdout).not.toContain('all well');
@@ -77,9 +85,13 @@ describe('with start', () => {
   it('reports a killed archiver, which recover starts, and restart replaces', async () => {
     process.kill(await untilArchiver(cluster, 'running'), 'SIGKILL');
     await untilArchiver(cluster, 'down');
+    await untilMetric(cluster, 'down');
     expect((await cluster.run(['status'])).stderr).toContain('omnikv start backup');
     await cluster.ok('recover');
     const recovered = await untilArchiver(cluster, 'running');
+    await untilMetric(cluster, 'running');
+    process.kill(recovered, 'SIGSTOP');
+    await untilMetric(cluster, 'down').finally(() => process.kill(recovered, 'SIGCONT'));
     await cluster.ok('restart');
     await untilArchiver(cluster, 'running', recovered);
   });
@@ -133,6 +145,61 @@ it('run restarts its archiver, stops beside a frozen one, and keeps it until the
   await untilArchiver(cluster, 'running');
   await cluster.ok('backup', '--no-archive');
   expect(await backupIn(cluster)).toMatchObject({ kind: 'none', archiver: null });
+});
+
+describe('start --backup beside run', () => {
+  async function runWithoutBackup(environment: Record<string, string> = {}) {
+    const cluster = newCluster();
+    const node = new RunProcess(['--init'], { cwd: cluster.directory, environment });
+    onTestFinished(async () => void (await node.stop('SIGTERM')));
+    await node.logged('started');
+    return { cluster, node };
+  }
+
+  it('has its archiver taken over without a gap, restarted, and stopped with the node', async () => {
+    const { cluster, node } = await runWithoutBackup();
+    await cluster.ok('start', '--backup', '../archive');
+    const record = () =>
+      JSON.parse(readFileSync(cluster.path('run/backup.state'), 'utf8')) as ArchiverRecord;
+    await until(() => record().isSupervised, 'a supervised archiver');
+    const killed = await untilArchiver(cluster, 'running');
+    process.kill(killed, 'SIGKILL');
+    const last = await untilArchiver(cluster, 'running', killed);
+    expect((await cluster.json('entries', '../archive', '--check')).ranges).toHaveLength(1);
+    expect(await node.stop('SIGTERM')).toBe(0);
+    expect(() => process.kill(last, 0)).toThrow('ESRCH');
+  });
+
+  it('keeps its archiver, with a warning, if run has other credentials (Y67)', async () => {
+    useS3Endpoint(await new MockBucket({ validKeyId: S3_KEYS.accessKey }).start());
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { cluster, node } = await runWithoutBackup({
+      AWS_ACCESS_KEY_ID: 'wrong',
+      AWS_SECRET_ACCESS_KEY: 'wrong',
+    });
+    await cluster.ok('start', '--backup', 's3://acme-backups/shop');
+    const osPid = await untilArchiver(cluster, 'running');
+    await node.logged('not-supervised');
+    await until(
+      async () => {
+        await pace();
+        return (await cluster.run(['status'])).stderr.includes('has not taken the archiver over');
+      },
+      'the warning of status',
+      120_000,
+    );
+    expect((await backupIn(cluster)).archiver).toMatchObject({ state: 'running', osPid });
+  });
+});
+
+it('run advises omnikv stop for a node that its supervisor has not started', async () => {
+  const cluster = newCluster();
+  await cluster.ok('init', '--nodes', '1');
+  await cluster.ok('start');
+  const environment = { NOTIFY_SOCKET: cluster.path('../notify') };
+  const unit = new RunProcess([], { cwd: cluster.directory, environment });
+  expect(await unit.ended).toBe(73);
+  expect(unit.stderr).toMatch(/omnikv( --dir \S+)? stop\n.*systemctl start omnikv/);
 });
 
 it('run stops in order beside a frozen gateway and a frozen archiver, and leaves neither behind', async () => {

@@ -85,6 +85,7 @@ describe('the metrics', () => {
     wanted.delete('omnikv_archive_age_seconds');
     wanted.delete('omnikv_archive_gaps');
     wanted.delete('omnikv_archive_error');
+    wanted.delete('omnikv_archiver_state');
     let missing: string[] = [];
     await until(
       async () => {

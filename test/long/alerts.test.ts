@@ -237,6 +237,10 @@ describe('on one node under omnikv run', () => {
     await startArchiver();
     await openRedis().set('incompressible', createHash('shake128', { outputLength: 2e6 }).digest());
   });
+  itFires('ArchiverDown', 'the key of --backup is missing', async () => {
+    await commands('keygen backup.key', 'init --backup archive --backup-key-file backup.key')();
+    rmSync(cluster.path('backup.key'));
+  });
   itFires('ArchiveGap', 'log objects of the archive are deleted', startArchiver, {
     async repeat() {
       const logs = () =>

@@ -255,6 +255,18 @@ groups:
         annotations:
           summary: The archiver of {{ $labels.job }} reports an error. Run omnikv status.
 
+      - alert: OmnikvArchiverDown
+        # This covers each host with --backup, also while another host writes the archive. The range
+        # keeps an archiver that fails again after each start from ending the alert.
+        expr: >-
+          max by (job, instance) (max_over_time(omnikv_archiver_state{state=~"down|failing"}[2m])) == 1
+          or (max by (job, instance) (omnikv_archiver_state{state="waiting"}) == 1 and on (job, instance) omnikv_has_quorum == 1)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The archiver on {{ $labels.instance }} is down or cannot work. Run omnikv status on that host.
+
       - alert: OmnikvArchiveGap
         expr: max by (job) (omnikv_archive_gaps - min_over_time(omnikv_archive_gaps[1h])) > 0
         labels:

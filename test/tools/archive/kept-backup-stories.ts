@@ -35,7 +35,8 @@ export function goesOnWithInvalidSettings(): Promise<void> {
   return withStoppedCluster(
     'not toml',
     (cluster) =>
-      new Promise((onLate) => {
+      new Promise((resolve) => {
+        const onLate = (): void => resolve();
         const location = join(cluster.layout.directory, 'archive');
         assert.doesNotThrow(() =>
           storeFlags(cluster, { location }, { logger, onLate, retryMs: 1 }),

@@ -24,6 +24,7 @@ import {
   withoutFlag,
   type Line,
 } from './command-lines.js';
+import { flow } from './flow.js';
 
 /** A string is a command for the reader's shell. An action is rendered for the same audience. */
 export type Step = string | Line | Action;
@@ -85,13 +86,28 @@ export function joinAgain(
   ];
 }
 
-/** The node does not know how long the archive keeps its past, and a default could delete some of it. */
-export function startArchiver({ location }: StartArchiverAction, audience: Audience): Line {
-  if (location === undefined) return command(omnikv`backup ARCHIVE --follow`.words, audience);
-  const key = location.isEncrypted ? ['--key-file', 'FILE'] : [];
-  const { words } = omnikv`backup ${location.path} --follow --keep DURATION ${key}`;
-  const place = `on ${printableLine(location.host)}, with the flags that it had`;
-  return { ...onAnotherHost(words, audience), place };
+/**
+ * The node does not know how long the archive keeps its past, and a default could delete some of it.
+ * Nor does it know whether the archiver's host still exists, so the first line does not need that host.
+ */
+export function startArchiver(
+  { location }: StartArchiverAction,
+  audience: Audience,
+): readonly Line[] {
+  if (location === undefined) return [command(omnikv`backup ARCHIVE --follow`.words, audience)];
+  const { path, host, isEncrypted } = location;
+  const secrets = [
+    ...(isEncrypted ? ['--backup-key-file', 'FILE'] : []),
+    ...(path.startsWith('s3://') ? ['--backup-credentials-file', 'FILE'] : []),
+  ];
+  const managed = omnikv`start backup --backup ${path} --backup-keep DURATION ${secrets}`;
+  const key = isEncrypted ? ['--key-file', 'FILE'] : [];
+  const own = omnikv`backup ${path} --follow --keep DURATION ${key}`;
+  return flow([
+    [{ ...command(managed.words, audience), place: 'on the host of any node' }],
+    `or, if it ran by itself and ${printableLine(host)} still exists, there with the flags that it had: `,
+    [onAnotherHost(own.words, audience)],
+  ]);
 }
 
 /** The chart's archiver has its key in a known file, and can write only to /tmp. */

@@ -42,6 +42,11 @@ const SILENCE_MS = 10_000;
 /** A stop waits this long for an archiver that has not caught up yet, which needs a snapshot first. */
 const CATCH_UP_MS = 3_000;
 const POLL_MS = 50;
+/**
+ * A standby opens the bucket again after a pause that doubles between these bounds. The archive may
+ * have been empty when it last did, which fits any key, and its credentials may have been revoked since.
+ */
+const RECHECK_MS = { first: 60_000, max: 3_600_000 };
 
 export interface KeeperOptions {
   readonly cluster: Cluster;
@@ -60,6 +65,7 @@ export class ArchiveKeeper {
   readonly #options: KeeperOptions;
   #progress: ArchiverProgress = { state: 'waiting' };
   #pauseMs = CHECK_MS;
+  #recheckMs = RECHECK_MS.first;
   #atStop: Pick<ArchiverProgress, 'isComplete' | 'end'> = { isComplete: false };
   #client: Client | undefined;
 
@@ -122,11 +128,20 @@ export class ArchiveKeeper {
     } catch (error) {
       if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_DATA_IN_USE') throw error;
       this.#report({ state: 'standby' });
-      while ((await this.#hasWriter(location)) && (await pause(CHECK_MS, turn.signal)));
+      await this.#standBy(location, turn.signal);
     } finally {
       turn.abort();
       resetVariables();
       await watching;
+    }
+  }
+
+  async #standBy(location: string, turn: AbortSignal): Promise<void> {
+    const untilMs = nowMs() + this.#recheckMs;
+    while ((await this.#hasWriter(location)) && (await pause(CHECK_MS, turn))) {
+      if (nowMs() < untilMs) continue;
+      this.#recheckMs = Math.min(2 * this.#recheckMs, RECHECK_MS.max);
+      return;
     }
   }
 

@@ -5,6 +5,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { OmnikvError, reasonOf } from '../../base/errors.js';
 import { RUN_FILE_CHECK_MS } from '../../base/limits.js';
 import { machine } from '../../io/platform/machine.js';
+import { epochMs } from '../../io/platform/node/real-time.js';
+import type { SupervisedStart } from '../../management/cluster/archiver/archiver-supervisor.js';
 import type { CompanionContext } from '../../management/cluster/companions/companion-main.js';
 import {
   findArchiver,
@@ -19,18 +21,21 @@ import { ensureDirectory } from '../../management/cluster/directory/cluster-file
 import { requireSameCluster } from '../../management/cluster/directory/companion-record.js';
 import { findCluster, type Cluster } from '../../management/cluster/directory/find-cluster.js';
 import { ArchiveKeeper, pause } from './archive-keeper.js';
+import { TakeOver } from './take-over.js';
 
 /** Runs until it is stopped, the backup is turned off, or the cluster is gone. */
-export async function serveDirectory(context: CompanionContext): Promise<void> {
+export async function serveDirectory(context: CompanionContext<SupervisedStart>): Promise<void> {
   const cluster = findCluster({ directory: context.directory });
   const logger = context.openLog(cluster.layout.backupLogFile, 'backup');
   const own = {
     ...machine.processes.current(),
     isSupervised: context.isSupervised,
     hasInheritedSecret: Boolean(process.env.AWS_SECRET_ACCESS_KEY),
+    startedAtMs: epochMs(),
   };
   let record: ArchiverRecord = { ...own, state: 'waiting' };
-  if (!(await claim(cluster, record, context))) return;
+  const takeOver = new TakeOver(cluster, logger, context.settings.isLate === true);
+  if (!(await claim(cluster, record, takeOver, context))) return;
   let isSaved = true;
   const save = (): void => {
     try {
@@ -74,12 +79,13 @@ export async function serveDirectory(context: CompanionContext): Promise<void> {
 }
 
 /**
- * Resolves to false if the process is stopped first. Each `omnikv run` of a directory has an archiver,
+ * Resolves to false if the process is stopped or the backup is turned off first. Each `omnikv run` of a directory has an archiver,
  * so a supervised one waits for its turn.
  */
 async function claim(
   cluster: Cluster,
   record: ArchiverRecord,
+  takeOver: TakeOver,
   { isSupervised, signal, onReady }: CompanionContext,
 ): Promise<boolean> {
   const take = async (): Promise<boolean> => {
@@ -87,13 +93,17 @@ async function claim(
     if (isFree) writeArchiverRecord(cluster, record);
     return isFree;
   };
-  if (isSupervised) onReady(record);
-  while ((await findArchiver(cluster)) !== undefined || !(await withCliLock(cluster, {}, take))) {
-    if (!isSupervised)
+  if (!isSupervised) {
+    if ((await findArchiver(cluster)) !== undefined || !(await withCliLock(cluster, {}, take)))
       throw new OmnikvError('OMNIKV_DATA_IN_USE', 'this directory already has an archiver');
+    onReady(record);
+    return true;
+  }
+  onReady(record);
+  while (!(await takeOver.makeWay(signal)) || !(await withCliLock(cluster, {}, take))) {
     if (!(await pause(RUN_FILE_CHECK_MS, signal))) return false;
     requireSameCluster(cluster);
+    if (!isBackupConfigured(cluster)) return false;
   }
-  if (!isSupervised) onReady(record);
   return true;
 }

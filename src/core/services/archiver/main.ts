@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { machine } from '../../io/platform/machine.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import type { SupervisedStart } from '../../management/cluster/archiver/archiver-supervisor.js';
 import type { Trial } from '../../management/cluster/archiver/archiver-trial.js';
 import {
   runCompanion,
@@ -25,7 +26,7 @@ async function serveTrial(
   if (!signal.aborted) await once(signal, 'abort');
 }
 
-runCompanion<{ readonly trial?: Trial }>((context) => {
+runCompanion<SupervisedStart & { readonly trial?: Trial }>((context) => {
   const { trial } = context.settings;
   return trial === undefined ? serveDirectory(context) : serveTrial(context, trial);
 });

@@ -21,12 +21,13 @@ const RETRY_MS = 2_000;
 /**
  * Throws unless an archiver could work now. Only the newest objects show whether the key fits, so this
  * lists the whole archive. The caller must bound the time between two calls of `onProgress`.
+ * Resolves to the id of the cluster whose archive is there, or to undefined for an empty place.
  */
 export async function tryBackup(
   cluster: Cluster,
   config: BackupConfig,
   onProgress: () => void,
-): Promise<void> {
+): Promise<string | undefined> {
   const { key, variables } = await checkBackup(cluster.layout, config);
   await mountGuardFor(cluster, config.location)?.check();
   const resetVariables = setVariables(variables);
@@ -41,6 +42,7 @@ export async function tryBackup(
     const isInUse =
       owner === cluster.clusterId && readBackupConfig(cluster)?.location === config.location;
     if (fullError !== undefined && !isInUse) throw fullError;
+    return owner;
   } finally {
     resetVariables();
   }
@@ -64,7 +66,6 @@ async function tryWriting({ location, appendOnly = false }: BackupConfig): Promi
   }
 }
 
-/** Returns the id of the cluster whose archive is there, or undefined for an empty place. */
 async function tryReading(
   cluster: Cluster,
   location: string,

@@ -100,7 +100,7 @@ export const CONDITIONS = {
   assertionFailed:       { severity: 'warning',  read: reports.assertionFailed,          alerts: ['OmnikvAssertionFailed'] },
   nodeWarning:           { severity: 'warning',  read: reports.otherWarnings,            alerts: { none: 'The condition behind the sentence is unknown, and may have an alert of its own.' } },
 
-  archiverDown:          { severity: 'warning',  read: archives.archiverDown,            alerts: ['OmnikvArchiveBehind'] },
+  archiverDown:          { severity: 'warning',  read: archives.archiverDown,            alerts: ['OmnikvArchiverDown'] },
   archiveMissing:        { severity: 'warning',  read: archives.problem('missing'),      alerts: ['OmnikvArchiveMissing'] },
   archiveBehind:         { severity: 'warning',  read: archives.problem('behind'),       alerts: ['OmnikvArchiveBehind'] },
   archiveFailing:        { severity: 'warning',  read: archives.problem('failing'),      alerts: ['OmnikvArchiveFailing'] },

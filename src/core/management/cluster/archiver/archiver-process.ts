@@ -16,7 +16,7 @@ import {
 import type { PlacedCluster } from '../directory/companion-record.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { archiverNames } from '../directory/own-files.js';
-import { findArchiver, type ArchiverRecord } from '../directory/archiver-record.js';
+import { findArchiver, isPending, type ArchiverRecord } from '../directory/archiver-record.js';
 
 const POLL_MS = 50;
 
@@ -63,8 +63,7 @@ export async function awaitArchiver(
       throw new OmnikvError('OMNIKV_IO', 'the archiver has exited', {
         suggestions: [omnikv`logs backup`],
       });
-    const isPending = ['waiting', 'starting'].includes(record.state) && !record.failure;
-    if (!isPending || nowMs() >= untilMs) return record;
+    if (!isPending(record) || nowMs() >= untilMs) return record;
     await sleep(POLL_MS);
   }
 }

@@ -9,11 +9,17 @@ import type { BackupConfig } from '../../../io/config/backup-config.js';
 import { realScheduler } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import { CompanionSupervisor } from '../companions/companion-supervisor.js';
+import { isBackupConfigured } from '../directory/archiver-record.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { ARCHIVER } from './archiver-process.js';
 import { storeBackupConfig, withBackupFlags } from './backup-setup.js';
 
 const RETRY_MS = 5_000;
+
+export interface SupervisedStart {
+  /** Set if a command has turned the backup on while `omnikv run` ran. */
+  readonly isLate?: boolean;
+}
 
 /** Never throws or waits, and does not touch the archive, because the node must start in any case (Y64). */
 export function startSupervisedArchiver(
@@ -21,11 +27,15 @@ export function startSupervisedArchiver(
   flags: BackupConfig | undefined,
   logger: Logger,
 ): Companion {
-  const nextSettings = () =>
-    access(cluster.layout.backupConfigFile).then(
-      () => ({}),
-      () => undefined,
+  let wasOff = flags === undefined && !isBackupConfigured(cluster);
+  const nextSettings = async (): Promise<SupervisedStart | undefined> => {
+    const isLate = wasOff;
+    wasOff = await access(cluster.layout.backupConfigFile).then(
+      () => false,
+      () => true,
     );
+    return wasOff ? undefined : { isLate };
+  };
   const supervisor = new CompanionSupervisor({
     cluster,
     kind: ARCHIVER,
@@ -33,32 +43,40 @@ export function startSupervisedArchiver(
     logger,
     nextSettings,
   });
+  const onLate = (isChanged: boolean): void => {
+    supervisor.lacksSettings = wasOff = false;
+    if (isChanged) supervisor.replace();
+  };
   if (flags !== undefined)
-    storeFlags(cluster, flags, { logger, onLate: () => supervisor.replace() });
-  supervisor.startInBackground();
+    supervisor.lacksSettings = !storeFlags(cluster, flags, { logger, onLate });
+  if (wasOff) supervisor.startWhenWanted();
+  else supervisor.startInBackground();
   return supervisor;
 }
 
 interface StoreOptions {
   readonly logger: Pick<Logger, 'error'>;
-  /** Called if a later attempt than the first has changed the file. */
-  readonly onLate: () => void;
+  /** Called if a later attempt than the first has succeeded. */
+  readonly onLate: (isChanged: boolean) => void;
   readonly retryMs?: number;
 }
 
-/** Tries at once, and then in the background until it succeeds, as when a full disk has space again. */
+/**
+ * Tries at once, and returns whether that has succeeded. Otherwise it goes on in the background, as
+ * until a full disk has space again.
+ */
 export function storeFlags(
   cluster: Cluster,
   flags: BackupConfig,
   { logger, onLate, retryMs = RETRY_MS }: StoreOptions,
-): void {
+): boolean {
   const last = new LastReason();
   const store = (): boolean => storeBackupConfig(cluster, withBackupFlags(cluster, flags));
   const retry = async (): Promise<void> => {
     // Storing is synchronous. If the disk is stalled, these calls wait instead, in a pool thread (R8).
     const directory = await open(cluster.layout.configDirectory);
     await directory.sync().finally(() => directory.close());
-    if (store()) onLate();
+    onLate(store());
   };
   const onError = (error: unknown): void => {
     const reason = reasonOf(error);
@@ -68,7 +86,9 @@ export function storeFlags(
   };
   try {
     store();
+    return true;
   } catch (error) {
     onError(error);
+    return false;
   }
 }

@@ -67,7 +67,7 @@ export class GatewayWatch {
   }
 }
 
-function isAlive(osPid: number): boolean {
+export function isAlive(osPid: number): boolean {
   try {
     return process.kill(osPid, 0);
   } catch {
