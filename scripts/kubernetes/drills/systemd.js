@@ -81,7 +81,7 @@ export async function* systemd() {
       line.replace(/db1:\S+/, invitation).replace('advertise db2', `advertise ${host}`),
     );
   }
-  const forGateway = linesOfManual('one-url.md', 'omnikv-redis.service').join('\n');
+  const forGateway = linesOfManual('deploy.md', 'omnikv-redis.service').join('\n');
   await on('db4', forGateway.replace('INVITATION', await invite('writer shop')));
   const forArchiver = await invite('admin archive');
   await typeAs(
