@@ -94,6 +94,7 @@ function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
     verifyFiles: forNodes('verifyFiles'),
     launch: [launch(omnikv`run --members db1 --token-file ${value}`)],
     stopAsRoot: [{ kind: 'stopAsRoot', directory: value }],
+    stopUnsupervised: [{ kind: 'stopUnsupervised' }],
     startNewNode: [{ kind: 'startNewNode' }],
     keepBackup: [{ kind: 'keepBackup' }],
     startArchiver: [{ kind: 'startArchiver' }],

@@ -73,6 +73,7 @@ export const PLAIN_ACTIONS = [
   'makeWritable',
   'freeNodePort',
   'useLocalDisk',
+  'stopUnsupervised',
   'rejoin',
 ] as const;
 

@@ -113,6 +113,8 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
       place: 'for all nodes, because a StatefulSet cannot stop just one',
     }),
   },
+  // A supervisor cannot stop what `omnikv start` has started.
+  stopUnsupervised: everyone((_: Action, audience) => command(['stop'], audience)),
   stopAsRoot: {
     ...everyone(({ directory }: StopAsRootAction) => ({
       text: commandLine(['sudo', 'omnikv', 'stop', '--dir', directory]),
