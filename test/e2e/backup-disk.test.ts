@@ -2,9 +2,10 @@
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { untilArchiver } from '../support/kept-backup.js';
+import { OMNIKV, RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { pace, until } from '../support/until.js';
 
@@ -84,3 +85,27 @@ describe.skipIf(!canMount)("the backup's disk", () => {
     expect(await cluster.ok('export', archive)).toContain('fourth');
   });
 });
+
+it.skipIf(!canMount)(
+  'run leaves an archiver alone whose directory it cannot see, as with a private /tmp (Y67)',
+  async () => {
+    const own = new TempCluster('c');
+    onTestFinished(() => own.dispose());
+    const hidden = own.path('../hidden');
+    mkdirSync(hidden);
+    const script = 'mount -t tmpfs none "$0" && exec "$@"';
+    const program = ['unshare', '--mount', 'sh', '-c', script, hidden, ...OMNIKV];
+    const node = new RunProcess(['--init'], { cwd: own.directory, program });
+    onTestFinished(async () => void (await node.stop('SIGTERM')));
+    await node.logged('started');
+    await own.ok('start', '--backup', `${hidden}/archive`);
+    const osPid = await untilArchiver(own, 'running');
+    expect((await node.logged('not-supervised')).reason).toContain('is empty for omnikv run');
+    await own.ok('put', 'key', 'later');
+    await until(async () => {
+      await pace();
+      return (await own.ok('export', `${hidden}/archive`)).includes('later');
+    }, 'the write in the archive');
+    expect(await untilArchiver(own, 'running')).toBe(osPid);
+  },
+);

@@ -43,8 +43,11 @@ export class MountGuard {
     this.#location = location;
   }
 
-  /** Throws a `StoreError` while the archive's disk is absent. */
-  async check(): Promise<void> {
+  /**
+   * Throws a `StoreError` while the archive's disk is absent. A trial records no disk: it may see other
+   * mounts than the running archiver, which would then wait for a disk that it never had.
+   */
+  async check({ isTrial = false } = {}): Promise<void> {
     const { mountPoint, isSeparate } = await this.#findDisk().catch((error: unknown) => {
       throw storeError(`listing ${this.#location}`, error);
     });
@@ -54,6 +57,7 @@ export class MountGuard {
     // An archive in the uncovered place proves no move: release 0.8.0 may have begun it there.
     if (expected !== undefined && expected !== mountPoint && isUncovered)
       throw this.#unmounted(expected);
+    if (isTrial) return;
     const current = isSeparate ? mountPoint : undefined;
     if (current !== expected || this.#unsaved !== undefined) this.#record(current);
   }

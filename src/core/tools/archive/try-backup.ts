@@ -29,7 +29,7 @@ export async function tryBackup(
   onProgress: () => void,
 ): Promise<string | undefined> {
   const { key, variables } = await checkBackup(cluster.layout, config);
-  await mountGuardFor(cluster, config.location)?.check();
+  await mountGuardFor(cluster, config.location)?.check({ isTrial: true });
   const resetVariables = setVariables(variables);
   try {
     const fullError = await tryWriting(config).catch((error: unknown) => {
