@@ -1,21 +1,37 @@
 /**
- * Looks for leaks while `omnikv bench` overwrites a fixed set of keys for minutes.
+ * Looks for leaks in the nodes, a gateway, an archiver and a client.
  *
+ * First, `omnikv bench` overwrites a fixed set of keys for minutes.
  * No put may fail, and no election may happen. Each node must keep its data below 1 GB, and must
  * use about as much memory and as many open files in the last third of the run as in the second
  * (R6, R7). The first third is the warm-up.
  *
+ * Then each load of `steady/loads.js` runs, and no process may keep memory or files for its steps.
+ * `--leak gateway`, `archiver` or `node` plants a leak there, which must fail the run.
+ *
  * npm run soak -- steady --seconds 600 --value-size 1024
+ * npm run soak -- steady --seconds 0 --loads connections,channels --leak gateway
  */
 
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { connectTo } from '../support/cluster-client.js';
 import { createSandbox, withCleanup } from '../support/omnikv.js';
 import { readOptions } from '../support/options.js';
+import { checkGrowth } from './steady/growth.js';
+import { LOADS } from './steady/loads.js';
 
-const options = readOptions({ seconds: 600, 'value-size': 8, concurrency: 256, nodes: 3 });
+const options = readOptions({
+  seconds: 600,
+  'value-size': 8,
+  concurrency: 256,
+  nodes: 3,
+  loads: Object.keys(LOADS).join(),
+  steps: 3_000,
+  leak: '',
+});
 const SAMPLE_MS = 1_000;
 const MAX_MEMORY_GROWTH = 1.15;
 const MAX_DISK_MB = 1_000;
@@ -68,9 +84,7 @@ async function sampling(promise, sample) {
   return await settled;
 }
 
-async function run(sandbox) {
-  await sandbox.ok(['init', '--nodes', String(options.nodes)]);
-  await sandbox.ok(['start']);
+async function checkPuts(sandbox) {
   const before = await statusesOf(sandbox);
   const samples = before.map(() => []);
   const flags = ['value-size', 'concurrency'].map((name) => `--${name}=${options[name]}`);
@@ -86,6 +100,30 @@ async function run(sandbox) {
   );
   check(ballots[0] === ballots[1], `ballot ${ballots.join(' → ')}`);
   for (const [at, { pid }] of before.entries()) checkNode(pid, samples[at]);
+}
+
+async function run(sandbox) {
+  const { directory } = sandbox;
+  const names = options.loads.split(',').filter(Boolean);
+  const unknown = names.find((name) => !Object.hasOwn(LOADS, name));
+  if (unknown !== undefined)
+    throw new Error(`--loads ${unknown}: expected one of ${Object.keys(LOADS).join(', ')}`);
+  if (!['', 'node', 'gateway', 'archiver'].includes(options.leak))
+    throw new Error(`--leak ${options.leak}: expected node, gateway or archiver`);
+  const probes = join(directory, '../probes');
+  mkdirSync(probes);
+  await sandbox.ok(['init', '--nodes', String(options.nodes), '--redis', '--backup', '../archive']);
+  const preload = JSON.stringify(fileURLToPath(new URL('steady/probe.cjs', import.meta.url)));
+  Object.assign(process.env, {
+    OMNIKV_NODE_OPTIONS: `${process.env.OMNIKV_NODE_OPTIONS ?? ''} --require ${preload}`,
+    OMNIKV_SOAK_PROBES: probes,
+    OMNIKV_SOAK_LEAK: options.leak,
+  });
+  await sandbox.ok(['start', '--timeout', '90s']);
+  const probeCount = readdirSync(probes).length;
+  check(probeCount === options.nodes + 2, `${probeCount} processes have a probe`);
+  if (options.seconds > 0) await checkPuts(sandbox);
+  await checkGrowth({ directory, probes, names, stepCount: options.steps }, check);
 }
 
 const sandbox = await createSandbox('steady');
