@@ -37,6 +37,8 @@ import {
   initIfEmpty,
   NodesFailedError,
   rejoinIfPassedOver,
+  requireBackupNames,
+  requireGatewayNames,
   runInForeground,
   startNodes,
   stopGateway,
@@ -118,14 +120,14 @@ export default class Start extends ClusterCommand {
     if (!choice.hasNodes) return await this.#startWithoutNodes(flags, startGateway, archiver);
     const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
     const cluster = this.findCluster(flags);
+    if (wanted !== undefined) requireGatewayNames(cluster);
+    if (archiver.flags !== undefined) requireBackupNames(cluster);
     await awaitOrphans(cluster);
     const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'down' });
     await this.noteFailures(cluster, pids);
     ignoreSuccessor(cluster, pids, flags['ignore-successor']);
-    if (flags.foreground) {
-      await this.#foreground(cluster, pids, await startGateway(), archiver);
-      return;
-    }
+    if (flags.foreground)
+      return await this.#foreground(cluster, pids, await startGateway(), archiver);
     const failed = async (error: unknown): Promise<never> => {
       // Nodes may be running, and may serve as soon as other hosts have started.
       await this.#tryArchiver(cluster, { ...archiver, hasLeader: false });

@@ -18,11 +18,11 @@ import { requireOwner } from '../../../io/platform/node/ownership.js';
 import { workingDirectory } from '../../../io/platform/surroundings.js';
 import type { PlacedCluster } from '../directory/companion-record.js';
 import { removeIfThere, writeSettings } from '../directory/cluster-files.js';
-import { archiverNames, requireNames } from '../directory/own-files.js';
+import { requireBackupNames, requireNames } from '../directory/own-files.js';
 
 /** A flag that is omitted keeps its setting, so that no command ends the encryption or shortens `keep` by accident. */
 export function withBackupFlags(cluster: PlacedCluster, flags: BackupConfig): BackupConfig {
-  requireNames(cluster, [cluster.layout.backupConfigFile, ...archiverNames(cluster.layout)]);
+  requireBackupNames(cluster);
   const { variables: stored, ...old }: Partial<BackupConfig> = readBackupConfig(cluster) ?? {};
   const { directory } = cluster.layout;
   const { origin = directory } = old;

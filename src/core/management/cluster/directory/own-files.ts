@@ -191,6 +191,16 @@ export function requireKeyNames(place: Place): void {
   if (taken !== undefined) throw nameTaken(taken);
 }
 
+/** Call this before a gateway is configured. */
+export function requireGatewayNames(place: Place): void {
+  requireNames(place, [place.layout.redisConfigFile, ...gatewayNames(place.layout)]);
+}
+
+/** Call this before a backup is configured. */
+export function requireBackupNames(place: Place): void {
+  requireNames(place, [place.layout.backupConfigFile, ...archiverNames(place.layout)]);
+}
+
 /** The paths that every directory with nodes needs. Any `config/nodeN.toml` would count as a node. */
 export function clusterNames(place: Place): readonly string[] {
   const { layout } = place;

@@ -18,7 +18,7 @@ import { bind } from '../../../io/transport/port/bind.js';
 import { readIfThere, writeSettings } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { writeIgnoreFiles } from '../directory/ignore-files.js';
-import { gatewayNames, requireNames } from '../directory/own-files.js';
+import { requireGatewayNames, requireNames } from '../directory/own-files.js';
 import { gatewayNetwork } from './gateway-network.js';
 import type { PlacedCluster } from '../directory/companion-record.js';
 import { findGateway } from './gateway-record.js';
@@ -76,7 +76,7 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
  */
 export async function planPort(cluster: PlacedCluster, wanted: WantedPort): Promise<RedisConfig> {
   const { layout } = cluster;
-  requireNames(cluster, [layout.redisConfigFile, ...gatewayNames(layout)]);
+  requireGatewayNames(cluster);
   const stored = readRedisConfig(cluster) ?? {};
   if (wanted.noPassword !== true && stored.passwordFile === undefined)
     requireNames(cluster, [join(layout.directory, PASSWORD_FILE)]);
