@@ -117,7 +117,10 @@ export default class Start extends ClusterCommand {
       hasLeader: flags.wait,
       timeoutMs: flags.timeout,
     };
-    if (!choice.hasNodes) return await this.#startWithoutNodes(flags, startGateway, archiver);
+    if (!choice.hasNodes) {
+      await this.#startWithoutNodes(flags, startGateway, archiver);
+      return;
+    }
     const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
     const cluster = this.findCluster(flags);
     if (wanted !== undefined) requireGatewayNames(cluster);
@@ -137,10 +140,8 @@ export default class Start extends ClusterCommand {
       this.#tryGateway(cluster, error, startGateway).then(() => failed(error)),
     );
     const gateway = await this.#beside('the Redis gateway is not', startGateway()).catch(failed);
-    const starting = ensureArchiver(this.output, cluster, {
-      ...archiver,
-      hasLeader: report.leader !== undefined,
-    });
+    const hasLeader = report.leader !== undefined;
+    const starting = ensureArchiver(this.output, cluster, { ...archiver, hasLeader });
     const renderArchiver = await this.#beside('that backup is not', starting);
     renderStart(this.output, report, () => ({
       ...renderGatewayStart(this.output, gateway),
