@@ -7,11 +7,19 @@ import { describe, expect, it } from 'vitest';
 import { ROOT } from '../style/sources.js';
 import { applyEdits } from './mutant-plugin.js';
 import { MUTANTS, NOT_APPLICABLE } from './mutants.js';
+import { isWorthRecording, SEEDS } from './seeds.js';
 
 describe('the bug bank', () => {
   it('gives every incident a number of its own', () => {
     const ids = [...MUTANTS, ...NOT_APPLICABLE].map(({ id }) => id).sort((a, b) => a - b);
     expect(ids).toEqual([...new Set(ids)]);
+  });
+
+  it('records only seeds that a test can afford to replay', () => {
+    const kept = MUTANTS.filter(
+      (each) => SEEDS.has(each.id) && isWorthRecording(each, SEEDS.get(each.id)!),
+    );
+    expect([...SEEDS.keys()]).toEqual(kept.map(({ id }) => id));
   });
 
   it.each(MUTANTS)('mutant $id changes exactly one place of each file it names', ({ edits }) => {
