@@ -69,6 +69,9 @@ it('patient clients, and those that end their input at once, get every answer in
 
 it('a write is not held back, and is not dropped with the read before it', async () => {
   const { cluster, gateway, overload } = await setUp();
+  // The write of a client that has given up is dropped if it must first wait for a new session (G6).
+  const add = () => gateway.client.send({ kind: 'increment', key: 'sessions', by: 1n });
+  await cluster.until(Promise.all(Array.from({ length: 30 }, add)));
   await overload(5_000);
   const leavers = Array.from({ length: 30 }, () => gateway.connect());
   for (const leaver of leavers) void leaver.send('GET big');
