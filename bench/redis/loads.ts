@@ -38,6 +38,7 @@ export const LOAD_ROWS: readonly LoadRow[] = [
   ioredisRow('SET'),
   ioredisRow('GET'),
   { ...benchmarkRow('GET', ['-c', '1']), name: 'get-one-caller' },
+  { ...benchmarkRow('SET', ['-c', '50', '-r', '10000']), name: 'set-50-callers' },
   ...['SET', 'GET', 'HSET', 'LPUSH', 'ZADD'].map((command) => benchmarkRow(command, PIPELINED)),
   // Without -r, every ZADD repeats one member and score, so Redis has nothing to sync.
   { ...benchmarkRow('ZADD', [...PIPELINED, '-r', String(KEY_COUNT)]), name: 'zadd-random' },

@@ -87,10 +87,13 @@ export class SimulatedCluster {
     return readyLeaderOf(this.world);
   }
 
-  startGateway(limits: Partial<MemoryLimits> = {}, { clusterMode = false } = {}): SimulatedGateway {
+  startGateway(
+    limits: Partial<MemoryLimits> = {},
+    options: Pick<GatewayProcessOptions, 'clusterMode' | 'crowdPolicy'> = {},
+  ): SimulatedGateway {
     const id = ++this.#gatewayCount;
     const prng = this.#prng.split(`gateway ${id}`);
-    return new SimulatedGateway(this, this.#loop.startLife(), { id, prng, limits, clusterMode });
+    return new SimulatedGateway(this, this.#loop.startLife(), { id, prng, limits, ...options });
   }
 
   /** Lets virtual time pass until the promise has settled. */
@@ -128,7 +131,7 @@ export class SimulatedGateway {
     readonly cluster: SimulatedCluster,
     /** The gateway's process, which a test can stop and resume. */
     readonly life: Life,
-    options: Pick<GatewayProcessOptions, 'id' | 'prng' | 'limits' | 'clusterMode'>,
+    options: Pick<GatewayProcessOptions, 'id' | 'prng' | 'limits' | 'clusterMode' | 'crowdPolicy'>,
   ) {
     const { client, gateway } = startGatewayProcess({
       ...options,

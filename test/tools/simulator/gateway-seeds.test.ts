@@ -5,6 +5,7 @@ import { expect, it } from 'vitest';
 import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
 import {
   FIRST_DISTANT_HOST_SEED,
+  FIRST_CROWD_SEED,
   FIRST_GATEWAY_SEED,
 } from '../../../src/core/tools/simulator/base/plan.js';
 import { simulate } from '../../../src/core/tools/simulator/index.js';
@@ -12,6 +13,7 @@ import { sweep } from '../../support/sweep.js';
 import { describeSeeds } from './seeds.js';
 
 describeSeeds(Number(FIRST_GATEWAY_SEED), sweep({ part: 3, whole: 1_000 }));
+describeSeeds(Number(FIRST_CROWD_SEED), 2);
 describeSeeds(Number(FIRST_DISTANT_HOST_SEED), sweep({ part: 2, whole: 50 }));
 
 it('a seed with gateways gives the same run again, with or without a trace', async () => {

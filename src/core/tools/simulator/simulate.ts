@@ -11,6 +11,7 @@ import { ArchiveRun } from './archive/archive-run.js';
 import {
   drawDistantHostPlan,
   drawGatewayPlan,
+  FIRST_CROWD_SEED,
   drawPlan,
   drawSwapPlan,
   FIRST_ARCHIVE_SEED,
@@ -144,7 +145,12 @@ function isPlain(options: SimulationOptions): boolean {
 function planOf(options: SimulationOptions, prng: Prng): RunPlan {
   const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, workload } = options;
   if (workload === undefined && runsGateways(options.seed))
-    return drawGatewayPlan(prng.split('plan'), nodeCount, safetyMs);
+    return drawGatewayPlan(
+      prng.split('plan'),
+      nodeCount,
+      safetyMs,
+      options.seed >= FIRST_CROWD_SEED,
+    );
   if (workload === undefined && hasDistantHost(options.seed))
     return drawDistantHostPlan(prng.split('plan'), nodeCount);
   if (workload === undefined && swapsTables(options.seed))

@@ -20,6 +20,11 @@ export function networkOf(location: ClusterLocation): ClusterNetwork {
   };
 }
 
+/** Whether this directory holds all members, as they were last seen. */
+export function isOnOneHost(location: ClusterLocation): boolean {
+  return !isRemote(location) && networkOf(location).remotePids.length === 0;
+}
+
 /**
  * The members as they were last seen, with majority quorums. Undefined unless one of them is on
  * another host, because the files of local nodes say more. Joining nodes are left out.

@@ -9,7 +9,7 @@ import type { ClientRequestBody } from '../../../logic/wire/client-messages.js';
 import type { Life } from '../../../tools/simulator/base/life.js';
 import { seededRandom, type Prng } from '../../../tools/simulator/base/prng.js';
 import type { World } from '../../../tools/simulator/world.js';
-import { Gateway } from '../../redis-gateway/gateway/gateway.js';
+import { Gateway, type GatewayOptions } from '../../redis-gateway/gateway/gateway.js';
 import {
   DEFAULT_MEMORY_LIMITS,
   type MemoryLimits,
@@ -23,6 +23,7 @@ export interface GatewayProcessOptions {
   readonly prng: Prng;
   readonly limits?: Partial<MemoryLimits>;
   readonly clusterMode?: boolean;
+  readonly crowdPolicy?: GatewayOptions['crowdPolicy'];
   /** Sees each request without its retries. If it returns an error, the request fails unsent. */
   readonly onRequest?: (request: Request) => OmnikvError | undefined;
   /** Sees each request that is sent to a node, including the retries. */
@@ -52,6 +53,7 @@ export function startGatewayProcess(options: GatewayProcessOptions): {
     version: '1.2.3',
     password: undefined,
     clusterMode: options.clusterMode,
+    crowdPolicy: options.crowdPolicy,
     maxConnections: 20_000,
     memoryLimits: { ...DEFAULT_MEMORY_LIMITS, ...options.limits },
   });

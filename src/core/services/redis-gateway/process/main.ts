@@ -7,6 +7,7 @@ import { gatewayDirectoryOf } from '../../../management/cluster/redis/gateway-re
 import type { GatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
 import { withCredential } from '../../../management/cluster/with-credential.js';
 import { serveDirectory } from './directory-gateway.js';
+import { isOnOneHost } from '../../../management/cluster/directory/cluster-network.js';
 import { credentialNameOf } from './credential-name.js';
 import { GatewayServer } from './gateway-server.js';
 
@@ -24,7 +25,15 @@ runCompanion<GatewaySettings>(async (context) => {
       const client = await connectToCluster(location);
       const previous = server?.currentSettings;
       const credential = credentialNameOf(location);
-      server = new GatewayServer({ ...settings, ...previous, client, credential, cluster, logger });
+      server = new GatewayServer({
+        ...settings,
+        ...previous,
+        client,
+        credential,
+        cluster,
+        logger,
+        isOneHost: () => isOnOneHost(location),
+      });
       await serveDirectory({
         cluster,
         server,

@@ -19,6 +19,7 @@ import type { RedisConfig } from '../../../io/config/redis-config.js';
 import { reasonOf } from '../../../base/errors.js';
 import { FileLogger, streamLogger } from '../../../io/platform/node/file-logger.js';
 import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
+import { isOnOneHost } from '../../../management/cluster/directory/cluster-network.js';
 import { gatewayNames, requireNames } from '../../../management/cluster/directory/own-files.js';
 import { requireOwner } from '../../../io/platform/node/ownership.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
@@ -72,6 +73,7 @@ export async function runGateway(
         client,
         credential,
         cluster: own,
+        isOneHost: () => isOnOneHost(current),
         userCheckMs: options.userCheckMs,
         loopback: options.loopback,
         owner: options.owner,

@@ -22,7 +22,7 @@ export type CoordinationPlan = Readonly<ReturnType<typeof drawCoordination>>;
 export type RedisPlan = Readonly<ReturnType<typeof drawRedis>>;
 export type SlowDiskPlan = Readonly<ReturnType<typeof drawSlowDisks>>;
 export type OutagePlan = Readonly<ReturnType<typeof drawOutages>>;
-export type GatewayPlan = Readonly<ReturnType<typeof drawGateways>>;
+export type GatewayPlan = Readonly<ReturnType<typeof drawGateways> & { hasCrowds: boolean }>;
 export type DistantHostPlan = Readonly<ReturnType<typeof drawDistantHost>>;
 export type CachePlan = Readonly<ReturnType<typeof drawCache>>;
 export type PreferencePlan = Readonly<ReturnType<typeof drawPreference>>;
@@ -146,6 +146,9 @@ export function hasReaders(seed: bigint): boolean {
   return seed >= FIRST_READER_SEED && seed <= LAST_READER_SEED;
 }
 
+/** From this seed on, half of the gateways let their callers share fuller batches (G99). */
+export const FIRST_CROWD_SEED = 20_501n;
+
 export const FIRST_DISTANT_HOST_SEED = 17_001n;
 const LAST_DISTANT_HOST_SEED = 18_000n;
 
@@ -265,7 +268,12 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
  * The plan of a run with Redis gateways. Their clients are its main load, so it has at most one other
  * client, and none of the long phases, in which the gateways would no longer run.
  */
-export function drawGatewayPlan(prng: Prng, nodeCount: number | undefined, safetyMs: number) {
+export function drawGatewayPlan(
+  prng: Prng,
+  nodeCount: number | undefined,
+  safetyMs: number,
+  hasCrowds = false,
+) {
   const own = prng.split('gateways');
   const plan = drawPlan(prng, { nodeCount: nodeCount ?? own.pick(GATEWAY_NODE_COUNTS), safetyMs });
   const faults = new FaultClasses(own.split('classes'));
@@ -273,7 +281,7 @@ export function drawGatewayPlan(prng: Prng, nodeCount: number | undefined, safet
   const isCache = gateways.cache !== undefined;
   return {
     ...plan,
-    gateways,
+    gateways: { ...gateways, hasCrowds },
     coordination: undefined,
     parts: own.chance(0.2) && !isCache ? drawParts(own.split('parts')) : undefined,
     countsDowntime: true,
