@@ -123,14 +123,11 @@ export default class Start extends ClusterCommand {
     }
     const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
     const cluster = this.findCluster(flags);
-    if (wanted !== undefined) requireGatewayNames(cluster);
-    if (archiver.flags !== undefined) requireBackupNames(cluster);
-    await awaitOrphans(cluster);
-    const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'down' });
-    await this.noteFailures(cluster, pids);
-    ignoreSuccessor(cluster, pids, flags['ignore-successor']);
-    if (flags.foreground)
-      return await this.#foreground(cluster, pids, await startGateway(), archiver);
+    const pids = await this.#prepareNodes(cluster, choice.selectors, flags);
+    if (flags.foreground) {
+      await this.#foreground(cluster, pids, await startGateway(), archiver);
+      return;
+    }
     const failed = async (error: unknown): Promise<never> => {
       // Nodes may be running, and may serve as soon as other hosts have started.
       await this.#tryArchiver(cluster, { ...archiver, hasLeader: false });
@@ -148,6 +145,21 @@ export default class Start extends ClusterCommand {
       ...renderArchiver(),
     }));
     if (report.nodes.some(({ outcome }) => outcome === 'started')) this.#noteNextSteps(isNew);
+  }
+
+  /** Returns the nodes to start. A gateway or a backup whose names are taken is refused before they do. */
+  async #prepareNodes(
+    cluster: LocalCluster,
+    selectors: readonly string[],
+    flags: Flags,
+  ): Promise<readonly number[]> {
+    if (flags.redis !== undefined) requireGatewayNames(cluster);
+    if (flags.backup !== undefined) requireBackupNames(cluster);
+    await awaitOrphans(cluster);
+    const pids = await this.selectNodes(cluster, { selectors, fallback: 'down' });
+    await this.noteFailures(cluster, pids);
+    ignoreSuccessor(cluster, pids, flags['ignore-successor']);
+    return pids;
   }
 
   async #startWithoutNodes(

@@ -125,7 +125,7 @@ export function listOwn(place: Place, ...roles: readonly Role[]): readonly Entry
 }
 
 /**
- * Lists what gives way to a new cluster. A link to another cluster's data is included, because moving the
+ * Lists what a new cluster replaces. A link to another cluster's data is included, because moving the
  * link leaves that data in place.
  */
 export function listReplaced(place: Place): readonly Entry[] {
