@@ -59,6 +59,18 @@ it('callers that do not return cost one wait of a millisecond, and then ever few
   expect([waitCount, state.flushCount]).toEqual([8, 8]);
 });
 
+it('the timer of an earlier wait does not end a later one', () => {
+  const { crowds, scheduler, state } = crowded();
+  crowds.onAnswered(LANE, 20);
+  expect(crowds.holds(LANE, 0)).toBe(true);
+  scheduler.advance(0.5);
+  crowds.onSent(LANE, runs(20));
+  crowds.onAnswered(LANE, 20);
+  expect(crowds.holds(LANE, 0)).toBe(true);
+  scheduler.advance(0.75);
+  expect([crowds.holds(LANE, 0), state.flushCount]).toEqual([true, 0]);
+});
+
 it('a lone caller never waits, and an idle gateway has no timer', () => {
   const { crowds, scheduler, state } = crowded();
   crowds.onAnswered(LANE, 20);
@@ -90,4 +102,50 @@ it('fifty callers need fewer batches on one host, and each write takes effect on
     batchCounts.push(batches.length);
   }
   expect(batchCounts[1]).toBeLessThan(batchCounts[0]!);
+});
+
+/** Starts fifty callers on one host. Each increments its own key until `isLast` or a closed connection. */
+function startCrowd(isLast: (caller: number, count: number) => boolean) {
+  const cluster = new SimulatedCluster('crowds');
+  const gateway = cluster.startGateway({}, { crowdPolicy: { isOneHost: () => true } });
+  const call = async (caller: number): Promise<number> => {
+    const connection = gateway.connect();
+    connection.socket.stream.on('finish', () => connection.end());
+    await new Promise<void>((done) => gateway.life.after(caller / 10, done));
+    for (let count = 1; ; count++) {
+      const [reply] = await connection.send(`INCR caller${caller}`);
+      if (reply !== count) return count - 1;
+      if (isLast(caller, count) || connection.isClosed) return count;
+    }
+  };
+  const counts = Promise.all(Array.from({ length: 50 }, (_, caller) => call(caller)));
+  return { cluster, gateway, counts };
+}
+
+it('the last callers of a crowd are answered although no further command arrives', async () => {
+  const lastCountOf = (caller: number): number => (caller < 3 ? 12 : 10);
+  const { cluster, counts } = startCrowd((caller, count) => count === lastCountOf(caller));
+  expect(await cluster.until(counts, 1_000)).toEqual(
+    Array.from({ length: 50 }, (_, caller) => lastCountOf(caller)),
+  );
+});
+
+it('a gateway that stops amid a crowd answers every write that it has accepted', async () => {
+  const { cluster, gateway, counts } = startCrowd(() => false);
+  await cluster.pass(50);
+  expect(await cluster.until(gateway.gateway.close(2_000), 1_000)).toBe(0);
+  const answered = await cluster.until(counts);
+  expect(Math.min(...answered)).toBeGreaterThan(1);
+  const reader = cluster.startGateway().connect();
+  const stored = await reader.run(...answered.map((_, caller) => `GET caller${caller}`));
+  expect(stored.map(Number)).toEqual(answered);
+});
+
+it('a blocked command does not hold up the crowd of its user', async () => {
+  const { cluster, gateway, counts } = startCrowd((_caller, count) => count === 30);
+  await cluster.pass(20);
+  const popped = gateway.connect().send('BLPOP jobs 0');
+  expect(new Set(await cluster.until(counts, 1_000))).toEqual(new Set([30]));
+  await gateway.connect().run('RPUSH jobs one');
+  expect(await cluster.until(popped)).toEqual([['jobs', 'one']]);
 });
