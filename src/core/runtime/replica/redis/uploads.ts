@@ -7,7 +7,7 @@
 import { uploadIdOf } from '../../../logic/redis-commands/batch/batch.js';
 import { MAX_REDIS_BATCH_BYTES } from '../../../base/limits.js';
 import type { RequestOf } from '../../../logic/wire/requests.js';
-import { refuse, type Read, type Refusal } from '../requests/request.js';
+import { refuse, type Read, type Refusal, type ReplySink } from '../requests/request.js';
 import type { Eviction } from './eviction.js';
 
 interface Upload {
@@ -15,10 +15,14 @@ interface Upload {
   receivedBytes: number;
   /** The calls of `expire` since a request last named this upload. */
   idleCount: number;
+  /** The connection of the last piece. */
+  sink: ReplySink;
 }
 
 /** About ten seconds. Calls are counted, so that a long command does not age the uploads. */
 const MAX_IDLE_COUNT = 200;
+/** About ten minutes. While the sender is connected, its next piece may be on a narrow link (R14). */
+const MAX_CONNECTED_IDLE_COUNT = 60 * MAX_IDLE_COUNT;
 
 export const UPLOAD_GONE: Refusal = {
   code: 'OMNIKV_HISTORY_GONE',
@@ -54,7 +58,7 @@ export class Uploads {
   }
 
   submit(read: Read, piece: RequestOf<'redisUpload'>): void {
-    const refusal = this.#add(`${read.serial} ${piece.id}`, piece);
+    const refusal = this.#add(`${read.serial} ${piece.id}`, piece, read.sink);
     if (refusal === undefined) read.sink.reply(read.requestId, { kind: 'pong' });
     else refuse(read, refusal);
   }
@@ -62,11 +66,13 @@ export class Uploads {
   /** Drops the uploads of gateways that have died. */
   expire(): void {
     for (const [key, upload] of this.#uploads) {
-      if (++upload.idleCount > MAX_IDLE_COUNT) this.#uploads.delete(key);
+      const maxCount = upload.sink.isClosed === true ? MAX_IDLE_COUNT : MAX_CONNECTED_IDLE_COUNT;
+      if (++upload.idleCount > maxCount) this.#uploads.delete(key);
     }
   }
 
-  #add(key: string, { totalBytes, offset, bytes }: RequestOf<'redisUpload'>): Refusal | undefined {
+  #add(key: string, piece: RequestOf<'redisUpload'>, sink: ReplySink): Refusal | undefined {
+    const { totalBytes, offset, bytes } = piece;
     if (totalBytes === 0) {
       this.#uploads.delete(key);
       return undefined;
@@ -74,13 +80,19 @@ export class Uploads {
     if (offset === 0 && !this.#uploads.has(key)) {
       const refusal = this.#refusalOf(totalBytes);
       if (refusal !== undefined) return refusal;
-      this.#uploads.set(key, { bytes: new Uint8Array(totalBytes), receivedBytes: 0, idleCount: 0 });
+      this.#uploads.set(key, {
+        bytes: new Uint8Array(totalBytes),
+        receivedBytes: 0,
+        idleCount: 0,
+        sink,
+      });
     }
     const upload = this.#uploads.get(key);
     const end = offset + bytes.length;
     if (upload === undefined || offset > upload.receivedBytes || end > upload.bytes.length)
       return UPLOAD_GONE;
     upload.idleCount = 0;
+    upload.sink = sink;
     // A piece that was sent twice must not change a batch that may be waiting for its round.
     if (offset < upload.receivedBytes) return undefined;
     upload.bytes.set(bytes, offset);
@@ -90,6 +102,7 @@ export class Uploads {
 
   #refusalOf(totalBytes: number): Refusal | undefined {
     const maxBytes = Math.min(MAX_REDIS_BATCH_BYTES, this.#memoryBytes());
+    if (this.#heldBytes + totalBytes > maxBytes) this.#dropIdle();
     if (totalBytes > maxBytes) {
       const message =
         maxBytes === MAX_REDIS_BATCH_BYTES
@@ -99,8 +112,19 @@ export class Uploads {
         totalBytes <= MAX_REDIS_BATCH_BYTES ? this.#eviction.prepareFor(totalBytes) : undefined;
       return delay ?? { code: 'OMNIKV_TRANSACTION_TOO_LARGE', message, leader: 0 };
     }
-    let heldBytes = totalBytes;
+    return this.#heldBytes + totalBytes > maxBytes ? TOO_MANY : undefined;
+  }
+
+  get #heldBytes(): number {
+    let heldBytes = 0;
     for (const { bytes } of this.#uploads.values()) heldBytes += bytes.length;
-    return heldBytes > maxBytes ? TOO_MANY : undefined;
+    return heldBytes;
+  }
+
+  /** A frozen gateway stays connected, and must not keep the memory that another upload needs. */
+  #dropIdle(): void {
+    for (const [key, { idleCount }] of this.#uploads) {
+      if (idleCount > MAX_IDLE_COUNT) this.#uploads.delete(key);
+    }
   }
 }
