@@ -3,6 +3,7 @@
 import type { ChaosAction, ChaosReport } from '../../core/management/cluster/index.js';
 import { formatDuration } from '../../core/base/text.js';
 import { describeCatchUp } from './render-report.js';
+import { counted } from '../terminal/counted.js';
 import type { JsonObject } from '../terminal/output.js';
 
 export function describeAction(action: ChaosAction): string {
@@ -40,7 +41,7 @@ export function actionToJson({ kind, ...rest }: ChaosAction): JsonObject {
 export function describeChaos(report: ChaosReport): string {
   const { crashCount, pauseCount, diskCount, leaderCount, runningCount, nodeCount, leader } =
     report;
-  const faults = `${crashCount + pauseCount + diskCount} faults`;
+  const faults = counted(crashCount + pauseCount + diskCount, 'fault');
   const disks = diskCount === 0 ? '' : `${diskCount} disk, `;
   const kinds = `${crashCount} crash, ${pauseCount} pause, ${disks}${leaderCount} of them on the leader`;
   const after = leader === undefined ? 'no leader' : `node ${leader} leads`;
