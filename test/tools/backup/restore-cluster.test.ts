@@ -6,6 +6,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
@@ -100,11 +101,22 @@ it('keeps the authority that --force moves aside, and never mixes it with anothe
   expect(readSavedAuthority(directory)).toEqual(authority);
   expect(() => readSavedAuthority(root)).toThrow('ca.key: the file does not exist');
 
-  mkdirSync(join(root, 'project', 'tls'), { recursive: true });
-  writeFileSync(join(root, 'project', 'tls', 'ca.pem'), 'the certificate of another program');
-  await expect(
-    restoreCluster({ ...OPTIONS, source, directory: join(root, 'project'), authority }),
-  ).rejects.toThrow('it holds another authority');
+  const project = join(root, 'project');
+  const certificateFile = join(project, 'tls', 'ca.pem');
+  mkdirSync(join(project, 'tls'), { recursive: true });
+  const restore = () => restoreCluster({ ...OPTIONS, source, directory: project, authority });
+  const ofAnotherCluster = readFileSync(
+    join(ROOT, 'test/compat/releases/22742a1d/hosts/db1/tls/ca.pem'),
+    'utf8',
+  );
+  for (const [certificate, message] of [
+    ['the certificate of another program', 'does not belong to omnikv'],
+    [ofAnotherCluster, 'holds tls/ca.pem, left by an earlier cluster'],
+  ] as const) {
+    writeFileSync(certificateFile, certificate);
+    await expect(restore()).rejects.toThrow(message);
+    expect(readFileSync(certificateFile, 'utf8')).toBe(certificate);
+  }
 });
 
 it('leaves nothing that blocks a retry if it is interrupted', async () => {
