@@ -159,9 +159,17 @@ export function firstDifference(
   return copy.length > source.length ? `${copy[source.length]!.line} is extra` : undefined;
 }
 
+/** Redis 7.0 prints a score with 17 digits, and omnikv with the fewest. The doubles must be equal. */
+function exactScore(text: string): string {
+  const score = Number(text.replace('inf', 'Infinity'));
+  if (Number.isNaN(score)) throw new Error(`${text} is not a score`);
+  return Object.is(score, -0) ? '-0' : String(score);
+}
+
 function comparable(type: string, value: unknown, deliveries: number[]): unknown {
   const items = value as string[];
   if (type === 'set') return items.toSorted();
+  if (type === 'zset') return items.map((item, at) => (at % 2 ? exactScore(item) : item));
   if (type === 'hash')
     return items.flatMap((f, at) => (at % 2 ? [] : `${f}=${items[at + 1]}`)).sort();
   return type === 'stream' ? withoutClocks(value, deliveries) : value;
