@@ -25,6 +25,7 @@ function fields(sizeBytes: number): Omit<Relayed, 'id' | 'asked'> {
     isOwn: true,
     via: 2,
     sentAtMs: 0,
+    movedAtMs: 0,
     timeoutMs: 100,
   };
 }
