@@ -92,7 +92,8 @@ const OBSTACLES: readonly Obstacle[] = [
     name: 'a damaged list of members',
     status: 65,
     cause: /members\.json/,
-    isLatent: true,
+    // A running node writes this file again within a second (D50), and can then restart.
+    isLatent: false,
     place: (cluster, pid) => edit(cluster.path(`data/node${pid}/members.json`), () => '{'),
   },
   {
