@@ -6,7 +6,11 @@ import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 
 import type { Caller } from '../../../src/core/base/identity.js';
-import { CLIENT_READ_TIMEOUT_MS, MAX_TRANSFER_MS } from '../../../src/core/base/limits.js';
+import {
+  CLIENT_READ_TIMEOUT_MS,
+  MAX_RECEIVING_BYTES,
+  MAX_TRANSFER_MS,
+} from '../../../src/core/base/limits.js';
 import { AcceptedClient } from '../../../src/core/io/transport/accepted-client.js';
 import { FrameSocket } from '../../../src/core/io/transport/frame-socket.js';
 import { ReceiveBudget } from '../../../src/core/io/transport/receive-budget.js';
@@ -21,7 +25,7 @@ import { join } from '../../logic/wire/frames.js';
 import { ManualScheduler } from '../../support/manual-scheduler.js';
 
 /** A connection whose kernel accepts output at the given rate. Like Node, it reports only whole writes. */
-function connect(bytesPerSecond = Infinity) {
+function connect(bytesPerSecond = Infinity, receiving = new ReceiveBudget()) {
   const time = new ManualScheduler();
   const written: Uint8Array[] = [];
   const stream = new Duplex({
@@ -43,7 +47,7 @@ function connect(bytesPerSecond = Infinity) {
     1,
     { version: PROTOCOL_VERSIONS.highest, caller: {} as Caller, address: 'test' },
     socket,
-    { clock: time, scheduler: time, unread: new UnreadAnswers([]), receiving: new ReceiveBudget() },
+    { clock: time, scheduler: time, unread: new UnreadAnswers([]), receiving },
   );
   socket.setHandlers({
     onFrame: (kind, body) => client.receive(kind, body),
@@ -97,6 +101,27 @@ describe('a request that arrives', () => {
     const { written, upload } = connect();
     await upload(requestOf(1_000), 100, 300);
     expect(written).toEqual([]);
+  });
+
+  it('while others fill the memory gets receipts until its turn, and is then received', async () => {
+    const receiving = new ReceiveBudget();
+    const others = receiving.reserve(MAX_RECEIVING_BYTES, () => undefined);
+    const { client, written, pass, upload } = connect(Infinity, receiving);
+    const received: number[] = [];
+    client.setHandlers({ onRequest: ({ id }) => received.push(id), onClose: () => undefined });
+    await upload(requestOf(500_000), 250_000, 50);
+    await pass(10_000);
+    expect([received, client.isClosed]).toEqual([[], false]);
+    expect(written.length).toBeGreaterThanOrEqual(45);
+
+    receiving.release(others);
+    await pass(500);
+    expect(received).toEqual([1]);
+    const receiptCount = written.length;
+    await pass(10_000);
+    expect(join(written)).toEqual(
+      join(Array.from({ length: receiptCount }, () => encodeServerReply(RECEIPT))),
+    );
   });
 
   it('in a trickle loses its connection, and with it the reserved memory', async () => {

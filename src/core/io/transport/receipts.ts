@@ -8,7 +8,7 @@
 /** A frame that takes this long to arrive shows that the link is slow. */
 const SLOW_FRAME_MS = 50;
 /** This is well below the silence after which a client sends a ping. */
-const RECEIPT_MS = 200;
+export const RECEIPT_MS = 200;
 /**
  * Smaller frames get no receipt. `replicate` asks single small questions, for which some releases
  * take the first message on the connection as the answer.
