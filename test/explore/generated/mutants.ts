@@ -18,7 +18,7 @@ const FILES: Readonly<Record<string, string>> = {
   'roles/leader.ts': 'isWaiting paceBytes handOver startFetch',
   'roles/replication.ts': 'isAllSent paceBytes accepted nextChunk chunkAt',
   'roles/follower.ts':
-    'constructor phase isBehind noteDecided startRecovery handleDecidedHint handleTransferEnd reconnected isAnswerUnderWay heardLeader askAboutGap',
+    'constructor phase isBehind noteDecided startRecovery handleDecidedHint noteSlowFrame handleTransferEnd reconnected isAnswerUnderWay heardLeader askAboutGap',
   'roles/participant.ts':
     'isSynchronised currentLeader handOver handleHandOver quietTicks endRound noteQuorum',
   'roles/heartbeats.ts': '',

@@ -190,6 +190,11 @@ export class Follower<T> {
     }
   }
 
+  /** The election forgets a backlog after each round in which the leader replied, so this covers the gap. */
+  noteSlowFrame(from: Pid): void {
+    if (from === this.#context.log.promise.pid) this.#behindSince = undefined;
+  }
+
   /**
    * Called when the missing decided entries have all been fetched from a peer. A server that awaits
    * AcceptSync promises again (L4).
