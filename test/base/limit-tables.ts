@@ -422,7 +422,7 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
     ],
     [
       'A link between hosts',
-      'At least 2 Mbit/s',
+      `At least ${limits.MIN_LINK_BYTES_PER_SECOND / 125_000} Mbit/s`,
       `A transfer may start again, as does any request after ${time(limits.MAX_TRANSFER_MS)}`,
     ],
     [

@@ -88,7 +88,7 @@ export const DISTANT_HOST_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/services/redis-gateway/requests/read-window.ts',
-        find: 'this.#limitsUntilMs = nowMs + LAPSE_MS;',
+        find: 'this.#limitsUntilMs = nowMs + LAPSE_MS + this.#backlogMs();',
         replace: 'this.#limitsUntilMs = nowMs;',
       },
     ],

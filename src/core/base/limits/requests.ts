@@ -7,6 +7,8 @@ export const DEFAULT_COMMAND_TIMEOUT_MS = 5_000;
 export const LONG_COMMAND_TIMEOUT_MS = 60_000;
 /** Progress extends the time of one request only up to this, so that a trickle cannot hold memory (R14). */
 export const MAX_TRANSFER_MS = 600_000;
+/** The narrowest link on which every transfer must end (R14). */
+export const MIN_LINK_BYTES_PER_SECOND = 250_000;
 
 /**
  * The most writes that may wait on a node to be proposed. The same limit applies separately to the
