@@ -6,6 +6,7 @@ import { emergencies, containerEmergencies } from './emergencies.js';
 import { failures } from './failures.js';
 import { fullStore } from './full-store.js';
 import { lifecycle } from './lifecycle.js';
+import { production } from './production.js';
 import { sizes } from './sizes.js';
 import { systemd } from './systemd.js';
 import { templates } from './templates.js';
@@ -26,4 +27,5 @@ export const DRILLS = {
   'compose-disasters': containerDisasters,
   'full-store': fullStore,
   systemd,
+  production,
 };

@@ -79,13 +79,13 @@ cmd_on() {
     env -i HOME=/root TERM="$TERM" PATH=/usr/local/bin:/usr/sbin:/usr/bin "${@:2}"
 }
 
-# Adds the host dbNUMBER, from 1 to 4, with systemd as process 1 and Node.js in /usr/local/bin.
+# Adds the host dbNUMBER, from 1 to 5, with systemd as process 1 and Node.js in /usr/local/bin.
 cmd_host() {
-  local name=db${1:?name a number from 1 to 4} root other
-  [[ $1 == [1-4] ]] || fail 'the number must be from 1 to 4'
+  local name=db${1:?name a number from 1 to 5} root other
+  [[ $1 == [1-5] ]] || fail 'the number must be from 1 to 5'
   create_machine "$name" "1$1" systemd <<<'exec /usr/lib/systemd/systemd'
   root=$STATE/machines/$name/root
-  for other in 1 2 3 4; do [ "$other" = "$1" ] || echo "$(address_of "1$other") db$other"; done >>"$root/etc/hosts"
+  for other in 1 2 3 4 5; do [ "$other" = "$1" ] || echo "$(address_of "1$other") db$other"; done >>"$root/etc/hosts"
   mkdir -p "$root"/{opt/node,usr/local/bin,etc/systemd/system}
   cp -a "$LAB_DIR"/node/{bin,lib} "$root/opt/node"
   printf 'prefix=/usr/local\noffline=true\nupdate-notifier=false\n' >"$root/opt/node/lib/node_modules/npm/npmrc"
