@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { S3Client } from '@aws-sdk/client-s3';
 
 import { backoff } from '../../base/backoff.js';
+import { MIN_LINK_BYTES_PER_SECOND } from '../../base/limits.js';
 import { nodeRandom } from '../../io/platform/node/node-random.js';
 import { StoreError } from './store.js';
 import {
@@ -29,6 +30,8 @@ export interface BucketOptions {
 /** A server that has never answered is more often a wrong address than an outage. */
 const FIRST_CONTACT_RETRY_MS = 15_000;
 const RETRY_MS = 120_000;
+/** An upload that the narrowest link carries faster than this cannot have timed out because of its size. */
+const MIN_GRACE_MS = 10_000;
 const MIN_DELAY_MS = 100;
 const MAX_DELAY_MS = 5_000;
 /** New credentials of a role cost a request, and seldom end a rejection. */
@@ -36,26 +39,30 @@ const ROLE_RENEWAL_MS = 60_000;
 
 export interface Call extends Pick<Attempt, 'what' | 'deniedHint' | 'isListing'> {
   readonly signal: AbortSignal | undefined;
+  /** How many bytes this request, and those that are sent beside it, may have on their way. */
+  readonly uploadBytes?: number;
 }
 
 export class Connection {
   /** Each new client looks for credentials again. */
-  readonly #newClient: () => S3Client;
+  readonly #newClient: (graceMs: number) => S3Client;
   readonly #settings: BucketSettings;
   readonly #retryMs: number | undefined;
   #client: S3Client;
   #renewal: Promise<void> | undefined;
   #renewedAtMs = -Infinity;
+  /** What is added to the time for which the server may be silent. */
+  #graceMs = 0;
   #hasAnswered = false;
   #hasSucceeded = false;
 
   private constructor(
-    newClient: () => S3Client,
+    newClient: (graceMs: number) => S3Client,
     settings: BucketSettings,
     { retryMs }: BucketOptions,
   ) {
     this.#newClient = newClient;
-    this.#client = newClient();
+    this.#client = newClient(0);
     this.#settings = settings;
     this.#retryMs = retryMs;
   }
@@ -72,7 +79,7 @@ export class Connection {
     const server = endpoint ?? `https://${bucket}.s3.${region}.amazonaws.com`;
     const proxy = URL.canParse(server) ? proxyFor(new URL(server), process.env)?.origin : undefined;
     const requestHandler = networkOptions();
-    const newClient = (): S3Client =>
+    const newClient = (graceMs: number): S3Client =>
       new S3Client({
         region,
         followRegionRedirects: configuredRegion === undefined,
@@ -82,7 +89,10 @@ export class Connection {
         responseChecksumValidation: 'WHEN_REQUIRED',
         // The client's own retries cannot resume a download, and are bounded by count instead of time.
         maxAttempts: 1,
-        requestHandler,
+        requestHandler: {
+          ...requestHandler,
+          socketTimeout: requestHandler.socketTimeout + graceMs,
+        },
         // The agent for plain requests through a proxy would send such a request's head twice.
         ...(requestHandler.httpAgent && { expectContinueHeader: false }),
         credentials: credentialsProvider(requestHandler),
@@ -116,6 +126,7 @@ export class Connection {
           isRenewed = client !== this.#client;
           if (isRenewed) continue;
         }
+        if ((error as Error).name === 'TimeoutError') this.#allowFor(call.uploadBytes ?? 0);
         failingSinceMs ??= performance.now();
         const retryMs = this.#retryMs ?? (this.#hasAnswered ? RETRY_MS : FIRST_CONTACT_RETRY_MS);
         // The service that renews a role's credentials can have an outage too.
@@ -128,13 +139,24 @@ export class Connection {
     }
   }
 
+  /**
+   * A proxy or a tunnel accepts megabytes at once, and then shows no progress while a narrow link
+   * carries them (R14). Once an upload has timed out, the next ones get the time that such a link needs.
+   */
+  #allowFor(uploadBytes: number): void {
+    const graceMs = Math.ceil((1_000 * uploadBytes) / MIN_LINK_BYTES_PER_SECOND);
+    if (graceMs < this.#graceMs + MIN_GRACE_MS) return;
+    this.#graceMs = graceMs;
+    this.#client = this.#newClient(graceMs);
+  }
+
   /** Replaces the client if other credentials can be found now, as after an agent renewed a file. */
   async #renew(): Promise<void> {
     const old = await keysOf(this.#client);
     const isRole = old?.expiration !== undefined;
     if (isRole && performance.now() - this.#renewedAtMs < ROLE_RENEWAL_MS) return;
     this.#renewedAtMs = performance.now();
-    const client = this.#newClient();
+    const client = this.#newClient(this.#graceMs);
     const keys = await keysOf(client);
     if (keys !== undefined && secretsOf(keys).join() !== secretsOf(old).join())
       this.#client = client;

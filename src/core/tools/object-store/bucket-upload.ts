@@ -100,7 +100,7 @@ export class Upload {
     };
     await this.#publish(async (client, options, condition) => {
       return await client.send(new PutObjectCommand({ ...input, ...condition }), options);
-    });
+    }, bytes.length);
   }
 
   async #begin(): Promise<string> {
@@ -112,7 +112,8 @@ export class Upload {
 
   async #putPart(uploadId: string, number: number, bytes: Buffer, signal: AbortSignal) {
     const input = { ...this.#target, ...bodyOf(bytes), UploadId: uploadId, PartNumber: number };
-    return await this.#connection.run({ ...this.#call, signal }, async (client, options) => {
+    const call = { ...this.#call, signal, uploadBytes: MAX_PARTS_IN_FLIGHT * PART_BYTES };
+    return await this.#connection.run(call, async (client, options) => {
       const stored = await client.send(new UploadPartCommand(input), options);
       return { ETag: stored.ETag, PartNumber: number };
     });
@@ -136,8 +137,8 @@ export class Upload {
   }
 
   /** Sends the request that makes the object appear. */
-  async #publish(send: Publish): Promise<void> {
-    await this.#connection.run(this.#call, async (client, options) => {
+  async #publish(send: Publish, uploadBytes = 0): Promise<void> {
+    await this.#connection.run({ ...this.#call, uploadBytes }, async (client, options) => {
       try {
         await send(client, options, this.#ifAbsent ? { IfNoneMatch: '*' } : {});
       } catch (error) {
