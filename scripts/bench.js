@@ -20,6 +20,7 @@ const USERS_OF_REDIS_CLIENTS = [
   'import',
   'undo',
   'sessions',
+  'slow-link',
   'large-store',
   'latency',
   'redis',

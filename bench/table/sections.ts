@@ -133,6 +133,11 @@ export const SECTIONS: readonly Section[] = [
     measure: comparisonsOf('hosts/main.js', () => '--vs unix'),
   },
   {
+    name: 'slow-link',
+    title: 'A narrow link',
+    measure: () => figuresOf('slow-link/main.js', '--only set,join,archive,snapshot'),
+  },
+  {
     name: 'skeleton',
     title: 'The cost of consensus',
     repeatedLoads: /^Puts/,
