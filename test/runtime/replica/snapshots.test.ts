@@ -169,16 +169,20 @@ describe('a replica', () => {
   it('restarts from its snapshot, alone or together with all others', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     fill(world, 150);
+    expectOneState(world);
+    for (const node of world.nodes) expect(stateOf(node).compactedIdx).toBeGreaterThan(0);
     const before = states(world);
     world.crash(2);
     world.restart(2);
     expectOneState(world);
+    expect(states(world)).toEqual(before);
     for (const pid of [1, 2, 3]) world.crash(pid);
     for (const pid of [1, 2, 3]) world.restart(pid);
     expectOneState(world);
+    expect(states(world)).toEqual(before);
     fill(world, 100);
     expectOneState(world);
-    expect(before[0]).not.toBe(states(world)[0]);
+    expect(states(world)).not.toEqual(before);
   });
 
   it('serves nothing while it loads its snapshot, and answers the waiting requests afterwards', () => {
