@@ -93,6 +93,10 @@ export const PARTS = {
     omits: ['test/bugbank/bank.test.ts'],
   },
   soak: { programs: [], commands: ['npm run soak -- seeds --minutes 30'] },
+  vm: {
+    programs: ['qemu-system-x86_64', 'debootstrap', 'mkfs.ext4'],
+    commands: ['memory', 'one-host', 'three-hosts'].map((name) => `npm run test:vm -- ${name}`),
+  },
   lab: {
     programs: [],
     commands: Object.keys(DRILLS).map((name) => `npm run check:kubernetes -- --keep ${name}`),

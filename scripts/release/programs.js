@@ -18,6 +18,7 @@ const PROGRAMS = {
   aws: { conda: 'awscli=2.36' },
   cc: { debian: 'build-essential' },
   chromium: { debian: 'chromium' },
+  debootstrap: { debian: 'debootstrap' },
   go: { conda: 'go-nocgo=1.26' },
   haproxy: { debian: 'haproxy' },
   helm: { conda: 'kubernetes-helm=4.2' },
@@ -42,6 +43,7 @@ const PROGRAMS = {
   },
   promtool: { debian: 'prometheus' },
   'python3-redis': { debian: 'python3-redis', check: '/usr/bin/python3 -c "import redis"' },
+  'qemu-system-x86_64': { debian: 'qemu-system-x86' },
   rclone: { conda: 'rclone=1.73' },
   'redis-server': { debian: 'redis-server' },
   'redis-server-7.0': {

@@ -24,6 +24,19 @@ async function findMirror(): Promise<string> {
   throw new Error('apt knows no Debian mirror. Run apt-get update, or set OMNIKV_VM_MIRROR.');
 }
 
+/** conda-forge's build has its own libraries, which it finds relative to the program. */
+async function copyNode(prefix: string): Promise<void> {
+  const source = dirname(dirname(process.execPath));
+  const npm = 'lib/node_modules/npm';
+  fs.copyFileSync(process.execPath, join(prefix, 'bin/node'));
+  fs.cpSync(join(source, npm), join(prefix, npm), { recursive: true });
+  fs.symlinkSync(`../${npm}/bin/npm-cli.js`, join(prefix, 'bin/npm'));
+  const { stdout } = await execa('ldd', [process.execPath]);
+  for (const [, name, path] of stdout.matchAll(/(\S+) => (\S+)/g))
+    if (path!.startsWith(`${source}/bin/../lib/`))
+      fs.copyFileSync(path!, join(prefix, 'lib', name!));
+}
+
 async function build(image: BaseImage, tree: string): Promise<void> {
   if (process.getuid?.() !== 0) throw new Error('debootstrap needs root to build the guest.');
   const mirror = await findMirror();
@@ -32,12 +45,7 @@ async function build(image: BaseImage, tree: string): Promise<void> {
   fs.chmodSync(tree, 0o755);
   await execa('debootstrap', ['--variant=minbase', `--include=${PACKAGES}`, SUITE, tree, mirror]);
 
-  const npm = 'lib/node_modules/npm';
-  fs.copyFileSync(process.execPath, join(tree, 'usr/bin/node'));
-  fs.cpSync(join(dirname(process.execPath), '..', npm), join(tree, 'usr', npm), {
-    recursive: true,
-  });
-  fs.symlinkSync(`../${npm}/bin/npm-cli.js`, join(tree, 'usr/bin/npm'));
+  await copyNode(join(tree, 'usr'));
 
   const kernel = fs.readdirSync(join(tree, 'boot')).find((name) => name.startsWith('vmlinuz-'))!;
   fs.copyFileSync(join(tree, 'boot', kernel), image.kernelPath);
