@@ -114,12 +114,6 @@ export async function* failures() {
   assert.equal((await release.machines())[third], `m${spare}`);
   yield `a drain moves the leader's pod to another machine ${await jobs.check(PROMISE)}`;
 
-  // The kubelet sets the permissions of a pod's volumes again when it starts.
-  await lab('power-off', 'm8');
-  await lab('power-on', 'm8');
-  await jobs.untilWorking();
-  yield "the application's gateway starts again after a reboot of its machine";
-
   await moveLeader(release, second);
   await jobs.check();
   await release.exec(second, "sh -c 'truncate -s 0 data/node*/log/*.seg'");
@@ -129,5 +123,11 @@ export async function* failures() {
   await release.untilReady();
   assert.equal(await release.memberCount(), 3);
   yield `the leader's segments are emptied, and its pod heals by itself ${await jobs.check(PROMISE)}`;
+
+  // The kubelet sets the permissions of a pod's volumes again when it starts.
+  await lab('power-off', 'm8');
+  await lab('power-on', 'm8');
+  await jobs.untilWorking();
+  yield "the application's gateway starts again after a reboot of its machine";
   await release.close();
 }
