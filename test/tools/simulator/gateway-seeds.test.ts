@@ -16,6 +16,14 @@ describeSeeds(Number(FIRST_GATEWAY_SEED), sweep({ part: 3, whole: 1_000 }));
 describeSeeds(Number(FIRST_CROWD_SEED), 2);
 describeSeeds(Number(FIRST_DISTANT_HOST_SEED), sweep({ part: 2, whole: 50 }));
 
+// About one seed in a thousand has the timing for each of these repeats.
+it.each([0x4292n, 0x447bn, 0x45b8n])(
+  'a narrow link carries entries and large writes only once, in seed %s',
+  async (seed) => {
+    expect((await simulateSeed({ seed })).verdict).toEqual({ kind: 'passed' });
+  },
+);
+
 it('a seed with gateways gives the same run again, with or without a trace', async () => {
   const options = { seed: FIRST_GATEWAY_SEED + 1n, safetyMs: 500 };
   const lines: string[] = [];
