@@ -36,7 +36,7 @@ export function credentialsProvider(
   timeoutMs = PROCESS_TIMEOUT_MS,
 ): (...options: Parameters<Provider>) => Promise<Keys> {
   // The client has no option for a timeout, and uses this in place of `child_process.exec`.
-  externalDataInterceptor.interceptToken('exec', (command: string, done: Done) =>
+  externalDataInterceptor.interceptToken('exec', (command: string, _options: object, done: Done) =>
     runProcess(command, timeoutMs, done),
   );
   let keys: Keys | undefined;
