@@ -27,10 +27,15 @@ function withoutNegativeZero(reply: WireReply): WireReply {
   return Array.isArray(reply) ? reply.map(withoutNegativeZero) : reply.replace(/^([$,])-0$/, '$10');
 }
 
-/** ZSCAN prints a whole score from 10^17 on with all its digits if the sorted set is small. */
+/**
+ * From 10^17 on, Redis 7.0 prints a score with an exponent, except in ZSCAN of a small sorted set.
+ * Later versions and omnikv print up to 24 digits.
+ */
 function withScoresAsNumbers(reply: WireReply): WireReply {
   if (Array.isArray(reply)) return reply.map(withScoresAsNumbers);
-  return /^\$-?(?:0|\d{18,}|[\d.]+e\+1[78])$/.test(reply) ? `$${Number(reply.slice(1))}` : reply;
+  return /^\$-?(?:0|\d{18,}|[\d.]+e\+(?:1[7-9]|2[0-3]))$/.test(reply)
+    ? `$${Number(reply.slice(1))}`
+    : reply;
 }
 
 function score(c: Choices): string {
