@@ -53,7 +53,9 @@ const IN_PROCESS = {
 const LATE_OPTIMIZER = join(import.meta.dirname, 'test/support/late-optimizer.cjs');
 
 // With this variable, Node parses all root certificates at every start, which triples the time that
-// an empty program takes. The tests start thousands of processes and never leave the machine.
+// an empty program takes. The tests start thousands of processes. Only `npm ci` leaves the machine,
+// and its callers restore the variable from this copy.
+process.env.NPM_EXTRA_CA_CERTS ??= process.env.NODE_EXTRA_CA_CERTS ?? '';
 delete process.env.NODE_EXTRA_CA_CERTS;
 
 // Tests compare real paths, and bind sockets in the temporary directory. On macOS, that directory is

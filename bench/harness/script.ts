@@ -60,7 +60,8 @@ export async function runScript(
   failureStatus = 1,
 ): Promise<void> {
   // This variable makes every start of Node read certificates. `node -e 0` then takes three times
-  // as long, which would flatter every figure that is compared with it.
+  // as long, which would flatter every figure that is compared with it. `builtCommit` needs the copy.
+  process.env.NPM_EXTRA_CA_CERTS ??= process.env.NODE_EXTRA_CA_CERTS ?? '';
   delete process.env.NODE_EXTRA_CA_CERTS;
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
     process.on(signal, () => controller.abort());

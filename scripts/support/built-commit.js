@@ -33,6 +33,8 @@ export function builtCommit(commit) {
     // The package's `prepare` script builds it.
     execFileSync('npm', ['ci', '--no-audit', '--no-fund', '--prefer-offline'], {
       cwd: building,
+      // The tests and benchmarks hide this variable, but a company's registry may need it.
+      env: { NODE_EXTRA_CA_CERTS: process.env.NPM_EXTRA_CA_CERTS, ...process.env },
       stdio: ['ignore', 'ignore', 'inherit'],
     });
     renameSync(building, path);

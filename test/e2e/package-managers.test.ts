@@ -56,7 +56,8 @@ let tarball: string;
 
 beforeAll(async () => {
   cpSync(packagePath('test/support/package-managers'), tools, { recursive: true });
-  await execa({ cwd: tools })`npm ci --ignore-scripts --no-audit --no-fund --prefer-offline`;
+  const env = { NODE_EXTRA_CA_CERTS: process.env.NPM_EXTRA_CA_CERTS };
+  await execa({ cwd: tools, env })`npm ci --ignore-scripts --no-audit --no-fund --prefer-offline`;
   tarball = await packCopy(join(directory, 'copy'));
 }, INSTALL_TIMEOUT_MS);
 
