@@ -42,7 +42,7 @@ export async function install(host, tarball) {
   await on(host, lines.join('\n'), { input: tarball });
 }
 
-/** Starts the nodes on db1 to db3, and the application's gateway. */
+/** Starts the nodes on db1 to db3, and the application's gateway. Returns the URL that the guide prints. */
 export async function createCluster() {
   const founding = linesOfManual('deploy.md', 'db1$ omnikv init');
   await typeAs('db1', 'db1', founding);
@@ -53,10 +53,12 @@ export async function createCluster() {
     );
   }
   const forGateway = linesOfManual('deploy.md', 'omnikv-redis.service').join('\n');
-  await on(APPLICATION, forGateway.replace('INVITATION', await invite('writer shop')));
+  const invitation = await invite('writer shop');
+  const printed = await on(APPLICATION, forGateway.replace('INVITATION', invitation));
+  return printed.split('\n').at(-1);
 }
 
-export async function startLoad() {
+export async function startLoad(url) {
   const files = execa(
     'tar',
     [
@@ -73,8 +75,7 @@ export async function startLoad() {
   await on(APPLICATION, 'mkdir /app && tar -C /app -x', { input: (await files).stdout });
   await on(
     APPLICATION,
-    `password=$(cat /var/lib/omnikv-redis/config/gateway.password)
-    systemd-run --unit shop --working-directory /app/load --setenv REDIS_URL=redis://default:$password@127.0.0.1:6379 sh run.sh ${LOAD}`,
+    `systemd-run --unit shop --working-directory /app/load --setenv REDIS_URL=${url} sh run.sh ${LOAD}`,
   );
   const readLog = async () => {
     const text = await on(

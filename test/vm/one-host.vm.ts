@@ -53,6 +53,7 @@ describe('under systemd', () => {
       `cd /opt\n${guideScript('docs/operate/deploy.md', 'Three hosts with systemd')}`,
     );
     await deployment.asOmnikv(`omnikv init --nodes 1 --listen '[::]:16664' --advertise db1`);
+    await machine.run(`sed -i '/^RUN_FLAGS=/s|$| --redis [::]:6379|' /etc/default/omnikv`);
     await machine.run('sudo systemctl enable --now omnikv');
     expect(await deployment.unitProperty('ActiveState')).toBe('active');
     await deployment.createRedisUser();

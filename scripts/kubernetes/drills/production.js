@@ -84,10 +84,10 @@ export async function* production() {
   await on(APPLICATION, 'mkdir -m 700 ~/saved && cat >~/saved/bucket.env', { input });
   await asAdmin('keygen');
   for (const host of NODE_HOSTS) await prepareHost(host, tarball);
-  await createCluster();
+  const url = await createCluster();
   for (const host of NODE_HOSTS) await untilWell(host);
   await asAdmin('--check --key-file');
-  const jobs = await startLoad();
+  const jobs = await startLoad(url);
   yield 'the guide leads to three nodes, a Redis URL and an archive that the saved key reads';
 
   const lost = await findWriter();

@@ -21,7 +21,7 @@ const HOSTS = ['db1', 'db2', 'db3', APPLICATION];
 export async function* systemd() {
   const input = await pack();
   for (const host of HOSTS) await install(host, input);
-  await createCluster();
+  const url = await createCluster();
   const forArchiver = await invite('admin archive');
   await typeAs(
     'backup',
@@ -29,7 +29,7 @@ export async function* systemd() {
     linesOfManual('back-up-and-restore.md', 'omnikv-backup.service'),
     (line) => line.replace('INVITATION', forArchiver),
   );
-  const jobs = await startLoad();
+  const jobs = await startLoad(url);
   const untilWell = () =>
     until('three nodes and their archive', async () => {
       await on('db2', `${AS_OWNER} omnikv wait --for synced`);
