@@ -8,10 +8,13 @@ import { Redis } from 'ioredis';
 import { afterEach } from 'vitest';
 
 import { ROOT } from '../style/sources.js';
+import { until } from '../support/until.js';
 import { Machine } from './machine.js';
 
 /** The default timeouts of commands are too short for an emulated CPU on a busy host. */
 export const LONG_TIMEOUT = '--timeout 5m';
+const MAX_LOGINS = 5;
+const LOGIN_TIMEOUT_MS = 300_000;
 
 /** The first shell block under a heading of a guide, so that the test runs what a reader would. */
 export function guideScript(page: string, heading: string, checkout = ROOT): string {
@@ -69,6 +72,16 @@ export class Deployment {
 
   /** Connects from the host to db1:6379, with TLS and the password, once db1 reports that it is ready. */
   async connect(): Promise<Redis> {
+    // A starved guest can miss the gateway's deadline for a login. Any client then connects again.
+    for (let attempt = 1; attempt <= MAX_LOGINS; attempt++) {
+      const redis = await this.#logIn();
+      if (redis !== undefined) return redis;
+      console.log('The gateway closed a connection before its login was complete.');
+    }
+    throw new Error(`the gateway closed ${MAX_LOGINS} connections before their login`);
+  }
+
+  async #logIn(): Promise<Redis | undefined> {
     await this.machine.run(`
       is_ready() {
         exec 4<>/dev/tcp/db1/16680 && printf 'GET /readyz HTTP/1.0\\r\\n\\r\\n' >&4 &&
@@ -89,13 +102,20 @@ export class Deployment {
     // The commands in flight report a lost connection.
     redis.on('error', () => undefined);
     // The guest's port reports the end of the file unless the host has connected first.
-    await Promise.all([
-      redis.connect(),
-      this.machine.run(`
-        socat -b 65536 /dev/vport*p2 TCP:db1:6379,nodelay &>/dev/null &
-        echo $! >/run/relay.pid`),
-    ]);
-    return redis;
+    const connected = redis.connect();
+    let isSettled = false;
+    void connected.catch(() => undefined).then(() => (isSettled = true));
+    await this.machine.run(`
+      socat -b 65536 /dev/vport*p2 TCP:db1:6379,nodelay &>/dev/null &
+      echo $! >/run/relay.pid`);
+    // QEMU keeps the host's socket open when the guest closes its port.
+    const isRelaying = async () =>
+      (await this.machine.run('sleep 1; kill -0 "$(</run/relay.pid)" && echo yes || true')) ===
+      'yes';
+    await until(async () => isSettled || !(await isRelaying()), 'the login', LOGIN_TIMEOUT_MS);
+    if (isSettled) return await connected.then(() => redis);
+    redis.disconnect();
+    return undefined;
   }
 
   /** Prints the end of the journal after a failed test. */
