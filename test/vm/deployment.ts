@@ -76,9 +76,11 @@ export class Deployment {
     for (let attempt = 1; attempt <= MAX_LOGINS; attempt++) {
       const redis = await this.#logIn();
       if (redis !== undefined) return redis;
-      console.log('The gateway closed a connection before its login was complete.');
+      // The port still holds what the client sent last, which would begin the next connection.
+      const log = await this.machine.run('cat /dev/vport*p2 >/dev/null; cat /run/relay.log');
+      console.log(`A connection ended before its login was complete:\n${log}`);
     }
-    throw new Error(`the gateway closed ${MAX_LOGINS} connections before their login`);
+    throw new Error(`${MAX_LOGINS} connections ended before their login`);
   }
 
   async #logIn(): Promise<Redis | undefined> {
@@ -106,7 +108,7 @@ export class Deployment {
     let isSettled = false;
     void connected.catch(() => undefined).then(() => (isSettled = true));
     await this.machine.run(`
-      socat -b 65536 /dev/vport*p2 TCP:db1:6379,nodelay &>/dev/null &
+      socat -d -d -b 65536 /dev/vport*p2 TCP:db1:6379,nodelay &>/run/relay.log &
       echo $! >/run/relay.pid`);
     // QEMU keeps the host's socket open when the guest closes its port.
     const isRelaying = async () =>
