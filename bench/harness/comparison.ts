@@ -114,7 +114,9 @@ export function targetOf({ what, unit, against, own, other, goal }: Comparison):
   const ratio = own / other;
   const measured = `${format(own, unit)}, ${formatRatio(own, other)} ${against} (${format(other, unit)})`;
   if (goal === undefined) return { what, measured, target: '', holds: undefined };
-  if ('atMost' in goal)
-    return { what, measured, target: `≤ ${goal.atMost} ×`, holds: ratio <= goal.atMost };
+  if ('atMost' in goal) {
+    const target = `≤ ${Number(goal.atMost.toPrecision(FIGURE_DIGITS))} ×`;
+    return { what, measured, target, holds: ratio <= goal.atMost };
+  }
   return { what, measured, target: `≥ ${goal.atLeast} ×`, holds: ratio >= goal.atLeast };
 }
