@@ -8,6 +8,7 @@
 
 import { homedir } from 'node:os';
 
+import type { Program } from '../core/io/platform/memory/start-flags.js';
 import { prepareArguments, wantsJson } from './base/arguments.js';
 import { endOnSignalsAsProcessOne, endProcess, watchStreams } from './terminal/end-process.js';
 import { Output } from './terminal/output.js';
@@ -27,10 +28,10 @@ export async function main(argv: readonly string[], rootPath: string): Promise<v
   }
   try {
     const words = prepareArguments(argv);
-    // A rescue holds as much data as a node, so it needs the same heap.
-    if (['run', 'rescue', 'redis'].includes(words[0] ?? '') && !words.includes('--print-command')) {
+    const program = programOf(words);
+    if (program !== undefined) {
       const { restartWithFlags } = await import('./base/own-start.js');
-      restartWithFlags(words[0] === 'redis' ? 'gateway' : 'node', argv);
+      restartWithFlags(program, argv);
     }
     // Otherwise oclif loads TypeScript, or warns that it is missing, if NODE_ENV is test or
     // development.
@@ -65,4 +66,13 @@ function reportOutsideCommand(error: unknown, argv: readonly string[]): void {
   output.failure(known);
   if (error instanceof Error) output.debug(error);
   process.exitCode = known.exit;
+}
+
+/** Returns the program whose V8 flags the command needs, if it becomes one. */
+function programOf([command, ...rest]: readonly string[]): Program | undefined {
+  if (rest.includes('--print-command')) return undefined;
+  // A rescue holds as much data as a node, so it needs the same heap.
+  if (command === 'run' || command === 'rescue') return 'node';
+  if (command === 'redis') return 'gateway';
+  return command === 'backup' && rest.includes('--follow') ? 'archiver' : undefined;
 }

@@ -25,6 +25,24 @@ async function untilMetric(cluster: TempCluster, state: string): Promise<void> {
   await until(async () => (await cluster.ok('metrics')).includes(sample), sample);
 }
 
+it.runIf(process.platform === 'linux')(
+  'an archiver limits the growth of its heap, which a long listing would otherwise inflate',
+  async () => {
+    const flagsOf = (osPid: number) => readFileSync(`/proc/${osPid}/cmdline`, 'utf8').split('\0');
+    const cluster = newCluster();
+    await cluster.ok('init', '--nodes', '1');
+    await cluster.ok('start', '--backup', '../kept');
+    const osPid = await untilArchiver(cluster, 'running');
+    expect(flagsOf(osPid)).toContain('--max-semi-space-size=8');
+
+    const byHand = new ArchiverProcess(cluster.path('../by-hand'), ['--dir', cluster.path()]);
+    onTestFinished(async () => void (await byHand.stop()));
+    await byHand.upToDate();
+    // Node.js 20 cannot start again, but its own limit is low too.
+    expect(flagsOf(byHand.osPid).includes('--max-semi-space-size=8')).toBe('execve' in process);
+  },
+);
+
 describe('with start', () => {
   const cluster = new TempCluster('c');
   const [archive, key] = [cluster.path('../archive'), cluster.path('../key')];

@@ -23,6 +23,10 @@ export class ArchiverProcess {
     this.#ended = once(this.#child, 'close');
   }
 
+  get osPid(): number {
+    return this.#child.pid!;
+  }
+
   async upToDate(): Promise<void> {
     await until(
       () => this.output.includes('is up to date'),

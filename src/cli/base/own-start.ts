@@ -1,6 +1,6 @@
 /**
- * Gives `omnikv run` and `omnikv redis` the flags of a spawned node or gateway. V8 and malloc read most
- * of them only when a program starts, so the program starts again in the same process. `omnikv run`
+ * Gives `omnikv run`, `redis` and `backup --follow` the flags of a spawned process. V8 and malloc read
+ * most of them only when a program starts, so the program starts again in the same process. `omnikv run`
  * also does that to replace a damaged or rescued node, so that it needs no help from a supervisor.
  */
 

@@ -1,13 +1,13 @@
 /**
- * The V8 flags and the settings of malloc with which every node and gateway starts, whether a command
- * spawns it or becomes it. `npm run bench -- sizing` measures their effect.
+ * The V8 flags and the settings of malloc with which every node, gateway and archiver starts, whether
+ * a command spawns it or becomes it. `npm run bench -- sizing` measures their effect.
  */
 
 import { setFlagsFromString } from 'node:v8';
 
 import { gatewayShareOf, readProcessMemory } from './memory-limits.js';
 
-export type Program = 'node' | 'gateway';
+export type Program = 'node' | 'gateway' | 'archiver';
 
 interface Flag {
   readonly flag: string;
@@ -58,6 +58,9 @@ const FLAGS: Record<Program, (machineBytes: number) => readonly Flag[]> = {
   ],
   gateway: (machineBytes) =>
     gatewayShareOf(machineBytes) <= 1_024 * MiB ? [SMALL_YOUNG_HEAP, ...COMPILER] : COMPILER,
+  // The listing of a long archive makes much garbage. By default, Node.js 24 can then grow the young
+  // generation to 128 MB, and the old one to four times its live objects.
+  archiver: () => [SMALL_YOUNG_HEAP, { flag: '--heap-growing-percent=50', versions: [20, 26] }],
 };
 
 /** Only glibc reads these. */

@@ -3,6 +3,7 @@
 import { omnikv } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { isBucketVariable } from '../../../io/config/bucket-variables.js';
+import { flagsFor } from '../../../io/platform/memory/start-flags.js';
 import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import {
   awaitReplacement,
@@ -29,6 +30,7 @@ export const ARCHIVER: CompanionKind<ArchiverRecord> = {
   names: archiverNames,
   find: findArchiver,
   inherits: (name) => isBucketVariable(name) || name === 'NODE_EXTRA_CA_CERTS',
+  nodeFlags: ({ version }) => flagsFor('archiver', process.env.OMNIKV_NODE_OPTIONS, { version }),
 };
 
 export type StartedArchiver = Started<ArchiverRecord>;
