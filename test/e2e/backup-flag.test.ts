@@ -34,6 +34,7 @@ it.runIf(process.platform === 'linux')(
     await cluster.ok('start', '--backup', '../kept');
     const osPid = await untilArchiver(cluster, 'running');
     expect(flagsOf(osPid)).toContain('--max-semi-space-size=8');
+    expect(flagsOf(osPid)).toContain('--heap-growing-percent=50');
 
     const byHand = new ArchiverProcess(cluster.path('../by-hand'), ['--dir', cluster.path()]);
     onTestFinished(async () => void (await byHand.stop()));
