@@ -230,7 +230,7 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
     [
       'A connection before `AUTH`',
       `${time(limits.REDIS_AUTH_TIMEOUT_MS)}, and ${count(limits.MAX_REDIS_COMMANDS_BEFORE_AUTH)} commands or ${size(limits.MAX_REDIS_BYTES_BEFORE_AUTH)}`,
-      'The connection is closed',
+      'It is closed, unless a pending `AUTH` succeeds',
     ],
     [
       'Wrong passwords from one host',

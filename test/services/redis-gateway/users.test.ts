@@ -169,6 +169,44 @@ describe('a user', () => {
   });
 });
 
+describe('a login that is still being checked at the deadline', () => {
+  /** After its wrong passwords, the host waits a second for each attempt. */
+  async function halfASecondBeforeTheDeadline(seed: string) {
+    const { cluster, gateway, shopAuth } = await twoUsers(seed);
+    await gateway.connect('app').run(...Array<string>(10).fill('AUTH shop wrong'));
+    const client = gateway.connect('app');
+    await cluster.pass(REDIS_AUTH_TIMEOUT_MS - 500);
+    return { cluster, client, shopAuth };
+  }
+
+  it.each(['', 'HELLO 2 '])('succeeds, and keeps its connection: %sAUTH', async (hello) => {
+    const { cluster, client, shopAuth } = await halfASecondBeforeTheDeadline('late');
+    const replies = await client.run(hello + shopAuth, 'incr shop:n');
+    await cluster.pass(2 * REDIS_AUTH_TIMEOUT_MS);
+    expect([replies[1], ...(await client.run('incr shop:n'))]).toEqual([1, 2]);
+  });
+
+  it('gets its error if it fails, and is the last attempt of its connection', async () => {
+    const { client, shopAuth } = await halfASecondBeforeTheDeadline('late and wrong');
+    const replies = await client.run('AUTH shop wrong', shopAuth);
+    expect(replies).toEqual([startingWith('-WRONGPASS'), undefined]);
+    expect(client.isClosed).toBe(true);
+  });
+
+  it('leaves the whole time for the next login after a RESET', async () => {
+    const { cluster, client, shopAuth } = await halfASecondBeforeTheDeadline('late and reset');
+    expect(await client.run(shopAuth, 'reset', 'ping')).toEqual([
+      '+OK',
+      '+RESET',
+      startingWith('-NOAUTH'),
+    ]);
+    await cluster.pass(REDIS_AUTH_TIMEOUT_MS - 500);
+    expect(client.isClosed).toBe(false);
+    await cluster.pass(1_000);
+    expect(client.isClosed).toBe(true);
+  });
+});
+
 describe('a connection that does not authenticate', () => {
   it('is closed after a short time, whether it is idle or trickles, also after RESET', async () => {
     const { cluster, gateway, shop, bank } = await twoUsers('idle');

@@ -100,6 +100,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
   #isPaused = false;
   #isAdvancing = false;
   #isQuitting = false;
+  #isLoginOverdue = false;
   #keepsSocket = false;
   /** The size of each command that has no reply yet, from index `#answeredCount` on. */
   #commandSizes: number[] = [];
@@ -233,7 +234,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     this.#unansweredBytes -= sizeBytes;
     if (this.settings.takesReply()) this.#write(bytes);
     this.tracker?.afterReply();
-    if (this.#isQuitting) this.#stopExecuting();
+    if (this.#isQuitting || this.#isLoginOverdue) this.#stopExecuting();
   }
 
   push(message: Push): void {
@@ -266,6 +267,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     if (this.isClosing) return;
     this.#setLogin(login);
     this.isAuthenticated = true;
+    this.#isLoginOverdue = false;
     this.#context.unauthenticated.remove(this);
   }
 
@@ -311,6 +313,12 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
   onStalled(): void {
     if (this.#waitsForReader()) this.evict();
     else this.#advance();
+  }
+
+  /** A login that is being checked may finish, because the client would only repeat it (R14). */
+  onLoginDeadline(): void {
+    if (this.isClosing || this.#pipeline.isIdle) this.destroy();
+    else this.#isLoginOverdue = true;
   }
 
   wake(): void {

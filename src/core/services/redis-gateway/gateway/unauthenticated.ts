@@ -6,6 +6,7 @@ import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 
 interface Pending {
   readonly host: ByteString;
+  onLoginDeadline(): void;
   destroy(): void;
 }
 
@@ -23,7 +24,7 @@ export class Unauthenticated {
     if (this.#byHost.get(connection.host)?.has(connection) === true) return;
     if (this.#count >= MAX_REDIS_CONNECTIONS_BEFORE_AUTH) this.evict();
     const timers = this.#byHost.get(connection.host) ?? new Map<Pending, Timer>();
-    const timer = this.#scheduler.after(REDIS_AUTH_TIMEOUT_MS, () => connection.destroy());
+    const timer = this.#scheduler.after(REDIS_AUTH_TIMEOUT_MS, () => connection.onLoginDeadline());
     this.#byHost.set(connection.host, timers.set(connection, timer));
     this.#count++;
   }
