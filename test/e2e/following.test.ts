@@ -33,13 +33,14 @@ it('a worker gets no new error, and an archiver with an empty archive does not e
     await Promise.all([app.run(['stop']), ...archivers.map((archiver) => archiver.stop())]);
     await Promise.all([db, app, backup, other].map((host) => host.dispose()));
   });
-  const node = ['--nodes', '1', '--listen', `${HOST}:${(await freePorts(1))[0]}`];
+  const [nodePort, redisPort] = await freePorts(2);
+  const node = ['--nodes', '1', '--listen', `${HOST}:${nodePort}`];
   const invite = async (...offer: string[]) =>
     String((await db.json('invite', ...offer)).invitation);
   await db.ok('init', ...node);
   await db.ok('start');
   await backup.ok('join', await invite('admin', 'archive'));
-  await app.ok('join', await invite('writer', 'shop'), '--redis');
+  await app.ok('join', await invite('writer', 'shop'), '--redis', `${HOST}:${redisPort}`);
   await other.ok('join', await invite('writer', 'sidecar'));
   await app.ok('start');
   const sidecar = execaNode(RUN_JS, ['redis', '--socket', other.path('redis.sock')], {

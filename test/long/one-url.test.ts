@@ -87,7 +87,8 @@ async function throughHaproxy(hosts: Hosts): Promise<Counter> {
 
 async function throughUnit(hosts: Hosts): Promise<Counter> {
   const host = hosts.get('app');
-  await host.ok('join', await invite(hosts, 'writer', 'app'), '--redis', '6379');
+  // Only a namespace can try the default port, which another program may have on the machine itself.
+  await host.ok('join', await invite(hosts, 'writer', 'app'), '--redis');
   const commands = deployed('omnikv-redis.service').matchAll(/^ExecStart.* omnikv (.*)$/gm);
   const [before = [], start = []] = [...commands].map((match) => match[1]!.split(' '));
   await host.ok(...before);

@@ -75,7 +75,8 @@ export class RotationDrill {
 
   /** Returns the directory of the application's gateway, whose credential is `app`. */
   async startJobs({ hasLongLocks = true } = {}): Promise<TempCluster> {
-    const app = await this.addClient('writer', 'app', '--redis');
+    const [port] = await freePorts(1);
+    const app = await this.addClient('writer', 'app', '--redis', `${this.host}:${port}`);
     await app.ok('start');
     this.#load = spawnLocalLoad(app.directory, ['bullmq:beside'], {
       REDIS_URL: `unix://${app.path('run', 'redis.sock')}`,
