@@ -28,7 +28,9 @@ vi.setConfig({ testTimeout: 600_000 });
 
 afterAll(async () => {
   await archiver?.stop();
-  await Promise.all([cluster.dispose(), safe.dispose()]);
+  // The cluster's own archiver writes to `safe` until the cluster is destroyed.
+  await cluster.dispose();
+  await safe.dispose();
 });
 
 async function startArchiver(): Promise<void> {
