@@ -1,6 +1,5 @@
 /** `omnikv run --members` with real processes, each with its own directory and loopback port (M14). */
 
-import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
@@ -12,6 +11,7 @@ import { nodeClock } from '../../src/core/io/platform/node/node-clock.js';
 import { nodeScheduler } from '../../src/core/io/platform/node/node-scheduler.js';
 import { TlsListener } from '../../src/core/io/transport/port/tls-listener.js';
 import { RunProcess } from '../support/run-process.js';
+import { filesWith } from '../support/search-files.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -144,8 +144,8 @@ describe('three nodes with one list and one token', () => {
 
   it('leave the token in no file and no log line', () => {
     expect(all.filter(({ stderr }) => stderr.includes(token))).toEqual([]);
-    const search = (): unknown => execFileSync('grep', ['-rqF', token, root.directory]);
-    expect(search).toThrow(expect.objectContaining({ status: 1 }));
+    expect(filesWith(token, root.directory)).toEqual([]);
+    expect(filesWith(clusterIdOf(0)!, root.directory)).not.toEqual([]);
   });
 
   it('reject the directory of another member, but accept a list in which all addresses have changed', async () => {

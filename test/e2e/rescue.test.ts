@@ -4,13 +4,13 @@
  */
 
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
 
 import { findCluster, manage } from '../../src/core/management/cluster/index.js';
 import { MemberWatch } from '../../src/core/tools/rescue/member-watch.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { clusterIdOf, rescueQuickly, startHosts } from '../support/rescue-hosts.js';
+import { filesWith } from '../support/search-files.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -97,11 +97,8 @@ it('serves again from the newer source, and stores no key', async () => {
   expect(stdout).toContain(`${addresses[0]} --zone zone1`);
   expect(await db3.ok('get', 'late')).toBe('2');
   expect(readFileSync(db3.path('config', 'node1.toml'), 'utf8')).toMatch(/^zone = "zone3"/m);
-  const files = readdirSync(db3.directory, { recursive: true, withFileTypes: true });
-  const texts = files
-    .filter((file) => file.isFile())
-    .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'latin1'));
-  expect(texts.some((text) => text.includes('AGE-SECRET-KEY'))).toBe(false);
+  expect(filesWith('AGE-SECRET-KEY', db3.directory)).toEqual([]);
+  expect(filesWith('AGE-SECRET-KEY', safe.directory)).toContain(keyFile);
   const aside = readdirSync(db3.directory).find((name) => name.startsWith('data.old-'))!;
   expect(await db3.ok('export', '--from', aside)).toContain('"early"');
   expect(await db3.json('rescue', '--yes')).toMatchObject({ outcome: 'unneeded' });
