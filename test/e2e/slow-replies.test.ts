@@ -12,7 +12,7 @@ import { until } from '../support/until.js';
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());
 beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '1');
+  await cluster.ok('init', '--nodes', '3');
   await cluster.ok('start');
   for (const key of ['old:1', 'kept']) await cluster.ok('put', key, '1');
   writeFileSync(cluster.path('keys.csv'), 'key,value\ncsv,1\n');
@@ -36,12 +36,19 @@ async function startAndIncrement(line: string, key: string) {
   return command;
 }
 
-/** Resumes the paused cluster after more than 5 s, and expects that the commands then succeed. */
+/**
+ * Leaves the cluster without a leader, while its nodes still answer. A pause would not do, because a
+ * command soon gives up on a cluster that has never answered it.
+ */
+const holdReplies = () => cluster.ok('cut', '1-2', '1-3', '2-3');
+
+/** Heals the cluster after more than 5 s, and expects that the commands then succeed. */
 async function expectToOutlast(commands: readonly ReturnType<typeof start>[]): Promise<void> {
   // This command starts last, so the others have waited about as long. It also shows that --timeout holds.
-  const { status: timedOut } = await cluster.run(['usage', '--timeout', '8s']);
-  await cluster.ok('resume');
+  const { status: timedOut, error } = await cluster.json('usage', '--timeout', '8s');
+  await cluster.ok('heal');
   expect(timedOut).toBe(69);
+  expect(error?.code).not.toBe('OMNIKV_UNREACHABLE');
   for (const { line, status, seen } of commands) {
     expect(await status, `${line}: ${seen.stderr}`).toBe(0);
     expect(seen.stderr).not.toMatch(/compared nothing|cannot tell/);
@@ -51,7 +58,7 @@ async function expectToOutlast(commands: readonly ReturnType<typeof start>[]): P
 it('a batch and a script outlast a slow reply, and apply its write once', async () => {
   const batch = await startAndIncrement('batch', 'a');
   const script = await startAndIncrement('shell', 'b');
-  await cluster.ok('pause', 'all');
+  await holdReplies();
   batch.child.stdin.end('incr a\n');
   script.child.stdin.end('incr b\n');
   await expectToOutlast([batch, script]);
@@ -69,7 +76,7 @@ it.for([
   ['del --prefix old:', 'scan', 'scan --db 0', 'get kept --db 0', 'replaced'],
   ['usage', 'queues', 'export', 'backup slow.omnikv'],
 ])('long commands outlast a slow reply (%#)', async (lines) => {
-  await cluster.ok('pause', 'all');
+  await holdReplies();
   await expectToOutlast(lines.map(start));
 });
 
