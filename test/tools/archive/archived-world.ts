@@ -92,7 +92,7 @@ export class ArchivedWorld extends StampedWorld {
 
   /** Runs an archiver until it is up to date, then `work`, and then stops it. */
   async follow(
-    work: () => unknown = () => undefined,
+    work: (hasEnded: () => boolean) => unknown = () => undefined,
     {
       cluster = this.cluster,
       ...changes
@@ -118,7 +118,7 @@ export class ArchivedWorld extends StampedWorld {
       const isCurrent = () =>
         this.events.slice(earlierCount).some(({ kind }) => kind === 'current');
       await until(() => hasEnded || isCurrent(), 'the archiver to be up to date');
-      if (isCurrent()) await work();
+      if (isCurrent()) await work(() => hasEnded);
     } finally {
       stop.abort();
       await running;

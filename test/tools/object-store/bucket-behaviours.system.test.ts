@@ -32,7 +32,10 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-async function follow(work?: () => unknown, options: Partial<FollowOptions> = {}): Promise<void> {
+async function follow(
+  work?: (hasEnded: () => boolean) => unknown,
+  options: Partial<FollowOptions> = {},
+): Promise<void> {
   const pace = { ...PACE, pollMs: 2, listMs: 50, mergeMs: 0 };
   await world.follow(work, { location: ARCHIVE, intervalMs: 2, pace, ...options });
 }
@@ -121,11 +124,10 @@ const BEHAVIOURS: Record<string, [Behaviour, (bucket: MockBucket) => Promise<voi
   ],
   'lets the credentials in variables expire: a supervised archiver exits': [
     {},
-    async ({ behaviour, calls }) => {
-      const expire = async (): Promise<void> => {
+    async ({ behaviour }) => {
+      const expire = async (hasEnded: () => boolean): Promise<void> => {
         behaviour.validKeyId = 'another';
-        const count = calls.length;
-        await until(() => calls.length > count, 'a rejection');
+        await until(hasEnded, 'the archiver to exit');
       };
       await expect(follow(expire, { isSupervised: true })).rejects.toMatchObject({
         failure: 'expired',
