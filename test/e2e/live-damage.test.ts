@@ -42,6 +42,8 @@ class Drill {
     const drill = new Drill(seed);
     onTestFinished(() => drill.stopWriting().finally(() => drill.hosts.dispose()));
     await drill.hosts.form();
+    // The log rewrites its last block with each record, which would heal a cut segment of one block.
+    expect(await drill.ask(0, 'put', 'padding', 'v'.repeat(5_000))).toMatchObject({ status: 0 });
     return drill;
   }
 

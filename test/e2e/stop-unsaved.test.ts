@@ -82,6 +82,8 @@ it('saves the data of nodes that can elect no leader, because their segments wer
   onTestFinished(() => cluster.dispose());
   // A leader that has just missed a heartbeat round would escape the crash, and serve the backup.
   await cluster.startWithSteadyLeader(3);
+  // The log rewrites its last block with each record, which would heal a segment of only one block.
+  await cluster.ok('put', 'padding', 'v'.repeat(20_000));
   await cluster.ok('put', 'order', 'paid');
   await cluster.ok('wait', '--for', 'synced');
   for (const pid of [1, 2, 3]) {
