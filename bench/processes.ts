@@ -3,7 +3,6 @@
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const READY_TIMEOUT_MS = 30_000;
@@ -56,21 +55,6 @@ export function cpuMsOf(osPids: readonly number[]): number {
     const fields = readFileSync(`/proc/${osPid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
     return sum + 10 * (Number(fields[11]) + Number(fields[12]));
   }, 0);
-}
-
-/** Returns different loopback ports that are free at the moment. */
-export async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  for (const server of servers) {
-    server.listen(0, '127.0.0.1');
-    await once(server, 'listening');
-  }
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  for (const server of servers) {
-    server.close();
-    await once(server, 'close');
-  }
-  return ports;
 }
 
 /** Repeats `attempt` until it returns true. Its last error becomes the cause of a timeout. */

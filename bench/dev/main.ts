@@ -19,7 +19,8 @@ import { median } from '../harness/figures.js';
 import { reportRows, type Row } from '../harness/rows.js';
 import { runScript, withStarted } from '../harness/script.js';
 import { BIN } from '../omnikv/omnikv-system.js';
-import { freePorts, residentMb, startProcess, stopProcess, untilReady } from '../processes.js';
+import { freePorts } from '../ports.js';
+import { residentMb, startProcess, stopProcess, untilReady } from '../processes.js';
 
 /** A start is short and varies widely, so each repetition times several. */
 const STARTS_PER_REPETITION = 3;

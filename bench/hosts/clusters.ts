@@ -7,7 +7,8 @@ import { promisify } from 'node:util';
 
 import { runOmnikv } from '../omnikv/omnikv-system.js';
 import { startEtcd } from '../peers/etcd-system.js';
-import { freePorts, stopAll, untilReady } from '../processes.js';
+import { freePorts } from '../ports.js';
+import { stopAll, untilReady } from '../processes.js';
 
 const NODES = [1, 2, 3];
 

@@ -8,7 +8,8 @@ import { reportRows, rowOf, type Row } from '../harness/rows.js';
 import { runScript, withStarted } from '../harness/script.js';
 import { say } from '../harness/targets.js';
 import { runOmnikv } from '../omnikv/omnikv-system.js';
-import { freePorts, startProcess, stopProcess } from '../processes.js';
+import { freePorts } from '../ports.js';
+import { startProcess, stopProcess } from '../processes.js';
 import { infoField, withRedis } from '../redis/ioredis.js';
 import { addJobs } from '../redis/job-memory.js';
 

@@ -8,7 +8,8 @@
 import { join } from 'node:path';
 import { connect } from '../peers/etcd-driver.js';
 import { ETCD_SERVER, missingEtcd } from '../peers/etcd-load.js';
-import { freePorts, startProcess, stopAll, untilReady } from '../processes.js';
+import { freePorts } from '../ports.js';
+import { startProcess, stopAll, untilReady } from '../processes.js';
 import {
   CALL_DEADLINE_MS,
   VIEW_DEADLINE_MS,

@@ -2,7 +2,8 @@
 
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
-import { freePorts, startProcess, stopAll, untilReady } from '../processes.js';
+import { freePorts } from '../ports.js';
+import { startProcess, stopAll, untilReady } from '../processes.js';
 import type { RunningNode, System } from '../systems/system.js';
 import { ETCD_SERVER, missingEtcd } from './etcd-load.js';
 

@@ -6,7 +6,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runOmnikv, statusOf, type StatusOfNode } from '../omnikv/omnikv-system.js';
 import { missingFor } from '../peers/missing.js';
-import { freePorts, startProcess, stopAll, untilReady } from '../processes.js';
+import { freePorts } from '../ports.js';
+import { startProcess, stopAll, untilReady } from '../processes.js';
 import { infoField, withRedis, type HostAndPort, type RedisAddress } from './ioredis.js';
 import { Relay } from './relay.js';
 

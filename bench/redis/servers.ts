@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { builtCommit, commitOf } from '../gate/builds.js';
 import { commandOf, runOmnikv } from '../omnikv/omnikv-system.js';
 import { startRedis, type RunningRedis } from '../peers/redis-system.js';
-import { freePorts, untilReady } from '../processes.js';
+import { freePorts } from '../ports.js';
+import { untilReady } from '../processes.js';
 import { withRedis } from './ioredis.js';
 
 export interface Endpoint {

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { commandOf } from '../omnikv/omnikv-system.js';
-import { freePorts } from '../processes.js';
+import { freePorts } from '../ports.js';
 import { NarrowLink, type LinkShape } from './link.js';
 
 const SITES = ['far', 'second', 'first'] as const;

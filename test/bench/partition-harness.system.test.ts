@@ -10,7 +10,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { EtcdProxy, senderOf } from '../../bench/partitions/etcd-proxy.js';
 import { linksFileOf, roundOf } from '../../bench/partitions/links-file.js';
 import { renumbered, SharedHistory } from '../../bench/partitions/shared-history.js';
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { parseLinksFile } from '../../src/core/io/config/links-file.js';
 import { CUT, NO_FAULT } from '../../src/core/logic/wire/link-fault.js';
 

@@ -6,7 +6,7 @@
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { PATIENT } from '../support/patient-timeout.js';
 import { parseInvitation } from '../../src/core/io/certificates/index.js';
 import { readAddressesFile } from '../../src/core/io/config/addresses-file.js';

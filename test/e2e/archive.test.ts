@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until, wallClockMs } from '../support/until.js';

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import type { ArchiverRecord } from '../../src/core/management/cluster/directory/archiver-record.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { backupIn, untilArchiver } from '../support/kept-backup.js';

@@ -8,7 +8,7 @@ import { networkInterfaces } from 'node:os';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { sendSignal } from '../../src/cli/job/job-processes.js';
 import { machine } from '../../src/core/io/platform/machine.js';
 import { cliEnvironment, outputOf, RUN_JS } from '../support/cli.js';

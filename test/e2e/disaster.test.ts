@@ -10,7 +10,7 @@ import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';

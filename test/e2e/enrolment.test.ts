@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { keyOfToken, parseMemberList, SMOKE_TEST_OFFER } from '../../src/core/io/founding/index.js';
 import { enrol } from '../../src/core/management/cluster/enrol.js';
 import { ArchiverProcess } from '../support/archiver-process.js';

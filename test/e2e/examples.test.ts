@@ -3,12 +3,10 @@
  */
 
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { HISTORY_HEADER } from '../../src/core/tools/checker/index.js';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
 import { countingEntries, writeBackup } from '../support/state-files.js';
@@ -148,10 +146,7 @@ const IS_UP = /nodes run|"event":"started"|Ctrl-C stops the (?:dashboard|gateway
 /** The port that an example names may be in use on this machine. */
 async function withFreePort(line: string): Promise<string> {
   if (!line.includes('--port')) return line.replace(/(--http [\d.]+):\d+/, '$1:0');
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
+  const [port] = await freePorts(1);
   return line.replace(/--port \d+/, `--port ${port}`);
 }
 

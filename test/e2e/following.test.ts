@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { execaNode } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';

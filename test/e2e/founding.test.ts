@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { parseTcpEndpoint } from '../../src/core/base/endpoint.js';
 import { answerCodec, keyOfToken } from '../../src/core/io/founding/index.js';
 import { silentLogger } from '../../src/core/io/platform/node/file-logger.js';

@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { SocketExchange } from '../logic/redis-commands/differential/exchange.js';
 import { libraryOf, NOT_FOUND } from '../logic/redis-commands/function-scenarios.js';
 import { TempCluster } from '../support/temp-cluster.js';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 /** No other test uses these loopback addresses, so none can take a port between two steps. */

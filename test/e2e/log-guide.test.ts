@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { MAX_UNDECIDED_BYTES } from '../../src/core/base/limits.js';
 import { ROOT } from '../style/sources.js';
 import { codeBlocks } from '../support/console-examples.js';

@@ -12,7 +12,7 @@ import {
 import { createServer } from 'node:net';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { bytesOfHex } from '../../src/core/base/bytes.js';
 import { ensureNodeCredentials, readCredentials } from '../../src/core/io/certificates/index.js';
 import { ClusterLayout } from '../../src/core/io/config/cluster-layout.js';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { warnIfPublishable } from '../../src/cli/base/publish-guard.js';
 import { packagePath } from '../../src/core/base/package-path.js';
 import { packCopy, runAsUser } from '../support/installed-omnikv.js';

@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { packagePath } from '../../src/core/base/package-path.js';
 import { RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';

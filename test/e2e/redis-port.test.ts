@@ -16,7 +16,7 @@ import { networkInterfaces } from 'node:os';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { createAuthority, issueServerCertificate } from '../../src/core/io/certificates/index.js';
 import { RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';

@@ -14,11 +14,12 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { connect, createServer, type AddressInfo, type NetConnectOpts } from 'node:net';
+import { connect, createServer, type NetConnectOpts } from 'node:net';
 import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { freePorts } from '../../bench/ports.js';
 import { readRoot } from '../style/sources.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -37,9 +38,9 @@ async function ask(address: NetConnectOpts, commands: string): Promise<string> {
 }
 
 async function listenAnywhere() {
-  const server = createServer().listen(0, '127.0.0.1');
+  const [port = 0] = await freePorts(1);
+  const server = createServer().listen(port, '127.0.0.1');
   await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
   return { port, close: () => once(server.close(), 'close') };
 }
 
@@ -280,8 +281,7 @@ it('run/redis.sock leads to the socket if the path of the directory is too long 
 it('a guest directory and a URL serve a remote cluster, with the rights of their credentials', async () => {
   const [host, guest, elsewhere] = [new TempCluster(), new TempCluster(), new TempCluster()];
   try {
-    const { port, close } = await listenAnywhere();
-    await close();
+    const [port] = await freePorts(1);
     await host.ok('init', '--nodes', '1', '--listen', `127.0.0.1:${port}`);
     await host.ok('start');
     const { invitation } = await host.json('invite', 'writer', 'app', '--prefix', 'app:');

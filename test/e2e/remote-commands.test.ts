@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { COMMAND_PLACES } from '../../src/core/base/advice/command-places.js';
 import { connect } from '../../src/core/entry-points/api/connect.js';
 import type { ActionRecord, ScenesAnswer } from '../../src/core/services/dashboard/scene.js';

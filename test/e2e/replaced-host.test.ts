@@ -3,7 +3,7 @@
 import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { changeMembers } from '../../src/core/management/admin/index.js';
 import { findCluster, localProvisioner, manage } from '../../src/core/management/cluster/index.js';
 import { filledIn, printedIn } from '../support/printed-command.js';
@@ -15,7 +15,7 @@ const [DB1, DB3] = [
   ['--dir', 'db1'],
   ['--dir', 'db3'],
 ];
-let ports: number[];
+let ports: readonly number[];
 
 async function expectOnThirdHost(pid: number): Promise<void> {
   const { nodes } = await until(async () => {
@@ -36,9 +36,8 @@ function expectHttpPort(pid: number): void {
 }
 
 beforeAll(async () => {
-  // A node that replaces a running one listens on the next port at first, so db3 gets the highest.
-  const [http, ...own] = (await freePorts(4)).toSorted((a, b) => a - b);
-  ports = [...own, http!];
+  ports = await freePorts(4);
+  const http = ports[3];
   for (const at of [1, 2, 3]) {
     const flags = [
       '--listen',

@@ -4,7 +4,7 @@ import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import type { CliResult } from '../support/cli.js';
 import { filledIn, printedIn } from '../support/printed-command.js';

@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { isArchiveReported, readBackupsFile } from '../../src/core/io/config/backups-file.js';
 import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
 import { ROOT } from '../style/sources.js';

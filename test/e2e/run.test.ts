@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { commandLine } from '../../src/core/base/text.js';
 import { OMNIKV, RunProcess, type RunOptions } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';

@@ -2,7 +2,7 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 it("join names an address that a member has, and recover says that it starts only its host's nodes", async () => {

@@ -8,7 +8,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { cliEnvironment, outputOf, RUN_JS } from '../support/cli.js';
 import { addForeignFiles, SIMILAR_NAMES, UNNEEDED_NAMES } from '../support/foreign-files.js';
 import { TempCluster } from '../support/temp-cluster.js';

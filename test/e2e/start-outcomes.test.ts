@@ -16,7 +16,7 @@ import { createConnection } from 'node:net';
 import { basename } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { GUARD_FILE } from '../../src/core/io/platform/ports/index.js';
 import { cliEnvironment, RUN_JS, type CliResult } from '../support/cli.js';
 import { filledIn, printedIn } from '../support/printed-command.js';

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { errorIdOf } from '../../src/core/base/errors.js';
 import { findCluster, manage } from '../../src/core/management/cluster/index.js';
 import { nodeStatus } from '../../src/core/runtime/client/index.js';

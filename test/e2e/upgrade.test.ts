@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { ROOT } from '../style/sources.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';

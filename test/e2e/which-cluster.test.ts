@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { CHANGING_COMMANDS, COMMAND_PLACES } from '../../src/core/base/advice/command-places.js';
 import { envelopeOf } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';

@@ -25,7 +25,7 @@ import {
   onTestFinished,
 } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.js';
 import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.js';
 import { ALERT_NAMES, AlertRules, type Course } from '../support/alert-rules.js';

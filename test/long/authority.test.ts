@@ -9,7 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { readSavedAuthority } from '../../src/core/io/certificates/index.js';
 import { openCatalog } from '../../src/core/tools/archive/index.js';
 import { ROOT } from '../style/sources.js';

@@ -3,7 +3,7 @@
 import { rmSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import type { NodeStatus } from '../../src/core/logic/wire/node-status.js';
 import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.js';
 import { openCatalog } from '../../src/core/tools/archive/index.js';

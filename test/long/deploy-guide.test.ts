@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { readRoot } from '../style/sources.js';
 import { backupIn, untilArchiver } from '../support/kept-backup.js';
 import { MockBucket } from '../support/mock-bucket.js';

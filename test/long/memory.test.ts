@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { MALLOC_ENVIRONMENT } from '../../src/core/io/platform/memory/start-flags.js';
 import { ROOT } from '../style/sources.js';
 import { RunProcess } from '../support/run-process.js';

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished, vi, type TestContext } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { NarrowLink } from '../../bench/slow-link/link.js';
 import { Sites } from '../../bench/slow-link/sites.js';
 import { defineMachine, issueCredentials, replicate } from '../../src/core/index.js';

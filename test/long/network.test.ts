@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { backoff } from '../../src/core/base/backoff.js';
 import { bytesOfHex } from '../../src/core/base/bytes.js';
 import { readCredentials } from '../../src/core/io/certificates/index.js';

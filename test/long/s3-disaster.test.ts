@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { openStore } from '../../src/core/tools/object-store/index.js';
 import { readAll } from '../../src/core/tools/object-store/store.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { afterRestore, IN_FLIGHT, lacksLibraries, spawnLocalLoad } from '../support/job-load.js';
 import { printedIn } from '../support/printed-command.js';
 import { sweep } from '../support/sweep.js';

@@ -1,13 +1,12 @@
 /** The examples of the Redis guides do what their pages say, and the reference lists every command. */
 
-import { once } from 'node:events';
 import { mkdirSync, symlinkSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import Redis from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { freePorts } from '../../bench/ports.js';
 import { readRoot, ROOT } from '../style/sources.js';
 import { cliEnvironment } from '../support/cli.js';
 import { codeBlocks, consoleExamples, expectExample } from '../support/console-examples.js';
@@ -23,10 +22,7 @@ describe.skipIf(!HAS_REDIS_CLI || !PYTHON)('guides (need redis-tools and python3
   let freePort;
 
   beforeAll(async () => {
-    const server = createServer().listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    freePort = server.address().port;
-    await once(server.close(), 'close');
+    [freePort] = await freePorts(1);
     mkdirSync(cluster.path('node_modules'));
     symlinkSync(ROOT, cluster.path('node_modules', 'omnikv'));
     for (const name of ['ioredis', 'redis']) {

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { cliEnvironment, resultOf, RUN_JS, type CliResult } from './cli.js';
 import type { TempCluster } from './temp-cluster.js';
 import { until } from './until.js';

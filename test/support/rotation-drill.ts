@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { LONG_LOCKS, spawnLocalLoad, type JobCounter, type LocalLoad } from './job-load.js';
 import { TempCluster } from './temp-cluster.js';
 import { until } from './until.js';

@@ -7,7 +7,7 @@ import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client
 import { execa, type ResultPromise } from 'execa';
 import { onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import type { Host } from './hosts.js';
 import { until } from './until.js';
 

@@ -1,6 +1,6 @@
 /** A cluster of two nodes in two directories, which tests turn into two clusters. */
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { TempCluster } from './temp-cluster.js';
 import { until } from './until.js';
 

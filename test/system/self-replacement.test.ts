@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../bench/ports.js';
 import { connect } from '../../src/core/entry-points/api/index.js';
 import { readProcessStat } from '../../src/core/io/platform/linux/processes.js';
 import { DamagedHosts, HOSTS } from '../support/damaged-hosts.js';

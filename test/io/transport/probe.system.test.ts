@@ -1,9 +1,10 @@
 /** A rescue must not take a live node for a silent one or wait long for a dead one. */
 
 import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
+import { createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { freePorts } from '../../../bench/ports.js';
 import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
 import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
 import { probeAddress } from '../../../src/core/io/transport/port/probe.js';
@@ -55,12 +56,13 @@ it('finds a node although the probing process was suspended beyond its timeout',
 
 it('repeats a dropped handshake a bounded number of times, and tells a refusal apart', async () => {
   let count = 0;
+  const [port = 0] = await freePorts(1);
   const server = createServer((socket) => {
     count += 1;
     socket.once('data', () => socket.destroy());
-  }).listen(0, '127.0.0.1');
+  }).listen(port, '127.0.0.1');
   await once(server, 'listening');
-  const endpoint = tcpEndpoint('127.0.0.1', (server.address() as AddressInfo).port);
+  const endpoint = tcpEndpoint('127.0.0.1', port);
   const result = await probeAddress(endpoint, nodeScheduler, 60_000);
   await once(server.close(), 'close');
   expect([result, count]).toEqual(['accepted', 3]);

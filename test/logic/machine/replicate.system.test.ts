@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { freePorts } from '../../../bench/processes.js';
+import { freePorts } from '../../../bench/ports.js';
 import {
   issueCredentials,
   replicate,

@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../../bench/processes.js';
+import { freePorts } from '../../../bench/ports.js';
 import { findCluster } from '../../../src/core/management/cluster/directory/find-cluster.js';
 import { checkBackup, continueArchive } from '../../../src/core/tools/archive/index.js';
 import { type ArchiveEvent, PACE } from '../../../src/core/tools/archive/write/context.js';
