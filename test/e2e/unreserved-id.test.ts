@@ -1,8 +1,9 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
 import { errorIdOf } from '../../src/core/base/errors.js';
-import { findCluster, manage } from '../../src/core/management/cluster/index.js';
+import { changeMembers } from '../../src/core/management/admin/index.js';
+import { findCluster, localProvisioner, manage } from '../../src/core/management/cluster/index.js';
 import { nodeStatus } from '../../src/core/runtime/client/index.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -31,3 +32,28 @@ it('only a leader rejects an unreserved id for good, because another node may la
   }, 'the loss of the quorum');
   expect(await request()).not.toBe('OMNIKV_MEMBER_ID_USED');
 });
+
+it.each([
+  ['an empty log', []],
+  ['data', [['put', 'kept', 'yes']]],
+])(
+  'member add reserves its id before the leader has recorded the members, with %s',
+  async (_, lines) => {
+    const cluster = new TempCluster();
+    onTestFinished(() => cluster.dispose());
+    await cluster.ok('init', '--nodes', '1');
+    await cluster.ok('start');
+    for (const line of lines) await cluster.ok(...line);
+    // Without a port, the leader never records them. The command sees the moment before it would.
+    const managed = manage(findCluster({ directory: cluster.directory }));
+    vi.spyOn(managed.network, 'addressOf').mockReturnValue('127.0.0.1:1');
+    const change = { addedCount: 1, removed: [], timeoutMs: 90_000 };
+
+    await changeMembers(managed, localProvisioner(managed), change);
+
+    const client = await managed.connect();
+    onTestFinished(() => client.close());
+    const { state } = await client.send({ kind: 'accessState' });
+    expect(state).toMatchObject({ lastPid: 2, nodes: [{ pid: 1 }, { pid: 2 }] });
+  },
+);

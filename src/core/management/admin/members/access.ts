@@ -231,6 +231,21 @@ export async function abandonJoiningNodes(client: Client, pids: readonly number[
 }
 
 /**
+ * Starts the log's counter of ids, which the leader of a cluster with a port would do a moment later.
+ * Returns false if a member is too old for it.
+ */
+export async function recordRoster(client: Client, members: readonly number[]): Promise<boolean> {
+  try {
+    const { state } = await client.send({ kind: 'accessState' });
+    if (state.lastPid === 0) await changeAccess(client, { kind: 'roster', members });
+    return true;
+  } catch (error) {
+    if (errorIdOf(error) === 'OMNIKV_UPGRADE_PENDING') return false;
+    throw error;
+  }
+}
+
+/**
  * Takes ids above `abovePid` from the log's counter, for nodes that `member add` creates (M15).
  * Returns undefined if the cluster does not use the network, and so has no counter.
  */

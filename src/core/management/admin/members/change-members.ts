@@ -31,10 +31,11 @@ import { moveLeader } from './move-leader.js';
 import { learnedOf, snapshotStepOf } from '../status/cluster-overview.js';
 import { describeSnapshotStep } from '../diagnosis/describe-diagnosis.js';
 import { ApplyWatch } from './apply-watch.js';
+import { findMembers } from '../nodes/remote-contact.js';
 import { newestConfiguration } from '../nodes/current-members.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { NETWORK_LEVEL } from '../../../logic/kv/model/format-constants.js';
-import { abandonJoiningNodes, reserveNodeIds } from './access.js';
+import { abandonJoiningNodes, recordRoster, reserveNodeIds } from './access.js';
 import {
   allPids,
   type ManagedCluster,
@@ -336,7 +337,7 @@ async function prepareNodes(
   const abovePid = Math.max(inForce.lastPid, ...joining);
   const count = neededCount - taken.length;
   const reserved =
-    count > 0 && mayHaveRoster(leader)
+    count > 0 && (await mayGiveOutIds(cluster, { inForce, leader }))
       ? await withClient(cluster, (client) => reserveNodeIds(client, { count, abovePid }))
       : undefined;
   const made = reserved ?? Array.from({ length: count }, (_, at) => abovePid + 1 + at);
@@ -346,6 +347,17 @@ async function prepareNodes(
   const pids = [...taken, ...made];
   await provisioner.create(pids, inForce.members, stillIn);
   return pids;
+}
+
+/** If the leader recorded its roster only after the choice of an id, it would reject that id (M15). */
+async function mayGiveOutIds(
+  cluster: ManagedCluster,
+  { inForce: { members }, leader }: Pick<Members, 'inForce' | 'leader'>,
+): Promise<boolean> {
+  await findMembers(cluster);
+  if (members.every((pid) => cluster.network.addressOf(pid) === undefined))
+    return mayHaveRoster(leader);
+  return await withClient(cluster, (client) => recordRoster(client, members));
 }
 
 /** Drives one reconfiguration until a leader serves with the new members (M8). */
