@@ -38,6 +38,8 @@ export interface ClientConnectionOptions {
   readonly clusterId: Uint8Array;
   /** Required for a TCP endpoint. */
   readonly credentials?: Credentials | undefined;
+  /** The credentials to try next, if the server rejects those of a removed node. */
+  readonly spareCredentials?: (() => readonly Credentials[]) | undefined;
   /** The node that is expected at the other end, or 0 for any node of the cluster. */
   readonly pid: Pid;
   /** Another way to the node, in case `endpoint` cannot be reached. */
@@ -58,7 +60,7 @@ const EARLY_FLUSH_BYTES = 48 * 1024;
 
 export class ClientConnection {
   readonly #options: ClientConnectionOptions;
-  readonly #cancelDial: () => void;
+  #cancelDial: () => void;
   readonly #requests = clientRequestBatch();
   #socket: FrameSocket | undefined;
   #version = 0;
@@ -71,9 +73,17 @@ export class ClientConnection {
   constructor(options: ClientConnectionOptions) {
     this.#options = options;
     this.#pid = options.pid;
+    this.#cancelDial = this.#dial(options.credentials, options.spareCredentials);
+  }
+
+  #dial(
+    credentials: Credentials | undefined,
+    spares: (() => readonly Credentials[]) | undefined,
+  ): () => void {
+    const options = this.#options;
     const target: DialOptions = {
       endpoint: options.endpoint,
-      credentials: options.credentials,
+      credentials,
       hello: {
         lowestVersion: PROTOCOL_VERSIONS.lowest,
         highestVersion: PROTOCOL_VERSIONS.highest,
@@ -88,11 +98,15 @@ export class ClientConnection {
     };
     const handlers: DialHandlers = {
       onOpen: (socket, server) => this.#opened(socket, server),
-      onFailed: (failure) => options.handlers.closed(this.#dialError(failure)),
+      onFailed: (failure) => {
+        const isRemoved = failure.kind === 'rejected' && failure.reason === 'removed';
+        const [next, ...rest] = (isRemoved ? spares?.() : undefined) ?? [];
+        if (next === undefined) options.handlers.closed(this.#dialError(failure));
+        else this.#cancelDial = this.#dial(next, () => rest);
+      },
     };
     const { detour } = options;
-    this.#cancelDial =
-      detour === undefined ? dial(target, handlers) : dialOrForward(target, detour, handlers);
+    return detour === undefined ? dial(target, handlers) : dialOrForward(target, detour, handlers);
   }
 
   /** The negotiated protocol version, or 0 until the connection is open. */

@@ -44,21 +44,36 @@ function hostBook(cluster: Cluster): AddressBook {
   const { layout } = cluster;
   const read = credentialsReader();
   const holders = () => cluster.pids.filter((pid) => hasCredentials(layout, pid));
+  // The certificate of a removed node is rejected, so prefer one of a member.
+  const isListed = (pid: number) => book.members.some((member) => member.pid === pid);
+  const preferred = (): number | undefined => holders().find(isListed) ?? holders().at(-1);
   const book: AddressBook = new AddressBook({
     local: layout.endpoints(),
     seeds: [],
     known: holders().length === 0 ? undefined : readStoredMembers(cluster),
     isNetworked: () => holders().length > 0,
     credentials: () => {
-      // The certificate of a removed node is rejected, so prefer one of a member.
-      const isListed = (pid: number) => book.members.some((member) => member.pid === pid);
-      const pid = holders().find(isListed) ?? holders().at(-1);
+      const pid = preferred();
       if (pid !== undefined) return read(layout.nodeCredentialsFile(pid), layout.authorityFile);
       const message = `no node in ${layout.directory} has a certificate to reach other hosts with`;
       throw new OmnikvError('OMNIKV_NO_CREDENTIALS', message);
     },
+    // A stopped node does not learn of its removal, so the stored members may still list it.
+    spareCredentials: () => {
+      const others = holders().filter((pid) => pid !== preferred());
+      return others.flatMap((pid) => credentialsIfValid(layout, pid) ?? []);
+    },
   });
   return book;
+}
+
+function credentialsIfValid(layout: ClusterLayout, pid: number): Credentials | undefined {
+  try {
+    return readCredentials(layout.nodeCredentialsFile(pid), layout.authorityFile);
+  } catch (error) {
+    if (error instanceof OmnikvError) return undefined;
+    throw error;
+  }
 }
 
 function hasCredentials(layout: ClusterLayout, pid: number): boolean {

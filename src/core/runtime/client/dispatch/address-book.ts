@@ -29,6 +29,8 @@ export interface AddressBookOptions {
   readonly isNetworked: () => boolean;
   /** Called for each TCP connection. Throws `OMNIKV_NO_CREDENTIALS`. */
   readonly credentials: () => Credentials;
+  /** The credentials of the other nodes on this host, in case the preferred one was removed. Never throws. */
+  readonly spareCredentials?: (() => readonly Credentials[]) | undefined;
   /** Called when the members or their addresses have changed. */
   readonly onChange?: ((list: MemberList) => void) | undefined;
 }
@@ -71,6 +73,10 @@ export class AddressBook implements Endpoints {
 
   credentials(): Credentials {
     return this.#options.credentials();
+  }
+
+  get spareCredentials(): AddressBookOptions['spareCredentials'] {
+    return this.#options.spareCredentials;
   }
 
   /** The nodes on this host come first, and the seeds last. */

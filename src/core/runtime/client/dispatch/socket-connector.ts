@@ -40,6 +40,7 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
       endpoint,
       clusterId,
       credentials,
+      spareCredentials: book?.spareCredentials,
       // A seed has a negative id, and any node may answer there.
       pid: Math.max(pid, 0),
       detour: book?.detourTo(pid),
