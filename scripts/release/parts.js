@@ -63,7 +63,7 @@ const SWEEPS = {
   capacity: { pattern: /^long\/.*(redis-|memory|cost|too-many)/, programs: ['redis-server'] },
   processes: {
     pattern: /^(long(?!\/sqlite)|e2e|compat)\//,
-    programs: ['redis-server', 'chromium'],
+    programs: ['redis-server', 'chromium', 'promtool'],
   },
   redis: {
     pattern: /redis|lua|rdb/,

@@ -1,6 +1,7 @@
 /**
  * The commands and flags of docs/operate/deploy.md, with directories on loopback as its hosts and
- * `omnikv run` as its unit. The archiver's host is then lost under load, and replaced.
+ * `omnikv run` as its unit. The archiver's host is then lost under load, and replaced. At last, the
+ * application's gateway hangs.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -9,6 +10,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
 import { readRoot } from '../style/sources.js';
+import { AlertRules } from '../support/alert-rules.js';
 import { backupIn, untilArchiver } from '../support/kept-backup.js';
 import { MockBucket } from '../support/mock-bucket.js';
 import { RunProcess } from '../support/run-process.js';
@@ -18,6 +20,16 @@ import { pace, until } from '../support/until.js';
 
 const PAGE = readRoot('docs/operate/deploy.md');
 const PLACE = 's3://acme-backups/shop';
+
+/** The flags that the page gives each node's unit, apart from the backup's, on a host's own ports. */
+async function unitFlags(): Promise<{ flags: readonly string[]; httpPort: number }> {
+  const [httpPort = 0, redisPort = 0] = await freePorts(2);
+  const line = /RUN_FLAGS=(--[^']+)'/.exec(PAGE)![1]!;
+  const flags = line
+    .replace(/\S+:16680/, `127.0.0.1:${httpPort}`)
+    .replace(/\S*6379/, String(redisPort));
+  return { flags: flags.split(' '), httpPort };
+}
 
 function newHost(): TempCluster {
   const host = new TempCluster('c');
@@ -39,9 +51,9 @@ async function setUpBucket(admin: TempCluster): Promise<readonly string[]> {
   return flags.map((word) => word.replace('/etc/omnikv', admin.directory));
 }
 
-it("keeps every write in the archive through the loss of its writer's host", async () => {
+it("keeps every write in the archive through the loss of its writer's host, and pages without a gateway", async () => {
   const admin = newHost();
-  const flags = await setUpBucket(admin);
+  const backupFlags = await setUpBucket(admin);
   const [redisPort, ...ports] = await freePorts(5);
   const addHost = async (inviter?: TempCluster, ...replace: string[]) => {
     const [host, listen] = [newHost(), ['--listen', `127.0.0.1:${ports.pop()!}`]];
@@ -50,11 +62,12 @@ it("keeps every write in the archive through the loss of its writer's host", asy
       ...(offer ? ['join', String(offer.invitation)] : ['init', '--nodes', '1']),
       ...listen,
     );
-    const unit = new RunProcess(flags, { cwd: host.directory });
+    const { flags, httpPort } = await unitFlags();
+    const unit = new RunProcess([...flags, ...backupFlags], { cwd: host.directory });
     onTestFinished(() => void unit.child.kill('SIGKILL'));
     await unit.logged('started');
     const archiverPid = await untilArchiver(host, inviter ? 'standby' : 'running');
-    return { host, unit, archiverPid };
+    return { host, unit, archiverPid, httpPort };
   };
   const db1 = await addHost();
   const [db2, db3] = [await addHost(db1.host), await addHost(db1.host)];
@@ -94,4 +107,14 @@ it("keeps every write in the archive through the loss of its writer's host", asy
   await restored.ok('restore', PLACE, '--key-file', admin.path('backup.key'), '--nodes', '1');
   await restored.ok('start');
   expect(await restored.ok('get', 'visits')).toBe(String(load.count));
+
+  const rules = new AlertRules(admin, () => [db2, db3, db4].map(({ httpPort }) => httpPort));
+  await rules.expectNotFiring(['OmnikvRedisUnavailable']);
+  const { osPid } = JSON.parse(readFileSync(app.path('run/redis.json'), 'utf8')) as {
+    osPid: number;
+  };
+  process.kill(osPid, 'SIGSTOP');
+  await rules
+    .expectFiring(['OmnikvRedisUnavailable'])
+    .finally(() => process.kill(osPid, 'SIGCONT'));
 }, 900_000);

@@ -38,6 +38,11 @@ export class AlertRules {
     await this.#until((firing) => names.every((name) => firing.includes(name)), course);
   }
 
+  /** Waits until none of these alerts fires. */
+  async expectNotFiring(names: readonly string[]): Promise<void> {
+    await this.#until((firing) => !names.some((name) => firing.includes(name)), {});
+  }
+
   async expectSilence(course: Course = {}): Promise<void> {
     await this.#until((firing) => firing.length === 0, course);
   }
