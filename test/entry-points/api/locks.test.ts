@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Lock } from '../../../src/core/entry-points/api/index.js';
+import type { Kv, Lock } from '../../../src/core/entry-points/api/index.js';
 import { kindOf, track, VirtualCluster, Wire } from './virtual-cluster.js';
 
 const SHORT = { ttlMs: 1_000 };
@@ -148,6 +148,58 @@ describe('a lock', () => {
     await cluster.pass(50);
     expect(places.filter(({ isSettled }) => isSettled)).toHaveLength(2);
     await expect(until(kv.lock('a'))).rejects.toMatchObject({ code: 'OMNIKV_LOCK_LIMIT' });
+  });
+});
+
+describe('the release of a lost lock (B5)', () => {
+  const LOST = { code: 'OMNIKV_LOCK_LOST' };
+
+  it.each([0, 50])('throws once, %i ms after a pause', async (laterMs) => {
+    const { cluster, kv, until, tickets } = opened();
+    const lock = await until(kv.lock('a', SHORT));
+    cluster.world.scheduler.sleep(900);
+    if (laterMs > 0) await cluster.pass(laterMs);
+    await expect(until(Promise.resolve(lock[Symbol.asyncDispose]()))).rejects.toMatchObject(LOST);
+    await until(lock.release());
+    expect(tickets()).toEqual([]);
+  });
+
+  it('throws if another client has released the lock, even before a renewal shows that', async () => {
+    const { cluster, kv, until } = opened();
+    const lock = await until(kv.lock('a'));
+    await until(cluster.open().client.send({ kind: 'release', tickets: [lock.ticket] }));
+    await expect(until(lock.release())).rejects.toMatchObject(LOST);
+  });
+
+  it.each<[string, (lock: Lock, kv: Kv) => unknown]>([
+    ['ifHeld', (lock, kv) => kv.transaction().ifHeld(lock).put('paid', 1n).commit()],
+    ['the fence', (lock) => expect({ ...lock }).toHaveProperty('fence', lock.ticket)],
+    ['the signal', (lock) => lock.signal],
+    ['isHeld', (lock) => lock.isHeld],
+    ['close', (_, kv) => kv.close()],
+  ])('does not throw after a use of %s', async (_, use) => {
+    const { cluster, kv, until } = opened();
+    const lock = await until(kv.lock('a', SHORT));
+    await until(Promise.resolve(use(lock, kv)));
+    cluster.world.scheduler.sleep(900);
+    await expect(until(lock.release())).resolves.toBeUndefined();
+  });
+
+  it('does not throw in lead, or if the lock expires only while the release is under way', async () => {
+    const { cluster, wire, kv, until, disconnect } = opened();
+    const signal = new AbortController();
+    const run = async (term: Lock): Promise<void> => {
+      cluster.world.scheduler.sleep(900);
+      await term.release();
+      signal.abort();
+    };
+    await until(kv.lead('a', run, { ...SHORT, signal: signal.signal }));
+    const lock = await until(kv.lock('b', SHORT));
+    disconnect();
+    const released = lock.release();
+    await cluster.pass(2_000);
+    wire.silent.clear();
+    await expect(until(released)).resolves.toBeUndefined();
   });
 });
 

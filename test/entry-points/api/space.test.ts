@@ -144,3 +144,37 @@ describe('a schema', () => {
     expect(await until(kv.get('b'))).toBeUndefined();
   });
 });
+
+describe('a JSON space', () => {
+  it.each<[string, unknown]>([
+    ['the Map at "field"', new Map([['lamp', 2]])],
+    ['the Set', new Set(['gift'])],
+    ['a promise', Promise.resolve(1)],
+    ['NaN', NaN],
+    ['-Infinity', -Infinity],
+    ['an invalid Date', new Date(NaN)],
+    ['the Error', Object.assign(new Error('why'), { code: 1 })],
+    ['the Uint8Array', Uint8Array.of(1)],
+    ['the RegExp', /a/],
+    ['undefined at "1"', [1, undefined]],
+  ])('rejects a value from which JSON would lose %s', async (lost, field) => {
+    const { kv, until } = opened();
+    for (const space of [kv.space('', { json: true }), kv.space('', { schema: z.unknown() })])
+      await expect(until(space.put('a', { field }))).rejects.toEqual(invalid(lost));
+    expect(await until(kv.get('a'))).toBeUndefined();
+  });
+
+  it('stores dates, instances, null and the result of toJSON, and omits undefined fields', async () => {
+    class Money {
+      readonly [Symbol.toStringTag] = 'Money';
+      cents = 5;
+    }
+    const { kv, until } = opened();
+    const tags = Object.assign(new Set(['a']), { toJSON: () => ['a'] });
+    const value = { at: new Date(0), price: new Money(), tags, no: null, gone: undefined, o: {} };
+    await until(kv.space('', { json: true }).put('a', value));
+    expect(await until(kv.get('a'))).toBe(
+      '{"at":"1970-01-01T00:00:00.000Z","price":{"cents":5},"tags":["a"],"no":null,"o":{}}',
+    );
+  });
+});

@@ -1,6 +1,7 @@
 /** Expiry, conditions, transactions and updates, as a program uses them. */
 
 import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
 
 import { ConditionFailedError, type Kv } from '../../../src/core/entry-points/api/index.js';
 import { VirtualCluster, Wire } from './virtual-cluster.js';
@@ -120,6 +121,59 @@ describe('a transaction', () => {
 });
 
 describe('update', () => {
+  it('rejects the look-up of a key that it has not read', async () => {
+    const { kv, until } = opened();
+    await until(kv.put('bob', 500n));
+    const call = kv.update(['ada'], (entries) => [['bob', entries.get('bob')?.value ?? 30n]]);
+    await expect(until(call)).rejects.toThrow('update has not read the key "bob"');
+    expect(await until(kv.get('bob'))).toBe(500n);
+  });
+
+  const item = z.object({ n: z.number() });
+  const list = z.object({ items: z.array(item) });
+  const same = <T>(value: T): T => value;
+
+  async function updated<S extends z.ZodType>(
+    stored: string,
+    schema: S,
+    change: (value: z.output<S>) => z.input<S>,
+  ): Promise<unknown> {
+    const { kv, until } = opened();
+    await until(kv.put('p:a', stored));
+    const call = kv
+      .space('p:', { schema: schema as z.ZodType })
+      .update(['a'], (entries) => [['a', change(entries.get('a')!.value as z.output<S>)]]);
+    const error = await until(call.then(() => undefined).catch((caught: Error) => caught));
+    const after = await until(kv.get('p:a'));
+    if (error !== undefined) expect(after).toBe(stored);
+    return error?.message ?? after;
+  }
+
+  it('rejects a write that would drop what its decoding has lost', async () => {
+    expect(await updated('{"n":1,"email":"a@b"}', item, same)).toContain('the field email');
+    const reverse = ({ items }: z.output<typeof list>) => ({ items: items.reverse() });
+    expect(await updated('{"items":[{"n":1},{"n":2,"tag":1}]}', list, reverse)).toContain(
+      'the field items.*.tag',
+    );
+    expect(await updated('{"id":9007199254740993}', z.unknown(), same)).toContain(
+      'the last digits of 9007199254740993',
+    );
+  });
+
+  it('lets the program remove what it has seen, and works with transformations', async () => {
+    const optional = z.object({ n: z.number().optional() });
+    expect(await updated('{"n":1}', optional, (value) => (delete value.n, value))).toBe('{}');
+    expect(await updated('{"items":[{"n":1,"tag":1}]}', list, () => ({ items: [] }))).toBe(
+      '{"items":[]}',
+    );
+    const renamed = item.transform(({ n }) => ({ count: n }));
+    expect(await updated('{"n":1}', renamed, ({ count }) => ({ n: count + 1 }))).toBe('{"n":2}');
+    const map = z.record(z.string(), z.number()).transform((all) => new Map(Object.entries(all)));
+    expect(await updated('{"a":1,"b":2}', map, () => ({ b: 2 }))).toBe('{"b":2}');
+    const exact = '{"n":1,"id":"9007199254740993","big":1152921504606847000}';
+    expect(await updated(exact, item.loose(), same)).toBe(exact);
+  });
+
   it('loses no write when 100 callers contend for two keys', async () => {
     const { cluster, kv, until } = opened();
     const spaces = [kv, cluster.connect()].map((each) => each.space<number>('', { json: true }));

@@ -76,6 +76,11 @@ export class VirtualCluster {
   }
 
   connect(wire = new Wire()): Kv {
+    const { client, ports } = this.open(wire);
+    return new KvHandle(client, { ports, isPersistent: true });
+  }
+
+  open(wire = new Wire()) {
     const { scheduler: time } = this.world;
     const fraction = () => (this.#seed = (this.#seed * 48_271) % 2_147_483_647) / 2_147_483_647;
     const bytes = (length: number) => Uint8Array.from({ length }, () => fraction() * 256);
@@ -107,7 +112,7 @@ export class VirtualCluster {
       isPersistent: true,
       connector: this.#connector(wire),
     });
-    return new KvHandle(client, { ports, isPersistent: true });
+    return { client, ports };
   }
 
   crash(pid: number): void {

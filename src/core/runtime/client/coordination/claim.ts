@@ -76,6 +76,7 @@ export class Claim implements Renewable {
   #ticket = 0;
   #confirmedAtMs = -Infinity;
   #needsRenewal = false;
+  #wasReleasedByOther = false;
   #outageEndsAtMs = 0;
   /** Why the last `acquire` found the cluster down, until another one is answered. */
   #outage: OmnikvError | undefined;
@@ -104,6 +105,11 @@ export class Claim implements Renewable {
   /** Reads the clock, so it is right even if the timer is late. */
   get isHeld(): boolean {
     return this.#phase === 'held' && this.#ageMs < VALID_SHARE * this.ttlMs;
+  }
+
+  /** Whether the release has found the ticket gone at a time when it could not have expired. */
+  get wasReleasedByOther(): boolean {
+    return this.#wasReleasedByOther;
   }
 
   start(): void {
@@ -285,7 +291,10 @@ export class Claim implements Renewable {
 
   #releaseTicket(ticket: number): void {
     this.#alarm.clear();
-    this.#context.releases.release(ticket, () => this.#finish());
+    this.#context.releases.release(ticket, (wasGone) => {
+      this.#wasReleasedByOther = wasGone && this.#ageMs < VALID_SHARE * this.ttlMs;
+      this.#finish();
+    });
   }
 
   #finish(): void {

@@ -13,7 +13,8 @@ const ATTEMPT_MS = 1_000;
 
 interface Release {
   readonly ticket: number;
-  readonly done: () => void;
+  /** `wasGone` is true only if the reply proves that the ticket no longer existed. */
+  readonly done: (wasGone: boolean) => void;
 }
 
 export class Releases {
@@ -26,7 +27,7 @@ export class Releases {
   }
 
   /** `done` is also called if the release fails, because the ticket then expires by its TTL. */
-  release(ticket: number, done: () => void): void {
+  release(ticket: number, done: Release['done']): void {
     this.#queue.push({ ticket, done });
     this.#sendQueued();
   }
@@ -34,17 +35,17 @@ export class Releases {
   #sendQueued(): void {
     if (this.#queue.length === 0 || this.#inFlightCount >= MAX_IN_FLIGHT) return;
     const batch = this.#queue.splice(0, MAX_TICKETS_PER_OPERATION);
-    const finish = (): void => {
+    const finish = (wereGone: boolean): void => {
       this.#inFlightCount -= 1;
       this.#sendQueued();
-      for (const { done } of batch) done();
+      for (const { done } of batch) done(wereGone);
     };
     this.#inFlightCount += 1;
     this.#sender.send(
       { kind: 'release', tickets: batch.map(({ ticket }) => ticket) },
       // The handle's own signal must not apply: aborting it is a common reason to release.
       { deadlineMs: DEADLINE_MS, attemptMs: ATTEMPT_MS, signal: new Cancellation() },
-      { resolve: finish, reject: finish },
+      { resolve: ({ count }) => finish(count === 0), reject: () => finish(false) },
     );
   }
 }

@@ -5,6 +5,7 @@
  * `throwForProgram`, so that their stack trace includes the caller.
  */
 
+import { OmnikvError } from '../../../base/errors.js';
 import { refuse } from '../../../logic/kv/model/validate.js';
 import type { Statement } from '../../../logic/kv/operations/index.js';
 import type { Value, VersionedValue } from '../../../logic/kv/model/value.js';
@@ -27,6 +28,7 @@ import { expectReply } from '../results.js';
 import { scanPages } from '../scan-pages.js';
 import { checkKeyType, checkOptions, checkPutOptions, nameOf, ttlOfTouch } from './call-check.js';
 import type { HandleContext } from './handle-context.js';
+import type { LossCheck } from './json-loss.js';
 import type { Entries, Entry, Space, Watch, WatchOptions, Writes } from './kv.js';
 import { throwForProgram, wrongCall } from './program-error.js';
 import { update } from './update.js';
@@ -137,8 +139,14 @@ export class KeySpace<In, Out> implements Space<In, Out> {
       this.#context,
       names,
       async (found) => {
-        const writes = await change(await this.#entriesOf(names, found));
-        return writes === undefined ? undefined : await this.#statementsOf(writes);
+        const entries = await this.#entriesOf(names, found);
+        const checks = new Map<string, LossCheck | undefined>();
+        for (const [at, name] of names.entries()) {
+          const entry = entries.get(name.slice(this.#prefix.length));
+          checks.set(name, entry && this.#codec.lossCheckOf?.(found[at]!.value, entry.value));
+        }
+        const writes = await change(withoutUnreadKeys(entries));
+        return writes === undefined ? undefined : await this.#statementsOf(writes, checks);
       },
       options,
     );
@@ -241,7 +249,10 @@ export class KeySpace<In, Out> implements Space<In, Out> {
     return entries;
   }
 
-  async #statementsOf(writes: Writes<In>): Promise<readonly Statement[]> {
+  async #statementsOf(
+    writes: Writes<In>,
+    checks: ReadonlyMap<string, LossCheck | undefined>,
+  ): Promise<readonly Statement[]> {
     const pairs: readonly unknown[] = Symbol.iterator in Object(writes) ? [...writes] : [writes];
     if (!pairs.every((pair) => Array.isArray(pair) && pair.length === 2)) {
       throw wrongCall(
@@ -253,6 +264,8 @@ export class KeySpace<In, Out> implements Space<In, Out> {
         const name = this.#nameOf(key);
         if (value === undefined) return { kind: 'delete', keys: [name] };
         const stored = await this.#codec.encode(value, name);
+        const lost = stored.kind === 'text' ? checks.get(name)?.(stored.value) : undefined;
+        if (lost !== undefined) throw droppedData(name, lost);
         return { kind: 'put', key: name, value: stored, condition: undefined, ttlMs: 'keep' };
       },
     );
@@ -286,6 +299,26 @@ export class KeySpace<In, Out> implements Space<In, Out> {
     checkKeyType(key);
     return this.#prefix + key;
   }
+}
+
+/** A key that was not read would look like one without a value, and would then be overwritten. */
+function withoutUnreadKeys<V>(entries: Entries<V>): Entries<V> {
+  const lookUp = entries.get.bind(entries);
+  const get = (key: string): Entry<V> | undefined => {
+    if (entries.has(key)) return lookUp(key);
+    throw wrongCall(`update has not read the key ${nameOf(key)}: add it to the list of keys`);
+  };
+  return Object.defineProperty(entries, 'get', { value: get });
+}
+
+function droppedData(key: string, lost: string): OmnikvError {
+  const message = `the update of ${JSON.stringify(key)} would drop ${lost}, which reading the stored value has lost; nothing was changed`;
+  return new OmnikvError('OMNIKV_INVALID_VALUE', message, {
+    suggestions: [
+      'Use a schema that keeps unknown fields, such as z.looseObject(), and store long integers as strings.',
+      'To drop the data on purpose, read it with entry(), and write it with put() and ifVersion.',
+    ],
+  });
 }
 
 /** Reports an invalid argument as a rejected promise, like every other error of a call. */

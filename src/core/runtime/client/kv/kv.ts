@@ -114,7 +114,9 @@ export interface Lock extends AsyncDisposable {
    */
   readonly isHeld: boolean;
   /**
-   * Releases the lock. Never rejects: if the cluster is unreachable, the lock expires by its TTL.
+   * Releases the lock. If the cluster is unreachable, the lock expires by its TTL. Rejects with
+   * OMNIKV_LOCK_LOST if the lock was lost and the holder has used none of `ifHeld`, `fence`, `signal`
+   * and `isHeld`. It never rejects in `lead`, or after the handle was closed.
    */
   release(): Promise<void>;
 }
@@ -198,7 +200,8 @@ export interface Space<In, Out = In> {
    * Reads the keys, calls `change`, and commits its writes if none of the keys has changed
    * meanwhile. Otherwise it retries until the deadline, so `change` may run several times. Written
    * keys keep their TTL. If `change` returns undefined, nothing is written and the result is
-   * undefined.
+   * undefined. `entries.get` throws for a key that is not in `keys`, and a write is rejected if it
+   * would drop stored data that the space's decoding has lost.
    */
   update(
     keys: readonly string[],

@@ -14,37 +14,61 @@ import { throwForProgram, wrongCall } from './program-error.js';
 export const DEFAULT_LOCK_TTL_MS = 10_000;
 
 export class HeldLock implements Lock {
+  /** `fence` is a property of each instance, so that a copy such as `{ ...lock }` has it too. */
+  static readonly #FENCE: PropertyDescriptor = {
+    enumerable: true,
+    get(this: HeldLock): number {
+      this.expectLoss();
+      return this.#fence;
+    },
+  };
+
+  declare readonly fence: number;
   readonly #claim: Claim;
+  readonly #fence: number;
+  readonly #claims: Pick<Claims, 'isClosed'>;
   /** Created on first use, because a signal and its error are slow to create and rarely needed. */
   #controller: AbortController | undefined;
   #isReleased = false;
+  #isLossExpected = false;
 
   constructor(
     claim: Claim,
     readonly name: string,
     readonly ticket: number,
-    readonly fence: number,
+    { fence, claims }: { readonly fence: number; readonly claims: Pick<Claims, 'isClosed'> },
   ) {
     this.#claim = claim;
+    this.#fence = fence;
+    this.#claims = claims;
+    Object.defineProperty(this, 'fence', HeldLock.#FENCE);
   }
 
   get signal(): AbortSignal {
-    if (this.#controller === undefined) {
-      this.#controller = new AbortController();
-      if (this.#isReleased) this.#controller.abort(this.#releasedError());
-    }
-    return this.#controller.signal;
+    this.expectLoss();
+    return this.#ownController().signal;
   }
 
   get isHeld(): boolean {
+    this.expectLoss();
     return this.#claim.isHeld;
   }
 
-  readonly release = (): Promise<void> => {
+  readonly release = async (): Promise<void> => {
+    const mustReport = !this.#isReleased && !this.#isLossExpected && !this.#claims.isClosed;
+    const wasHeld = this.#claim.isHeld;
     // Abort the signal first, so that the holder stops before another can acquire the lock (B4).
     this.#isReleased = true;
     this.#controller?.abort(this.#releasedError());
-    return new Promise((resolve) => this.#claim.release(resolve));
+    await new Promise<void>((resolve) => this.#claim.release(resolve));
+    if (!mustReport || (wasHeld && !this.#claim.wasReleasedByOther)) return;
+    const message = `lock ${JSON.stringify(this.name)} was lost before its release, so another holder may have worked at the same time`;
+    throw new OmnikvError('OMNIKV_LOCK_LOST', message, {
+      suggestions: [
+        'The work under the lock may have taken effect, so check it before you repeat it.',
+        'Protect writes with ifHeld(lock) or lock.fence, or stop when lock.signal aborts.',
+      ],
+    });
   };
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -52,16 +76,32 @@ export class HeldLock implements Lock {
   }
 
   /**
+   * Notes that the holder deals with a loss itself. `release` then reports none, because an error
+   * after a protected write would make the program repeat that write (B5).
+   */
+  expectLoss(): void {
+    this.#isLossExpected = true;
+  }
+
+  /**
    * Tells the holder to stop. This alone does not end the renewal of its ticket (its place in the
    * lock's queue).
    */
   abort(reason: unknown): void {
-    if (!this.signal.aborted) this.#controller!.abort(reason);
+    this.#ownController().abort(reason);
   }
 
   /** Marks the lock as lost, because the cluster has reported that its ticket is gone. */
   lose(error: OmnikvError): void {
     this.#claim.lose(error);
+  }
+
+  #ownController(): AbortController {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      if (this.#isReleased) this.#controller.abort(this.#releasedError());
+    }
+    return this.#controller;
   }
 
   #releasedError(): OmnikvError {
@@ -116,6 +156,7 @@ export class Locks {
         if (isOver()) return;
         throw error;
       }
+      term.expectLoss();
       if (isOver()) await term.release();
       else if (await this.#serve(term, run, signal)) return;
     } while (!isOver());
@@ -160,7 +201,10 @@ export class Locks {
       const claim: Claim | undefined = this.#claims.open(
         request,
         {
-          held: (ticket, fence) => resolve((lock = new HeldLock(claim!, name, ticket, fence))),
+          held: (ticket, fence) => {
+            lock = new HeldLock(claim!, name, ticket, { fence, claims: this.#claims });
+            resolve(lock);
+          },
           busy: () => resolve(undefined),
           failed: reject,
           lost: (error) => lock?.abort(error),

@@ -64,6 +64,7 @@ export class TransactionBuilder implements Transaction {
       }
       this.#checks.push({ kind: 'held', ticket });
       this.#locks.set(ticket, lock);
+      if (lock instanceof HeldLock) lock.expectLoss();
     });
   }
 

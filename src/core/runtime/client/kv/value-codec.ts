@@ -11,6 +11,7 @@ import { reasonOf } from '../../../base/errors.js';
 import type { Value } from '../../../logic/kv/model/value.js';
 import { copyBytes } from '../arguments.js';
 import { nameOf } from './call-check.js';
+import { lossCheckOf, rejectLoss, type LossCheck } from './json-loss.js';
 import type { KvValue } from './kv.js';
 import { invalidValue } from './program-error.js';
 import type { SchemaIssue, StandardSchema } from './standard-schema.js';
@@ -21,6 +22,8 @@ const UTF8 = new TextDecoder('utf-8', { fatal: true });
 export interface ValueCodec<In, Out> {
   encode(value: In, key: string): Value | Promise<Value>;
   decode(stored: Value, key: string): Out | Promise<Out>;
+  /** Absent if decoding loses nothing. `decoded` is what `decode` has returned for `stored`. */
+  lossCheckOf?(stored: Value, decoded: Out): LossCheck;
 }
 
 export const plainCodec: ValueCodec<KvValue, KvValue> = {
@@ -32,6 +35,7 @@ export const plainCodec: ValueCodec<KvValue, KvValue> = {
 export const jsonCodec: ValueCodec<unknown, unknown> = {
   encode: (value, key) => ({ kind: 'text', value: jsonOf(value, key) }),
   decode: parsed,
+  lossCheckOf: (stored, decoded) => lossCheckOf(textOf(stored), decoded),
 };
 
 /**
@@ -47,6 +51,7 @@ export function schemaCodec(schema: StandardSchema): ValueCodec<unknown, unknown
       : outputOf(result, key);
   };
   return {
+    ...jsonCodec,
     encode: (value, key) => {
       const stored: Value = { kind: 'text', value: jsonOf(value, key) };
       const output = checked(JSON.parse(stored.value), key);
@@ -86,7 +91,7 @@ function jsonOf(value: unknown, key: string): string {
   const name = JSON.stringify(key);
   let text: unknown;
   try {
-    text = JSON.stringify(value);
+    text = JSON.stringify(value, rejectLoss);
   } catch (error) {
     const [reason = ''] = reasonOf(error).split('\n');
     throw invalidValue(`the value for ${name} has no JSON form: ${reason}`, error);
@@ -102,12 +107,16 @@ function parsed(stored: Value, key: string): unknown {
     return stored.value <= Number.MAX_SAFE_INTEGER ? Number(stored.value) : stored.value;
   }
   try {
-    return JSON.parse(stored.kind === 'text' ? stored.value : UTF8.decode(stored.value));
+    return JSON.parse(textOf(stored));
   } catch (error) {
     const name = JSON.stringify(key);
     const held = stored.kind === 'text' ? 'a text that is' : 'bytes that are';
     throw invalidValue(`${name} holds ${held} not JSON; kv.get(${name}) reads it`, error);
   }
+}
+
+function textOf({ value }: Value): string {
+  return typeof value === 'object' ? UTF8.decode(value) : String(value);
 }
 
 function outputOf(
