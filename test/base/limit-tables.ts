@@ -349,6 +349,16 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
       `About ${size(limits.MAX_MACHINE_STATE_BYTES)}`,
       'The node warns and goes on. Encoding the state blocks the event loop for longer as it grows',
     ],
+    [
+      'A state that the leader compares after a repeated command',
+      `Below ${size(limits.MAX_COMPARED_STATE_BYTES)}`,
+      'The leader compares only the results',
+    ],
+    [
+      'Such comparisons',
+      `The first ${count(limits.FIRST_COMPARED_COMMANDS)} commands of each kind, and then ${size(limits.COMPARED_STATE_BYTES_PER_SECOND)} of state a second`,
+      'The leader compares only the results',
+    ],
   ],
   'the-cluster': [
     ['Item', 'Limit', 'Beyond the limit'],

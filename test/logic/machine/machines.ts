@@ -1,6 +1,9 @@
 /** Machines that several tests share. */
 
+import { randomUUID } from 'node:crypto';
+
 import { defineMachine } from '../../../src/core/index.js';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
 import type { SeededRandom } from '../../../src/core/entry-points/testing/index.js';
 
 export interface Transfer {
@@ -69,3 +72,69 @@ export const notes = defineMachine({
     }
   },
 });
+
+class Book {
+  constructor(
+    readonly orders = new Map<number, number>(),
+    public nextId = 1,
+  ) {}
+}
+
+/** If the book is forgetful, a restore begins again with the id 1. */
+export function forgetfulBook(isForgetful: boolean): AnyMachine {
+  return defineMachine({
+    name: 'book/1',
+    initial: () => new Book(),
+    apply(book, { order }: { readonly order: number }) {
+      book.orders.set(book.nextId, order);
+      return book.nextId++;
+    },
+    save: ({ orders, nextId }) => ({ orders, nextId: isForgetful ? undefined : nextId }),
+    restore: ({ orders, nextId }) => new Book(orders, nextId),
+  });
+}
+
+const PENDING = Object.freeze({ status: 'pending' });
+
+/** Counts its commands, and adds `extra()` to each saved state. */
+function stamped(extra: (count: number) => unknown): AnyMachine {
+  return defineMachine({
+    name: 'stamped/1',
+    initial: () => ({ count: 0 }),
+    apply: (state) => ++state.count,
+    save: ({ count }) => ({ count, extra: extra(count) }),
+    restore: ({ count }) => ({ count }),
+  });
+}
+
+/** These machines take numbers. They are correct, although their encoded states differ between nodes. */
+export const CORRECT_MACHINES: Readonly<Record<string, AnyMachine>> = {
+  'saves the time': stamped(() => new Date()),
+  'saves the year, but not in its initial state': stamped((count) =>
+    count === 0 ? undefined : new Date().getFullYear(),
+  ),
+  'saves a random id': stamped(() => randomUUID()),
+  'stores and returns a constant in several places': defineMachine({
+    name: 'constant/1',
+    initial: (): object[] => [],
+    apply: (jobs) => jobs.slice(Math.max(0, jobs.push(PENDING) - 3)),
+  }),
+  'restores its keys in another order': defineMachine({
+    name: 'order/1',
+    initial: () => new Map<string, number>(),
+    apply: (counts, by: number) => Object.fromEntries(counts.set(`k${(by * 7) % 5}`, by)),
+    save: (counts) => counts,
+    restore: (counts) => new Map([...counts].reverse()),
+  }),
+  'keeps a cache that it does not save': defineMachine({
+    name: 'cache/1',
+    initial: () => ({ items: [] as number[], sum: undefined as number | undefined }),
+    apply(state, item: number) {
+      state.sum ??= state.items.reduce((sum, each) => sum + each, 0);
+      state.items.push(item);
+      return (state.sum += item);
+    },
+    save: ({ items }) => items,
+    restore: (items) => ({ items, sum: undefined }),
+  }),
+};

@@ -2,26 +2,24 @@
 
 import assert from 'node:assert/strict';
 
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import { SHED_MESSAGE } from '../../../src/core/logic/kv/operations/machine.js';
-import { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
-import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.js';
+import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
 import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
 import {
   PROTOCOL_VERSIONS,
   RECOVERY_VERSION,
 } from '../../../src/core/logic/wire/handshake-codec.js';
-import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import type { ReplicaNode } from '../../support/replica-world.js';
+import { answerOf, machineCluster, type MachineClusterOptions } from './machine-cluster.js';
 
 interface Shop {
   readonly orders: string[];
   readonly padding: string;
 }
 
-interface ShopOptions {
-  readonly version?: number;
+interface ShopOptions extends MachineClusterOptions {
   readonly paddingBytes?: number;
-  readonly snapshotBytes?: number;
+  readonly isChecked?: boolean;
   /** Called whenever a node runs a command. */
   readonly onApply?: (pid: number, order: string) => void;
   /** Called whenever a node rebuilds or copies its state. */
@@ -35,6 +33,7 @@ interface ShopOptions {
 function shopOf(pid: number, older: ReadonlySet<number>, options: ShopOptions): AnyMachine {
   return {
     name: 'shop/1',
+    isChecked: options.isChecked,
     initial: (): Shop => ({ orders: [], padding: 'x'.repeat(options.paddingBytes ?? 0) }),
     apply({ orders }: Shop, order: string) {
       options.onApply?.(pid, order);
@@ -55,50 +54,14 @@ function shopOf(pid: number, older: ReadonlySet<number>, options: ShopOptions): 
 
 export function shopCluster(options: ShopOptions = {}) {
   const older = new Set<number>();
-  const peers = { version: options.version ?? PROTOCOL_VERSIONS.highest };
-  const applications = new Map<number, MachineApplication>();
-  const { snapshotBytes: bytes } = options;
-  const world = new ReplicaWorld(
-    3,
-    bytes === undefined ? undefined : { pointBytes: bytes, keptBytes: bytes / 4 },
-    { versionOf: () => peers.version },
-    (pid) => {
-      applications.set(pid, new MachineApplication(shopOf(pid, older, options)));
-      return { stateMachine: new KvStateMachine(undefined, applications.get(pid)) };
-    },
-  );
-  const leader = world.elect();
-  world.ticks(3);
-  const send = (node: ReplicaNode, order: string): (() => unknown) => {
-    const id = node.write({ kind: 'apply', command: encodeData(order) });
-    return () => answerOf(node, id);
-  };
+  const cluster = machineCluster((pid) => shopOf(pid, older, options), options);
   return {
-    world,
-    leader,
-    followers: world.followers(leader) as [ReplicaNode, ReplicaNode],
+    ...cluster,
     /** The nodes whose code throws on the orders that begin with `new`. */
     older,
-    peers,
-    send,
-    /** Returns the result, or the message of the failure. */
-    order: (order: string): unknown => {
-      const answer = send(world.elect(), order);
-      world.until(() => answer() !== undefined);
-      world.ticks(2);
-      return answer();
-    },
-    ordersOf: ({ pid }: { readonly pid: number }) =>
-      (applications.get(pid)!.state.current as Shop).orders,
+    order: cluster.submit,
+    ordersOf: (node: { readonly pid: number }) => (cluster.stateOf(node) as Shop).orders,
   };
-}
-
-function answerOf(node: ReplicaNode, id: number): unknown {
-  const body = node.replies.get(id);
-  if (body?.kind !== 'executed' || body.reply.kind !== 'executed') return body;
-  const { reply } = body.reply;
-  if (reply.kind === 'applied') return decodeData(reply.result);
-  return reply.kind === 'threw' ? reply.message : reply;
 }
 
 function assertStopped(node: ReplicaNode, order: string): void {
@@ -274,10 +237,17 @@ export function failuresLeaveNoTrace(): void {
   assert.deepEqual(['new chair', 'desk'].map(order), [3, `node ${leader.pid} rejects desk`]);
 }
 
-/** A cluster whose rollbacks take 400 ms of virtual time. */
+/**
+ * A cluster whose rollbacks take 400 ms of virtual time. The checks of a small state restore it too,
+ * which would count as rollbacks here.
+ */
 function slowRollbacks(paddingBytes: number) {
   let onRestore = (): void => undefined;
-  const cluster = shopCluster({ paddingBytes, onRestore: () => onRestore() });
+  const cluster = shopCluster({
+    paddingBytes,
+    isChecked: paddingBytes > 0,
+    onRestore: () => onRestore(),
+  });
   assert.equal(cluster.order('first'), 1);
   const rollbacks = { count: 0 };
   onRestore = () => {

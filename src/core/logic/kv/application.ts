@@ -69,6 +69,8 @@ export interface Application {
 export interface DryRunApplication extends Application {
   /** Whether a command has thrown and may have left changes, which the next one must not see. */
   readonly needsRollback: boolean;
+  /** The index of the last command after which whole states were compared, which may be slow. */
+  readonly comparedIdx: number;
   /** While a rollback is needed, tries a later command and says whether it would need one too. */
   forecastsRollback(operation: Apply, index: number): boolean;
   /** Undoes those changes, which takes time in proportion to the size of the state. */

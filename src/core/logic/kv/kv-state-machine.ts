@@ -51,7 +51,7 @@ interface Tables {
 /** A copy of a user's machine with its sessions, which may run ahead of the decided log (F6). */
 export interface DryRun {
   readonly stateMachine: Pick<KvStateMachine, 'appliedIdx' | 'apply'>;
-  readonly application: Pick<DryRunApplication, 'needsRollback' | 'forecastsRollback' | 'rollBack'>;
+  readonly application: Omit<DryRunApplication, keyof Application>;
 }
 
 const CONFIGURED: CommandReply = { kind: 'configured' };

@@ -19,6 +19,7 @@ import type { OperationReply } from '../kv/operations/replies.js';
 import { SNAPSHOT_CHUNK_BYTES } from '../../base/limits.js';
 import { MachineState } from './machine-state.js';
 import type { AnyMachine } from './machine.js';
+import { Repeater, type RepeatedAttempt } from './repeater.js';
 
 type JoinedNode = Omit<Enroll, 'kind'>;
 
@@ -35,6 +36,9 @@ export class MachineApplication implements DryRunApplication {
   /** The state from which this one was copied, if this is a dry run. */
   readonly #original: MachineState | undefined;
   #state: MachineState;
+  /** Set if this is a dry run of a machine that is checked. */
+  readonly repeater: Repeater | undefined;
+  #comparedIdx = -1;
   #needsRollback = false;
   #nowMs = 0;
   #wallMs = 0;
@@ -48,6 +52,8 @@ export class MachineApplication implements DryRunApplication {
     this.#machine = machine;
     this.#original = original;
     this.#state = new MachineState(machine, original?.checkpoint());
+    if (original !== undefined && machine.isChecked !== false)
+      this.repeater = new Repeater(machine, this.#state);
   }
 
   get state(): MachineState {
@@ -75,9 +81,10 @@ export class MachineApplication implements DryRunApplication {
     if (this.#original === undefined) return this.#state.run(command, context);
     assertRule(!this.#needsRollback, 'F2', 'a dry run undoes a failed command before the next');
     this.#state.shareCheckpoint(this.#original);
-    const { outcome, needsRollback } = this.#state.attempt(command, context);
-    this.#needsRollback = needsRollback;
-    return outcome;
+    const attempt: RepeatedAttempt = (this.repeater ?? this.#state).attempt(command, context);
+    this.#needsRollback = attempt.needsRollback;
+    if (attempt.checksums?.state !== undefined) this.#comparedIdx = index;
+    return attempt.outcome;
   }
 
   dryRun(): MachineApplication {
@@ -91,13 +98,19 @@ export class MachineApplication implements DryRunApplication {
     return this.#needsRollback;
   }
 
+  get comparedIdx(): number {
+    return this.#comparedIdx;
+  }
+
   forecastsRollback({ command }: Apply, index: number): boolean {
     assertRule(this.#needsRollback, 'F9', 'a forecast runs only on a state that will be discarded');
+    if (this.repeater?.suspects(command) === true) return true;
     return this.#state.forecastsRollback(command, { index, ...this.time });
   }
 
   rollBack(): void {
     this.#state.rollBack();
+    this.repeater?.afterRollback();
     this.#needsRollback = false;
   }
 

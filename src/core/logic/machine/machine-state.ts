@@ -64,6 +64,7 @@ export class MachineState {
    * rollback, so probes of commands that scan the state never cost much more than they can save.
    */
   #probeCredit = 0;
+  #lastResult: unknown;
 
   /** Starts from an encoded state, or else from the initial one. Throws `OMNIKV_INVALID_MACHINE`. */
   constructor(machine: AnyMachine, encoded?: string) {
@@ -75,7 +76,7 @@ export class MachineState {
         'initial',
       );
     // The initial state is decoded too, so that nodes in one process never share an object.
-    this.#state = this.#decode();
+    this.#state = this.restore(this.#checkpoint);
   }
 
   /** The live state. The caller must neither change nor keep it. */
@@ -83,14 +84,19 @@ export class MachineState {
     return this.#state;
   }
 
+  /** What the last successful command returned. It may be a part of the live state. */
+  get lastResult(): unknown {
+    return this.#lastResult;
+  }
+
   /** The length of the encoded state at the last checkpoint. */
   get checkpointLength(): number {
     return this.#checkpoint.length;
   }
 
-  /** Encodes the current state. Throws `OMNIKV_INVALID_MACHINE`. */
-  encode(): string {
-    return this.#encode(this.#state, 'state');
+  /** Encodes the current state, or a copy of it. Throws `OMNIKV_INVALID_MACHINE`. */
+  encode(state = this.#state): string {
+    return this.#encode(state, 'state');
   }
 
   /** Like `encode`, but also shortens the next rollback. */
@@ -143,6 +149,12 @@ export class MachineState {
     return { outcome, needsRollback: message !== expected };
   }
 
+  /** Takes back the command that `attempt` has just accepted. The caller must call `rollBack`. */
+  retractLast(): void {
+    this.#commands.pop();
+    this.#contexts.pop();
+  }
+
   /**
    * Whether `attempt` would ask for a rollback. This runs the command without journaling it, so the
    * caller must call `rollBack` afterwards.
@@ -150,7 +162,7 @@ export class MachineState {
   forecastsRollback(command: string, context: ApplyContext): boolean {
     if (this.#probe(command, context) !== undefined) return false;
     try {
-      encodeResult(this.#apply(command, context));
+      encodeResult(this.applyTo(this.#state, command, context));
       return false;
     } catch {
       return true;
@@ -194,7 +206,8 @@ export class MachineState {
 
   /** Returns the encoded result. */
   #runAndJournal(command: string, context: ApplyContext): string {
-    const result = encodeResult(this.#apply(command, context));
+    this.#lastResult = this.applyTo(this.#state, command, context);
+    const result = encodeResult(this.#lastResult);
     this.#commands.push(command);
     this.#contexts.push(context);
     this.#journalWeight += JOURNAL_OVERHEAD + command.length;
@@ -206,8 +219,9 @@ export class MachineState {
       this.checkpoint();
   }
 
-  #apply(command: string, context: ApplyContext): unknown {
-    const result = this.#call(this.#state, command, context);
+  /** Runs a command on any copy of the state, without the journal. */
+  applyTo(state: object, command: string, context: ApplyContext): unknown {
+    const result = this.#call(state, command, context);
     if (!discardIfThenable(result)) return result;
     // Whatever the promise does later, it does to a state object that the rollback has discarded.
     throw new Error('apply returned a promise, but it must be synchronous');
@@ -220,9 +234,11 @@ export class MachineState {
 
   /** Undoes what a command has changed before it threw. Throws `OMNIKV_INVALID_MACHINE`. */
   rollBack(): void {
-    this.#state = this.#decode();
+    this.#state = this.restore(this.#checkpoint);
     try {
-      this.#commands.forEach((command, at) => this.#apply(command, this.#contexts[at]!));
+      this.#commands.forEach((command, at) =>
+        this.applyTo(this.#state, command, this.#contexts[at]!),
+      );
     } catch (cause) {
       const what = `is not deterministic: a command that had succeeded threw when it ran again: ${reasonOf(cause)}`;
       throw this.#invalid(what, cause);
@@ -241,9 +257,10 @@ export class MachineState {
     }
   }
 
-  #decode(): object {
+  /** Returns a new copy of an encoded state. Throws `OMNIKV_INVALID_MACHINE`. */
+  restore(encoded: string): object {
     const machine = this.#machine;
-    const saved = decodeData(this.#checkpoint);
+    const saved = decodeData(encoded);
     return this.#create('restore', () => (machine.restore ? machine.restore(saved) : saved));
   }
 

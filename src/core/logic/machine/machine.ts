@@ -23,6 +23,11 @@ export interface Machine<State extends object, Command, Result, Saved = unknown>
    * rejected.
    */
   readonly name: string;
+  /**
+   * False turns off the checks that `apply` gives the same result and state wherever it runs. Nodes
+   * can then differ without an error. Default: true.
+   */
+  readonly isChecked?: boolean | undefined;
   /** Returns a new object with the state before the first command. */
   initial(): State;
   /**
@@ -52,10 +57,12 @@ function problemOf(definition: unknown): string | undefined {
     return 'a machine is an object with name, initial and apply';
   }
   const fields = definition as Partial<Record<keyof AnyMachine, unknown>>;
-  const { name, save, restore } = fields;
+  const { name, isChecked, save, restore } = fields;
   if (typeof name !== 'string' || !isMachineName(name)) {
     return 'the name of a machine is 1 to 128 printable ASCII characters without spaces, such as "bank/1"';
   }
+  if (isChecked !== undefined && typeof isChecked !== 'boolean')
+    return `"isChecked" of machine ${name} is true or false`;
   const conversions = (save ?? restore) === undefined ? [] : (['save', 'restore'] as const);
   for (const key of ['initial', 'apply', ...conversions] as const) {
     if (typeof fields[key] !== 'function') return `machine ${name} needs a function "${key}"`;

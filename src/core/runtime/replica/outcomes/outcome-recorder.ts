@@ -162,7 +162,8 @@ export class OutcomeRecorder {
           if (isLarge) return;
           this.#rollbacks.rollBack(dryRun);
         }
-        if (index % CLOCK_INTERVAL === 0 && clock.nowMs() >= endsAtMs) return;
+        const readsClock = index % CLOCK_INTERVAL === 0 || index === application.comparedIdx;
+        if (readsClock && clock.nowMs() >= endsAtMs) return;
       }
     }
   }

@@ -9,6 +9,7 @@
 
 import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import { encodeData } from '../../../logic/machine/data-codec.js';
 import { MachineApplication } from '../../../logic/machine/machine-application.js';
 import { MachineState, type Outcome } from '../../../logic/machine/machine-state.js';
 import type { AnyMachine, ApplyContext } from '../../../logic/machine/machine.js';
@@ -37,6 +38,8 @@ export type MachineFault = Position &
 
 const RESTORED = 'a replica restored from a snapshot';
 const DRY_RUN = "the leader's dry run, before the command succeeded there";
+const FIRST_RUN = "the leader's dry run";
+const REPETITION = "the leader's repetition, on a restored copy";
 const ROLLED_BACK = 'a replica that has undone the command';
 const NOT_ROLLED_BACK = "the leader's dry run, where apply changed nothing when it got proxies";
 const UNKNOWN_COMMAND = 'the older code does not know this command';
@@ -107,9 +110,10 @@ export class MachineCheck {
     let position: Position = { index: 0, command: undefined };
     const [execute, rollBack] = [dryRun.execute.bind(dryRun), dryRun.rollBack.bind(dryRun)];
     dryRun.execute = (operation, index, recorded) => {
-      const reply = execute(operation, index, recorded);
+      const reply = this.#guard(position, () => execute(operation, index, recorded));
       if (operation.kind !== 'apply') return reply;
       const current = { index, command: operation.command };
+      this.#checkRepetition(current, dryRun);
       if (reply.kind === 'applied') position = current;
       else if (!dryRun.needsRollback) {
         const kept = this.#guard(position, () => dryRun.state.encode());
@@ -121,6 +125,22 @@ export class MachineCheck {
     };
     dryRun.rollBack = () => this.#guard(position, rollBack);
     return dryRun;
+  }
+
+  /** Reports a command that the leader has rejected because its repetition differed (F10). */
+  #checkRepetition(position: Position, { state, repeater }: MachineApplication): void {
+    if (repeater?.difference === undefined) return;
+    const { state: twin, result, thrown } = repeater.difference;
+    const seen = this.#guard(position, (): [Observation, Observation] => [
+      { replica: FIRST_RUN, state: state.encode(), outcome: appliedWith(state.lastResult) },
+      {
+        replica: REPETITION,
+        state: state.encode(twin),
+        outcome:
+          thrown === undefined ? appliedWith(result) : { kind: 'threw', message: reasonOf(thrown) },
+      },
+    ]);
+    this.#fail({ ...position, kind: 'diverged', seen });
   }
 
   /** Reports a command that threw on a replica with the current code, against its record. */
@@ -189,6 +209,10 @@ export class MachineCheck {
       `the machine ${fault.kind === 'diverged' ? 'diverged' : 'failed'} at entry ${fault.index}`,
     );
   }
+}
+
+function appliedWith(result: unknown): Outcome {
+  return { kind: 'applied', result: encodeData(result) };
 }
 
 function olderCode(machine: AnyMachine, isUnknown: (index: number) => boolean): AnyMachine {
