@@ -238,15 +238,6 @@ export default {
       },
     },
     {
-      // These files implement or export the deprecated APIs.
-      files: [
-        'src/core/entry-points/compat/*.ts',
-        'src/core/entry-points/api/*.ts',
-        'src/core/index.ts',
-      ],
-      rules: { 'typescript/no-deprecated': 'off' },
-    },
-    {
       files: pureModules,
       rules: {
         'no-restricted-globals': ['error', ...bannedGlobals],

@@ -5,10 +5,8 @@
  * checkout.
  */
 
-import type { HandleOptions } from '../../src/core/runtime/client/index.js';
-import type * as Compat from '../../src/core/entry-points/compat/client.js';
-import type { Client } from '../../src/core/entry-points/compat/client-types.js';
-import { existsSync } from 'node:fs';
+import type { Value } from '../../src/core/logic/kv/model/value.js';
+import type * as Library from '../../src/core/runtime/client/index.js';
 import type { Connect } from '../systems/system.js';
 import { valueOf } from '../load/values.js';
 
@@ -18,37 +16,23 @@ interface Address {
   readonly sockets: readonly (readonly [number, string])[];
 }
 
-/** In the second release, `connect` has another meaning and the same handle is called `openHandle`. */
-interface EarlierLibrary {
-  readonly connect?: typeof Compat.connect;
-  readonly openHandle: (options: HandleOptions) => Client;
-}
-
-/** Opens the handle that every checkout has: one method per call, with tagged values. */
-async function openClient(
-  { clientUrl, clusterId, sockets }: Address,
-  maxSessions: number,
-): Promise<Client> {
-  const compatUrl = ['../../entry-points/compat/client.js', '../compat/client.js']
-    .map((path) => new URL(path, clientUrl))
-    .find((url) => existsSync(url));
-  const library = (await import(compatUrl?.href ?? clientUrl)) as EarlierLibrary;
-  if (library.connect !== undefined)
-    return library.connect({ clusterId, nodes: new Map(sockets), maxSessions });
+export const connect: Connect = async ({ address, concurrency, valueBytes }) => {
+  const { clientUrl, clusterId, sockets } = JSON.parse(address) as Address;
+  const { openHandle } = (await import(clientUrl)) as typeof Library;
   const nodes = new Map(
     sockets.map(([pid, path]) => [pid, () => ({ kind: 'unix', path }) as const]),
   );
-  return library.openHandle({ clusterId, nodes, maxSessions });
-}
-
-export const connect: Connect = async ({ address, concurrency, valueBytes }) => {
-  const client = await openClient(JSON.parse(address) as Address, concurrency);
+  const client = openHandle({ clusterId, nodes, maxSessions: concurrency });
   return {
-    put: (key, sequence) => {
-      if (valueBytes === 8) return client.put(key, BigInt(sequence));
-      return client.put(key, { kind: 'bytes', value: valueOf(valueBytes, sequence) });
+    put: async (key, sequence) => {
+      const value: Value =
+        valueBytes === 8
+          ? { kind: 'u64', value: BigInt(sequence) }
+          : { kind: 'bytes', value: valueOf(valueBytes, sequence) };
+      const reply = await client.send({ kind: 'put', key, value, condition: undefined });
+      if (reply.kind !== 'stored') throw new Error(`a put was answered with ${reply.kind}`);
     },
-    get: (key) => client.get(key),
+    get: (key) => client.send({ kind: 'get', key, consistency: 'linearizable' }),
     close: async () => {
       client.close();
       await Promise.resolve();

@@ -9,7 +9,7 @@ import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startRecording } from '../../src/core/tools/checker/recording.js';
 import { nodeStatus, openHandle, type Client } from '../../src/core/runtime/client/index.js';
-import { LegacyHandle } from '../../src/core/entry-points/compat/client-handle.js';
+import { Handle } from '../omnikv/handle.js';
 import { BIN, nodesOf, omnikv } from '../omnikv/omnikv-system.js';
 import {
   CALL_DEADLINE_MS,
@@ -47,7 +47,7 @@ export const partitionedOmnikv: PartitionedSystem = {
           maxSessions: MAX_SESSIONS,
         });
         const { sender } = startRecording(history.recording(node - 1))(one);
-        return await Promise.resolve(new LegacyHandle(sender));
+        return await Promise.resolve(new Handle(sender));
       },
       view: (node) => viewOf(admin, node),
       set: async (troubles) => {

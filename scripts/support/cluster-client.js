@@ -3,7 +3,7 @@
 import { tmpdir } from 'node:os';
 import { findCluster } from '../../build/src/core/management/cluster/index.js';
 import { openHandle } from '../../build/src/core/runtime/client/index.js';
-import { LegacyHandle } from '../../build/src/core/entry-points/compat/client-handle.js';
+import { Handle } from '../../build/bench/omnikv/handle.js';
 
 /** @param {string} directory */
 function clusterOf(directory) {
@@ -26,7 +26,7 @@ export function openClient(directory, options) {
 
 /** Like `openClient`, with a method for each operation. */
 export function connectTo(directory, options) {
-  return new LegacyHandle(openClient(directory, options).sender);
+  return new Handle(openClient(directory, options).sender);
 }
 
 /** Reads every number under a prefix. @returns {Promise<Map<string, bigint>>} */

@@ -19,7 +19,7 @@ import { packagePath } from '../core/base/package-path.js';
 import { splitLine } from './syntax/line-syntax.js';
 import { scanKey } from './terminal/render-value.js';
 import { givenDirectory, givenUrl } from './base/arguments.js';
-import { withCurrentName } from './base/old-names.js';
+import { withoutAlias } from './base/alias.js';
 import { looksLikeTtl } from './base/units.js';
 
 const MANIFEST = packagePath('oclif.manifest.json');
@@ -55,7 +55,7 @@ export async function completeCommandLine(line: string): Promise<readonly string
     const before = splitLine(line.slice(0, line.length - typed.length));
     const words = (before.at(-1) ?? []).slice(1).map(({ text }) => text);
     const start = typed.replaceAll(/\\(.)/g, '$1');
-    const offered = await offer(withCurrentName(words), start);
+    const offered = await offer(withoutAlias(words), start);
     return offered.filter((word) => word.startsWith(start) && scanKey(word) === word);
   } catch {
     return [];

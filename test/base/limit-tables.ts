@@ -560,11 +560,6 @@ export const INTERNAL_LIMITS: Readonly<Record<string, Table>> = {
   'internal-redis': [
     ['Item', 'Limit', 'Consequence or remedy'],
     [
-      'A command below [feature level](../../../../docs/operate/upgrade.md#feature-levels) 5',
-      `${size(limits.MAX_VALUE_BYTES)} for a value, ${size(format.MAX_SMALL_STREAM_ENTRY_BYTES)} for a stream entry, ${size(limits.MAX_REDIS_UNIT_BYTES)} of changes and replies, and ${time(format.MAX_TTL_MS)} for a TTL`,
-      'Upgrade every node. Until then, the error contains `OMNIKV_UPGRADE_PENDING`',
-    ],
-    [
       'Scripts that a gateway caches',
       `${count(limits.MAX_REDIS_SCRIPTS)}, and ${size(limits.MAX_REDIS_SCRIPT_CACHE_BYTES)}`,
       'It fetches others from the shared scripts, or answers `NOSCRIPT`',

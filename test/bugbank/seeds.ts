@@ -95,7 +95,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [189, 3501n],
   [190, 3501n],
   [194, 2503n],
-  [196, 1005n],
   [197, 2503n],
   [200, 1001n],
   [201, 20004n],

@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { withCurrentName } from '../../src/cli/base/old-names.js';
+import { withoutAlias } from '../../src/cli/base/alias.js';
 import { PACKAGE, releaseFile, RELEASES } from './package-under-test.js';
 import { formatReport, reportOf } from './report.js';
 import { breaksOf, type Report } from './shape.js';
@@ -23,7 +23,7 @@ function breaksSince(path: string): string[] {
   const before = JSON.parse(readFileSync(path, 'utf8')) as Report;
   const commands = { ...current.commands };
   for (const name of Object.keys(before.commands)) {
-    const words = withCurrentName(name.slice(0, -1).split(' ')).filter(
+    const words = withoutAlias(name.slice(0, -1).split(' ')).filter(
       (word) => !word.startsWith('-'),
     );
     const command = current.commands[name] ?? current.commands[`${words.join(' ')}?`];

@@ -62,10 +62,7 @@ describe.skipIf(!isMounted)('a full disk', () => {
     expect(status.stdout).toMatch(/\(\d+\.\d MB free, \d+\.\d MB reserved\)/);
     const json = await cluster.json('status');
     expect(json).toMatchObject({ health: 'degraded', error: { code: 'OMNIKV_DEGRADED' } });
-    for (const command of [
-      ['why', 'stuck'],
-      ['top', '--for', '100ms'],
-    ]) {
+    for (const command of [['why'], ['top', '--for', '100ms']]) {
       const { status: exit, stdout } = await cluster.run(command);
       expect([exit, stdout]).toEqual([3, expect.stringContaining(why)]);
     }
@@ -134,7 +131,7 @@ describe.skipIf(!isMounted)('a full disk', () => {
     const { error } = await cluster.json('member', 'add');
     const why = /node 2 needs a snapshot of 31\.\d MB and is waiting for disk space/;
     expect([error?.code, error?.message]).toEqual(['OMNIKV_DISK_FULL', expect.stringMatching(why)]);
-    const { stdout } = await cluster.run(['why', 'stuck']);
+    const { stdout } = await cluster.run(['why']);
     expect(stdout).toMatch(why);
     expect(stdout).toContain('node 2 is not a member yet');
     for (const file of [fill, value]) rmSync(file);

@@ -133,7 +133,7 @@ describe.skipIf(!isRoot)('in a container', () => {
       const log = readFileSync(cluster.path('logs', `node${pid}.log`), 'utf8');
       expect(log.trimEnd().split('\n').at(-1)).toContain('"event":"stopped"');
     }
-    const watch = await inContainer('status', '--watch');
+    const watch = await inContainer('top');
     await vi.waitFor(() => expect(watch.output()).not.toBe(''), WAIT);
     process.kill(watch.osPid, 'SIGTERM');
     expect(await watch.ended).toBe(143);

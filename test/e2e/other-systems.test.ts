@@ -58,7 +58,7 @@ it('a cluster starts, loses its leader, recovers and stops without Linux-only fe
   removeDirectoryInUse(cluster.path('run'));
   await ok('stop');
   expect(cluster.livingProcesses()).toEqual([]);
-  await ok('log', 'verify', 'all');
+  await ok('verify', '--files', 'all');
   await ok('destroy', '--yes');
   expect(asked()).toBe('');
 });

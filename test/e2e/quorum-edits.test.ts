@@ -55,7 +55,7 @@ describe('editing the quorum sizes of a cluster', () => {
     edit([1, 2, 3], 'flexible_quorum = { read_quorum_size = 1, write_quorum_size = 3 }');
     expect((await cluster.json('start', '3')).error?.code).toBe('OMNIKV_CONFIG_CHANGED');
     expect(await cluster.statusOnce(3)).toMatchObject({ health: 'degraded' });
-    expect(await cluster.json('why', 'stuck')).toMatchObject({ status: 0, isStuck: false });
+    expect(await cluster.json('why')).toMatchObject({ status: 0, isStuck: false });
     edit([1, 2, 3], '# flexible_quorum = none');
     await cluster.ok('start', '3');
   });

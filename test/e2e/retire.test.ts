@@ -71,7 +71,7 @@ it('a restore warns if it omits the archive, or takes no address of a member', a
 it('a backup of an old release can replace its cluster, at the current level', async () => {
   const backup = join(ROOT, 'test/compat/releases/220eb36/state.backup');
   const { stderr } = await db3.run(['restore', backup, ...REPLACE, '--dir', 'old']);
-  expect(stderr).toMatch(/was at feature level 1.*starts at level 7/s);
+  expect(stderr).toMatch(/was at feature level 1: its nodes stop only if/);
   expect(await db3.ok('export', '--from', 'old/data')).toBe(await db3.ok('export', backup));
 });
 

@@ -7,7 +7,7 @@
  */
 
 import { openHandle } from '../../build/src/core/runtime/client/index.js';
-import { LegacyHandle } from '../../build/src/core/entry-points/compat/client-handle.js';
+import { Handle } from '../../build/bench/omnikv/handle.js';
 import { unixEndpoint } from '../../build/src/core/base/endpoint.js';
 
 const [clusterId, pid, path, count] = process.argv.slice(2);
@@ -34,7 +34,7 @@ async function occupy(client) {
 
 async function ask() {
   while (clients.length < Number(count)) {
-    const client = new LegacyHandle(openHandle({ clusterId, nodes }).sender);
+    const client = new Handle(openHandle({ clusterId, nodes }).sender);
     clients.push(client);
     ends.push(await occupy(client));
   }

@@ -2,16 +2,16 @@
 
 import * as clients from '../../src/core/runtime/client/index.js';
 import * as clusters from '../../src/core/management/cluster/directory/connect-to-cluster.js';
-import { LegacyHandle } from '../../src/core/entry-points/compat/client-handle.js';
+import { Handle } from '../../bench/omnikv/handle.js';
 
-export type Client = LegacyHandle;
+export type Client = Handle;
 
 export function openHandle(options: clients.HandleOptions): Client {
-  return new LegacyHandle(clients.openHandle(options).sender, options.ports?.clock);
+  return new Handle(clients.openHandle(options).sender);
 }
 
 export async function connectToCluster(
   ...args: Parameters<typeof clusters.connectToCluster>
 ): Promise<Client> {
-  return new LegacyHandle((await clusters.connectToCluster(...args)).sender);
+  return new Handle((await clusters.connectToCluster(...args)).sender);
 }

@@ -4,11 +4,11 @@
  * Arguments after `--` are never changed, because a key or a value there may look like a flag.
  */
 
-import { withCurrentName } from './old-names.js';
+import { withoutAlias } from './alias.js';
 import { OmnikvError } from '../../core/base/errors.js';
 
 /**
- * Rewrites `omnikv help put` as `omnikv put --help`, replaces deprecated command names, and moves a
+ * Rewrites `omnikv help put` as `omnikv put --help`, expands the alias `txn`, and moves a
  * leading --dir, --url or --json after the command.
  */
 export function prepareArguments(argv: readonly string[]): readonly string[] {
@@ -28,7 +28,7 @@ export function prepareArguments(argv: readonly string[]): readonly string[] {
   if (rest[0] === '') throw new OmnikvError('OMNIKV_USAGE', 'the name of the command is empty');
   if (rest.length === 1 && rest[0] === '-v') rest = ['--version'];
   if (rest[0] === 'help') rest = [...rest.slice(1), '--help'];
-  rest = [...withCurrentName(rest)];
+  rest = [...withoutAlias(rest)];
   if (rest.length === 0) return leading.length === 0 ? [] : ['--help'];
   const dashes = rest.indexOf('--');
   const end = dashes === -1 ? rest.length : dashes;

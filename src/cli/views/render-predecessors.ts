@@ -1,5 +1,6 @@
 /** Says what a restore means for the cluster that it replaces. */
 
+import { OLDEST_SUPPORTED_RELEASE } from '../../core/base/releases.js';
 import { OPERATOR_LEVEL } from '../../core/logic/kv/model/format-constants.js';
 import type { RestoreReport } from '../../core/tools/backup/index.js';
 import type { Output } from '../terminal/output.js';
@@ -35,6 +36,6 @@ export function notePredecessors(
   }
   if (sourceLevel >= OPERATOR_LEVEL) return;
   output.warn(
-    `the old cluster was at feature level ${sourceLevel}: its nodes stop only if they run omnikv 0.6.0 or later. The new cluster starts at level ${OPERATOR_LEVEL}, which older releases cannot run`,
+    `the old cluster was at feature level ${sourceLevel}: its nodes stop only if they run omnikv ${OLDEST_SUPPORTED_RELEASE} or later`,
   );
 }

@@ -1,6 +1,7 @@
 /** Renders the state of an upgrade. */
 
 import { advice, omnikv, UPGRADE_NODES, type Advice } from '../../core/base/advice/index.js';
+import { LOWEST_SERVED_LEVEL } from '../../core/logic/kv/model/format-constants.js';
 import {
   firstReleaseOf,
   obstacleToFinish,
@@ -11,8 +12,7 @@ import { renderTable, type JsonObject } from '../terminal/output.js';
 export function upgradeLines(upgrade: UpgradeOverview): string[] {
   const { nodes, gateways, archiver, level, highestLevel } = upgrade;
   // The nodes report only whether the archiver supports the highest level.
-  const archiverRelease =
-    archiver === 'current' ? `${firstReleaseOf(highestLevel)} or later` : archiver;
+  const archiverRelease = archiver === 'current' ? `supports level ${highestLevel}` : archiver;
   const table = renderTable([
     ['PROCESS', 'RELEASE'],
     ...nodes.map(({ pid, version = 'unknown' }) => [`node ${pid}`, version]),
@@ -31,14 +31,15 @@ export function upgradeLines(upgrade: UpgradeOverview): string[] {
     `The cluster is at feature level ${level}, and ${support}.`,
     upgrade.canRollBack === true
       ? `A rollback is possible, to release ${oldest} or a later one.`
-      : `No release before ${oldest ?? 'this one'} can read its data.`,
+      : `A rollback to a release before ${oldest ?? 'this one'} is not possible.`,
   ];
 }
 
 /** Returns what the operator does next, or undefined if nothing is left to do. */
 export function nextUpgradeStep(upgrade: UpgradeOverview): Advice | undefined {
   if (upgrade.level === undefined) return undefined;
-  if (upgrade.level >= upgrade.highestLevel) {
+  // The first upgraded leader raises an old level by itself.
+  if (Math.max(upgrade.level, LOWEST_SERVED_LEVEL) >= upgrade.highestLevel) {
     const older = upgrade.nodes.filter(({ isOlder }) => isOlder === true).map(({ pid }) => pid);
     if (older.length === 0) return undefined;
     return advice`node ${older.join(', ')} runs an older omnikv; install this version there, and run: ${UPGRADE_NODES}`;

@@ -51,7 +51,7 @@ export default class UpgradeFinish extends StoreCommand {
   }
 
   async #confirm({ from, to }: FinishPlan): Promise<void> {
-    const effect = `raises the feature level from ${from} to ${to}, after which release ${firstReleaseOf(from)} can no longer read the data`;
+    const effect = `raises the feature level from ${from} to ${to}, which rules out a rollback to a release before ${firstReleaseOf(to)}`;
     if (!canAsk(this.output)) {
       const message = `there is no terminal to ask on, and this ${effect}`;
       throw new OmnikvError('OMNIKV_USAGE', message, {

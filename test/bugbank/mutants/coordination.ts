@@ -7,6 +7,7 @@ import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
 import type { Operation, Statement } from '../../../src/core/logic/kv/operations/index.js';
 import type * as NativePollsModule from '../../../src/core/runtime/replica/watch/native-polls.js';
 import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
+import type * as OldLog from '../../runtime/replica/old-log.js';
 import type * as ReplicaWorldModule from '../../support/replica-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
@@ -265,19 +266,20 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 87,
-    title: 'an operation is proposed without the feature level that it needs',
+    title: 'a write is proposed before the level of an old log is raised',
     takenFrom: 'rule O7',
     edits: [
       {
         file: 'src/core/runtime/replica/requests/feature-levels.ts',
-        find: "level <= this.#options.stateMachine.level) return 'admitted'",
-        replace: "level <= HIGHEST_LEVEL) return 'admitted'",
+        find: "if (current < LOWEST_SERVED_LEVEL) return 'wait';",
+        replace: "if (current < LOWEST_SERVED_LEVEL) return 'admitted';",
       },
     ],
     async kill(load) {
-      const { leader, write } = await clusterOf(load);
-      write(put('k', 100));
-      assert.equal(leader.stateMachine.level, 2);
+      const { writeWaitsForTheLevel } = await load<typeof OldLog>(
+        'test/runtime/replica/old-log.ts',
+      );
+      writeWaitsForTheLevel();
     },
   },
   {

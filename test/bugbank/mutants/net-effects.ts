@@ -35,25 +35,6 @@ export const NET_EFFECT_MUTANTS: readonly Mutant[] = [
     kill: compare,
   },
   {
-    id: 196,
-    title: 'net results are logged before every node can read them',
-    takenFrom: 'rule O8',
-    edits: [
-      {
-        file: `${EXECUTION}/batch-executor.ts`,
-        find: 'mark, level >= RECOVERY_LEVEL',
-        replace: 'mark, true',
-      },
-      {
-        file: 'src/core/logic/redis-commands/commands/hashes.ts',
-        find: 'size < 2 || context.level < RECOVERY_LEVEL',
-        replace: 'size < 2',
-      },
-    ],
-    firstSeed: 1_001n,
-    kill: compare,
-  },
-  {
     id: 197,
     title: 'the net result of a list wakes no blocked client',
     takenFrom: 'rule G53',

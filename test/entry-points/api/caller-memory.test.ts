@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 
 import type { Kv, OmnikvError, StandardSchema } from '../../../src/core/entry-points/api/index.js';
 import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.js';
-import { MAX_SCAN_LIMIT } from '../../../src/core/base/limits.js';
 import { FakeCluster } from '../../runtime/client/fake-cluster.js';
 
 function opened() {
@@ -15,7 +14,6 @@ function opened() {
 }
 
 const filled = (size: number, byte: number) => new Uint8Array(size).fill(byte);
-const tagged = (value: Uint8Array) => ({ kind: 'bytes', value }) as const;
 
 async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
   const all: T[] = [];
@@ -85,50 +83,5 @@ describe('Kv', () => {
     const [first, second] = (await Promise.all([fail(), fail()])) as OmnikvError[];
     expect(first!.suggestions).toEqual(second!.suggestions);
     expect(first!.suggestions).not.toBe(second!.suggestions);
-  });
-});
-
-describe('the deprecated Client', () => {
-  it('copies values, operations and key lists', async () => {
-    const { client, until } = opened();
-    const bytes = filled(2, 1);
-    const text = { kind: 'text' as const, value: 'before' };
-    const operation = {
-      kind: 'put' as const,
-      key: 'change',
-      value: tagged(bytes),
-      condition: undefined,
-    };
-    const keys = ['absent'];
-    const calls: Promise<unknown>[] = [
-      client.put('put', tagged(bytes)),
-      client.put('text', text),
-      client.change(operation),
-    ];
-    operation.key = 'execute';
-    calls.push(client.execute(operation), client.delete(keys));
-    operation.key = 'other';
-    text.value = 'after';
-    keys[0] = 'put';
-    bytes.fill(9);
-    await until(Promise.all(calls));
-    expect((await until(client.scan())).items).toMatchObject([
-      { key: 'change', value: tagged(filled(2, 1)) },
-      { key: 'execute', value: tagged(filled(2, 1)) },
-      { key: 'put', value: tagged(filled(2, 1)) },
-      { key: 'text', value: { value: 'before' } },
-    ]);
-  });
-
-  it('continues a scan correctly after the caller has changed its options and reordered a page', async () => {
-    const { client, until } = opened();
-    const keys = Array.from({ length: MAX_SCAN_LIMIT + 1 }, (_, n) => `key${n}`).toSorted();
-    await until(Promise.all(keys.map((key) => client.put(key, 1n))));
-    const options = { prefix: 'key' };
-    const pages = client.scanPages(options);
-    options.prefix = 'other';
-    const first = (await until(pages.next())).value!;
-    (first.items as unknown[]).reverse();
-    expect(await until(collect(pages))).toMatchObject([{ items: [{ key: keys.at(-1) }] }]);
   });
 });

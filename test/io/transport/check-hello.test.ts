@@ -19,15 +19,20 @@ const host: Host = {
 };
 const { lowest, highest } = PROTOCOL_VERSIONS;
 const future = { lowestVersion: highest + 1, highestVersion: highest + 8 };
-const old = { lowestVersion: lowest, highestVersion: highest - 1 };
-const changed = { lowestPeerVersion: highest };
+const current = { lowestVersion: lowest, highestVersion: highest };
+const raised = { lowestPeerVersion: highest + 1 };
 const past = { lowestVersion: 1, highestVersion: lowest - 1 };
 
 const rows: readonly [string, Hello, Partial<Host>, string][] = [
   ['a peer', hello(2, 1), {}, 'accepted'],
   ['a client', hello(0, 1), {}, 'accepted'],
   ['a peer of another configuration', hello(2, 1, { configurationId: 9 }), {}, 'accepted'],
-  ['a newer peer that speaks ours too', hello(2, 1, { highestVersion: 9 }), {}, 'accepted'],
+  [
+    'a newer peer that speaks ours too',
+    hello(2, 1, { highestVersion: highest + 1 }),
+    {},
+    'accepted',
+  ],
   ['a version of the future', hello(2, 1, future), {}, 'unsupportedVersion'],
   ['a version of the past', hello(2, 1, past), {}, 'unsupportedVersion'],
   [
@@ -41,8 +46,8 @@ const rows: readonly [string, Hello, Partial<Host>, string][] = [
   ['another node', hello(2, 3), {}, 'wrongTarget'],
   ['a stopping node', hello(0, 1), { isStopping: true }, 'shuttingDown'],
   ['the node itself', hello(1, 1), {}, 'unknownPeer'],
-  ['an old peer after a change of members', hello(2, 1, old), changed, 'unsupportedVersion'],
-  ['an old client after a change of members', hello(0, 1, old), changed, 'accepted'],
+  ['a peer that is too old for the log', hello(2, 1, current), raised, 'unsupportedVersion'],
+  ['a client that is too old for the log', hello(0, 1, current), raised, 'accepted'],
   ['a full house', hello(0, 1), { isFull: true }, 'tooManyConnections'],
   ['a peer at a full house', hello(2, 1), { isFull: true }, 'accepted'],
 ];

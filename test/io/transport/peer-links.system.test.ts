@@ -204,18 +204,6 @@ describe('nodes that disagree on what makes a quorum (M12)', () => {
     expect(refusal?.fields).toMatchObject({ peer: 2, kind: 'otherMembership' });
     expect(refusal?.fields?.detail).toContain(key);
   });
-
-  it('admit a peer of an older version, which announces no membership', async () => {
-    const a = await world.started(1, [2]);
-    const b = await world.started(2, [1]);
-    await until(() => a.links.isUp(2), 'the link is up');
-    const old = world.raw(1);
-    old.write(encodeHello(hello(2, 1, { highestVersion: 4 })));
-    await until(() => old.receivedBytes.length > 0, 'it is answered');
-    const accepted = { kind: 'accepted', version: 4, pid: 1, appliedIdx: 42, leader: 3 } as const;
-    expect(old.receivedBytes).toEqual(encodeHelloReply({ ...accepted, clusterId: CLUSTER }));
-    expect(b.events).toContain('up 1');
-  });
 });
 
 describe('peers that hang', () => {
@@ -230,7 +218,7 @@ describe('peers that hang', () => {
         socket.once('data', () => { socket.write(reply); socket.pause(); });
         socket.on('error', () => {});
       }).listen(process.argv[1]);`;
-    const accepted = { kind: 'accepted', version: 2, pid: 2, appliedIdx: 0, leader: 0 } as const;
+    const accepted = { kind: 'accepted', version: 16, pid: 2, appliedIdx: 0, leader: 0 } as const;
     const reply = Buffer.from(encodeHelloReply({ ...accepted, clusterId: CLUSTER })).toString(
       'hex',
     );

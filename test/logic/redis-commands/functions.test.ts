@@ -3,7 +3,6 @@
 import { expect, it } from 'vitest';
 
 import { OmnikvError } from '../../../src/core/base/errors.js';
-import { answerForOlderLeader } from '../../../src/core/services/redis-gateway/pipeline/plan.js';
 import { MAX_LIBRARY_BYTES } from '../../../src/core/base/limits.js';
 import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.js';
 import { revokeAccess } from '../../../src/core/management/admin/index.js';
@@ -109,15 +108,10 @@ it("keeps a revoked user's libraries for the same rights, until an unrestricted 
   expect(await (await again(true)).run('fcall f 0')).toEqual([NOT_FOUND.trim()]);
 });
 
-it.each([
-  ["'FLUSH'", '+OK'],
-  ["'flush' 'async'", '+OK'],
-  ["'HELP'", 'Subcommands'],
-  ["'FLUSH' 'x'", '-ERR'],
-  ["'DELETE' 'flush'", '-ERR'],
-])('answers FUNCTION %s with %s while a node of 0.4.0 leads', (args, expected) => {
-  const reply = `-ERR unknown command 'FUNCTION', with args beginning with: ${args} \r\n`;
-  expect(answerForOlderLeader(reply)).toContain(expected);
+it('a script sees Redis 7.4, and its os.clock advances', () => {
+  const script =
+    'local start = os.clock() while os.clock() < start + 0.0001 do end return redis.REDIS_VERSION';
+  expect(new LocalRedis().run('EVAL', script, '0')).toContain('7.4.0');
 });
 
 it('lets a gateway that may only read flush functions while there are none', async () => {

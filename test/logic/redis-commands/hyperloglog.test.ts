@@ -2,7 +2,6 @@
 
 import { expect, test } from 'vitest';
 
-import { REDIS_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
 import { LocalRedis } from './local-redis.js';
 
 const DENSE_REPLY = ':12304\r\n';
@@ -48,20 +47,6 @@ test('a command that meets the damage in a counter half-way changes nothing', ()
   redis.run('set', 'visitors', 'HYLL\x01\0\0\0\0\0\0\0\0\0\0\x80\x5f\xff');
   expect(redis.run('pfadd', 'visitors', ...elements(0, 50))).toMatch(/^-INVALIDOBJ /);
   expect(redis.effectBytes).toBe(0);
-});
-
-test('a counter gets the same bytes while a node is too old for insertions, and raises no level', () => {
-  const [older, newer] = [new LocalRedis(), new LocalRedis()];
-  older.level = REDIS_LEVEL;
-  for (const redis of [older, newer]) {
-    redis.run('pfadd', 'visitors', ...elements(0, 200));
-    redis.run('expire', 'visitors', '100');
-    for (const element of elements(200, 20)) redis.run('pfadd', 'visitors', element);
-    redis.run('pfadd', 'guests', 'ada');
-    redis.run('pfmerge', 'visitors', 'guests');
-  }
-  expect(older.run('get', 'visitors')).toBe(newer.run('get', 'visitors'));
-  expect(older.run('ttl', 'visitors')).toBe(':100\r\n');
 });
 
 test('a string that is too long for a sparse counter is not edited', () => {

@@ -43,7 +43,8 @@ export class LocalRedis {
   index = 1;
   logMs = 1_000;
   wallMs = 1_800_000_000_000;
-  level = HIGHEST_LEVEL;
+  /** Logs every edit of a batch instead of its net result, as a reference for the latter. */
+  logsSingleEdits = false;
   db = 0;
   protocol: 2 | 3 = 2;
   rights: Rights = ALL_RIGHTS;
@@ -116,15 +117,17 @@ export class LocalRedis {
   #run(batches: readonly (readonly Unit[])[], mode: 'round' | 'read'): BatchResult[] {
     const { store, logMs, wallMs, changeLog, freeSpace, limits } = this;
     this.events = [];
+    const draft = new Draft(store);
+    if (this.logsSingleEdits)
+      draft.encodedSince = (mark) => Draft.prototype.encodedSince.call(draft, mark);
     const executor = new BatchExecutor({
       state: store,
-      draft: new Draft(store),
+      draft,
       mode,
       logMs,
       wallMs,
       changeLog,
       freeSpace,
-      level: this.level,
       node: this,
       noteUse: this.noteUse,
       random: () => (hashKey(String(this.#randomCount++)) >>> 0) / 2 ** 32,
@@ -148,7 +151,7 @@ export class LocalRedis {
     });
     if (mode === 'round') {
       for (const { effects } of entries)
-        store.beginEffects(effects, this.index++, this.level).run(Infinity);
+        store.beginEffects(effects, this.index++, HIGHEST_LEVEL).run(Infinity);
       if (store.hasUnstartedTtls) this.advance(0);
     }
     return answers;

@@ -3,7 +3,6 @@
 import { expect, test } from 'vitest';
 
 import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
-import { LARGE_DATA_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
 import { PagedString } from '../../../src/core/logic/kv/model/paged-string.js';
 import {
   ChangeHistory,
@@ -122,14 +121,14 @@ test('scattered writes take a bounded share of memory, and copy the string rarel
   expect(sizes.filter((size) => size === 0).length).toBeLessThan(5);
 });
 
-test('a copy of a long string is independent, and logs no bytes from level 6 on', () => {
+test('a copy of a long string is independent, and logs no bytes', () => {
   const redis = new LocalRedis();
   redis.run('SET', 'a', LONG, 'EX', '100');
   redis.exec(['APPEND', 'a', '1'], ['COPY', 'a', 'b'], ['APPEND', 'a', '2'], ['MOVE', 'a', '1']);
   expect(redis.effectBytes).toBeLessThan(100);
   expect(redis.store.get('b')!.value).toEqual({ kind: 'text', value: `${LONG}1` });
-  Object.assign(redis, { db: 1, level: LARGE_DATA_LEVEL }).run('RENAME', 'a', 'c');
-  expect(redis.effectBytes).toBeGreaterThan(LONG.length);
+  Object.assign(redis, { db: 1 }).run('RENAME', 'a', 'c');
+  expect(redis.effectBytes).toBeLessThan(100);
   expect([redis.run('GET', 'c'), redis.run('TTL', 'c')]).toEqual([bulk(`${LONG}12`), ':100\r\n']);
 });
 

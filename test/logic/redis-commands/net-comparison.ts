@@ -1,10 +1,9 @@
-/** Runs the same random batches at a level with net results, and at one with single edits. */
+/** Runs the same random batches with net results, and with single edits. */
 
 import assert from 'node:assert/strict';
 
 import {
-  LARGE_DATA_LEVEL,
-  RECOVERY_LEVEL,
+  HIGHEST_LEVEL,
   SETTINGS_DATABASE,
 } from '../../../src/core/logic/kv/model/format-constants.js';
 import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
@@ -59,10 +58,10 @@ class Side {
   readonly #follower = new RedisState();
   readonly #nativeChanges: unknown[] = [];
 
-  constructor(level: number, eventFlags: string) {
+  constructor(logsSingleEdits: boolean, eventFlags: string) {
     const setting = [set(STORED_SETTINGS.eventFlags.key, eventFlags, SETTINGS_DATABASE)];
-    this.leader.level = level;
-    this.leader.store.beginEffects(encodeEffects(setting), 0, this.leader.level).run(Infinity);
+    this.leader.logsSingleEdits = logsSingleEdits;
+    this.leader.store.beginEffects(encodeEffects(setting), 0, HIGHEST_LEVEL).run(Infinity);
     const note = (...change: unknown[]) => this.#nativeChanges.push(change);
     this.#follower.store.observe({ ...NO_OBSERVER, onPut: note, onDelete: note, onTouch: note });
   }
@@ -99,10 +98,7 @@ class Side {
 export function compareWithSingleEdits(seed: number): void {
   const prng = new Prng(`net results ${seed}`);
   const eventFlags = seed % 2 === 1 ? 'KEAn' : '';
-  const [net, single] = [
-    new Side(RECOVERY_LEVEL, eventFlags),
-    new Side(LARGE_DATA_LEVEL, eventFlags),
-  ];
+  const [net, single] = [new Side(false, eventFlags), new Side(true, eventFlags)];
   let savedBytes = 0;
   for (let round = 0; round < ROUND_COUNT; round++) {
     const batches = [randomBatch(prng), randomBatch(prng)];

@@ -1,4 +1,4 @@
-/** From feature level 6 on, the log holds each key's net result for a batch (G53, G54). */
+/** The log holds each key's net result for a batch (G53, G54). */
 
 import { expect, test } from 'vitest';
 

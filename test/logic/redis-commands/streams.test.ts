@@ -83,19 +83,6 @@ describe('a consumer', () => {
     redis.advance(7);
     expect(timesOf(redis)).toEqual([7, 7]);
   });
-
-  it('has one time below feature level 5, which older nodes can store', () => {
-    const redis = withGroup();
-    redis.level = 4;
-    redis.run(...POLL);
-    expect(redis.effectBytes).toBe(0);
-    redis.run(...words('XGROUP CREATECONSUMER s g ann'));
-    expect(timesOf(redis)).toEqual([0, 0]);
-    redis.advance(10);
-    redis.run(...POLL.with(-1, '0'));
-    redis.advance(5);
-    expect(timesOf(redis)).toEqual([5, 5]);
-  });
 });
 
 describe('a stream', () => {

@@ -10,7 +10,6 @@ import {
   LARGE_DATA_LEVEL,
   MAX_LONG_TTL_MS,
   MAX_TTL_MS,
-  REDIS_LEVEL,
 } from '../../../src/core/logic/kv/model/format-constants.js';
 import {
   checkOperation,
@@ -181,13 +180,6 @@ test('a native write keeps an absolute time only if it keeps the expiry', () => 
   expect(run(redis, 'PEXPIRETIME k')).toBe(`:${AT}`);
   transact(redis, { kind: 'touch', key: 'k', ttlMs: 50, condition: undefined });
   expect(run(redis, 'PEXPIRETIME k')).toBe(`:${redis.wallMs + 50}`);
-});
-
-test('an absolute time does not raise the feature level, but a long TTL does', () => {
-  const redis = Object.assign(new LocalRedis(), { level: REDIS_LEVEL });
-  run(redis, `SET k 1 PXAT ${AT}`, `PEXPIRE other ${20 * YEAR_MS}`, `SET j 1 PX ${MAX_TTL_MS}`);
-  expect(redis.store.unixTimeOf('k')).toBeUndefined();
-  expect(() => run(redis, `PEXPIRE k ${MAX_TTL_MS + 1}`)).toThrow('needsLevel');
 });
 
 test('an import can put a string with the longest TTL, which needs level 5', () => {

@@ -236,7 +236,7 @@ it('a user with several prefixes finds its library under the recorded name of it
     put(`functions ${owner}`, 'answer', '4fea9872a124042560e416fe549a3f6762fe9afb shop'),
   ];
   const redis = new LocalRedis();
-  redis.store.beginEffects(encodeEffects(stored), 0, redis.level).run(Infinity);
+  redis.store.beginEffects(encodeEffects(stored), 0, 7).run(Infinity);
   const prefixes = ['shop:', '\xc3\xa9:', 'cart:'];
   redis.rights = { mayWrite: true, userName: 'shop', db: 4, isFlushDenied: true, prefixes };
   redis.db = 4;

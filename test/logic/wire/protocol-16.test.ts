@@ -2,8 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { bodyForVersion, versionOfRequest } from '../../../src/core/logic/wire/requests.js';
+import { encodeHelloReply } from '../../../src/core/logic/wire/handshake-codec.js';
 import { readRoot } from '../../style/sources.js';
+import { bodyOf } from './frames.js';
 import { reply, request } from './protocol-samples.js';
 
 const ballot = 'c2.n7.p0@3';
@@ -22,15 +23,21 @@ const SAMPLES = {
   followedBallotReply: reply({ kind: 'followedBallot', ballot }),
 };
 
+it('a node accepts a client with the recorded bytes', () => {
+  const reply = {
+    kind: 'accepted',
+    version: 16,
+    clusterId: new Uint8Array(16),
+    pid: 2,
+    appliedIdx: 3,
+    leader: 1,
+  } as const;
+  const body = bodyOf(encodeHelloReply(reply));
+  expect(Buffer.from(body).toString('hex')).toBe(`0110${'00'.repeat(16)}02030100`);
+});
+
 it.each(Object.entries(SAMPLES))('%s has the recorded bytes', (name, sample) => {
   const line = `${name} ${Buffer.from(sample.bytes).toString('hex')}`;
   expect(readRoot('test/fixtures/protocol-16.txt').split('\n')).toContain(line);
   expect(sample.decode(sample.bytes)).toEqual(sample.value);
-});
-
-it('an older node gets an ordinary read, and neither of the new requests', () => {
-  expect(bodyForVersion({ ...read, ballot }, 15)).toEqual(read);
-  expect(bodyForVersion({ ...read, ballot }, 16)).toEqual({ ...read, ballot });
-  for (const kind of ['confirmLeader', 'followedBallot'] as const)
-    expect(versionOfRequest({ kind })).toBe(16);
 });

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 
 import { DECLARATIONS } from '../../../src/core/logic/kv/operations/index.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
 import { REQUESTS } from '../../../src/core/logic/wire/requests.js';
 import { REPLIES } from '../../../src/core/logic/wire/server-reply-codec.js';
 
@@ -11,11 +10,6 @@ it('gives each request kind and each response kind its own code', () => {
   const requests = [RELAY_MARKER, ...Object.values(REQUESTS).map(({ code }) => code)];
   const replies = Object.values(REPLIES).map(({ code }) => code);
   for (const codes of [requests, replies]) expect([...new Set(codes)]).toEqual(codes);
-});
-
-it('has no request kind that needs a version above the highest one', () => {
-  const versions = Object.values(REQUESTS).map(({ sinceVersion }) => sinceVersion);
-  expect(Math.max(...versions)).toBeLessThanOrEqual(PROTOCOL_VERSIONS.highest);
 });
 
 it('names no request kind like an operation, because Client.send takes both', () => {

@@ -16,33 +16,33 @@ import type { Client } from '../../../src/core/runtime/client/index.js';
 import { labStatus, type Lab } from '../../support/lab-status.js';
 
 /** Three upgraded nodes at level 6, which all report `shared`. */
-function upgradeIn(lab: Partial<Lab> = {}, shared: object = {}, release = '0.8.0') {
-  const upgraded = { version: '0.8.0', highestLevel: 8, store: { level: 6 }, ...shared };
+function upgradeIn(lab: Partial<Lab> = {}, shared: object = {}, release = '0.11.0') {
+  const upgraded = { version: '0.11.0', highestLevel: 8, store: { level: 6 }, ...shared };
   const says = [1, 2, 3].map((pid) => [pid, { ...upgraded, ...lab.says?.[pid] }] as const);
   const all = Object.fromEntries(says) as Record<number, Partial<NodeStatus>>;
   return upgradeOf(labStatus({ nodes: 3, leader: 1, ...lab, says: all }), release);
 }
 
-it('an upgrade can be rolled back until it is finished', () => {
-  expect(upgradeLines(upgradeIn()).at(-1)).toContain('possible, to release 0.5.0');
+it('a rollback is offered only to a supported release, whatever the level', () => {
+  expect(upgradeLines(upgradeIn()).at(-1)).toContain('possible, to release 0.10.0');
   expect(upgradeToJson(upgradeIn())).toMatchObject({ canRollBack: true, canFinish: true });
-  const finished = upgradeIn({}, { store: { level: 8 } });
-  expect(upgradeToJson(finished)).toMatchObject({ level: 8, canRollBack: false, canFinish: false });
+  const oldest = upgradeIn({}, { version: '0.10.0' }, '0.10.0');
+  expect(upgradeToJson(oldest)).toMatchObject({ canRollBack: false, oldestRelease: '0.10.0' });
 });
 
-it.each(['0.9.0', '0.10.0'])(
+it.each(['0.11.0', '0.100.0'])(
   'release %s without a new level can be rolled back, and names the older nodes',
   (version) => {
     const archive = { reportAgeMs: 5, isArchiverOlder: false };
     const shared = { version, store: { level: 8 }, archive };
-    const mixed = upgradeIn({ says: { 2: { version: '0.8.0' } } }, shared, version);
+    const mixed = upgradeIn({ says: { 2: { version: '0.10.0' } } }, shared, version);
     expect(upgradeToJson(mixed)).toMatchObject({
       canRollBack: true,
       canFinish: false,
       nodes: [{ isOlder: false }, { isOlder: true }, { isOlder: false }],
     });
     expect(upgradeLines(mixed).join()).toMatch(
-      /archiver +0.8.0 or later.*possible, to release 0.8.0/,
+      /archiver +supports level 8.*possible, to release 0.10.0/,
     );
     expect(JSON.stringify(nextUpgradeStep(mixed))).toContain('runs an older omnikv');
     expect(nextUpgradeStep(upgradeIn({}, shared, version))).toBeUndefined();
@@ -50,7 +50,7 @@ it.each(['0.9.0', '0.10.0'])(
 );
 
 it('an older node that supports the highest level does not prevent the end of an upgrade', () => {
-  expect(obstacleToFinish(upgradeIn({}, {}, '0.9.0'))).toBeUndefined();
+  expect(obstacleToFinish(upgradeIn({}, {}, '0.12.0'))).toBeUndefined();
 });
 
 it('a rollback is not promised without a leader, because the nodes that answer may be behind', () => {

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { ConditionFailedError } from '../../../src/core/runtime/client/index.js';
 import { errorIdOf } from '../../../src/core/base/errors.js';
-import type { Operation } from '../../../src/core/entry-points/compat/client-types.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
 import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
 import { always, answerOf, FakeCluster, inTurn, refused } from './fake-cluster.js';
 
@@ -58,7 +58,7 @@ describe('the calls', () => {
     expect(await time.until(client.increment('other', 7n))).toBe(7n);
     const six = { kind: 'u64', value: 6n } as const;
     const swap = { kind: 'compareAndSet', key: 'key', expected: six, replacement: text('six') };
-    const change = () => time.until(client.change(swap as Operation));
+    const change = () => time.until(client.send(swap as Operation));
     expect(await change()).toEqual({ kind: 'swapped', version: 5 });
     expect(await change()).toMatchObject({ kind: 'conditionFailed', actual: { version: 5 } });
     expect(await time.until(client.delete(['key', 'other', 'none']))).toBe(2);

@@ -7,16 +7,23 @@ import {
   parseHistory,
   type HistoryEntry,
 } from '../../../src/core/tools/checker/index.js';
-import { startRecording } from '../../../src/core/tools/checker/recording.js';
-import { recordHistory } from '../../../src/core/entry-points/compat/client.js';
-import type { Client } from '../../../src/core/entry-points/compat/client-types.js';
+import {
+  startRecording,
+  type RecordHistoryOptions,
+} from '../../../src/core/tools/checker/recording.js';
+import { Client } from '../../../src/core/runtime/client/client.js';
+import { Handle } from '../../../bench/omnikv/handle.js';
 import { DrivenTime } from './driven-time.js';
 import { FakeCluster } from './fake-cluster.js';
 
 interface Recording {
   readonly cluster: FakeCluster;
-  readonly client: Client;
+  readonly client: Handle;
   readonly entries: () => readonly HistoryEntry[];
+}
+
+function recordHistory({ sender }: Handle, options: RecordHistoryOptions): Handle {
+  return new Handle(startRecording(options)(new Client(sender)).sender);
 }
 
 function record(): Recording {
@@ -50,7 +57,7 @@ describe('a recorded handle', () => {
     await client.put('a', 5n);
     expect(await client.increment('a')).toBe(6n);
     expect((await client.get('a'))?.value).toEqual({ kind: 'u64', value: 6n });
-    await client.change({
+    await client.send({
       kind: 'compareAndSet',
       key: 'a',
       expected: u64(6n),
@@ -78,7 +85,7 @@ describe('a recorded handle', () => {
     await client.put('a', text('x'));
     await expect(client.put('a', 1n, { ifAbsent: true })).rejects.toThrow('another value');
     await expect(client.put('a', 1n, { ifVersion: 99 })).rejects.toThrow('another value');
-    await client.change({
+    await client.send({
       kind: 'compareAndSet',
       key: 'b',
       expected: u64(1n),

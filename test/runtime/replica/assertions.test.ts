@@ -75,13 +75,12 @@ describe('an effect', () => {
     ['that flushes under a prefix', { kind: 'clear', db: 1 }, { prefixes: ['app:'] }],
     ['that swaps despite --no-flush', { kind: 'swap', db: 1, otherDb: 2 }, { isFlushDenied: true }],
   ])('%s breaks G12', (_, effect, rights) => {
-    expect(() => assertEffect(effect, { ...ALL_RIGHTS, ...rights }, 6)).toThrow('(G12)');
+    expect(() => assertEffect(effect, { ...ALL_RIGHTS, ...rights })).toThrow('(G12)');
   });
 
-  it("may expire or evict a key beyond its user's rights, but evicts only from level 5 on", () => {
+  it("may expire or evict a key beyond its user's rights", () => {
     const reader = { mayWrite: false, prefixes: ['app:'], db: 0 };
-    assertEffect({ ...drop, isExpired: true }, reader, 4);
-    assertEffect({ ...drop, isEvicted: true }, reader, 5);
-    expect(() => assertEffect({ ...drop, isEvicted: true }, reader, 4)).toThrow('(O4)');
+    assertEffect({ ...drop, isExpired: true }, reader);
+    assertEffect({ ...drop, isEvicted: true }, reader);
   });
 });

@@ -10,8 +10,6 @@ import type {
   ClientRequestBody,
   ServerReplyBody,
 } from '../../../src/core/logic/wire/client-messages.js';
-import { REDIS_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
 import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 
 export const DAY_MS = 86_400_000;
@@ -21,8 +19,6 @@ class Host {
   saveCount = 0;
   /** If false, background writes of the anchor are lost, as in a power cut. */
   keepsWrites = true;
-  /** The node runs release 0.3.0. */
-  isOlder = false;
   wallOffsetMs = 1_700_000_000_000;
   bootCount = 0;
   bootedAtMs = 0;
@@ -33,15 +29,13 @@ class Host {
 export interface DowntimeOptions {
   readonly nodeCount?: number;
   readonly distances?: SnapshotDistances;
-  readonly olderPids?: readonly number[];
 }
 
 export class DowntimeWorld {
   readonly world: ReplicaWorld;
   readonly #hosts = new Map<number, Host>();
 
-  constructor({ nodeCount = 3, distances, olderPids = [] }: DowntimeOptions = {}) {
-    for (const pid of olderPids) this.host(pid).isOlder = true;
+  constructor({ nodeCount = 3, distances }: DowntimeOptions = {}) {
     this.world = new ReplicaWorld(nodeCount, distances, {}, (pid, scheduler) =>
       this.#optionsOf(pid, scheduler),
     );
@@ -193,8 +187,7 @@ export class DowntimeWorld {
     return {
       ports: { clock, scheduler, logger: silentLogger },
       wallMs: () => hostTime().wallMs,
-      versionOf: (peer) => (this.host(peer).isOlder ? REDIS_VERSION : PROTOCOL_VERSIONS.highest),
-      downtime: host.isOlder ? undefined : { store, hostTime },
+      downtime: { store, hostTime },
     };
   }
 }

@@ -565,25 +565,6 @@ describe('an ordinary election', () => {
   });
 });
 
-describe('a cluster with nodes of an earlier release', () => {
-  it('counts an outage if a quorum of the nodes is new', () => {
-    const probe = new DowntimeWorld().world.elect().pid;
-    const older = probe === 1 ? 2 : 1;
-    const { cluster, expectOnTime } = started({ olderPids: [older] });
-    cluster.outage(HOUR_MS);
-    expectOnTime();
-  });
-
-  it('counts nothing, and does not wait, if only one node is new', () => {
-    const probe = new DowntimeWorld().world.elect().pid;
-    const { cluster, lateMs } = started({ olderPids: [1, 2, 3].filter((pid) => pid !== probe) });
-    cluster.outage(HOUR_MS);
-    const fromMs = cluster.nowMs;
-    expect(lateMs()).toBeGreaterThanOrEqual(HOUR_MS);
-    expect(cluster.nowMs - fromMs).toBeLessThan(1_000);
-  });
-});
-
 describe('time that a leader loses', () => {
   function stalled(ms = 30_000) {
     const state = started();

@@ -147,11 +147,3 @@ export function countsUnderTheQuota(): void {
   const lines = ['HEXPIRE h 9 FIELDS 1 b', 'HEXPIRE h 99 FIELDS 1 a', 'HGETDEL h FIELDS 1 a'];
   assert.deepEqual(lines.map(ask), ['-OOM', ':1', '1']);
 }
-
-export function needsLevel6OnlyForATtl(): void {
-  const { redis, ask } = local();
-  redis.level = 5;
-  assert.deepEqual(['HSETEX h FIELDS 1 a 1', 'HPERSIST h FIELDS 1 a'].map(ask), [':1', ':-1']);
-  for (const line of ['HEXPIRE h 9 FIELDS 1 a', 'HSETEX h EX 9 FIELDS 1 a 1'])
-    assert.throws(() => ask(line), /needsLevel/);
-}

@@ -22,5 +22,4 @@ describe('a field with a TTL', () => {
     scenarios.isNotReadLateBehindABacklog,
   );
   it('counts under the quota', scenarios.countsUnderTheQuota);
-  it('needs feature level 6, unlike a field without one', scenarios.needsLevel6OnlyForATtl);
 });

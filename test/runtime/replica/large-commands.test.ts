@@ -2,13 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import {
-  LARGE_DATA_LEVEL,
-  MAX_REDIS_VALUE_BYTES,
-  REDIS_LEVEL,
-} from '../../../src/core/logic/kv/model/format-constants.js';
+import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
 import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
-import { REDIS_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { chunksOf, loadChunks } from '../../logic/kv/redis/redis-state.js';
 import * as scenarios from './large-command-scenarios.js';
@@ -110,21 +105,6 @@ it('a long range is removed exactly, although it is applied in steps', () => {
     '*2\r\n$3\r\n998\r\n$3\r\n999',
     '*2\r\n$1\r\n0\r\n$3\r\n999',
   ]);
-});
-
-it('O8: a large value raises the level on first need, and fails alone while a node is older', () => {
-  let version = REDIS_VERSION;
-  const world = new RedisWorld({ versionOf: () => version });
-  const large = command('SET', 'a', 'x'.repeat(MAX_VALUE_BYTES + 1));
-  expect(repliesOf(world.write('INCR n', large))).toEqual([
-    ':1',
-    expect.stringMatching(/older omnikv/),
-  ]);
-  expect(world.leader.stateMachine.level).toBe(REDIS_LEVEL);
-  version += 1;
-  world.mend();
-  expect(repliesOf(world.write(large))).toEqual(['+OK']);
-  expect(world.leader.stateMachine.level).toBe(LARGE_DATA_LEVEL);
 });
 
 it('a command that the value limit, the memory or the disk does not allow names the cause', () => {

@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 
 import { DEFAULT_REDIS_WORK_LIMIT, REDIS_CEILING_MS } from '../../../src/core/base/limits.js';
 import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { increment } from '../../support/replica-world.js';
 import { costly, CostlyWorld, type Cost } from './costly-world.js';
@@ -52,19 +51,6 @@ describe('the budget of a command (G13)', () => {
     expect(replyOf(world, { ...BACKLOG, ms: 0, user })).toContain('for a minute');
     world.scheduler.advance(10_000);
     expect(replyOf(world, { ...BACKLOG, ms: 0, user })).toContain('done');
-  });
-
-  it('ends within the 20 s for which an older peer waits', () => {
-    const world = new CostlyWorld({ versionOf: () => 10 });
-    expect(replyOf(world, { ...ENDLESS, makesProgress: true })).toContain('within 15 s');
-    expect(Math.max(...world.notices)).toBe(20_000);
-  });
-
-  it('is not shortened by a peer whose link has just closed', () => {
-    let version: number | undefined = PROTOCOL_VERSIONS.highest;
-    const world = new CostlyWorld({ versionOf: () => version });
-    version = undefined;
-    expect(replyOf(world, { ...ENDLESS, makesProgress: true })).toContain('within 28 s');
   });
 
   it('is a hard limit if work_limit is below the default', () => {

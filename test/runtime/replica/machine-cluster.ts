@@ -6,10 +6,13 @@ import { MachineApplication } from '../../../src/core/logic/machine/machine-appl
 import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
 import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
 import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import { oneShot, writeOldLog } from './old-log.js';
 
 export interface MachineClusterOptions {
   /** The protocol version that the nodes assume of each other. */
   readonly version?: number | undefined;
+  /** The commands in a log of feature level 3, from which the cluster starts. */
+  readonly oldCommands?: readonly unknown[];
   readonly snapshotBytes?: number | undefined;
 }
 
@@ -31,6 +34,14 @@ export function machineCluster(
       return { stateMachine: new KvStateMachine(undefined, applications.get(pid)) };
     },
   );
+  if (options.oldCommands !== undefined) {
+    const commands = options.oldCommands.map((command) => encodeData(command));
+    writeOldLog(
+      world,
+      commands.map((command, at) => oneShot(at, { kind: 'apply', command })),
+    );
+    world.mend();
+  }
   const leader = world.elect();
   world.ticks(3);
   const send = (node: ReplicaNode, command: unknown): (() => unknown) => {

@@ -5,10 +5,6 @@ import assert from 'node:assert/strict';
 import { SHED_MESSAGE } from '../../../src/core/logic/kv/operations/machine.js';
 import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
 import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import {
-  PROTOCOL_VERSIONS,
-  RECOVERY_VERSION,
-} from '../../../src/core/logic/wire/handshake-codec.js';
 import type { ReplicaNode } from '../../support/replica-world.js';
 import { answerOf, machineCluster, type MachineClusterOptions } from './machine-cluster.js';
 
@@ -199,15 +195,9 @@ export function snapshotsKeepFailures(): void {
 }
 
 export function upgradeStartsTheRecords(): void {
-  const cluster = shopCluster({ version: RECOVERY_VERSION });
-  const { world, leader, followers, older, peers, order, ordersOf } = cluster;
-  assert.deepEqual([order('bad'), order('lamp')], [`node ${leader.pid} rejects bad`, 1]);
-  peers.version = PROTOCOL_VERSIONS.highest;
-  world.mend();
+  const cluster = shopCluster({ oldCommands: ['bad', 'lamp'] });
+  const { world, leader, followers, older, order, ordersOf } = cluster;
   assert.equal(order('desk'), 2);
-  assert.equal(leader.stateMachine.level, 3);
-  leader.ask({ kind: 'finishUpgrade', level: 7 });
-  world.ticks(5);
   older.add(leader.pid);
   assert.equal(order('new chair'), `node ${leader.pid} is too old`);
   // The replay reads the records before it has applied the failure that has none.

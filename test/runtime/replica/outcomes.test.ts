@@ -10,7 +10,6 @@ import {
   MAX_RECORDED_FAILURES,
   SHED_MESSAGE,
 } from '../../../src/core/logic/kv/operations/machine.js';
-import { RECOVERY_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
 import { commandFailure } from '../../../src/core/runtime/embedded/calls.js';
 import type { ReplicaNode } from '../../support/replica-world.js';
 import * as scenarios from './outcome-scenarios.js';
@@ -32,7 +31,10 @@ describe('with older code on some nodes', () => {
     ['a command without a record is left to the next leader', scenarios.unrecordedCommandWaits],
     ['a retry gets the recorded failure from any leader', scenarios.retriesGetTheRecordedOutcome],
     ['a snapshot and the log after it keep all failures', scenarios.snapshotsKeepFailures],
-    ['an existing machine agrees once its upgrade is finished', scenarios.upgradeStartsTheRecords],
+    [
+      'a machine with an old log replays its failures, and records new ones',
+      scenarios.upgradeStartsTheRecords,
+    ],
   ])('%s', (_, scenario) => scenario());
 });
 
@@ -98,17 +100,6 @@ describe('the dry run of a leader', () => {
     world.scheduler.advance(60_000);
     expect(announces('chair')).toBe(false);
   });
-});
-
-it('a machine below level 7 writes no record, and runs each command once', () => {
-  const runs: number[] = [];
-  const { leader, order } = shopCluster({
-    version: RECOVERY_VERSION,
-    onApply: (pid) => runs.push(pid),
-  });
-  expect(order('lamp')).toBe(1);
-  expect(runs.toSorted((a, b) => a - b)).toEqual([1, 2, 3]);
-  expect(new Set(kindsIn(leader))).toEqual(new Set(['configure', 'clock', 'oneShot']));
 });
 
 it('a shed command fails as overloaded, and not as if apply had thrown', () => {

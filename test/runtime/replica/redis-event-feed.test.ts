@@ -9,7 +9,6 @@ import {
 import { REDIS_MESSAGE_HISTORY_BYTES } from '../../../src/core/base/limits.js';
 import { EventFeed } from '../../../src/core/runtime/replica/redis/event-feed.js';
 import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
-import { bodyForVersion, versionOfRequest } from '../../../src/core/logic/wire/requests.js';
 
 const LONG_KEY = 'k'.repeat(60_000);
 const BURST_COUNT = Math.ceil((2 * REDIS_MESSAGE_HISTORY_BYTES) / LONG_KEY.length);
@@ -119,10 +118,4 @@ it('a node that is first asked in the middle of an entry admits that it has miss
   node.feed.submit(waiter, { ...POLL, since: 0, wantsKeys: true, isExtended: true }, undefined);
   Object.assign(node.state, { appliedIdx: 1, isReadable: true });
   expect(node.read('wantsKeys', 0)).toHaveLength(17);
-});
-
-it('a node of protocol 10 is asked for messages without notifications, and never for all changes', () => {
-  const poll = { ...POLL, since: 0, isExtended: true } as const;
-  expect(versionOfRequest(bodyForVersion({ ...poll, wantsMessages: true }, 10))).toBe(10);
-  expect(versionOfRequest(bodyForVersion({ ...poll, wantsKeys: true }, 10))).toBe(11);
 });

@@ -1,9 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { STAGING_LEASE_MS, STAGING_TAKEOVER_MS } from '../../../src/core/base/limits.js';
-import { RECOVERY_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
 import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { RECOVERY_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
 import { chunksOf, loadChunks } from '../../logic/kv/redis/redis-state.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { range } from './cache-world.js';
@@ -77,11 +75,10 @@ describe('an exchange', () => {
 });
 
 describe('G50: the staging area', () => {
-  it('is hidden, survives FLUSHALL, and needs level 6', () => {
-    const world = staged({ versionOf: () => RECOVERY_VERSION });
+  it('is hidden, and survives FLUSHALL', () => {
+    const world = staged();
     expect(world.run(0, 'LLEN jobs', 'FLUSHALL', 'DBSIZE')).toEqual([':1', '+OK', ':0']);
     expect(world.status).toMatchObject({ phase: 'staging', keys: 2 });
-    expect(world.leader.stateMachine.level).toBe(RECOVERY_LEVEL);
   });
 
   it('passes to another replacement only when its lease is no longer renewed', () => {
@@ -132,8 +129,8 @@ describe('G51: a full store', () => {
     },
   );
 
-  it.each([14, 15])('counts the digits of a staged text, with protocol %i', (version) => {
-    const world = new ReplacingWorld({ versionOf: () => version });
+  it('counts the digits of a staged text', () => {
+    const world = new ReplacingWorld();
     world.run(0, 'SET a 123456');
     world.setPolicy('noeviction', 0, world.usedBytes);
     world.begin();

@@ -6,7 +6,6 @@ import {
   decodeResults,
   type BatchResult,
 } from '../../../src/core/logic/redis-commands/batch/results.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 
@@ -21,7 +20,7 @@ export class RedisWorld extends ReplicaWorld {
     nodeCount = 3,
     distances?: ReplicaWorld['distances'],
   ) {
-    super(nodeCount, distances, { versionOf: () => PROTOCOL_VERSIONS.highest, ...options });
+    super(nodeCount, distances, options);
     this.elect();
     this.ticks(2);
   }

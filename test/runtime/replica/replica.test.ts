@@ -43,9 +43,9 @@ describe('a replica', () => {
     world.settle();
     expect(leader.replies.get(early[leader.pid - 1] ?? 0)).toEqual({
       kind: 'executed',
-      reply: { kind: 'registered', sessionId: 1 },
+      reply: { kind: 'registered', sessionId: 2 },
     });
-    expect(leader.omniPaxos.getDecidedIdx()).toBe(2);
+    expect(leader.omniPaxos.getDecidedIdx()).toBe(3);
   });
 
   it('makes one append and one flush of all requests of a turn', () => {
@@ -263,7 +263,7 @@ describe('a replica', () => {
     const id = leader.oneShot(1, put('key', 5n));
     world.ticks(5);
     expect(leader.replies.get(id)?.kind).toBe('executed');
-    expect(full!.omniPaxos.getAcceptedIdx()).toBe(1);
+    expect(full!.omniPaxos.getAcceptedIdx()).toBe(2);
     full!.diskRoom = 'enough';
     world.until(() => number(full!, 'key') === 5n, 200);
   });

@@ -164,7 +164,8 @@ describe('a request', () => {
     world.ticks(50);
     for (const node of world.nodes) {
       expect(node.fatal).toEqual([]);
-      expect(node.omniPaxos.getDecidedIdx()).toBe(1);
+      // The limits and the feature level.
+      expect(node.omniPaxos.getDecidedIdx()).toBe(2);
     }
   });
 });
@@ -219,7 +220,7 @@ describe('a read', () => {
       expect(node.replies.get(read)).toMatchObject({
         kind: 'value',
         found: { value: { kind: 'u64', value: 7n } },
-        appliedIdx: 2,
+        appliedIdx: 3,
       });
     }
   });

@@ -68,24 +68,14 @@ describe('stamps (Y1)', () => {
     expect(cluster.stamps).toEqual([START_MS, START_MS - 60_000, START_MS + 1_000]);
   });
 
-  it.each([
-    ['fall with a corrected clock at level 6', 12, 6, START_MS],
-    ['never fall at level 5', 11, 5, START_MS + 60_000],
-  ])('%s', (_, version, level, stampMs) => {
+  it('fall with a corrected clock', () => {
     let wallMs = START_MS + 60_000;
-    const world = new RedisWorld({ versionOf: () => version, wallMs: () => wallMs });
+    const world = new RedisWorld({ wallMs: () => wallMs });
     world.write('SET a 1');
     while (world.answer(world.leader, world.leader.ask(READ)).kind === 'refused');
     wallMs = START_MS;
     world.write('SET a 2');
-    expect(world.leader.stateMachine).toMatchObject({ level, stampMs });
-  });
-
-  it('wait until every node can read them', () => {
-    const world = new RedisWorld({ versionOf: () => 10 });
-    const answer = world.answer(world.leader, world.leader.ask(READ));
-    expect(answer).toMatchObject({ kind: 'refused', code: 'OMNIKV_UPGRADE_PENDING' });
-    expect(world.leader.stateMachine.stampMs).toBe(0);
+    expect(world.leader.stateMachine.stampMs).toBe(START_MS);
   });
 });
 

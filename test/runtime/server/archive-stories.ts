@@ -55,7 +55,7 @@ class Node {
     const { path = `/${id}`, histories = [], holder = 'backup', isConnected = false } = archiver;
     const location = { path, host: 'h', isEncrypted: false };
     const name = id === undefined ? undefined : { id, location, histories };
-    const reporter = { version: name ? 13 : 12, isClosed: !isConnected };
+    const reporter = { version: 16, isClosed: !isConnected };
     await this.watch.recordArchive({ ...HEALTHY, ...archiver }, { name, reporter, holder });
   }
 

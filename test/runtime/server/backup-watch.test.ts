@@ -124,21 +124,11 @@ it('exports no window and no count of gaps without a quorum', async () => {
   ]);
 });
 
-it.each([5, 6])(
-  'warns of an archiver of protocol 11 only above level 5 (level %i)',
-  async (level) => {
-    const { node, watch } = setUp(1_000, level);
-    await watch.record('archive');
-    expect(watch.archive?.error !== null).toBe(level === 6);
-    expect([watch.archive?.ageMs, node.keptFromIdx]).toEqual([0, 3]);
-  },
-);
-
 it('knows of an older archiver until it has gone and a current one has reported', async () => {
   const { start, watch } = setUp();
   const older = { version: 12, isClosed: false };
   await watch.recordArchive(HEALTHY, { reporter: older });
-  expect(start().archive).toMatchObject({ isArchiverOlder: true, error: null });
+  expect(start().archive).toMatchObject({ isArchiverOlder: true });
   await watch.recordArchive(HEALTHY, { name: NAME });
   expect(watch.archive?.isArchiverOlder).toBe(true);
   older.isClosed = true;
@@ -171,7 +161,7 @@ it.each([
   ['the writer itself', true, 0, 'no store'],
 ])("lets no standby overwrite the writer's health: %s", async (_, isWriter, silenceMs, error) => {
   const { node, watch } = setUp();
-  const writer = { version: 15, isClosed: false };
+  const writer = { version: 16, isClosed: false };
   await watch.recordArchive(HEALTHY, { reporter: writer });
   node.nowMs += silenceMs;
   const reporter = isWriter ? writer : { ...writer };

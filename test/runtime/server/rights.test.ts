@@ -44,8 +44,6 @@ const consistency = 'linearizable';
 class Cluster {
   readonly world = new ReplicaWorld(3);
   readonly leader = this.world.elect();
-  /** The protocol version of the clients. */
-  version: number = PROTOCOL_VERSIONS.highest;
   #count = 0;
 
   /** Executes an operation with full rights. */
@@ -62,7 +60,6 @@ class Cluster {
   }
 
   grant(role: Role, prefix = '', ...more: string[]): Caller {
-    if (more.length > 0) this.#finishUpgrade();
     const id = String(++this.#count).padStart(16, '0');
     const offer: ClientOffer = {
       role,
@@ -74,12 +71,6 @@ class Cluster {
     const keyHash = '0'.repeat(64);
     this.change({ kind: 'redeem', id, keyHash, nowMs: 0, address: undefined, abovePid: 0 });
     return { clusterId: '', role, name: offer.name, serial, isLocal: false };
-  }
-
-  #finishUpgrade(): void {
-    const host: Caller = { clusterId: '', role: 'admin', name: 'local', serial: 0, isLocal: true };
-    this.ask(host, { kind: 'finishUpgrade', level: 7 });
-    this.world.until(() => this.leader.stateMachine.level === 7);
   }
 
   /** Returns the ticket. */
@@ -99,7 +90,7 @@ class Cluster {
     let handlers: AcceptedClientHandlers | undefined;
     const connection = {
       caller,
-      version: this.version,
+      version: PROTOCOL_VERSIONS.highest,
       setHandlers: (given: AcceptedClientHandlers) => (handlers = given),
       reply: (reply: ServerReply) => replies.push(reply),
       queue: (reply: ServerReply) => replies.push(reply),
@@ -446,40 +437,6 @@ describe('a certificate from before a restore', () => {
     };
     expect(authenticate(socketOf(OWN_ID), OWN_ID)).toMatchObject({ role });
     expect(authenticate(socketOf(OLD_ID), OWN_ID)).toMatchObject({ problem: 'otherCluster' });
-  });
-});
-
-describe('a client of 0.5.0', () => {
-  const cluster = new Cluster();
-  cluster.version = 12;
-
-  it('can use a credential with several prefixes, but not as a Redis gateway', () => {
-    const [one, several] = [cluster.grant('writer', 'a'), cluster.grant('writer', 'a', 'b')];
-    const redisRead = { kind: 'redisRead', batch: new Uint8Array(0) } as const;
-    const redisWrite = cluster.oneShot({ kind: 'redis', batch: new Uint8Array(0) });
-    for (const body of [redisRead, redisWrite]) {
-      expect([one, several].map((caller) => cluster.isAllowed(caller, body))).toEqual([
-        true,
-        false,
-      ]);
-    }
-    expect(cluster.isAllowed(several, cluster.oneShot(put('b', 1n)))).toBe(true);
-  });
-
-  it('gets only the first prefix in the lists of credentials, invitations and users', () => {
-    const admin = cluster.grant('admin');
-    cluster.grant('reader', 'x', 'y');
-    const user = { role: 'reader', name: 'user', db: 0, ...limitedTo(['x', 'y']) } as const;
-    cluster.change({ kind: 'password', user, passwordHash: '0'.repeat(64), nowMs: 0 });
-    for (const kind of ['accessState', 'users'] as const) {
-      const answer = cluster.ask(admin, { kind });
-      const isState = answer?.kind === 'accessState';
-      const text = JSON.stringify(
-        isState ? [answer.state.grants, answer.state.invitations] : answer,
-      );
-      expect(text).toContain('"prefix":"x"');
-      expect(text).not.toContain('prefixes');
-    }
   });
 });
 

@@ -3,7 +3,6 @@
 import { expect, it } from 'vitest';
 
 import { busyClientLines } from '../../../src/cli/views/draw-busy-clients.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
 import type { ClientTraffic } from '../../../src/core/logic/wire/client-traffic.js';
 import type { GatewayReport } from '../../../src/core/logic/wire/node-status.js';
 import { busyClientsOf } from '../../../src/core/management/admin/status/busy-clients.js';
@@ -11,7 +10,6 @@ import type { ClusterOverview } from '../../../src/core/management/admin/status/
 import { Client, type Request } from '../../../src/core/runtime/client/client.js';
 import { TrafficReports } from '../../../src/core/runtime/server/monitor/traffic-reports.js';
 import { withTraffic } from '../../../src/core/services/redis-gateway/process/report-sinks.js';
-import { until } from '../../support/until.js';
 import { SimulatedCluster } from './simulated-gateway.js';
 
 const pings = (count: number): string[] => Array<string>(count).fill('PING');
@@ -104,25 +102,6 @@ it.each([
 ])('the client %s is shown as %s', (name, label) => {
   const clientTraffic = [{ gateway: 'a', ageMs: 0, clients: [traffic(name, 1)] }];
   expect(busyClientsOf([{ status: { clientTraffic } }])).toMatchObject([{ name, label }]);
-});
-
-it('a node of 0.6.0 still gets the clients', async () => {
-  const kinds: string[] = [];
-  const client = new Client({
-    send: ({ kind }, _options, settle) => {
-      kinds.push(kind);
-      settle.reject(new OmnikvError('OMNIKV_UPGRADE_PENDING', 'too old'));
-    },
-    close: () => undefined,
-  });
-  const place = { client, socket: 'redis.sock', signal: new AbortController().signal };
-  await withTraffic(
-    () => Promise.resolve(),
-    place,
-    () => [traffic('a', 1)],
-  )({} as GatewayReport);
-  await until(() => kinds.length === 2, 'the second request');
-  expect(kinds).toEqual(['gatewayConnections', 'gatewayClients']);
 });
 
 it('an idle gateway sends one empty list, and then nothing', async () => {

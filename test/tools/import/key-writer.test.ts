@@ -187,7 +187,7 @@ describe('small keys, which share transactions,', () => {
 });
 
 describe('packed values', () => {
-  it('give the same keys as the commands of level 5', async () => {
+  it('give the same keys as RPUSH and HSET', async () => {
     const values = [1, 128, 129, 700].map((length) =>
       Array.from({ length }, (_, at) => `${at}\xff`),
     );
@@ -201,17 +201,19 @@ describe('packed values', () => {
       whole(`list${at}`, { type: 'list', value }),
       whole(`hash${at}`, { type: 'hash', value: value.map((field, n) => [field, String(n)]) }),
     ]);
-    const [old, packed] = await Promise.all(
-      [5, 6].map(async (level) => {
-        const local = new LocalImport();
-        const { redis } = local;
-        redis.level = level;
-        redis.run('HSET', 'hash0', 'old', 'field');
-        await local.write(pieces.map((piece) => pack(piece) ?? piece));
-        return [redis.store.usedBytes, ...pieces.map(({ key }) => redis.run('DUMP', key))];
-      }),
-    );
-    expect(packed).toEqual(old);
+    const local = new LocalImport();
+    const plain = new LocalImport().redis;
+    local.redis.run('HSET', 'hash0', 'old', 'field');
+    await local.write(pieces.map((piece) => pack(piece) ?? piece));
+    for (const [at, value] of values.entries()) {
+      plain.run('RPUSH', `list${at}`, ...value);
+      plain.run('HSET', `hash${at}`, ...value.flatMap((field, n) => [field, String(n)]));
+    }
+    const [packed, expected] = [local.redis, plain].map((redis) => [
+      redis.store.usedBytes,
+      ...pieces.map(({ key }) => redis.run('DUMP', key)),
+    ]);
+    expect(packed).toEqual(expected);
     const small = pieces.filter((piece) => pack(piece) !== undefined);
     expect(small.length).toBe(10);
     expect(small.map((piece) => unpack(pack(piece)!))).toEqual(small);

@@ -74,29 +74,8 @@ it('keeps exact sums above a prefix for each key, and marks the sums that may be
   });
 });
 
-it('the deprecated /api/workload finds lists first, shares a few steps between pages, and follows a queue down to 0', async () => {
-  const { redis, state, workload } = setUp(4_500);
-  redis.run('RPUSH', 'queue', 'a', 'b');
-  expect((await workload.figures()).survey).toMatchObject({ keyCount: 2_001, isComplete: false });
-  const { requestCount } = state;
-  await workload.figures();
-  expect(state.requestCount).toBe(requestCount);
-  redis.run('DEL', 'queue');
-  state.nowMs = 1_000;
-  expect((await workload.figures()).longest).toMatchObject([
-    {
-      key: 'queue',
-      trend: [
-        [0, 2],
-        [1_000, 0],
-      ],
-    },
-  ]);
-});
-
 it('a survey that an outage has interrupted does not count as complete', async () => {
   const { state, workload } = setUp(4_500);
-  await workload.figures();
   Object.assign(state, { nowMs: 1_000, isDown: true });
   await expect(workload.tree([])).rejects.toThrow('down');
   Object.assign(state, { nowMs: 2_000, isDown: false });

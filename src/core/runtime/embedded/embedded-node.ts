@@ -18,7 +18,7 @@ import { OmniPaxosConfig } from '../../io/config/omnipaxos-config.js';
 import { formatEndpoint, type Endpoint } from '../../base/endpoint.js';
 import { OmnikvError, reasonOf } from '../../base/errors.js';
 import { KvStateMachine } from '../../logic/kv/index.js';
-import { OPERATOR_LEVEL } from '../../logic/kv/model/format-constants.js';
+import { HIGHEST_LEVEL } from '../../logic/kv/model/format-constants.js';
 import { MAX_MACHINE_STATE_BYTES, TICK_MS } from '../../base/limits.js';
 import { decodeData } from '../../logic/machine/data-codec.js';
 import type { MachineApplication } from '../../logic/machine/machine-application.js';
@@ -177,8 +177,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     checkOptions('finishUpgrade', options);
     try {
       this.#requireRunning();
-      // Level 8 adds nothing for a user's machine, so it would only rule out a rollback.
-      await this.#client.send({ kind: 'finishUpgrade', level: OPERATOR_LEVEL }, options);
+      await this.#client.send({ kind: 'finishUpgrade', level: HIGHEST_LEVEL }, options);
     } catch (error) {
       throw forCaller(error, this.#failure);
     }

@@ -71,9 +71,9 @@ export interface ReplicatedNode<State, Command, Result> extends AsyncDisposable 
   reconfigure(members: readonly number[], options?: CallOptions): Promise<void>;
 
   /**
-   * Gives a cluster that an earlier omnikv created the features of this one, above all the agreement
-   * on which commands have failed. Every member must run this omnikv, and none can return to an
-   * earlier one afterwards. It does nothing if the upgrade is finished, as it is in a new cluster.
+   * Gives a cluster that an earlier omnikv created the features of this one. Every member must run
+   * this omnikv, and none can return to a release without those features afterwards. It does nothing
+   * if the upgrade is finished, as it is in a new cluster.
    */
   finishUpgrade(options?: CallOptions): Promise<void>;
 

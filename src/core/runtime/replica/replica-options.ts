@@ -69,10 +69,7 @@ export interface ReplicaOptions {
   readonly canRelayTo?: (pid: number) => boolean;
   /** Returns false while a snapshot chunk would delay heartbeats to the peer. Default: true. */
   readonly canSendChunkTo?: (pid: number) => boolean;
-  /**
-   * The protocol version of a peer, or undefined if its link has closed. Default: every peer is current,
-   * and the log's feature level (its format version) is raised when an operation first needs it.
-   */
+  /** The protocol version of a peer, or undefined if its link has closed. Default: every peer is current. */
   readonly versionOf?: (pid: number) => number | undefined;
   /** The reader of the advice in rejections. Default: a user at a shell. */
   readonly audience?: Audience;

@@ -55,10 +55,10 @@ export class KeyDraft {
   }
 
   async add(piece: KeyPiece): Promise<void> {
-    const { name, place, keepsExisting, isPacked, run } = this.#options;
+    const { name, place, keepsExisting, run } = this.#options;
     const isNext = piece.key === place.key && piece.part === this.#pieceCount;
     assertRule(isNext, 'G52', 'a draft gets a piece out of order');
-    for (const commands of draftTransactionsOf(piece, name, isPacked)) {
+    for (const commands of draftTransactionsOf(piece, name)) {
       try {
         if (this.#rest === undefined) await this.#append(commands);
       } catch (cause) {
@@ -129,12 +129,8 @@ export class KeyDraft {
 }
 
 /** One transaction that stores a small collection unless its key exists. Then its last answer is null. */
-export function additionOf(
-  pieces: readonly KeyPiece[],
-  name: ByteString,
-  isPacked: boolean,
-): Arguments[] {
-  const commands = pieces.flatMap((piece) => draftTransactionsOf(piece, name, isPacked).flat());
+export function additionOf(pieces: readonly KeyPiece[], name: ByteString): Arguments[] {
+  const commands = pieces.flatMap((piece) => draftTransactionsOf(piece, name).flat());
   return [
     ...commands,
     ['PEXPIRE', name, String(SPARE_MS)],
@@ -143,9 +139,9 @@ export function additionOf(
 }
 
 /** A hash whose fields all expire would look lost, so it has a field with the draft's name until it is published. */
-function draftTransactionsOf(piece: KeyPiece, name: ByteString, isPacked: boolean) {
+function draftTransactionsOf(piece: KeyPiece, name: ByteString) {
   const anchor = hasFieldTtls(piece.content) ? [['HSET', name, name, '']] : [];
-  return transactionsOf(piece, name, isPacked).map((commands) => commands.concat(anchor));
+  return transactionsOf(piece, name).map((commands) => commands.concat(anchor));
 }
 
 function publication(name: ByteString, last: KeyPiece, keepsExisting: boolean): Arguments {

@@ -5,7 +5,6 @@
 
 import { randomBytes } from 'node:crypto';
 
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import { assertRule } from '../../base/assert.js';
 import type { Client, SendOptions } from '../../runtime/client/index.js';
 import type { ByteString } from '../../base/codec/byte-string.js';
@@ -83,7 +82,6 @@ export class KeyWriter {
   readonly #options: WriterOptions;
   readonly #unitOf: typeof unitOf;
   readonly #draftName = `omnikv-import:${randomBytes(8).toString('hex')}`;
-  #mode: WriteMode | undefined;
   #isRestricted: boolean | undefined;
   /** The first pieces of the current key, while it may turn out to be small. */
   #held: KeyPiece[] = [];
@@ -107,8 +105,8 @@ export class KeyWriter {
   }
 
   async write(item: KeyPiece | PackedKey): Promise<void> {
-    const mode = (this.#mode ??= await this.#askForMode());
-    if ('leaf' in item && mode.isPacked && !mode.keepsExisting) {
+    const mode = { keepsExisting: this.#options.keepsExisting === true };
+    if ('leaf' in item && !mode.keepsExisting) {
       this.#previous = undefined;
       this.#add(item, commandsOfPacked(item), workOf(item), item.leaf.length);
     } else await this.#writePiece('leaf' in item ? unpack(item) : item, mode);
@@ -133,13 +131,6 @@ export class KeyWriter {
     if (typeof this.#draft === 'object') await this.#draft.discard();
   }
 
-  async #askForMode(): Promise<WriteMode> {
-    // An older leader does not know the command.
-    const [answer] = await this.#run([unitOf(0, [HIDDEN.canLoad.encode([])])], 0);
-    const isPacked = HIDDEN.canLoad.tryDecode(answer) === true;
-    return { keepsExisting: this.#options.keepsExisting === true, isPacked };
-  }
-
   async #writePiece(piece: KeyPiece, mode: WriteMode): Promise<void> {
     checkSequence(this.#previous, piece);
     this.#previous = piece.isLast ? undefined : { db: piece.db, key: piece.key, part: piece.part };
@@ -157,7 +148,7 @@ export class KeyWriter {
       assertRule(held.length === piece.part + 1, 'G52', 'a transaction lacks a part of its key');
       const commands =
         mode.keepsExisting && !isString
-          ? additionOf(held, await this.#nameOfDraft(piece), mode.isPacked)
+          ? additionOf(held, await this.#nameOfDraft(piece))
           : commandsOf(held, mode);
       const work = held.reduce((sum, each) => sum + workOf(each), 0);
       this.#add(piece, commands, work, isString ? piece.content.value.length : this.#keyBytes);
@@ -208,10 +199,7 @@ export class KeyWriter {
     } else {
       // A scan may repeat a key, whose earlier version must not arrive between these transactions.
       if (piece.part === 0) await this.flush();
-      for (const commands of [
-        ...transactionsOf(piece, piece.key, mode.isPacked),
-        expiryCommands(piece),
-      ]) {
+      for (const commands of [...transactionsOf(piece, piece.key), expiryCommands(piece)]) {
         if (commands.length > 0) await this.#runAlone(piece, commands);
       }
       if (piece.isLast) this.keyCount += 1;

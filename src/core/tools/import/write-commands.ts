@@ -21,8 +21,6 @@ import { leavesOf } from './packed-key.js';
 export interface WriteMode {
   /** Leaves the keys alone that the cluster has. */
   readonly keepsExisting: boolean;
-  /** Whether the cluster accepts packed hashes and lists, which cost it far less than their elements. */
-  readonly isPacked: boolean;
 }
 
 /** A transaction stays far below the limits on its effects, each of which repeats the key. */
@@ -38,10 +36,7 @@ const ADDING = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as con
  * Returns the commands that replace a key by these pieces, which are all that it has. With
  * `keepsExisting`, a string is stored only if its key is missing.
  */
-export function commandsOf(
-  pieces: readonly KeyPiece[],
-  { keepsExisting, isPacked }: WriteMode,
-): Arguments[] {
+export function commandsOf(pieces: readonly KeyPiece[], { keepsExisting }: WriteMode): Arguments[] {
   const last = pieces.at(-1)!;
   const { key, content } = last;
   if (content.type === 'string') {
@@ -53,13 +48,12 @@ export function commandsOf(
   }
   const commands: Arguments[] = [];
   for (const piece of pieces)
-    for (const args of contentCommands(key, piece.content, piece.part === 0, isPacked))
-      commands.push(args);
+    for (const args of contentCommands(key, piece.content, piece.part === 0)) commands.push(args);
   commands.push(...expiryCommands(last));
   return commands;
 }
 
-/** Like `commandsOf`, in a mode that takes packed values and replaces existing keys. */
+/** Like `commandsOf`, for a packed value that replaces an existing key. */
 export function commandsOfPacked(packed: PackedKey): Arguments[] {
   const { key, type, leaf } = packed;
   return [HIDDEN.load.encode([key, type, 'new', leaf]), ...expiryCommands(packed)];
@@ -72,15 +66,9 @@ export function commandsOfPacked(packed: PackedKey): Arguments[] {
 export function transactionsOf(
   { part, content }: KeyPiece,
   key: ByteString,
-  isPacked: boolean,
 ): readonly Arguments[][] {
   const transactions = chunksOf(key, content.value as readonly unknown[]).map((value, at) =>
-    contentCommands(
-      key,
-      { type: content.type, value } as Content,
-      part === 0 && at === 0,
-      isPacked,
-    ),
+    contentCommands(key, { type: content.type, value } as Content, part === 0 && at === 0),
   );
   return transactions.filter((commands) => commands.length > 0);
 }
@@ -104,13 +92,8 @@ export function expiryCommands(piece: KeyPlace & Times): Arguments[] {
   return expiry === undefined ? [] : [[expiry.command, piece.key, expiry.time]];
 }
 
-function contentCommands(
-  key: ByteString,
-  content: Content,
-  isFirst: boolean,
-  isPacked: boolean,
-): Arguments[] {
-  const leaves = isPacked ? leavesOf(content) : undefined;
+function contentCommands(key: ByteString, content: Content, isFirst: boolean): Arguments[] {
+  const leaves = leavesOf(content);
   // A larger hash has an index, which a node must build field by field.
   if (leaves === undefined || (content.type === 'hash' && (leaves.length > 1 || !isFirst)))
     return (isFirst ? creation(key, content) : []).concat(additions(key, content));

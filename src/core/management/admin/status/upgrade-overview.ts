@@ -2,20 +2,23 @@
 
 import { advice, omnikv, UPGRADE_NODES, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
-import { HIGHEST_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import { OLDEST_SUPPORTED_RELEASE } from '../../../base/releases.js';
+import { HIGHEST_LEVEL, LOWEST_SERVED_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { archiveOf } from './archive-health.js';
 import type { ClusterStatus } from './cluster-status.js';
 import { gatewaysOf } from './gateway-overview.js';
 import { storeOf } from './store-usage.js';
 
-/** The first release that reads the data of each feature level, from level 1 on. */
-const FIRST_RELEASES = ['0.1.0', '0.2.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.8.0'];
+/** The oldest supported release that reads the data of each served feature level. */
+const OLDEST_RELEASES: Readonly<Partial<Record<number, string>>> = {
+  [LOWEST_SERVED_LEVEL]: OLDEST_SUPPORTED_RELEASE,
+};
 
 export interface UpgradeOverview {
   /** Undefined unless a leader serves, because only then is no higher level on its way. */
   readonly level: number | undefined;
   readonly highestLevel: number;
-  /** Whether a release before this one reads the data. Not every release adds a level. */
+  /** Whether a supported release before this one reads the data. Not every release adds a level. */
   readonly canRollBack: boolean | undefined;
   readonly nodes: readonly NodeRelease[];
   readonly gateways: readonly { readonly name: string; readonly version: string | undefined }[];
@@ -31,18 +34,17 @@ interface NodeRelease {
   readonly lacksLevel: boolean | undefined;
 }
 
-/** Returns undefined for a level of a later release. */
+/** The oldest release to which a cluster can roll back. Undefined for a level of a later release. */
 export function firstReleaseOf(level: number): string | undefined {
-  return FIRST_RELEASES[level - 1];
+  return OLDEST_RELEASES[Math.max(level, LOWEST_SERVED_LEVEL)];
 }
 
 /** `release` is the version of this program. */
 export function upgradeOf(status: ClusterStatus, release: string): UpgradeOverview {
   const nodes = status.nodes.filter(({ standing }) => standing !== 'removed');
   const leader = nodes.find(({ pid }) => pid === status.leader)?.status;
-  // A leader of release 0.1.0 reports no store, and knows only level 1.
   const isKnown = leader !== undefined && leader.isLoading !== true;
-  const level = isKnown ? (storeOf(status)?.level ?? 1) : undefined;
+  const level = isKnown ? storeOf(status)?.level : undefined;
   const isEarlier = (version = release) =>
     version.localeCompare(release, 'en', { numeric: true }) < 0;
   return {

@@ -6,16 +6,6 @@ function newServers(): Servers<unknown> {
   return new Servers([new MemoryStorage(), new MemoryStorage(), new MemoryStorage()]);
 }
 
-/** Drops fields as a codec does that knows the names of one release only. */
-function without(isDropped: (holder: object, name: string) => boolean) {
-  return (message: Message<unknown>) =>
-    JSON.parse(
-      JSON.stringify(message, function (this: object, name, value: unknown) {
-        return isDropped(this, name) ? undefined : value;
-      }),
-    ) as Message<unknown>;
-}
-
 /** Like a generated decoder, exposes the fields as getters of a prototype. */
 function withGetters(message: Message<unknown>): Message<unknown> {
   const getters = Object.entries(message.body).map(([name, value]) => [
@@ -29,24 +19,10 @@ function withGetters(message: Message<unknown>): Message<unknown> {
   return { ...message, body: Object.create(prototype) as Message<unknown>['body'] };
 }
 
-const NEW_NAMES = ['heartbeatRound', 'readRound', 'followed'];
-
-describe.each([
-  [
-    'only old names',
-    without((holder, name) => NEW_NAMES.includes(name) || (name === 'ballot' && 'n' in holder)),
-  ],
-  [
-    'only new names',
-    without(
-      (holder, name) => ['round', 'leader'].includes(name) || (name === 'n' && 'ballot' in holder),
-    ),
-  ],
-  ['getters', withGetters],
-])('messages with %s', (_, transmit) => {
+describe('messages with getters', () => {
   it('elect a leader, decide, confirm reads and hand over', async () => {
     const servers = newServers();
-    servers.deliver = (message, to) => to.handleIncoming(transmit(message));
+    servers.deliver = (message, to) => to.handleIncoming(withGetters(message));
     await servers.run(100);
     const [leader, follower] = [servers.withRole('leader'), servers.withRole('follower')];
     follower.append('a');
@@ -61,7 +37,7 @@ describe.each([
   });
 });
 
-it('a message that has a field under neither name is rejected, and the server goes on', () => {
+it('a message that lacks a field is rejected, and the server goes on', () => {
   const [server] = newServers().all;
   const message = { configurationId: 1, from: 2, to: 1, body: { kind: 'prepareRequest' } };
   expect(() => server!.handleIncoming(message as Message<unknown>)).toThrow('body.ballot');
