@@ -17,7 +17,7 @@ import { labStatus, type Lab } from '../../support/lab-status.js';
 
 /** Three upgraded nodes at level 6, which all report `shared`. */
 function upgradeIn(lab: Partial<Lab> = {}, shared: object = {}, release = '0.11.0') {
-  const upgraded = { version: '0.11.0', highestLevel: 8, store: { level: 6 }, ...shared };
+  const upgraded = { version: '0.11.0', highestLevel: 9, store: { level: 6 }, ...shared };
   const says = [1, 2, 3].map((pid) => [pid, { ...upgraded, ...lab.says?.[pid] }] as const);
   const all = Object.fromEntries(says) as Record<number, Partial<NodeStatus>>;
   return upgradeOf(labStatus({ nodes: 3, leader: 1, ...lab, says: all }), release);
@@ -30,19 +30,26 @@ it('a rollback is offered only to a supported release, whatever the level', () =
   expect(upgradeToJson(oldest)).toMatchObject({ canRollBack: false, oldestRelease: '0.10.0' });
 });
 
-it.each(['0.11.0', '0.100.0'])(
+it('a cluster of 0.10.0 can be rolled back until its upgrade is finished', () => {
+  const [open, finished] = [8, 9].map((level) => upgradeIn({}, { store: { level } }));
+  expect(upgradeToJson(open!)).toMatchObject({ canRollBack: true, canFinish: true });
+  expect(JSON.stringify(nextUpgradeStep(open!))).toContain('no longer want to roll back');
+  expect(upgradeToJson(finished!)).toMatchObject({ canRollBack: false, oldestRelease: '0.11.0' });
+});
+
+it.each(['0.12.0', '0.100.0'])(
   'release %s without a new level can be rolled back, and names the older nodes',
   (version) => {
     const archive = { reportAgeMs: 5, isArchiverOlder: false };
-    const shared = { version, store: { level: 8 }, archive };
-    const mixed = upgradeIn({ says: { 2: { version: '0.10.0' } } }, shared, version);
+    const shared = { version, store: { level: 9 }, archive };
+    const mixed = upgradeIn({ says: { 2: { version: '0.11.0' } } }, shared, version);
     expect(upgradeToJson(mixed)).toMatchObject({
       canRollBack: true,
       canFinish: false,
       nodes: [{ isOlder: false }, { isOlder: true }, { isOlder: false }],
     });
     expect(upgradeLines(mixed).join()).toMatch(
-      /archiver +supports level 8.*possible, to release 0.10.0/,
+      /archiver +supports level 9.*possible, to release 0.11.0/,
     );
     expect(JSON.stringify(nextUpgradeStep(mixed))).toContain('runs an older omnikv');
     expect(nextUpgradeStep(upgradeIn({}, shared, version))).toBeUndefined();

@@ -7,6 +7,7 @@ import {
   LOWEST_SERVED_LEVEL,
 } from '../../../src/core/logic/kv/model/format-constants.js';
 import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
 import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 import { put, ReplicaWorld } from '../../support/replica-world.js';
 import { entriesOf, oldCluster, writeWaitsForTheLevel } from './old-log.js';
@@ -70,6 +71,28 @@ describe('the leader of an old log', () => {
     world.ticks(5);
     expect(entriesOf(leader)).toEqual([4, 'write', LOWEST_SERVED_LEVEL]);
   });
+});
+
+it('a cluster beside a node of 0.10.0 stays at level 8, until an admin finishes the upgrade', () => {
+  const versions = new Map([[3, PROTOCOL_VERSIONS.lowest as number]]);
+  const versionOf = (pid: number): number => versions.get(pid) ?? PROTOCOL_VERSIONS.highest;
+  const world = new ReplicaWorld(3, undefined, { versionOf }, undefined, [2, 1, 0]);
+  const finish = () => {
+    const leader = world.elect();
+    world.ticks(5);
+    const id = leader.ask({ kind: 'finishUpgrade', level: HIGHEST_LEVEL });
+    world.ticks(5);
+    return leader.replies.get(id);
+  };
+  expect(finish()).toMatchObject({ message: expect.stringContaining('node 3 runs an older') });
+  versions.clear();
+  world.crash(3);
+  world.mend();
+  world.elect().write(put('n', 1n));
+  world.ticks(50);
+  expect(new Set(levelsOf(world))).toEqual(new Set([LOWEST_SERVED_LEVEL]));
+  finish();
+  expect(new Set(levelsOf(world))).toEqual(new Set([HIGHEST_LEVEL]));
 });
 
 it('finishing an upgrade succeeds for a level that was reached, and fails for an unknown one', () => {

@@ -39,6 +39,7 @@ import { accessStateField } from '../kv/model/access.js';
 import {
   HIGHEST_LEVEL,
   LARGE_DATA_LEVEL,
+  LEVEL_9,
   OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_LEVEL,
@@ -88,6 +89,7 @@ const LARGE_DATA_VERSION = 5;
 const RECOVERY_VERSION = 6;
 const OPERATOR_VERSION = 7;
 const TABLE_SWAP_VERSION = 8;
+const LEVEL_9_VERSION = 9;
 const CLUSTER_ID_BYTES = 16;
 const BODY_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
@@ -363,6 +365,7 @@ function writeBody(
 
 function versionOf(head: SnapshotHead): number {
   const level = head.coordination?.level ?? 0;
+  if (level >= LEVEL_9) return LEVEL_9_VERSION;
   if (level >= TABLE_SWAP_LEVEL) return TABLE_SWAP_VERSION;
   if (level >= OPERATOR_LEVEL) return OPERATOR_VERSION;
   if (level >= RECOVERY_LEVEL) return RECOVERY_VERSION;
@@ -414,7 +417,7 @@ function readHead(reader: ByteReader): SnapshotHead {
   const magic = reader.fixedBytes(MAGIC.length);
   if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('not a snapshot: wrong magic number');
   const version = reader.uint();
-  if (version < BASE_VERSION || version > TABLE_SWAP_VERSION) {
+  if (version < BASE_VERSION || version > LEVEL_9_VERSION) {
     throw notKnown(`version ${version} of snapshots`);
   }
   return {

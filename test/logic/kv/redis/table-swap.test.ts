@@ -146,9 +146,12 @@ describe('O5: a recorded log of flushes and exchanges', () => {
     expect(ends).toMatchObject(recorded.digests[level]!.map((digest) => ({ value: { digest } })));
   });
 
-  it('has a snapshot of version 8 with staged rows, which keeps loading', () => {
-    const chunks = recorded.snapshot.map(bytesOf);
+  it.each([8, 9])('has a snapshot of version %i with staged rows, which keeps loading', (level) => {
+    const later = gunzipSync(readFileSync(join(ROOT, 'test/fixtures/level-9/swaps.json.gz')));
+    const hexes = level === 8 ? recorded.snapshot : (JSON.parse(later.toString()) as string[]);
+    const chunks = hexes.map(bytesOf);
     const machine = loadChunks(chunks);
+    expect(machine.level).toBe(level);
     expect(machine.store.staged.usedBytes).toBeGreaterThan(0);
     expect(chunksOf(machine.freeze())).toEqual(chunks);
   });

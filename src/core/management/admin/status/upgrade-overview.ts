@@ -3,7 +3,11 @@
 import { advice, omnikv, UPGRADE_NODES, type Advice } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { OLDEST_SUPPORTED_RELEASE } from '../../../base/releases.js';
-import { HIGHEST_LEVEL, LOWEST_SERVED_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import {
+  HIGHEST_LEVEL,
+  LEVEL_9,
+  LOWEST_SERVED_LEVEL,
+} from '../../../logic/kv/model/format-constants.js';
 import { archiveOf } from './archive-health.js';
 import type { ClusterStatus } from './cluster-status.js';
 import { gatewaysOf } from './gateway-overview.js';
@@ -12,6 +16,7 @@ import { storeOf } from './store-usage.js';
 /** The oldest supported release that reads the data of each served feature level. */
 const OLDEST_RELEASES: Readonly<Partial<Record<number, string>>> = {
   [LOWEST_SERVED_LEVEL]: OLDEST_SUPPORTED_RELEASE,
+  [LEVEL_9]: '0.11.0',
 };
 
 export interface UpgradeOverview {
