@@ -194,3 +194,22 @@ export function evictsForALaterNativeWrite(): void {
   subject.replies();
   assert.equal(world.outcomeOf(id), 'stored');
 }
+
+/** The leader applies the round over several turns, so the deletion frees its space for a moment. */
+export function evictsForANativeWriteDuringARound(): void {
+  const world = new CacheWorld({ redisSliceEffects: 1 });
+  const { leader } = world;
+  const value = 'x'.repeat(1_000);
+  world.setPolicy('allkeys-lru', 1);
+  world.run(1, ...range(20, 10).map((at) => `SET p${at} ${value}`));
+  world.setPolicy('allkeys-lru', 1, world.usedBytes);
+  const [first, second] = [world.newSession(), world.newSession()];
+  for (const { disk } of world.nodes) disk.isFast = false;
+  world.send(leader, first, 1, inDb(1, 'DEL p10 p11'));
+  world.send(leader, second, 1, inDb(1, `MSET p98 ${value} p99 ${value}`));
+  world.settle();
+  const id = leader.write(put('n', 5n));
+  world.settle();
+  world.mend();
+  assert.equal(world.outcomeOf(id), 'stored');
+}

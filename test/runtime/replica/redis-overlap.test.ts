@@ -31,3 +31,7 @@ describe('G9: a round that arrives while another is in flight', () => {
     expect(scenario).not.toThrow();
   });
 });
+
+it('a native write gets its victims while a round that frees and fills space is partly applied (G38)', () => {
+  expect(scenarios.evictsForANativeWriteDuringARound).not.toThrow();
+});

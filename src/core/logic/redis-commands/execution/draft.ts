@@ -37,8 +37,6 @@ export class Draft {
   /** The draft's own effects and its events. */
   readonly #logged: Effect[] = [];
   #sizeBytes = 0;
-  /** The share of the earlier round in the overlay's growth. */
-  readonly earlierGrowthBytes: number;
   overlay: RedisOverlay;
 
   /** The draft encodes its effects into `buffer` until they outgrow it. */
@@ -48,7 +46,6 @@ export class Draft {
     this.#earlier = earlier;
     this.#effects = earlier.effects.slice();
     this.overlay = this.#replay();
-    this.earlierGrowthBytes = this.overlay.growthBytes;
   }
 
   /** Everything that the overlay shows, including the effects of the earlier round. */

@@ -95,7 +95,10 @@ export class Eviction {
   readonly #cleared = new Map<Proposal, Clearance>();
   /** A bound for the growth by the entries of `#ballot` that are not applied yet. */
   #unappliedBytes = Infinity;
-  /** How far the applied state could grow when the turn began. */
+  /**
+   * How far the state could grow when `#unappliedBytes` was last computed, or less. That bound is a net
+   * growth, so the space that one of those entries frees may already belong to a later one (G57).
+   */
   #freeBytes = 0;
   /** `MemoryGuard.isStrained` when the turn began. */
   #isStrained = false;
@@ -154,12 +157,12 @@ export class Eviction {
     if (!ballot || !this.#ballot || !ballotsEqual(ballot, this.#ballot)) this.cancelRound();
     this.#ballot = ballot;
     // Under a steady load the bound only grows, until it causes a round that resets it.
+    const freeBytes = leastOf(this.#headroom());
     if (stateMachine.appliedIdx === consensus.getAcceptedIdx()) {
       this.#cleared.clear();
       this.#unappliedBytes = 0;
-    }
-    const { sizeBytes, memoryBytes, heapBytes } = this.#headroom();
-    this.#freeBytes = Math.min(sizeBytes, memoryBytes, heapBytes);
+      this.#freeBytes = freeBytes;
+    } else this.#freeBytes = Math.min(this.#freeBytes, freeBytes);
     this.#isStrained = this.#options.memoryGuard?.isStrained === true;
   }
 
@@ -212,6 +215,7 @@ export class Eviction {
     if (this.#policies.size === 0) return (this.#evictor = undefined);
     this.cancelRound();
     const headroom = this.#headroom();
+    this.#freeBytes = leastOf(headroom);
     this.#evictor = new RoundEvictor(this.#policies, this.#recency, headroom, evictedEarlier);
     return this.#evictor;
   }
@@ -238,10 +242,8 @@ export class Eviction {
       }
       this.#clearWrites(evictor, { executor, draft, mark }, nowMs);
     }
-    // The bound must still hold when the space that the earlier round frees has become visible (G57).
-    const growthBytes = draft.overlay.growthBytes - Math.min(0, draft.earlierGrowthBytes);
     const takenBytes = evictor.reservedBytes + draft.overlay.stagedBytes;
-    this.#unappliedBytes = Math.max(0, growthBytes) + takenBytes;
+    this.#unappliedBytes = Math.max(0, draft.overlay.growthBytes) + takenBytes;
     return draft.effects.length > mark.effectCount ? draft.encodedSince(mark) : undefined;
   }
 
@@ -331,4 +333,8 @@ export class Eviction {
 
 function operationOf({ command }: Proposal): Operation | undefined {
   return command.kind === 'register' ? undefined : command.operation;
+}
+
+function leastOf({ sizeBytes, memoryBytes, heapBytes }: Headroom): number {
+  return Math.min(sizeBytes, memoryBytes, heapBytes);
 }
