@@ -1,18 +1,20 @@
 /**
  * Searches for a simulator seed that exposes each mutant of the bug bank.
  *
- * Each mutant is compiled into reports/bugbank, and simulated with the seeds 1, 2, 3 and so on, as
- * in the simulator's own tests. A seed that also fails without the mutation proves nothing, and is
- * skipped. --write records the seeds that a test replays in test/bugbank/seeds.ts.
+ * Each mutant is bundled into reports/bugbank, and simulated with the features that it names: first
+ * with its recorded seed, and then with the seeds 1, 2, 3 and so on. A seed that also fails without
+ * the mutation is a bug, and fails the search. --write records the seeds that a test replays in
+ * test/bugbank/seeds.ts.
  *
  * npm run bugbank -- --cap 2000 --only 1,2,3 --minutes 5 --write
  */
 
-import { spawn } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
-import ts from 'typescript';
+import { join, relative, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { execaNode } from 'execa';
+import { build } from 'rolldown';
 import { loadBugBank } from './support/load-bug-bank.js';
 import { readOptions } from './support/options.js';
 
@@ -27,61 +29,61 @@ const root = resolve(import.meta.dirname, '..');
 const place = join(root, 'reports/bugbank');
 const worker = join(import.meta.dirname, 'support/hunt-seeds.js');
 
-function compileAll(directory) {
-  for (const entry of readdirSync(join(root, directory), { recursive: true })) {
-    const file = join(directory, entry);
-    if (!file.endsWith('.ts') || /\.(?:d|test)\.ts$/.test(file)) continue;
-    compile(file, readFileSync(join(root, file), 'utf8'), join(place, 'source'));
-  }
-}
-
-function compile(file, text, to) {
-  const { outputText } = ts.transpileModule(text, {
-    fileName: file,
-    compilerOptions: {
-      module: ts.ModuleKind.ESNext,
-      target: ts.ScriptTarget.ES2022,
-      verbatimModuleSyntax: true,
-    },
+/** Bundles the simulator with these edits of the source, and returns the path of the bundle. */
+async function bundle(name, edits) {
+  const transform = (text, path) => {
+    const own = edits.filter(({ file }) => file === relative(root, path));
+    return own.length === 0 ? undefined : applyEdits(text, own);
+  };
+  const file = join(place, `${name}.mjs`);
+  await build({
+    input: join(root, 'src/core/services/gateway-simulator/index.ts'),
+    platform: 'node',
+    external: /^[^./]/,
+    plugins: [{ name: 'mutant', transform }],
+    output: { file },
   });
-  const path = join(to, file.replace(/\.ts$/, '.js'));
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, outputText);
+  return file;
 }
 
-/** Copies the compiled source, applies the mutant's edits, and returns the copy's directory. */
-function prepare(mutant, applyEdits) {
-  const directory = join(place, `mutant-${mutant.id}`);
-  rmSync(directory, { recursive: true, force: true });
-  cpSync(join(place, 'source/src'), join(directory, 'src'), { recursive: true });
-  for (const file of new Set(mutant.edits.map((edit) => edit.file))) {
-    const edits = mutant.edits.filter((edit) => edit.file === file);
-    compile(file, applyEdits(readFileSync(join(root, file), 'utf8'), edits), directory);
+/** The verdicts of the unchanged source, by features and seed. */
+const controls = new Map();
+let lastControl = Promise.resolve();
+
+/** A thread can run only one seed at a time. */
+function controlOf(seed, features) {
+  const key = `${features} ${seed}`;
+  if (!controls.has(key)) {
+    lastControl = lastControl.then(async () => (await simulateSeed({ seed, features })).verdict);
+    controls.set(key, lastControl);
   }
-  return directory;
+  return controls.get(key);
 }
 
-function hunt(directory, firstSeed = 1n) {
-  return new Promise((done) => {
-    const args = [directory, join(place, 'source'), String(options.cap), String(options.minutes)];
-    const child = spawn(process.execPath, [worker, ...args, String(firstSeed)], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
-    let text = '';
-    child.stdout.on('data', (chunk) => (text += chunk));
-    child.on('close', () => {
-      rmSync(directory, { recursive: true, force: true });
-      done(text === '' ? { kind: 'broken', tried: 0 } : JSON.parse(text));
-    });
+async function hunt({ id, edits, features = [] }) {
+  const file = await bundle(`mutant-${id}`, edits);
+  const { cap, minutes } = options;
+  const job = { file, features, cap, minutes, recorded: Number(SEEDS.get(id) ?? 1n) };
+  const { stdout } = await execaNode(worker, [JSON.stringify(job)], {
+    stderr: 'inherit',
+    reject: false,
   });
+  rmSync(file);
+  if (stdout === '') return { kind: 'broken', tried: 0 };
+  const found = JSON.parse(stdout);
+  if (found.kind !== 'killed') return found;
+  const control = await controlOf(BigInt(found.seed), features);
+  return control.kind === 'passed' ? found : { ...found, ...control, kind: 'unsound' };
 }
 
 function describe(found) {
   switch (found.kind) {
     case 'killed':
-      return `${String(found.tried).padStart(5)}  ${found.name}: ${found.message.slice(0, 90)}`;
+      return `${String(found.seed).padStart(5)}  ${found.name}: ${found.message.slice(0, 90)}`;
     case 'survived':
       return `${String(found.tried).padStart(5)}  NOT KILLED`;
+    case 'unsound':
+      return `    -  SEED ${found.seed} FAILS WITHOUT THE MUTATION: ${found.message}`;
     default:
       return '    -  did not run';
   }
@@ -96,9 +98,8 @@ function record(seeds) {
 }
 
 rmSync(place, { recursive: true, force: true });
-compileAll('src/core');
-writeFileSync(join(place, 'package.json'), '{"type":"module"}');
 const { MUTANTS, applyEdits, SEEDS, isWorthRecording } = await loadBugBank(join(place, 'bank'));
+const { simulateSeed } = await import(pathToFileURL(await bundle('source', [])).href);
 
 const only = options.only === '' ? undefined : new Set(options.only.split(',').map(Number));
 const waiting = MUTANTS.filter(({ id, unseenBySimulator }) =>
@@ -109,7 +110,7 @@ const total = waiting.length;
 
 async function work() {
   for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
-    const found = await hunt(prepare(mutant, applyEdits), mutant.firstSeed);
+    const found = await hunt(mutant);
     results.push({ mutant, found });
     process.stdout.write(`${String(mutant.id).padStart(3)} ${describe(found)}\n`);
   }
@@ -118,7 +119,7 @@ async function work() {
 await Promise.all(Array.from({ length: options.workers }, work));
 results.sort((a, b) => a.mutant.id - b.mutant.id);
 const killed = results.filter(({ found }) => found.kind === 'killed');
-const tried = killed.map(({ found }) => found.tried).sort((a, b) => a - b);
+const tried = killed.map(({ found }) => found.seed).sort((a, b) => a - b);
 process.stdout.write(`\n${killed.length} of ${total} killed`);
 if (tried.length > 0) {
   process.stdout.write(`; seeds: median ${tried[tried.length >> 1]}, most ${tried.at(-1)}`);

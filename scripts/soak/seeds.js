@@ -12,8 +12,6 @@ import { execa } from 'execa';
 import { inRoot } from '../build/files.js';
 import { readOptions } from '../support/options.js';
 
-/** The simulator enables all of its faults and features only above the seeds that the tests use. */
-const FIRST_SEED = 1_000_000;
 const PROPERTY_FILES = `$(git grep -l "from 'fast-check'" 'test/*.test.ts')`;
 const STEPS = [
   (seed) => `node bin/run.js simulate --seeds 100 --first ${seed}`,
@@ -29,7 +27,7 @@ await run('npm run -s build');
 const endMs = performance.now() + minutes * 60_000;
 let count = 0;
 while (count < STEPS.length || performance.now() < endMs) {
-  const command = STEPS[count++ % STEPS.length](randomInt(FIRST_SEED, 2 ** 31));
+  const command = STEPS[count++ % STEPS.length](randomInt(2 ** 31));
   process.stdout.write(`$ ${command}\n`);
   if ((await run(command, { reject: false })).failed) {
     process.stderr.write(`This step failed: ${command}\n`);

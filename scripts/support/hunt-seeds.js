@@ -1,44 +1,35 @@
 /**
- * A worker of scripts/bugbank.js. It simulates one mutant with consecutive seeds until a run fails
- * that passes without the mutation, and prints the result as one line of JSON.
+ * A worker of scripts/bugbank.js. It simulates one mutant until a run fails, and prints the result as
+ * one line of JSON.
  *
- * Arguments: the directories of the mutant and of the unchanged source, the most seeds and the most
- * minutes to spend, and the first seed.
+ * The argument is JSON with the bundle of the mutant, its features, the seed to try first, and the
+ * most seeds and minutes to spend.
  */
 
-import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-const [mutantPlace, sourcePlace, capText, minutesText, firstSeedText] = process.argv.slice(2);
-
-async function simulatorAt(place) {
-  const file = join(place, 'src/core/services/gateway-simulator/index.js');
-  const { simulateSeed } = await import(pathToFileURL(file).href);
-  return simulateSeed;
-}
+const { file, features, recorded, cap, minutes } = JSON.parse(process.argv[2]);
+const { simulateSeed } = await import(pathToFileURL(file).href);
 
 /** Returns the violation that the run found, or undefined if it passed. */
-async function violationOf(simulate, seed) {
+async function violationOf(seed) {
   try {
-    const { verdict } = await simulate({ seed });
+    const { verdict } = await simulateSeed({ seed: BigInt(seed), features });
     return verdict.kind === 'passed' ? undefined : verdict;
   } catch (error) {
     return { name: String(error?.name), message: String(error?.message) };
   }
 }
 
-const mutated = await simulatorAt(mutantPlace);
-const source = await simulatorAt(sourcePlace);
-const endsAtMs = Date.now() + Number(minutesText) * 60_000;
-
 async function hunt() {
+  const endsAtMs = Date.now() + minutes * 60_000;
   let tried = 0;
-  for (let seed = BigInt(firstSeedText); tried < Number(capText) && Date.now() < endsAtMs; seed++) {
+  for (const seed of new Set([recorded, ...Array.from({ length: cap }, (_, at) => at + 1)])) {
+    if (Date.now() >= endsAtMs) break;
     tried += 1;
-    const violation = await violationOf(mutated, seed);
-    if (violation === undefined || (await violationOf(source, seed)) !== undefined) continue;
-    const { name, message } = violation;
-    return { kind: 'killed', tried, seed: String(seed), name, message };
+    const violation = await violationOf(seed);
+    if (violation === undefined) continue;
+    return { kind: 'killed', seed, name: violation.name, message: violation.message };
   }
   return { kind: 'survived', tried };
 }

@@ -5,7 +5,7 @@
  */
 
 import { availableParallelism } from 'node:os';
-import { boolean } from '@oclif/core/flags';
+import { boolean, option } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { omnikv } from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
@@ -20,6 +20,7 @@ import { drawSeed, formatSeed, seedFlag } from '../cli/proof/seeds.js';
 import { describeViolation, SimulationTally } from '../cli/proof/simulation-tally.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/base/errors.js';
+import { FEATURES, type Feature } from '../core/tools/simulator/base/features.js';
 
 const MAX_NODES = 7;
 const MAX_SEEDS = 100_000_000;
@@ -42,12 +43,17 @@ export default class Simulate extends BaseCommand {
     '<%= config.bin %> simulate --seed 1 --nodes 5',
     '<%= config.bin %> simulate --seed 0x2a --for 1s --trace',
     '<%= config.bin %> simulate --seeds 4 --first 100 --json',
+    '<%= config.bin %> simulate --seed 3 --features gateways,old-log --for 1s',
   ];
   static override flags = {
     seed: seedFlag({ name: 'seed', description: 'the seed of a single run (default: random)' }),
     seeds: indexFlag({ description: 'run this many seeds in parallel, until one fails' }),
     first: seedFlag({ name: 'first', description: 'the first seed of --seeds (1)' }),
     nodes: indexFlag({ description: `nodes of the cluster, 1 to ${MAX_NODES} (random)` }),
+    features: option({ options: [...FEATURES, 'none'] as const, multiple: true, delimiter: ',' })({
+      description: 'exactly these features, separated by commas (random)',
+      helpValue: 'LIST',
+    }),
     for: durationFlag({ description: 'simulated time under faults (6s)' }),
     trace: boolean({ description: 'print what happens, with a legend' }),
     workers: indexFlag({ description: 'threads (one per core)' }),
@@ -75,6 +81,7 @@ export default class Simulate extends BaseCommand {
     if (flags.trace) LEGEND.forEach((line) => this.output.line(line));
     const report = await simulateSeed({
       seed,
+      features: featuresOf(flags),
       nodeCount: flags.nodes,
       safetyMs: flags.for,
       onTrace: flags.trace ? onTrace : undefined,
@@ -131,18 +138,23 @@ export default class Simulate extends BaseCommand {
   }
 }
 
+function featuresOf({ features }: SimulateFlags): readonly Feature[] | undefined {
+  return features?.filter((feature) => feature !== 'none');
+}
+
 function* jobsOf(flags: SimulateFlags, seedCount: number) {
   const { first = 1n } = flags;
   for (let offset = 0n; offset < BigInt(seedCount); offset += 1n) {
     const seed = BigInt.asUintN(64, first + offset);
-    yield { seed, nodeCount: flags.nodes, safetyMs: flags.for };
+    yield { seed, features: featuresOf(flags), nodeCount: flags.nodes, safetyMs: flags.for };
   }
 }
 
 function violated(seed: bigint, what: string, flags: SimulateFlags): OmnikvError {
   const nodes = flags.nodes === undefined ? [] : ['--nodes', flags.nodes];
+  const features = flags.features === undefined ? [] : ['--features', flags.features.join()];
   const time = flags.for === undefined ? [] : ['--for', `${flags.for}ms`];
-  const replay = omnikv`simulate --seed ${formatSeed(seed)} ${nodes} ${time}`;
+  const replay = omnikv`simulate --seed ${formatSeed(seed)} ${features} ${nodes} ${time}`;
   return new OmnikvError('OMNIKV_INVARIANT_VIOLATED', `seed ${formatSeed(seed)}: ${what}`, {
     suggestions: [replay, omnikv`${replay.words} --trace`],
   });
@@ -155,6 +167,9 @@ function checkFlags(flags: SimulateFlags): void {
   }
   if (!isMany && (flags.first !== undefined || flags.workers !== undefined)) {
     throw usageError('simulate', '--first and --workers go with --seeds');
+  }
+  if (flags.features?.includes('distant-host') === true && flags.features.length > 1) {
+    throw usageError('simulate', 'the feature distant-host goes with no other one');
   }
   checkCount('nodes', flags.nodes, MAX_NODES);
   checkCount('seeds', flags.seeds, MAX_SEEDS);

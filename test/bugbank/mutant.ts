@@ -5,6 +5,7 @@
  * under `?mutant=ID`. A change must match exactly one place, so that it cannot silently miss.
  */
 
+import type { Feature } from '../../src/core/tools/simulator/index.js';
 import type { ScenarioName } from '../explore/scenarios.js';
 
 export interface Edit {
@@ -27,8 +28,8 @@ export interface Mutant {
   readonly edits: readonly Edit[];
   /** Passes on the unchanged source, and throws if the bug is present. */
   readonly kill: (load: Load) => void | Promise<void>;
-  /** The seed at which the search in the simulator begins. Default: 1. */
-  readonly firstSeed?: bigint;
+  /** The features that a run of the simulator needs to expose the mutant. Default: none. */
+  readonly features?: readonly Feature[];
   /** The reason, if no seed of the simulator can detect the mutant. */
   readonly unseenBySimulator?: string;
   /** The scenarios of the exhaustive search that expose this mutant of the protocol. */

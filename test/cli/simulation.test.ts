@@ -9,6 +9,7 @@ function report(change: Partial<SimulationReport> = {}): SimulationReport {
   return {
     seed: '0x0000000000000001',
     nodeCount: 3,
+    features: [],
     hash: '00000000000000f0',
     events: 1_000,
     simulatedMs: 6_000,

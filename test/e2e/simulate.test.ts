@@ -16,7 +16,7 @@ describe('omnikv simulate', () => {
   });
 
   it('A1: a seed with gateways gives the same trace in a worker thread after another seed', async () => {
-    const args = ['simulate', '--first', '20001', '--seeds', '2', '--for', '1s', '--json'];
+    const args = ['simulate', '--features', 'gateways', '--seeds', '2', '--for', '1s', '--json'];
     const first = envelopeOf(await runCli([...args, '--workers', '2']));
     const second = envelopeOf(await runCli([...args, '--workers', '1']));
     expect(first).toMatchObject({ ok: true, seeds: 2, failed: [] });

@@ -39,6 +39,7 @@ export function describeRun(report: SimulationReport): string[] {
       ['simulated', formatDuration(report.simulatedMs)],
       ['events', count(report.events)],
       ['operations', `${count(ok)} ok, ${count(failed)} failed, ${count(unknown)} unknown`],
+      ['features', report.features.length === 0 ? 'none' : report.features.join(', ')],
       ['faults', report.faults.length === 0 ? 'none' : report.faults.join(', ')],
       ['hash', report.hash],
     ]),

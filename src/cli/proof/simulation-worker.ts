@@ -6,10 +6,11 @@
 
 import { parentPort } from 'node:worker_threads';
 import { simulateSeed } from '../../core/services/gateway-simulator/index.js';
-import type { SimulationReport } from '../../core/tools/simulator/index.js';
+import type { Feature, SimulationReport } from '../../core/tools/simulator/index.js';
 
 export interface SeedJob {
   readonly seed: bigint;
+  readonly features: readonly Feature[] | undefined;
   readonly nodeCount: number | undefined;
   readonly safetyMs: number | undefined;
 }

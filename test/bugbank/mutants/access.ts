@@ -24,6 +24,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
         replace: 'Math.max(state.nodes.at(-1)?.pid ?? 0, abovePid) + 1',
       },
     ],
+    features: ['coordination'],
     async kill(load) {
       const log = await logOf(load);
       const { pid } = log.joinNode();
@@ -42,6 +43,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
         replace: '!mayHaveVoted',
       },
     ],
+    features: ['coordination'],
     async kill(load) {
       const log = await logOf(load);
       const id = log.invite({ role: 'admin', name: 'ada', prefix: '' });

@@ -1,6 +1,5 @@
 /** Mutants of the archive's writer and reader. */
 
-import { FIRST_ARCHIVER_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as Scenarios from '../../tools/archive/scenarios.js';
 import type { Mutant } from '../mutant.js';
 
@@ -40,7 +39,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed: FIRST_ARCHIVER_SEED,
+    features: ['archiver'],
     kill: story('keeps the history of older disks apart, although their log has grown longer (Y6)'),
   },
   {
@@ -59,7 +58,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
         replace: 'void name;',
       },
     ],
-    firstSeed: FIRST_ARCHIVER_SEED,
+    features: ['archiver'],
     kill: story('notices a deleted snapshot within 20 s, and begins again (Y9)'),
   },
   {
@@ -73,7 +72,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
         replace: 'history?.stored?.idx',
       },
     ],
-    firstSeed: FIRST_ARCHIVER_SEED,
+    features: ['archiver'],
     kill: story('has no gap after it was away, because the nodes keep what it will compare (Y10)'),
   },
   {
@@ -115,7 +114,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
         replace: 'if (false)',
       },
     ],
-    firstSeed: FIRST_ARCHIVER_SEED,
+    features: ['archiver'],
     kill: story('places the times after a clock that was ahead, and none during it (Y7)'),
   },
   {
@@ -129,7 +128,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
         replace: "'clock', 'register', 'oneShot']",
       },
     ],
-    firstSeed: FIRST_ARCHIVER_SEED,
+    features: ['archiver'],
     async kill(load) {
       const { archiveUnderWrongClocks } = await load<typeof Scenarios>(
         'test/tools/archive/scenarios.ts',
@@ -148,7 +147,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
         replace: 'if (true) {',
       },
     ],
-    firstSeed: FIRST_ARCHIVER_SEED,
+    features: ['archiver'],
     kill: story('recovers from an outage between the put of its first snapshot and the check (Y9)'),
   },
   {

@@ -22,7 +22,7 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
           'await join.started; join.startIdx = countedIdx ?? join.startIdx;',
       },
     ],
-    firstSeed: 20_001n,
+    features: ['gateways'],
     kill: async (load) => (await scenariosOf(load)).getsWhatFollowsALaterRead(),
   },
   {

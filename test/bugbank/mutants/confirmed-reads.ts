@@ -14,7 +14,7 @@ export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
     title: "a client delivers the leader's answer without a confirmation",
     takenFrom: 'https://github.com/deventlab/d-engine/issues/381',
     edits: [{ file: READS, find: 'if (this.#missingCount === 0)', replace: 'if (true)' }],
-    firstSeed: 15_001n,
+    features: ['readers'],
     kill: async (load) => (await scenariosOf(load)).readsNothingStaleFromADeposedLeader(),
   },
   {
@@ -39,7 +39,7 @@ export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
         replace: 'if (this.#missingCount === 0 || this.isCovered)',
       },
     ],
-    firstSeed: 15_001n,
+    features: ['readers'],
     kill: async (load) => (await scenariosOf(load)).readsNothingStaleFromADeposedLeader(),
   },
   {
@@ -53,7 +53,7 @@ export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
         replace: 'const formatBallot = ({ n, priority, pid }) => [n, priority, pid].join();',
       },
     ],
-    firstSeed: 15_001n,
+    features: ['readers'],
     kill: async (load) => (await scenariosOf(load)).asksTheQuorumOfTheNewMembers(),
   },
 ];

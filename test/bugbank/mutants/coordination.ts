@@ -106,6 +106,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         this.#nowMs = Math.max(this.#nowMs, command.logMs);`,
       },
     ],
+    features: ['coordination'],
     async kill(load) {
       const { machine, execute, clock } = await machineOf(load);
       execute(put('k', 100));
@@ -153,6 +154,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         replace: 'else if (hasUnstartedTtls)',
       },
     ],
+    features: ['coordination'],
     async kill(load) {
       const { world, write, exists } = await clusterOf(load);
       write(put('k', 100));
@@ -172,6 +174,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         replace: 'expiry: Expiry): void {',
       },
     ],
+    features: ['coordination'],
     async kill(load) {
       const { KvStateMachine, machine, execute, clock } = await machineOf(load);
       execute(put('k', 100));
@@ -196,6 +199,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         replace: 'if (!this.#fits(overlay))',
       },
     ],
+    features: ['coordination'],
     async kill(load) {
       const { machine, execute } = await machineOf(load);
       const statements: Statement[] = [put('a'), { kind: 'decrement', key: 'b', by: 1n }];
@@ -208,6 +212,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     title: 'the fence of a waiter is its ticket, not the entry that gave it the lock',
     takenFrom: 'rule B1',
     edits: [{ file: LOCKS, find: 'ticket.fence = index;', replace: 'ticket.fence = ticket.id;' }],
+    features: ['coordination'],
     async kill(load) {
       const { machine, execute } = await machineOf(load);
       const [holder, waiter] = [execute(ACQUIRE), execute(ACQUIRE)];
@@ -226,6 +231,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         replace: 'holders.size > limit) break;',
       },
     ],
+    features: ['coordination'],
     async kill(load) {
       const { machine, execute } = await machineOf(load);
       const [holder, , last] = [execute(ACQUIRE), execute(ACQUIRE), execute(ACQUIRE)];
@@ -244,6 +250,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
+    features: ['coordination'],
     async kill(load) {
       const { polls, stateMachine, watchFrom } = await nativePollsOf(load);
       polls.onLoaded((stateMachine.appliedIdx = 9));
@@ -255,6 +262,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     title: 'a full response to a watch ends in the middle of an entry',
     takenFrom: 'python-etcd3 #729, rule W2',
     edits: [{ file: HISTORY, find: 'if (index > lastIdx) {', replace: 'if (index >= lastIdx) {' }],
+    features: ['coordination'],
     async kill(load) {
       const { polls, stateMachine, watchFrom } = await nativePollsOf(load);
       const value = { kind: 'bytes', value: new Uint8Array(300_000) } as const;
@@ -275,6 +283,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         replace: "if (current < LOWEST_SERVED_LEVEL) return 'admitted';",
       },
     ],
+    features: ['old-log'],
     async kill(load) {
       const { writeWaitsForTheLevel } = await load<typeof OldLog>(
         'test/runtime/replica/old-log.ts',
@@ -293,6 +302,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         replace: 'this.#freeBytes() > 0',
       },
     ],
+    features: ['coordination'],
     async kill(load) {
       const { machine, execute } = await machineOf(load);
       execute({ kind: 'setQuota', quotaBytes: 50 });
@@ -305,6 +315,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     title: 'a watch gets the earlier changes of another that shares its pass over the history',
     takenFrom: 'rule W9',
     edits: [{ file: HISTORY, find: 'of records.slice(first))', replace: 'of records)' }],
+    features: ['coordination'],
     async kill(load) {
       assert.deepEqual(await indicesSeenFrom(load, 1, 2), [[1, 2], [2]]);
     },
@@ -316,6 +327,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     edits: [
       { file: HISTORY_PASS, find: 'known.since = Math.min(known.since, since);', replace: '' },
     ],
+    features: ['coordination'],
     async kill(load) {
       assert.deepEqual(await indicesSeenFrom(load, 2, 1), [[2], [1, 2]]);
     },

@@ -3,27 +3,27 @@
 import assert from 'node:assert/strict';
 
 import type * as Simulator from '../../../src/core/services/gateway-simulator/index.js';
-import { FIRST_DISTANT_HOST_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type { Mutant } from '../mutant.js';
 
 const LEARNER = 'src/core/logic/omnipaxos/roles/learner.ts';
 const FETCHER = 'src/core/runtime/replica/snapshot/snapshot-fetcher.ts';
+const features = ['distant-host'] as const;
 /** In both seeds, the link has 2 Mbit/s and two members are behind it. */
-const JOINS_BY_SNAPSHOT = FIRST_DISTANT_HOST_SEED + 1n;
-const JOINS_BY_LOG = FIRST_DISTANT_HOST_SEED + 7n;
+const JOINS_BY_SNAPSHOT = 17_002n;
+const JOINS_BY_LOG = 17_008n;
 
 /** The run of each loaded simulator and seed, so that the unchanged source runs a seed only once. */
 const runs = new WeakMap<object, Map<bigint, ReturnType<typeof Simulator.simulateSeed>>>();
 
-function noticedBy(seed: bigint): Pick<Mutant, 'firstSeed' | 'kill'> {
+function noticedBy(seed: bigint): Pick<Mutant, 'features' | 'kill'> {
   return {
-    firstSeed: FIRST_DISTANT_HOST_SEED,
+    features,
     async kill(load) {
       const { simulateSeed } = await load<typeof Simulator>(
         'src/core/services/gateway-simulator/index.ts',
       );
       const known = runs.get(simulateSeed) ?? new Map<bigint, ReturnType<typeof simulateSeed>>();
-      const run = known.get(seed) ?? simulateSeed({ seed });
+      const run = known.get(seed) ?? simulateSeed({ seed, features });
       runs.set(simulateSeed, known.set(seed, run));
       assert.deepEqual((await run).verdict, { kind: 'passed' });
     },

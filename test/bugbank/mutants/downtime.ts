@@ -2,11 +2,6 @@
 
 import assert from 'node:assert/strict';
 
-import {
-  FIRST_OUTAGE_SEED,
-  FIRST_SLOW_LINK_SEED,
-  FIRST_SUSPENSION_SEED,
-} from '../../../src/core/tools/simulator/base/plan.js';
 import type * as WorldModule from '../../runtime/replica/downtime-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
@@ -33,7 +28,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     id: 121,
     title: 'a new leader serves before it has added the outage',
     takenFrom: 'microsoft/garnet #1287, V12',
-    firstSeed: FIRST_OUTAGE_SEED,
+    features: ['outages'],
     edits: [
       { file: LOG_CLOCK, find: 'return this.#isSettling;', replace: 'return false;' },
       {
@@ -63,7 +58,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     id: 122,
     title: 'the wall clock of one host decides how long an outage was',
     takenFrom: 'V14',
-    firstSeed: FIRST_OUTAGE_SEED,
+    features: ['outages'],
     edits: [{ file: DOWNTIME, find: '[readQuorumSize - 1]', replace: '[0]' }],
     async kill(load) {
       const cluster = await clusterOf(load);
@@ -101,7 +96,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     id: 124,
     title: 'the age of a reading is added to the log time, which already includes a part of it',
     takenFrom: 'V12',
-    firstSeed: FIRST_OUTAGE_SEED,
+    features: ['outages'],
     edits: [
       {
         file: DOWNTIME,
@@ -135,7 +130,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     id: 160,
     title: 'a notice that waited for a frozen follower hides an outage',
     takenFrom: 'V17',
-    firstSeed: FIRST_SLOW_LINK_SEED,
+    features: ['outages'],
     edits: [
       { file: DOWNTIME, find: 'from !== pid && this.#last.seemsLate(reading)', replace: 'false' },
     ],
@@ -190,7 +185,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     id: 361,
     title: 'a leader leads on after a suspension, in which its clock stood still',
     takenFrom: 'V20',
-    firstSeed: FIRST_SUSPENSION_SEED,
+    features: ['suspensions'],
     edits: [
       { file: DOWNTIME, find: 'return this.#suspension.hasSlept;', replace: 'return false;' },
     ],
@@ -200,7 +195,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     id: 362,
     title: 'the age of a reading leaves out a suspension',
     takenFrom: 'V20',
-    firstSeed: FIRST_SUSPENSION_SEED,
+    features: ['suspensions'],
     edits: [
       {
         file: LAST_READING,

@@ -169,7 +169,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed: 20_001n,
+    features: ['gateways'],
     async kill(load) {
       const { StepNode } = await loadSteps(load);
       const node = new StepNode();

@@ -3,8 +3,7 @@
 import type * as Scenarios from '../../runtime/replica/field-expiry-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
 
-/** Fields expire in half of the seeds that replace keys, which begin here. */
-const firstSeed = 3_501n;
+const features = ['redis'] as const;
 
 const scenario = (name: keyof typeof Scenarios) => async (load: Load) =>
   (await load<typeof Scenarios>('test/runtime/replica/field-expiry-scenarios.ts'))[name]();
@@ -22,7 +21,7 @@ export const FIELD_EXPIRY_MUTANTS: readonly Mutant[] = [
       },
     ],
     kill: scenario('keepsItsDeadlineInEveryCopy'),
-    firstSeed,
+    features,
   },
   {
     id: 212,
@@ -36,7 +35,7 @@ export const FIELD_EXPIRY_MUTANTS: readonly Mutant[] = [
       },
     ],
     kill: scenario('keepsItsDeadlineInEveryCopy'),
-    firstSeed,
+    features,
   },
   {
     id: 213,
@@ -92,6 +91,6 @@ export const FIELD_EXPIRY_MUTANTS: readonly Mutant[] = [
       },
     ],
     kill: scenario('endsWithManyOthersAtOnce'),
-    firstSeed,
+    features,
   },
 ];

@@ -57,7 +57,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed: 20_001n,
+    features: ['gateways'],
     async kill(load) {
       assert.equal(await replyDespite(load, 'OMNIKV_NO_QUORUM', 'EVAL return(7) 0'), 7);
     },
@@ -93,7 +93,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed: 1_001n,
+    features: ['redis'],
     kill: async (load) => (await emptyPopsOf(load)).takesAnElementOnce(),
   },
   {
@@ -107,7 +107,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
         replace: 'if (false)',
       },
     ],
-    firstSeed: 20_001n,
+    features: ['gateways'],
     kill: async (load) => (await emptyPopsOf(load)).keepsItsPlace(),
   },
 ];

@@ -38,7 +38,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed: 3_001n,
+    features: ['archive'],
     async kill(load) {
       const run = await (await load<typeof RunModule>(RUN)).KeptRun.open();
       await run.acceptUndecided(0, 2);
@@ -58,7 +58,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
         replace: '[]',
       },
     ],
-    firstSeed: 3_001n,
+    features: ['archive'],
     async kill(load) {
       const { KeptRun, numbers } = await load<typeof RunModule>(RUN);
       const first = await KeptRun.open();
@@ -126,7 +126,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     edits: [
       { file: 'src/core/io/storage/open-data.ts', find: ' && !kept.includes(file)', replace: '' },
     ],
-    firstSeed: 13_001n,
+    features: ['flushes'],
     kill: async (load) => (await load<typeof Stories>(STORIES)).survivesRestart(),
   },
   {
@@ -140,7 +140,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed: 13_001n,
+    features: ['flushes'],
     kill: async (load) => (await load<typeof Stories>(STORIES)).admitsSkippedEntries(),
   },
   {

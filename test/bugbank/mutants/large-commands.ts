@@ -5,8 +5,7 @@ import type { Load, Mutant } from '../mutant.js';
 
 const STATE_MACHINE = 'src/core/logic/kv/kv-state-machine.ts';
 const ROUNDS = 'src/core/runtime/replica/redis/rounds.ts';
-/** `FIRST_PARTS_SEED`, repeated because the hunt loads this file without the simulator. */
-const firstSeed = 2_501n;
+const features = ['redis', 'parts'] as const;
 
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/runtime/replica/large-command-scenarios.ts');
@@ -23,7 +22,7 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
         replace: "if (command.kind === 'effects' && this",
       },
     ],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).ignoresInterruptedParts(),
   },
   {
@@ -56,7 +55,7 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
         replace: ';',
       },
     ],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).hidesHalfAppliedEntry(),
   },
   {
@@ -75,7 +74,7 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).snapshotsAfterCommit(),
   },
   {
@@ -97,7 +96,7 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
         replace: 'resultsAt(this.#options.index,',
       },
     ],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).keepsPartsTogether(),
   },
 ];

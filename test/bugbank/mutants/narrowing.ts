@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 
 import type * as Plan from '../../../src/core/management/admin/members/abandon-plan.js';
 import type * as Guard from '../../../src/core/runtime/server/abandonment.js';
-import { FIRST_NARROWING_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import { answersOf, fakeSurvivor, REQUEST } from '../../support/abandonment.js';
 import { textStopSigns } from '../../support/changing-cluster.js';
 import type { Load, Mutant } from '../mutant.js';
@@ -15,7 +14,7 @@ const NARROWING = 'src/core/logic/omnipaxos/narrowing.ts';
 const PARTICIPANT = 'src/core/logic/omnipaxos/roles/participant.ts';
 const GUARD = 'src/core/runtime/server/abandonment.ts';
 const PLAN = 'src/core/management/admin/members/abandon-plan.ts';
-const firstSeed = FIRST_NARROWING_SEED;
+const features = ['narrowing'] as const;
 
 /** Node 3 of four, which has accepted one entry and then narrowed to itself and node 4. */
 async function narrowedNode(load: Load, forTicks = 10_000) {
@@ -44,7 +43,7 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
         replace: 'this.prepareSize = survivors?.slice(1).length ??',
       },
     ],
-    firstSeed,
+    features,
     scenarios: ['abandon-2-of-4'],
     async kill(load) {
       const { node, ballot } = await narrowedNode(load);
@@ -63,7 +62,7 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
         replace: 'this.acceptSize = (survivors && Math.max(1, survivors.length - 1)) ??',
       },
     ],
-    firstSeed,
+    features,
     scenarios: ['abandon-2-of-4'],
     async kill(load) {
       assert.equal((await narrowedLeader(load)).node.decidedIdx, 0);
@@ -80,7 +79,7 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
         replace: 'this.allPeers',
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { node, n } = await narrowedLeader(load);
       assert.equal(node.receive(1, { kind: 'accepted', ballot: n, acceptedIdx: 1 }).decidedIdx, 0);
@@ -102,7 +101,7 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { node, n } = await narrowedLeader(load);
       assert.deepEqual(node.receiveLastAccepted(4, n).append('b').log, ['a']);
@@ -115,7 +114,7 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
     edits: [
       { file: PARTICIPANT, find: '&& leadership.isLogOpen', replace: '&& leadership.takesEntries' },
     ],
-    firstSeed,
+    features,
     scenarios: ['abandon-1-of-2'],
     async kill(load) {
       const { node, n } = await narrowedLeader(load);
@@ -129,7 +128,7 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
     title: 'a narrowing outlasts its time',
     takenFrom: 'M19: an interrupted command would stop the cluster until a restart',
     edits: [{ file: NARROWING, find: '--this.#leftTicks === 0', replace: 'false' }],
-    firstSeed,
+    features,
     async kill(load) {
       const { node } = await narrowedNode(load, 5);
       assert.equal(node.tick(5).omniPaxos.status().survivors, undefined);

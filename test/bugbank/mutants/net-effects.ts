@@ -9,8 +9,7 @@ import type { Load, Mutant } from '../mutant.js';
 
 const EXECUTION = 'src/core/logic/redis-commands/execution';
 const NET_EFFECTS = `${EXECUTION}/net-effects.ts`;
-/** `FIRST_PARTS_SEED`, repeated because the hunt loads this file without the simulator. */
-const firstSeed = 2_501n;
+const features = ['redis', 'parts'] as const;
 
 async function compare(load: Load): Promise<void> {
   const module = await load<typeof ComparisonModule>('test/logic/redis-commands/net-comparison.ts');
@@ -23,7 +22,7 @@ export const NET_EFFECT_MUTANTS: readonly Mutant[] = [
     title: 'a net result loses the TTL of its key',
     takenFrom: 'rule G53',
     edits: [{ file: NET_EFFECTS, find: 'entry.expiry !== NO_EXPIRY', replace: 'false' }],
-    firstSeed,
+    features,
     kill: compare,
   },
   {
@@ -45,7 +44,7 @@ export const NET_EFFECT_MUTANTS: readonly Mutant[] = [
         replace: 'false',
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { RedisWorld } = await load<typeof RedisWorldModule>(
         'test/runtime/replica/redis-world.ts',

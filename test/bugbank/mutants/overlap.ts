@@ -7,8 +7,7 @@ import type * as Scenarios from '../../runtime/replica/overlap-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const OVERLAP = 'src/core/runtime/replica/redis/overlap.ts';
-/** `FIRST_REDIS_SEED`, repeated because the hunt loads this file without the simulator. */
-const firstSeed = 1_001n;
+const features = ['redis'] as const;
 
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/runtime/replica/overlap-scenarios.ts');
@@ -37,7 +36,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     edits: [
       { file: OVERLAP, find: 'const effects = draft.ownEffects;', replace: 'const effects = [];' },
     ],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).seesThePreviousRound(),
   },
   {
@@ -56,7 +55,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: "decoded.value.kind === 'effects'",
       },
     ],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).waitsForANativeWrite(),
   },
   {
@@ -85,7 +84,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed,
+    features,
     kill: snapshotShowsItsMoment,
   },
   {
@@ -99,7 +98,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed,
+    features,
     kill: snapshotShowsItsMoment,
   },
   {
@@ -113,7 +112,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: 'new FrozenKeys(this.#keys)',
       },
     ],
-    firstSeed,
+    features,
     kill: snapshotShowsItsMoment,
   },
   {
@@ -127,7 +126,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: 'beginRound(undefined)',
       },
     ],
-    firstSeed: 20_001n,
+    features: ['gateway-cache'],
     kill: async (load) => (await scenariosOf(load)).evictsAsOneRoundWould(),
   },
   {
@@ -137,11 +136,11 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/runtime/replica/redis/eviction.ts',
-        find: ' - Math.min(0, draft.earlierGrowthBytes)',
-        replace: '',
+        find: 'Math.min(this.#freeBytes, freeBytes)',
+        replace: 'freeBytes',
       },
     ],
-    firstSeed: 20_001n,
+    features: ['gateway-cache', 'parts'],
     kill: async (load) => (await scenariosOf(load)).evictsForALaterNativeWrite(),
   },
   {
@@ -150,12 +149,18 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G57',
     edits: [
       {
+        file: 'src/core/logic/redis-commands/execution/draft.ts',
+        find: 'this.#effects = earlier.effects.slice();',
+        replace:
+          'this.#effects = earlier.effects.slice(); this.earlierGrowthBytes = this.#replay().growthBytes;',
+      },
+      {
         file: 'src/core/logic/redis-commands/execution/space-check.ts',
         find: 'evictor?.freeBytes ?? freeSpace.sizeBytes',
         replace: 'evictor ? evictor.freeBytes + draft.earlierGrowthBytes : freeSpace.sizeBytes',
       },
     ],
-    firstSeed: 5_501n,
+    features: ['caches'],
     kill: async (load) => (await scenariosOf(load)).evictsOnceThePreviousRoundHasFilledTheCache(),
   },
 ];

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 
 import type * as ZonesModule from '../../../src/core/base/zones.js';
-import { FIRST_PREFERENCE_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as WorldModule from '../../support/preferring-world.js';
 import { put } from '../../support/replica-world.js';
 import type { Load, Mutant } from '../mutant.js';
@@ -22,7 +21,7 @@ export const PREFERRED_LEADER_MUTANTS: readonly Mutant[] = [
     id: 265,
     title: 'a preferred node with a slow disk gets the leadership back after a fixed wait',
     takenFrom: 'E17',
-    firstSeed: FIRST_PREFERENCE_SEED,
+    features: ['preference'],
     edits: [{ file: WAIT, find: 'firstWaitMs * 2 ** this.#lossCount', replace: 'firstWaitMs' }],
     async kill(load) {
       const world = await worldOf(load);
@@ -34,7 +33,7 @@ export const PREFERRED_LEADER_MUTANTS: readonly Mutant[] = [
     id: 266,
     title: 'a priority only breaks ties, so the leader never returns',
     takenFrom: 'omnikv 0.5.0, E16',
-    firstSeed: FIRST_PREFERENCE_SEED,
+    features: ['preference'],
     edits: [{ file: PREFERENCE, find: 'if (nowMs >= this.#dueAtMs(peer))', replace: 'if (false)' }],
     async kill(load) {
       const world = await worldOf(load);

@@ -8,8 +8,7 @@ import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.j
 import type { Load, Mutant } from '../mutant.js';
 
 const FEED = 'src/core/runtime/replica/redis/event-feed.ts';
-/** `FIRST_REDIS_SEED`, repeated because the hunt loads this file without the simulator. */
-const firstSeed = 1_001n;
+const features = ['redis'] as const;
 
 /** Returns the responses to a poll from index 0, on a node that has applied one entry. */
 async function responsesAfter(load: Load, entry: Effect | 'in a snapshot') {
@@ -39,7 +38,7 @@ export const REDIS_QUEUE_MUTANTS: readonly Mutant[] = [
     title: 'a new member of a sorted set wakes no blocked client',
     takenFrom: 'rule G17',
     edits: [{ file: FEED, find: " || edit.kind === 'zsetPut'", replace: '' }],
-    firstSeed,
+    features,
     async kill(load) {
       const edit = { kind: 'zsetPut', member: 'job', score: 1 } as const;
       const responses = await responsesAfter(load, { kind: 'edit', db: 0, key: 'due', edit });
@@ -51,7 +50,7 @@ export const REDIS_QUEUE_MUTANTS: readonly Mutant[] = [
     title: 'a node skips the messages in a snapshot without telling the subscriber',
     takenFrom: 'rule G16',
     edits: [{ file: FEED, find: 'poll.since < firstIdx', replace: 'false' }],
-    firstSeed,
+    features,
     async kill(load) {
       assert.deepEqual(await responsesAfter(load, 'in a snapshot'), ['refused']);
     },
@@ -67,7 +66,7 @@ export const REDIS_QUEUE_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { LocalRedis } = await load<typeof LocalRedisModule>(
         'test/logic/redis-commands/local-redis.ts',

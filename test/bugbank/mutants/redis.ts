@@ -11,8 +11,7 @@ import type { Load, Mutant } from '../mutant.js';
 const STATE_MACHINE = 'src/core/logic/kv/kv-state-machine.ts';
 const ROUNDS = 'src/core/runtime/replica/redis/rounds.ts';
 const EXECUTION = 'src/core/logic/redis-commands/execution';
-/** `FIRST_REDIS_SEED`, repeated because the hunt loads this file without the simulator. */
-const firstSeed = 1_001n;
+const features = ['redis'] as const;
 
 async function localOf(load: Load) {
   const { LocalRedis, unitOf } = await load<typeof LocalRedisModule>(
@@ -67,7 +66,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
           'if (consensus.refusal(65_536) === undefined) consensus.appendAll(entries);\n    else {',
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { world } = await worldOf(load);
       const session = world.newSession();
@@ -96,7 +95,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
       }`,
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { world, repliesOf } = await worldOf(load);
       const { leader } = world;
@@ -120,7 +119,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
         replace: "else if (read.body.kind !== 'redisRead' && isForLeader(read.body))",
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { world, batchOf } = await worldOf(load);
       const old = world.leader;
@@ -139,7 +138,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     edits: [
       { file: `${EXECUTION}/redis-overlay.ts`, find: 'shared?.fork() ??', replace: 'shared ??' },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { redis } = await localOf(load);
       redis.run('RPUSH', 'jobs', 'a');
@@ -177,7 +176,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { redis } = await localOf(load);
       redis.freeSpace = { sizeBytes: 0, isOnlyForDeletes: false, error: 'OOM' };
@@ -195,7 +194,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { redis } = await localOf(load);
       redis.limits = { ...redis.limits, maxWork: 50_000 };
@@ -217,7 +216,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
         replace: "if (mode === 'round');",
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { redis, unit } = await localOf(load);
       redis.run('SET', 'a', '1', 'PX', '10');
@@ -241,7 +240,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
         replace: 'return outcome;',
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { world, batchOf } = await worldOf(load);
       world.write('SET a 1 PX 50');
@@ -265,7 +264,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
         replace: 'hasChanged(watched, [], context)',
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { redis, unit } = await localOf(load);
       const watches = [{ db: 0, key: 'a', sinceIdx: redis.index, existed: false }];
@@ -285,7 +284,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
         replace: 'if (!this.#pending.size || earlier !== undefined)',
       },
     ],
-    firstSeed,
+    features,
     async kill(load) {
       const { world } = await worldOf(load);
       const { leader } = world;

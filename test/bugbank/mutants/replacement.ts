@@ -1,9 +1,5 @@
 /** Mutants of `omnikv undo` and `import --replace` (G48 to G51, G78, G79, G95, Y33, Y57 to Y59). */
 
-import {
-  FIRST_REPLACEMENT_SEED,
-  FIRST_SWAP_SEED,
-} from '../../../src/core/tools/simulator/base/plan.js';
 import type * as Swaps from '../../logic/kv/redis/table-swap-scenarios.js';
 import type * as Scenarios from '../../runtime/replica/replacement-scenarios.js';
 import type * as Flushes from '../../tools/archive/flush-scenarios.js';
@@ -17,7 +13,7 @@ const COMMANDS = 'src/core/logic/redis-commands/commands/replacement.ts';
 const QUOTA = 'src/core/logic/redis-commands/execution/exchange.ts';
 const NO_COMMAND = 'the seeds send the steps of a replacement themselves, and run no command';
 const NO_CACHE = 'no seed replaces keys beside a cache that is nearly too small for them';
-const firstSeed = FIRST_REPLACEMENT_SEED;
+const features = ['replacements'] as const;
 
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/runtime/replica/replacement-scenarios.ts');
@@ -45,7 +41,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).endsItsRound(),
   },
   {
@@ -67,7 +63,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     title: 'an exchange does not keep the native keys that it replaces',
     takenFrom: 'rule G48',
     edits: [{ file: APPLIER, find: 'this.#copyOut(name)', replace: '0' }],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).keepsWhatItReplaces({ versionOf: () => 14 }),
   },
   {
@@ -75,7 +71,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     title: 'a client that missed the reply to its exchange drops the replaced keys',
     takenFrom: 'rule G50',
     edits: [{ file: COMMANDS, find: ' && current.phase === phase', replace: '' }],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).keepsWhatItReplaces(),
   },
   {
@@ -83,7 +79,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     title: 'a repeated exchange brings the replaced keys back',
     takenFrom: 'rule G50',
     edits: [{ file: COMMANDS, find: " && current.phase === 'staging'", replace: '' }],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).happensOnce(),
   },
   {
@@ -91,7 +87,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     title: 'an exchange removes a key that its source had to skip',
     takenFrom: 'rule G48',
     edits: [{ file: APPLIER, find: 'kept.has(key)', replace: 'false' }],
-    firstSeed,
+    features,
     kill: async (load) => (await scenariosOf(load)).staysWithinItsSelection(),
   },
   {
@@ -244,7 +240,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
         replace: 'this.#minVersion = 0;',
       },
     ],
-    firstSeed: FIRST_SWAP_SEED,
+    features: ['swaps', 'coordination'],
     kill: async (load) => (await swapsOf(load)).writesEqualSnapshots(0),
   },
   {
@@ -258,7 +254,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
         replace: '(W10).',
       },
     ],
-    firstSeed: FIRST_SWAP_SEED,
+    features: ['swaps', 'coordination'],
     kill: async (load) => (await swapsOf(load)).watchesMissNothing(0),
   },
   {

@@ -16,7 +16,6 @@ import type * as Retired from '../../../src/core/runtime/server/succession/retir
 import type * as Successions from '../../../src/core/runtime/server/succession/succession.js';
 import type * as Compare from '../../../src/core/tools/archive/model/compare-survivor.js';
 import type * as Restored from '../../../src/core/tools/backup/restored-state.js';
-import { FIRST_ARCHIVER_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as Worlds from '../../runtime/server/succession-world.js';
 import type * as Lab from '../../support/lab-status.js';
 import type { Load, Mutant } from '../mutant.js';
@@ -84,7 +83,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     edits: [
       { file: COMPARE, find: "hasLastEntry ? 'survivor' : 'archive'", replace: "'survivor'" },
     ],
-    firstSeed: FIRST_ARCHIVER_SEED,
+    features: ['archiver'],
     kill: (load) => expectArchiveToWin(load, [1, 2]),
   },
   {
@@ -92,7 +91,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     title: "a deposed leader's longer log wins, although its end was never chosen",
     takenFrom: 'rule Y17',
     edits: [{ file: COMPARE, find: 'if (at >= 0) {', replace: 'if (at === 0) {' }],
-    firstSeed: FIRST_ARCHIVER_SEED,
+    features: ['archiver'],
     kill: (load) => expectArchiveToWin(load, [1, 7, 8, 9]),
   },
   {

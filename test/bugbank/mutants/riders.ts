@@ -120,7 +120,7 @@ export const RIDER_MUTANTS: readonly Mutant[] = [
         replace: 'hasSeenEntry ? sinceIdx + 2',
       },
     ],
-    firstSeed: 20_001n,
+    features: ['gateways'],
     kill: async (load) => (await scenariosOf(load)).seesTheNextEntry(),
   },
   {
@@ -134,7 +134,7 @@ export const RIDER_MUTANTS: readonly Mutant[] = [
         replace: 'line.nextIdle(count)',
       },
     ],
-    firstSeed: 20_001n,
+    features: ['gateways'],
     kill: async (load) => (await scenariosOf(load)).keepsTheOrderOfWaitersOfTwoLists(),
   },
   {

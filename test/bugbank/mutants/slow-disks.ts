@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 
 import type * as RenewalsModule from '../../../src/core/runtime/client/coordination/renewals.js';
 import type { Sender } from '../../../src/core/runtime/client/client.js';
-import { FIRST_SLOW_DISK_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as SchedulerModule from '../../support/manual-scheduler.js';
 import type * as WorldModule from '../../support/replica-world.js';
 import type { Load, Mutant } from '../mutant.js';
@@ -30,7 +29,7 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     id: 107,
     title: 'a slow leader gives way although all disks are slow',
     takenFrom: 'omnikv 0.2.0, E11',
-    firstSeed: FIRST_SLOW_DISK_SEED,
+    features: ['slow-disks'],
     edits: [{ file: ELECTION, find: IS_BETTER, replace: `true` }],
     async kill(load) {
       assert.equal(await isHappyAfterHang(load, 300), true);
@@ -40,7 +39,7 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     id: 108,
     title: 'a stalled leader stays because the other disks are slow',
     takenFrom: 'E11',
-    firstSeed: FIRST_SLOW_DISK_SEED,
+    features: ['slow-disks'],
     edits: [
       { file: ELECTION, find: IS_BETTER, replace: `flushTicksOf(pid) < electionTickTimeout` },
     ],
@@ -70,7 +69,7 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     id: 110,
     title: 'a deposed leader with a stalled disk keeps its clients',
     takenFrom: 'etcd #15247, E13',
-    firstSeed: FIRST_SLOW_DISK_SEED,
+    features: ['slow-disks'],
     edits: [
       {
         file: 'src/core/runtime/replica/requests/slow-disks.ts',
@@ -94,7 +93,7 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     id: 111,
     title: 'a slow renewal is not followed by others',
     takenFrom: 'omnikv 0.2.0, E13',
-    firstSeed: FIRST_SLOW_DISK_SEED,
+    features: ['slow-disks'],
     edits: [
       {
         file: 'src/core/runtime/client/coordination/renewals.ts',

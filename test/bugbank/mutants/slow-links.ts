@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 
-import { FIRST_SLOW_LINK_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as SlowLinks from '../../tools/simulator/slow-link-cluster.js';
 import type { Load, Mutant } from '../mutant.js';
 
@@ -27,7 +26,7 @@ export const SLOW_LINK_MUTANTS: readonly Mutant[] = [
     id: 164,
     title: 'followers depose a leader whose large entry they are receiving',
     takenFrom: 'E15',
-    firstSeed: FIRST_SLOW_LINK_SEED,
+    features: ['slow-links'],
     edits: [
       {
         file: `${ROLES}/leader-election.ts`,
@@ -41,7 +40,7 @@ export const SLOW_LINK_MUTANTS: readonly Mutant[] = [
     id: 165,
     title: 'a leader loses its quorum while it sends a large entry',
     takenFrom: 'E15',
-    firstSeed: FIRST_SLOW_LINK_SEED,
+    features: ['slow-links'],
     edits: [
       {
         file: 'src/core/runtime/replica/transfers.ts',
@@ -55,7 +54,7 @@ export const SLOW_LINK_MUTANTS: readonly Mutant[] = [
     id: 166,
     title: 'a transfer that has stopped excuses a silent leader for ever',
     takenFrom: 'E15',
-    firstSeed: FIRST_SLOW_LINK_SEED,
+    features: ['slow-links'],
     edits: [
       {
         file: `${ROLES}/backlogs.ts`,

@@ -41,8 +41,6 @@ export interface SimulatedOptions {
   /** The probability that a frame breaks its connection between the gateway and a node. */
   readonly breakProbability?: number;
   readonly sessionLimit?: number;
-  /** Whether the nodes see the bytes of incomplete frames, which a test with slow links needs. */
-  readonly hasBacklogs?: boolean;
   /**
    * Each removal of a segment causes an audit, which scans a whole segment. Small segments are
    * therefore faster, unless a test writes megabytes.
@@ -66,7 +64,6 @@ export class SimulatedCluster {
     this.world = new World({
       plan: {
         ...plan,
-        hasBacklogs: options.hasBacklogs === true,
         cluster: {
           ...plan.cluster,
           ...files,

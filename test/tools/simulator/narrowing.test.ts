@@ -2,22 +2,24 @@
 
 import { expect, it } from 'vitest';
 
-import { FIRST_NARROWING_SEED } from '../../../src/core/tools/simulator/base/plan.js';
+import { NARROWING_MARKS } from '../../../src/core/tools/simulator/base/marks.js';
 import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
 import { simulate } from '../../../src/core/tools/simulator/index.js';
 import { sweep } from '../../support/sweep.js';
 import { describeSeeds } from './seeds.js';
 
-describeSeeds(Number(FIRST_NARROWING_SEED), sweep({ part: 4, whole: 150 }));
+const features = ['narrowing'] as const;
+
+describeSeeds({ features, count: sweep({ part: 4, whole: 150 }), marks: NARROWING_MARKS });
 
 it(
   'a run that passes with one half gives an index two values with both',
   { timeout: 600_000 },
   () => {
     const verdictOf = (seed: bigint, narrowsBothHalves: boolean) => {
-      return simulate({ seed, nodeCount: 2, safetyMs: 3_000, narrowsBothHalves }).verdict;
+      return simulate({ seed, features, nodeCount: 2, safetyMs: 3_000, narrowsBothHalves }).verdict;
     };
-    const seeds = Array.from({ length: 100 }, (_, at) => FIRST_NARROWING_SEED + BigInt(at));
+    const seeds = Array.from({ length: 100 }, (_, at) => BigInt(at + 1));
     const split = seeds.find((seed) => {
       const verdict = verdictOf(seed, true);
       return verdict.kind === 'violated' && verdict.name === INVARIANTS[1];

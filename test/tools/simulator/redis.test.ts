@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 
-import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
 import { REDIS_MARKS } from '../../../src/core/tools/simulator/base/marks.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { CoordinationCheck } from '../../../src/core/tools/simulator/invariants/coordination.js';
 import { requireConvergence, requireExpiry } from '../../../src/core/tools/simulator/liveness.js';
 import { World } from '../../../src/core/tools/simulator/world.js';
 import { calmPlan, leaderOf } from './calm-cluster.js';
@@ -17,13 +19,13 @@ const REDIS = {
   greedyShare: 0.1,
   hasCache: true,
   hasFullCaches: false,
-  hasReplacements: false,
+  replacerCount: 0,
   swapsTables: false,
   hasFlushes: false,
   hasFieldTtls: false,
 };
 
-/** These need faults that the clients' retries cannot hide. later-seeds.test.ts reaches them. */
+/** These need faults that the clients' retries cannot hide. feature-seeds.test.ts reaches them. */
 const OF_SEEDS = new Set(['outcome of a Redis batch unknown', 'gap in the messages reported']);
 const WANTED_MARKS = [
   ...REDIS_MARKS.filter((mark) => !OF_SEEDS.has(mark)),
@@ -69,7 +71,26 @@ it('Redis batches agree with the model across a failover, a snapshot and a chang
   expect(missingMarks()).toEqual([]);
 });
 
-it('the model lets an EXEC commit after the removal of a TTL that its watched key did not have', async () => {
-  const { verdict } = await simulateSeed({ seed: 0x5949bbe0n });
-  expect(verdict).toEqual({ kind: 'passed' });
+it.each([
+  ['no change of a watched key if it removes a TTL that the key does not have', undefined, 1],
+  ['a change of a watched key if it sets a TTL', 100, 2],
+])('for the model, a touch is %s', (_, ttlMs, changeCount) => {
+  const machine = new KvStateMachine();
+  const changed: string[] = [];
+  const listener = {
+    onNativeChange: (key: string) => changed.push(key),
+    onEffect: () => undefined,
+  };
+  new CoordinationCheck(machine, { nowUs: () => 0, mark: () => undefined }, listener);
+  machine.apply(0, { kind: 'configure', sessionLimit: 4, oneShotLimit: 4 });
+  machine.apply(1, { kind: 'level', level: 8 });
+  const operations: Operation[] = [
+    { kind: 'increment', key: 'k', by: 1n },
+    { kind: 'touch', key: 'k', ttlMs, condition: undefined },
+  ];
+  operations.forEach((operation, at) => {
+    const nonce = new Uint8Array(16).fill(at);
+    machine.apply(2 + at, { kind: 'oneShot', nonce, floorIdx: 2, operation });
+  });
+  expect(changed).toHaveLength(changeCount);
 });

@@ -1,6 +1,6 @@
-import { FIRST_REDIS_SEED } from '../../../src/core/tools/simulator/base/plan.js';
+/** Seeds that draw their own features, as those of `omnikv simulate` do. */
+
 import { sweep } from '../../support/sweep.js';
 import { describeSeeds } from './seeds.js';
 
-describeSeeds(1, sweep({ part: 20, whole: 1_000 }));
-describeSeeds(Number(FIRST_REDIS_SEED), sweep({ part: 3, whole: 300 }));
+describeSeeds({ count: sweep({ part: 14, whole: 1_500 }) });

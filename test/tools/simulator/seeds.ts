@@ -7,44 +7,8 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import {
-  ARCHIVE_MARKS,
-  ARCHIVER_MARKS,
-  BACKLOG_MARKS,
-  DISTANT_HOST_MARKS,
-  FLUSH_MARKS,
-  GATEWAY_MARKS,
-  NARROWING_MARKS,
-  OUTAGE_MARKS,
-  PART_MARKS,
-  PREFERENCE_MARKS,
-  READER_MARKS,
-  REDIS_MARKS,
-  REPLACEMENT_MARKS,
-  SLOW_DISK_MARKS,
-  SUSPENSION_MARKS,
-} from '../../../src/core/tools/simulator/base/marks.js';
-import {
-  FIRST_ARCHIVE_SEED,
-  FIRST_ARCHIVER_SEED,
-  FIRST_CACHE_SEED,
-  FIRST_GATEWAY_SEED,
-  FIRST_NARROWING_SEED,
-  FIRST_OUTAGE_SEED,
-  FIRST_PARTS_SEED,
-  FIRST_REDIS_SEED,
-  FIRST_REPLACEMENT_SEED,
-  FIRST_SLOW_DISK_SEED,
-  FIRST_SLOW_LINK_SEED,
-  FIRST_SUSPENSION_SEED,
-  flushesDatabases,
-  hasDistantHost,
-  hasReaders,
-  prefersLeader,
-  swapsTables,
-} from '../../../src/core/tools/simulator/base/plan.js';
 import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
-import { MARKS } from '../../../src/core/tools/simulator/index.js';
+import { MARKS, type Feature, type Mark } from '../../../src/core/tools/simulator/index.js';
 import { SHORT_TURN } from '../../support/sweep.js';
 
 const SEEDS_PER_TEST = 25;
@@ -64,52 +28,31 @@ const RARE: ReadonlySet<string> = new Set([
   'snapshot damaged under a running node',
   'damaged snapshot noticed',
   'stop sign cut',
+  'stalled leader stayed long',
   'history too hard to judge',
 ]);
 
-/** The marks of the features that the range of seeds from `first` adds. */
-function marksFrom(first: number): readonly string[] {
-  if (first >= FIRST_GATEWAY_SEED) return GATEWAY_MARKS;
-  if (hasDistantHost(BigInt(first))) return DISTANT_HOST_MARKS;
-  if (hasReaders(BigInt(first))) return READER_MARKS;
-  if (flushesDatabases(BigInt(first))) return FLUSH_MARKS;
-  if (swapsTables(BigInt(first))) return REPLACEMENT_MARKS;
-  if (prefersLeader(BigInt(first))) return PREFERENCE_MARKS;
-  if (first === Number(FIRST_NARROWING_SEED)) return NARROWING_MARKS;
-  if (first === Number(FIRST_SUSPENSION_SEED)) return SUSPENSION_MARKS;
-  if (first >= FIRST_CACHE_SEED) return REDIS_MARKS.filter((mark) => mark.includes('evicted'));
-  if (first >= FIRST_ARCHIVER_SEED) return ARCHIVER_MARKS;
-  if (first >= FIRST_SLOW_LINK_SEED) return BACKLOG_MARKS;
-  if (first >= FIRST_REPLACEMENT_SEED) return REPLACEMENT_MARKS;
-  if (first >= FIRST_ARCHIVE_SEED) return ARCHIVE_MARKS;
-  if (first >= FIRST_PARTS_SEED) return PART_MARKS;
-  if (first >= FIRST_OUTAGE_SEED) return OUTAGE_MARKS;
-  if (first >= FIRST_SLOW_DISK_SEED) return SLOW_DISK_MARKS;
-  if (first >= FIRST_REDIS_SEED) return REDIS_MARKS;
-  const later: ReadonlySet<string> = new Set([
-    ...REDIS_MARKS,
-    ...SLOW_DISK_MARKS,
-    ...OUTAGE_MARKS,
-    ...SUSPENSION_MARKS,
-    ...BACKLOG_MARKS,
-    ...PART_MARKS,
-    ...PREFERENCE_MARKS,
-    ...REPLACEMENT_MARKS,
-    ...FLUSH_MARKS,
-    ...READER_MARKS,
-    ...ARCHIVE_MARKS,
-    ...ARCHIVER_MARKS,
-    ...GATEWAY_MARKS,
-    ...NARROWING_MARKS,
-    ...DISTANT_HOST_MARKS,
-  ]);
-  return MARKS.filter((mark) => !later.has(mark));
+export interface SeedRange {
+  readonly count: number;
+  /** Default: 1. */
+  readonly first?: number;
+  /** Default: drawn from each seed. */
+  readonly features?: readonly Feature[];
+  /** The marks that a long range must hit. Default: all. */
+  readonly marks?: readonly Mark[];
 }
 
-export function describeSeeds(first: number, count: number): void {
-  describe(`seeds ${first} to ${first + count - 1}${SHORT_TURN === undefined ? '' : ', shortened'}`, () => {
+export function describeSeeds({
+  count,
+  first = 1,
+  features,
+  marks: wanted = MARKS,
+}: SeedRange): void {
+  const flags = features === undefined ? '' : ` --features ${features.join()}`;
+  const range = `seeds ${first} to ${first + count - 1} with ${features?.join(', ') ?? 'drawn features'}`;
+  describe(`${range}${SHORT_TURN === undefined ? '' : ', shortened'}`, () => {
     const met = new Set<string>();
-    const missing = () => marksFrom(first).filter((mark) => !met.has(mark) && !RARE.has(mark));
+    const missing = () => wanted.filter((mark) => !met.has(mark) && !RARE.has(mark));
     // A shortened sweep goes beyond its third for as long as a fault has not occurred.
     const leastCount = SHORT_TURN === undefined ? count : Math.max(ENOUGH_SEEDS, count / 3);
     const isNeeded = (seed: number) => seed < first + leastCount || missing().length > 0;
@@ -123,13 +66,14 @@ export function describeSeeds(first: number, count: number): void {
             if (!isNeeded(seed)) continue;
             const { verdict, marks } = await simulateSeed({
               seed: BigInt(seed),
+              features,
               safetyMs: SAFETY_MS,
             });
             for (const mark of Object.keys(marks)) met.add(mark);
             // This happens once in thousands of seeds, so here it would mean that the checker has
             // regressed.
             expect(marks['history too hard to judge'], `seed ${seed}`).toBeUndefined();
-            expect(verdict, `omnikv simulate --seed ${seed} --for 3s --trace`).toEqual({
+            expect(verdict, `omnikv simulate --seed ${seed}${flags} --for 3s --trace`).toEqual({
               kind: 'passed',
             });
           }

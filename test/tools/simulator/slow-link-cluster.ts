@@ -8,7 +8,7 @@ export const BYTES_PER_SECOND = 100_000;
 export async function slowLinkCluster(
   weather: LinkWeather = { ...FAIR, bytesPerSecond: BYTES_PER_SECOND },
 ) {
-  const cluster = new SimulatedCluster('slow links', { hasBacklogs: true });
+  const cluster = new SimulatedCluster('slow links');
   const { world } = cluster;
   const gateway = cluster.startGateway();
   const client = gateway.connect();

@@ -107,7 +107,7 @@ function runSeed(machine: AnyMachine, options: SimulateOptions<object, unknown>,
   let report: SimulationReport | undefined;
   try {
     report = sources.during(() =>
-      simulateSeed({ seed: BigInt(seed), safetyMs: SAFETY_MS, workload }),
+      simulateSeed({ seed: BigInt(seed), features: [], safetyMs: SAFETY_MS, workload }),
     );
   } catch (error) {
     // A fault in the initial state is thrown before the simulator catches violations.

@@ -88,8 +88,8 @@ async function runClients(run: StartedRun, application: Application): Promise<vo
   application.life.end();
   fleet.end();
   if (world.violation !== undefined) return;
-  checkErrors(application.connections, world.marks);
-  const log = replayLog(world.invariants.decided, [...ACCOUNTS, VERSION_KEY]);
+  checkErrors(application.connections, plan, world.marks);
+  const log = replayLog(world.invariants.decided, plan.db, [...ACCOUNTS, VERSION_KEY]);
   for (const each of checks) each.check(log);
   if (plan.cache !== undefined) checkEvictions(log, plan.cache, world.marks);
 }
@@ -97,10 +97,8 @@ async function runClients(run: StartedRun, application: Application): Promise<vo
 /** Each kind of client is absent from some runs, so that the others meet an idle gateway too. */
 function startClients(application: Application) {
   const { world, prng, plan } = application;
-  if (plan.cache !== undefined) {
-    startCache(application, plan.cache);
-    return [];
-  }
+  if (plan.cache !== undefined) startCache(application, plan.cache);
+  if (!plan.hasApplications) return [];
   const jobs = new JobCheck(world.marks);
   const subscriptions = new SubscriptionCheck(world.marks);
   const transfers = new TransferCheck(world.marks);

@@ -92,7 +92,7 @@ export class Outages {
     const found = this.#scan(`${name}/`);
     // Without a quorum of good readings, an outage rightly goes uncounted.
     const needsWallClocks = crashCount > 0 || outage.haveAllDied;
-    if (!isSettled || !hasWitnesses || !outage.isComparable) return;
+    if (!this.#plan.isCounted || !isSettled || !hasWitnesses || !outage.isComparable) return;
     if (outage.jumpMs < 0 && needsWallClocks) return;
     world.marks.hit(outage.mark);
     for (const key of found) {

@@ -8,35 +8,8 @@
 
 import { checkHistory } from '../checker/index.js';
 import { ArchiveRun } from './archive/archive-run.js';
-import {
-  drawDistantHostPlan,
-  drawGatewayPlan,
-  FIRST_CROWD_SEED,
-  drawPlan,
-  drawSwapPlan,
-  FIRST_ARCHIVE_SEED,
-  FIRST_ARCHIVER_SEED,
-  fillsCaches,
-  FIRST_CACHE_SEED,
-  FIRST_OUTAGE_SEED,
-  FIRST_PARTS_SEED,
-  FIRST_REDIS_SEED,
-  FIRST_SLOW_DISK_SEED,
-  FIRST_SLOW_LINK_SEED,
-  FIRST_SUSPENSION_SEED,
-  narrowsMembers,
-  prefersLeader,
-  replacesKeys,
-  runsGateways,
-  suspendsHosts,
-  swapsTables,
-  drawFlushPlan,
-  drawReaderPlan,
-  hasDistantHost,
-  hasReaders,
-  flushesDatabases,
-  type RunPlan,
-} from './base/plan.js';
+import { drawFeatures, FEATURES, MACHINE_FEATURES, type Feature } from './base/features.js';
+import { drawPlan, type RunPlan } from './base/plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
 import {
   checkFetches,
@@ -51,6 +24,7 @@ import { FlushFollower } from './flush-follower.js';
 import { followLog } from './log-follower.js';
 import { Narrowings } from './narrowing.js';
 import { Nemesis } from './nemesis.js';
+import { startFromOldLog } from './old-log.js';
 import { Outages } from './outages.js';
 import { PreferredLeaderPhase } from './preferred-leader.js';
 import { requireSlowProgress } from './slow-disks.js';
@@ -63,6 +37,8 @@ import { World } from './world.js';
 
 export interface SimulationOptions {
   readonly seed: bigint;
+  /** The run has exactly these features. Default: drawn from the seed. */
+  readonly features?: readonly Feature[] | undefined;
   /** The number of nodes, from 1 to 7. Default: drawn from the seed. */
   readonly nodeCount?: number | undefined;
   /** The length of the safety phase in simulated milliseconds. Default: 6,000. */
@@ -78,6 +54,7 @@ export interface SimulationReport {
   /** The seed, as 0x and 16 hex digits. */
   readonly seed: string;
   readonly nodeCount: number;
+  readonly features: readonly Feature[];
   /** The hash of all events in the run, as 16 hex digits. */
   readonly hash: string;
   readonly events: number;
@@ -126,59 +103,11 @@ export function simulate(options: SimulationOptions): SimulationReport {
   return finish();
 }
 
-/** Whether the run has the features that the range of seeds from `first` on adds. */
-function hasFeaturesFrom(options: SimulationOptions, first: bigint): boolean {
-  const { seed, workload } = options;
-  return workload === undefined && seed >= first && !runsGateways(seed) && !isPlain(options);
-}
-
-/**
- * Runs with readers or a distant host, and most with narrowing, omit the costly features, so that more
- * fit in a search.
- */
-function isPlain(options: SimulationOptions): boolean {
-  const { seed, workload } = options;
-  if (workload === undefined && (hasReaders(seed) || hasDistantHost(seed))) return true;
-  return narrowingOf(options) !== undefined && seed % 10n !== 0n;
-}
-
 function planOf(options: SimulationOptions, prng: Prng): RunPlan {
-  const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, workload } = options;
-  if (workload === undefined && runsGateways(options.seed))
-    return drawGatewayPlan(
-      prng.split('plan'),
-      nodeCount,
-      safetyMs,
-      options.seed >= FIRST_CROWD_SEED,
-    );
-  if (workload === undefined && hasDistantHost(options.seed))
-    return drawDistantHostPlan(prng.split('plan'), nodeCount);
-  if (workload === undefined && swapsTables(options.seed))
-    return drawSwapPlan(prng.split('plan'), nodeCount, safetyMs);
-  if (workload === undefined && flushesDatabases(options.seed))
-    return drawFlushPlan(prng.split('plan'), nodeCount, safetyMs);
-  const isFrom = (seed: bigint): boolean => hasFeaturesFrom(options, seed);
-  const narrows = narrowingOf(options);
-  if (workload === undefined && hasReaders(options.seed))
-    return drawReaderPlan(prng.split('plan'), { nodeCount, safetyMs, narrows });
-  const hasReplacements = replacesKeys(options.seed) && !isPlain(options);
-  const hasFullCaches = isFrom(FIRST_CACHE_SEED) && fillsCaches(options.seed);
-  const needsOverlap = hasFullCaches || (hasReplacements && options.seed % 2n === 0n);
-  return drawPlan(prng.split('plan'), {
-    nodeCount,
-    safetyMs,
-    mayUseRedis: isFrom(FIRST_REDIS_SEED),
-    mayHaveSlowDisks: isFrom(FIRST_SLOW_DISK_SEED),
-    countsDowntime: isFrom(FIRST_OUTAGE_SEED) || narrows !== undefined,
-    hasSuspensions: isFrom(FIRST_SUSPENSION_SEED) && suspendsHosts(options.seed),
-    hasBacklogs: isFrom(FIRST_SLOW_LINK_SEED),
-    hasReplacements,
-    hasFullCaches,
-    hasPreference: workload === undefined && prefersLeader(options.seed),
-    narrows,
-    // Rounds overlap only if their effects fit one entry.
-    hasSmallParts: isFrom(FIRST_PARTS_SEED) && !needsOverlap,
-  });
+  const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, workload, narrowsBothHalves } = options;
+  const candidates = workload === undefined ? FEATURES : MACHINE_FEATURES;
+  const features = options.features ?? drawFeatures(prng.split('features'), candidates);
+  return drawPlan(prng.split('plan'), { nodeCount, safetyMs, features, narrowsBothHalves });
 }
 
 export function startRun(options: SimulationOptions): StartedRun {
@@ -207,38 +136,47 @@ export function startRun(options: SimulationOptions): StartedRun {
     victim: world,
   });
   nemesisBox.nemesis = nemesis;
+  if (plan.features.includes('old-log'))
+    startFromOldLog(world, { ...plan, workload, prng: prng.split('old log') });
   nemesis.editBeforeFirstStart();
   for (const pid of world.pids) world.start(pid);
   for (const client of world.clients.values()) client.start();
   nemesis.start();
+  const narrowings = plan.narrowing && new Narrowings(world, plan.narrowing, prng.split('halves'));
+  narrowings?.start(nemesis);
+  startClientsOfFeatures(world, plan, prng);
   const run = { world, plan, prng, nemesis };
-  return { ...run, finish: () => finishRun(options, run, nemesisBox) };
+  return { ...run, finish: () => finishRun(options, { ...run, narrowings }, nemesisBox) };
+}
+
+function startClientsOfFeatures(world: World, plan: RunPlan, prng: Prng): void {
+  const { features, redis, coordination, safetyMs } = plan;
+  const startAt = (startMs: number, start: () => void): void => {
+    world.queue.after(Math.min(startMs, safetyMs / 2) * 1_000, start);
+  };
+  if (redis !== undefined) {
+    for (const id of REDIS_CLIENTS)
+      startAt(redis.startMs, () => world.addRedisClient(id, redis).start());
+  }
+  if (coordination !== undefined) {
+    for (const id of COORDINATING_CLIENTS)
+      startAt(coordination.startMs, () => world.addCoordinatingClient(id, coordination).start());
+  }
+  if (features.includes('readers')) world.addReader(READER_CLIENT).start();
+  if (features.includes('flushes'))
+    new FlushFollower(world, prng.split('flushes')).pollUntil(safetyMs * 1_000);
+  if (features.includes('archive')) followLog(world, prng.split('archive'), safetyMs * 1_000);
 }
 
 function finishRun(
   options: SimulationOptions,
-  { world, plan, prng, nemesis }: Omit<StartedRun, 'finish'>,
+  run: Omit<StartedRun, 'finish'> & { readonly narrowings: Narrowings | undefined },
   nemesisBox: { nemesis?: Nemesis },
 ): SimulationReport {
-  const { onTrace, workload } = options;
-  const { safetyMs } = plan;
-  const isFrom = (seed: bigint): boolean => hasFeaturesFrom(options, seed);
-  const narrowings = plan.narrowing && new Narrowings(world, plan.narrowing, prng.split('halves'));
-  narrowings?.start(nemesis);
-  startRedisClients(world, plan);
-  if (workload === undefined && hasReaders(options.seed)) world.addReader(READER_CLIENT).start();
-  // An archive would keep the log for a flush too, and so hide a fault.
-  if (plan.redis?.hasFlushes === true)
-    new FlushFollower(world, prng.split('flushes')).pollUntil(safetyMs * 1_000);
-  else if (isFrom(FIRST_ARCHIVE_SEED)) followLog(world, prng.split('archive'), safetyMs * 1_000);
-  const { coordination } = plan;
-  if (coordination !== undefined && workload === undefined) {
-    world.run(Math.min(coordination.startMs, safetyMs / 2) * 1_000);
-    for (const id of COORDINATING_CLIENTS) world.addCoordinatingClient(id, coordination).start();
-  }
-  world.run(safetyMs * 1_000);
+  const { world, plan, prng, nemesis, narrowings } = run;
+  world.run(plan.safetyMs * 1_000);
   nemesis.end();
-  if (narrowings?.finish() === false) return report(options, world, plan.faults);
+  if (narrowings?.finish() === false) return report(options, world, plan);
   runLivenessPhase(world, plan, prng);
   for (const runPhase of longPhasesOf(world, plan, prng)) {
     // A node with corrupted data would otherwise restart every few milliseconds of a long phase.
@@ -248,14 +186,9 @@ function finishRun(
     if (world.violation === undefined) requireConvergence(world);
   }
   if (world.violation === undefined) checkEnd(world, plan);
-  if (isFrom(FIRST_ARCHIVER_SEED) && plan.redis?.hasFlushes !== true)
-    archiveLog(world, prng.split('archiver'), onTrace);
-  return report(options, world, plan.faults);
-}
-
-function narrowingOf({ seed, workload, narrowsBothHalves }: SimulationOptions) {
-  if (workload !== undefined || !narrowsMembers(seed)) return undefined;
-  return narrowsBothHalves === true ? 'bothHalves' : 'oneHalf';
+  if (plan.features.includes('archiver'))
+    archiveLog(world, prng.split('archiver'), options.onTrace);
+  return report(options, world, plan);
 }
 
 function runLivenessPhase(world: World, plan: RunPlan, prng: Prng): void {
@@ -272,24 +205,14 @@ function runLivenessPhase(world: World, plan: RunPlan, prng: Prng): void {
 
 function longPhasesOf(world: World, plan: RunPlan, prng: Prng): readonly (() => void)[] {
   const { slowDisks, outages, preference } = plan;
-  // The other phases require that a working leader stays.
-  if (preference) return [() => new PreferredLeaderPhase(world, plan, preference).run()];
-  // These phases cost more than the rest of a run, and nothing narrows in them.
-  if (plan.narrowing !== undefined) return [];
   return [
     slowDisks && (() => requireSlowProgress(world, plan, slowDisks)),
     outages && (() => new Outages(world, outages, prng.split('outages')).run()),
     plan.slowBytesPerSecond > 0
       ? () => new SlowLinks(world, plan, prng.split('slow links')).run()
       : undefined,
+    preference && (() => new PreferredLeaderPhase(world, plan, preference).run()),
   ].filter((phase) => phase !== undefined);
-}
-
-function startRedisClients(world: World, { redis, safetyMs }: RunPlan): void {
-  if (redis === undefined) return;
-  world.queue.after(Math.min(redis.startMs, safetyMs / 2) * 1_000, () => {
-    for (const id of REDIS_CLIENTS) world.addRedisClient(id, redis).start();
-  });
 }
 
 function archiveLog(world: World, prng: Prng, onTrace: SimulationOptions['onTrace']): void {
@@ -320,13 +243,14 @@ function checkEnd(world: World, { redis }: RunPlan): void {
 function report(
   { seed }: SimulationOptions,
   world: World,
-  faults: readonly string[],
+  { features, faults }: RunPlan,
 ): SimulationReport {
   const { violation } = world;
   const simulatedMs = world.queue.nowUs / 1_000;
   return {
     seed: formatSeed(seed),
     nodeCount: world.membership.members.length,
+    features,
     hash: world.trace.hash(),
     events: world.trace.eventCount,
     simulatedMs,

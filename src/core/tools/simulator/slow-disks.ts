@@ -47,12 +47,14 @@ export function requireSlowProgress(world: World, plan: RunPlan, slow: SlowDiskP
 
 class SlowDiskPhase {
   readonly #world: World;
+  readonly #plan: RunPlan;
   readonly #slow: SlowDiskPlan;
   readonly #roundMs: number;
   readonly #maxGapMs: number;
 
   constructor(world: World, plan: RunPlan, slow: SlowDiskPlan) {
     this.#world = world;
+    this.#plan = plan;
     this.#slow = slow;
     this.#roundMs = roundMsOf(plan);
     this.#maxGapMs = MAX_GAP_SYNCS * slow.syncMs + 5 * this.#roundMs;
@@ -67,7 +69,7 @@ class SlowDiskPhase {
       { ...PROBE_PLAN, callerCount: 2, maxSessions: 2, thinkUs: 200_000, deadlineMs: 60_000 },
       (process) => [holder.on(process)],
     );
-    const leader = awaitStableLeader(world, this.#roundMs);
+    const leader = awaitStableLeader(world, this.#plan);
     if (leader === undefined) return;
     client.start();
     const isReady = (): boolean => holder.isHeld || holder.isRejected;
@@ -122,6 +124,7 @@ class SlowDiskPhase {
     const faultUs = world.queue.nowUs;
     const servedMs = leaderFault === 'stall' ? this.#runWhileServing(old, isElected) : 0;
     const lateMs = Math.max(0, servedMs - NOTICE_FACTOR * syncMs);
+    if (lateMs > MAX_GAP_SYNCS * syncMs) world.marks.hit('stalled leader stayed long');
     const budgetMs = Math.round(lateMs + ELECTION_SYNCS * syncMs + ELECTION_ROUNDS * this.#roundMs);
     const elapsedMs = (world.queue.nowUs - faultUs) / 1_000;
     if (!runFor(this.#world, budgetMs - elapsedMs, isElected)) {
@@ -167,7 +170,7 @@ class SlowDiskPhase {
 class LockHolder {
   readonly #ttlMs: number;
   isHeld = false;
-  /** The quota may be used up, or a member that is down may keep the feature level too low. */
+  /** The quota may be used up. */
   isRejected = false;
 
   constructor(ttlMs: number) {
@@ -178,7 +181,7 @@ class LockHolder {
     const claims = new Claims(sender, ports);
     const ignore = (): void => undefined;
     const failed = ({ code }: OmnikvError): void => {
-      this.isRejected ||= code === 'OMNIKV_UPGRADE_PENDING' || code === 'OMNIKV_QUOTA_EXCEEDED';
+      this.isRejected ||= code === 'OMNIKV_QUOTA_EXCEEDED';
     };
     const open = (held: () => void): void => {
       const request = { name: 'slow', limit: 1, ttlMs: this.#ttlMs, label: '', waits: true };

@@ -29,6 +29,7 @@ const SPARE_ROUNDS = 15;
 
 export class SlowLinks {
   readonly #world: World;
+  readonly #plan: RunPlan;
   readonly #prng: Prng;
   readonly #bytesPerSecond: number;
   readonly #roundMs: number;
@@ -37,6 +38,7 @@ export class SlowLinks {
 
   constructor(world: World, plan: RunPlan, prng: Prng) {
     this.#world = world;
+    this.#plan = plan;
     this.#prng = prng;
     this.#bytesPerSecond = Math.round(plan.slowBytesPerSecond);
     this.#roundMs = roundMsOf(plan);
@@ -45,7 +47,7 @@ export class SlowLinks {
 
   run(): void {
     const world = this.#world;
-    const leader = awaitStableLeader(world, this.#roundMs);
+    const leader = awaitStableLeader(world, this.#plan);
     if (leader === undefined) return;
     this.#setWeather({ ...FAIR, bytesPerSecond: this.#bytesPerSecond });
     this.#requireWrite(leader, 1);

@@ -32,16 +32,25 @@ export function rivalOf(world: World, ballot: Ballot): Ballot | undefined {
   return promises.find((promise) => !ballotsEqual(promise, ballot));
 }
 
-/** Stops the nodes with corrupted data, which may exit at any time, and waits for a leader that stays. */
-export function awaitStableLeader(world: World, roundMs: number): SimulatedNode | undefined {
+/**
+ * Stops the nodes with corrupted data, which may exit at any time, and waits for a leader that
+ * stays. If priorities move the leader, only the preferred node stays.
+ */
+export function awaitStableLeader(world: World, plan: RunPlan): SimulatedNode | undefined {
+  const roundMs = roundMsOf(plan);
   // Let the restarts that are already scheduled happen.
   runFor(world, roundMs);
   for (const { pid, isDamaged, isAlive } of world.nodes.values()) {
     if (isDamaged && isAlive) world.kill(pid);
   }
+  const priorityOf = ({ pid }: SimulatedNode): number =>
+    plan.preference === undefined ? 0 : (plan.cluster.leaderPriorities[pid - 1] ?? 0);
+  const topPriority = Math.max(...liveMembers(world).map(priorityOf));
   const untilUs = world.queue.nowUs + SETTLE_MS * 1_000;
   while (world.queue.nowUs < untilUs && world.violation === undefined) {
-    const leader = liveMembers(world).find(isServing);
+    const leader = liveMembers(world).find(
+      (node) => isServing(node) && priorityOf(node) === topPriority,
+    );
     const ballot = leader?.consensus.getPromise();
     runFor(world, STABLE_ROUNDS * roundMs);
     if (ballot !== undefined && rivalOf(world, ballot) === undefined) return leader;

@@ -221,22 +221,18 @@ export class World {
     return client;
   }
 
-  /**
-   * Adds a client that uses TTLs, transactions, locks and watches (feature level 2), without
-   * starting it.
-   */
+  /** Adds a client that uses TTLs, transactions, locks and watches, without starting it. */
   addCoordinatingClient(id: number, plan: CoordinationPlan): SimulatedClient {
     const prng = this.#options.prng.split(`client ${id}`);
     const { marks } = this;
     const log = this.invariants.coordination;
-    const callerCount = this.#options.plan.redis?.swapsTables === true ? 0 : 1;
     const client = new SimulatedClient({
       id,
       prng,
       queue: this.queue,
       network: this.clientNetwork,
       history: this.history.recorder,
-      plan: { ...drawClientPlan(prng.split('plan')), thinkUs: plan.thinkUs, callerCount },
+      plan: { ...drawClientPlan(prng.split('plan')), thinkUs: plan.thinkUs, callerCount: 1 },
       mixFor: (callerId, own) => new CoordinationMix(callerId, plan, own),
       actorsFor: (process) => [
         ...Array.from({ length: plan.lockUserCount }, (_, i) => {
@@ -468,7 +464,6 @@ export class World {
       workload,
       prng: prng.split('deployments'),
       queue: this.queue,
-      nodes: () => this.nodes.values(),
       safetyMs: plan.safetyMs,
     });
   }
@@ -511,7 +506,6 @@ export class World {
       peers: members.filter((peer) => peer !== pid),
       decided: this.invariants.decided,
       newStateMachine: this.#deployments?.stateMachinesOf(pid) ?? workload?.newStateMachine,
-      startsAtHighestLevel: workload !== undefined && this.#deployments?.startsBelowLevel !== true,
       plan: this.#options.plan,
       prng: this.#options.prng.split(`node ${pid}`),
       queue: this.queue,
@@ -589,7 +583,6 @@ export class World {
         this.#readRounds?.onReceive(message);
         replica.handleIncoming(message);
       }
-      if (!this.#options.plan.hasBacklogs) return;
       replica.bytesArrived(from, bytes.length, this.#receivers.get(to)?.openBytes(connection) ?? 0);
     });
   }

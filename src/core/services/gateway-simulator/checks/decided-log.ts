@@ -26,6 +26,7 @@ export interface ExecutedEntry {
   /** The values of the observed counters after the entry. */
   readonly counters: ReadonlyMap<string, number>;
   readonly useBefore: Use;
+  readonly quotaBytes: number;
   /** The size of the state after each effect. */
   readonly steps: readonly { readonly evictedKey: string | undefined; readonly use: Use }[];
 }
@@ -36,7 +37,11 @@ export interface DecidedLog {
   elementsOf(key: string): readonly string[];
 }
 
-export function replayLog(decided: readonly Uint8Array[], counters: readonly string[]): DecidedLog {
+export function replayLog(
+  decided: readonly Uint8Array[],
+  db: number,
+  counters: readonly string[],
+): DecidedLog {
   const machine = new KvStateMachine();
   const { store } = machine;
   let published: ExecutedEntry['published'][number][] = [];
@@ -69,13 +74,15 @@ export function replayLog(decided: readonly Uint8Array[], counters: readonly str
     if (entries.has(requestId)) return;
     const replies = repliesOf(command.results, machine);
     const values = counters.map((key) => {
-      const found = store.get(key);
-      return [key, found === undefined ? 0 : Number(bytesOfValue(found.value))] as const;
+      const found = db === 0 ? store.get(key) : undefined;
+      const text = found ? bytesOfValue(found.value) : store.redis.database(db).get(key)?.value;
+      return [key, Number(text ?? 0)] as const;
     });
     const changes = { published, counters: new Map(values), useBefore, steps };
-    entries.set(requestId, { index, requestId, replies, ...changes });
+    const { quotaBytes = Infinity } = store;
+    entries.set(requestId, { index, requestId, replies, quotaBytes, ...changes });
   });
-  return { entries: [...entries.values()], elementsOf: (key) => elementsOf(machine, 0, key) };
+  return { entries: [...entries.values()], elementsOf: (key) => elementsOf(machine, db, key) };
 }
 
 function repliesOf(encoded: Uint8Array, machine: KvStateMachine): string[] {

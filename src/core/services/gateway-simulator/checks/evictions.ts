@@ -7,20 +7,21 @@ import type { DecidedLog } from './decided-log.js';
 
 /** The leader counts a command's growth as the quota does, and a victim as what it really frees (G37). */
 export function checkEvictions(log: DecidedLog, plan: CachePlan, marks: MarkCounter): void {
-  const { limit, limitBytes } = plan;
-  for (const { index, useBefore, steps } of log.entries) {
+  const memoryBytes = plan.limit === 'memory' ? plan.limitBytes : Infinity;
+  for (const { index, useBefore, quotaBytes, steps } of log.entries) {
     let before = useBefore;
-    let usedBytes = before[limit];
+    let { quota, memory } = before;
     for (const { evictedKey, use } of steps) {
       if (evictedKey !== undefined) {
-        if (usedBytes <= limitBytes) {
-          const what = `although only ${usedBytes} of ${limitBytes} bytes were used`;
-          throw new InvariantViolation(40, `entry ${index} evicts ${evictedKey}, ${what}`);
+        if (quota <= quotaBytes && memory <= memoryBytes) {
+          const usage = `${quota} of ${quotaBytes} bytes, and ${memory} of ${memoryBytes} in memory`;
+          throw new InvariantViolation(40, `entry ${index} evicts ${evictedKey} at only ${usage}`);
         }
         marks.hit('need of an eviction checked');
       }
-      const measure = evictedKey === undefined ? 'quota' : limit;
-      usedBytes += use[measure] - before[measure];
+      const measure = evictedKey === undefined ? 'quota' : 'memory';
+      quota += use.quota - before.quota;
+      memory += use[measure] - before[measure];
       before = use;
     }
   }

@@ -2,22 +2,28 @@
 
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
 import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
-import { MAX_CLOCK_DRIFT } from '../../../tools/simulator/base/plan.js';
+import { MAX_CLOCK_DRIFT, type GatewayPlan } from '../../../tools/simulator/base/plan.js';
 import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
 import { describeCall, type Call, type Connection } from '../process/connection.js';
 import { isErrorReply, isNullReply } from '../process/resp.js';
 
 const NO_QUORUM = /^-(?:EXECABORT .*)?(?:NOREPLICAS|MASTERDOWN) /;
 const FULL_DISK = /^-(?:EXECABORT .*)?MISCONF /;
+const FULL_STORE = /^-(?:EXECABORT .*)?OOM /;
 /** Clients send INCRBY without arguments to make a transaction fail. */
 const PROVOKED = /^-(?:ERR wrong number of arguments for 'incrby'|EXECABORT .* previous errors)/;
 /** The commands of workers wait for the quorum, because an error would end the worker (G31). */
 const WAITS_FOR_QUORUM = /^(?:B[LRZ]|FCALL|[PS]?SUBSCRIBE)/;
 
-export function checkErrors(connections: readonly Connection[], marks: MarkCounter): void {
+export function checkErrors(
+  connections: readonly Connection[],
+  { mayBeFull }: GatewayPlan,
+  marks: MarkCounter,
+): void {
   for (const call of connections.flatMap(({ calls }) => calls)) {
     const error = [call.reply].flat().find(isErrorReply);
     if (error === undefined || FULL_DISK.test(error) || PROVOKED.test(error)) continue;
+    if (mayBeFull && FULL_STORE.test(error)) continue;
     const waitedMs = (call.answeredUs - call.arrivedUs) / 1_000;
     const isLate = waitedMs * (1 + MAX_CLOCK_DRIFT) >= DEFAULT_COMMAND_TIMEOUT_MS / 2;
     if (!NO_QUORUM.test(error) || mustWait(call) || !isLate) {

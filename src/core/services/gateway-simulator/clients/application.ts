@@ -92,11 +92,12 @@ export class RedisClient {
 
   /** Opens a further connection. */
   open(process: ObservedGateway): Connection {
-    const { connections, loop } = this.#application;
+    const { connections, loop, plan } = this.#application;
     const connection = new Connection(`${this.#name}.${connections.length}`, process, loop);
     connections.push(connection);
     if (process.life.isDead) connection.close();
     if (this.prng.chance(0.3)) connection.send('HELLO 3');
+    if (plan.db !== 0) connection.send(`SELECT ${plan.db}`);
     return connection;
   }
 

@@ -102,11 +102,11 @@ class CacheUser {
 
   /** The key is deleted afterwards, because it cannot be evicted. */
   async #writeNative(): Promise<void> {
-    const { world } = this.#application;
+    const { world, plan } = this.#application;
     const sentUs = world.queue.nowUs;
     const reply = await this.#sendNative(NATIVE_PUT);
     // A write that is proposed again after a change of leader gets no evictions (G38).
-    if (reply?.kind === 'quotaExceeded' && world.leaderReadyUs < sentUs) {
+    if (reply?.kind === 'quotaExceeded' && world.leaderReadyUs < sentUs && !plan.mayBeFull) {
       const message = 'the quota rejected a native write, although keys could be evicted for it';
       world.violation ??= new InvariantViolation(40, message);
     }

@@ -29,13 +29,13 @@ export const REDIS_MARKS = [
 /** Only the runs with small limits on an entry of Redis effects reach these marks. */
 export const PART_MARKS = ['parts committed', 'parts discarded'] as const;
 
-/** These marks need a seed from `FIRST_REPLACEMENT_SEED` on. */
+/** The marks of runs with replacements. */
 export const REPLACEMENT_MARKS = [
   'selection exchanged',
   'step of an ended replacement rejected',
 ] as const;
 
-/** These marks need a seed from `FIRST_NARROWING_SEED` on. */
+/** The marks of runs with narrowing. */
 export const NARROWING_MARKS = [
   'configuration narrowed',
   'entry decided by the survivors alone',
@@ -75,6 +75,7 @@ export const SLOW_DISK_MARKS = ['all disks slow', 'leader replaced on slow disks
 /** The marks of runs with outages. */
 export const OUTAGE_MARKS = [
   'outage',
+  'node frozen during an outage',
   'downtime counted by a new leader',
   'downtime not confirmed by a quorum',
   'first read after an outage checked',
@@ -93,9 +94,8 @@ export const PREFERENCE_MARKS = [
   'preferred node lost the leadership',
 ] as const;
 
-/** The marks of runs in which messages wait on slow links, or for a frozen node. */
-export const BACKLOG_MARKS = [
-  'node frozen during an outage',
+/** The marks of runs with slow links. */
+export const SLOW_LINK_MARKS = [
   'large write on slow links',
   'needed follower caught up on slow links',
   'leader replaced on slow links',
@@ -210,9 +210,10 @@ export const MARKS = [
   'invitation redeemed',
   ...REDIS_MARKS,
   ...SLOW_DISK_MARKS,
+  'stalled leader stayed long',
   ...OUTAGE_MARKS,
   ...SUSPENSION_MARKS,
-  ...BACKLOG_MARKS,
+  ...SLOW_LINK_MARKS,
   ...PREFERENCE_MARKS,
   ...PART_MARKS,
   ...REPLACEMENT_MARKS,

@@ -1,5 +1,5 @@
 /**
- * Derives the plan of a run from its seed: which classes of faults occur, and at which rates.
+ * Derives the plan of a run from its seed and its features: which classes of faults occur, and at which rates.
  *
  * Every class is off in at least half of the runs, and every rate is drawn afresh, so a bug that
  * one fault masks shows up in a run without it (swarm testing). A probability or weight of 0, or an
@@ -11,9 +11,10 @@ import { WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
 import { MiB } from '../../../base/limits/units.js';
 import type { FlexibleQuorum } from '../../../base/membership.js';
 import type { SnapshotDistances } from '../../../runtime/replica/snapshot/snapshotter.js';
+import type { Feature } from './features.js';
 import type { Prng } from './prng.js';
 
-export type RunPlan = Readonly<ReturnType<typeof drawPlan>>;
+export type RunPlan = Readonly<ReturnType<typeof drawFaultyRun>>;
 export type ClusterPlan = Readonly<ReturnType<typeof drawCluster>>;
 export type DiskPlan = Readonly<ReturnType<typeof drawDisk>>;
 export type CrashWeights = Readonly<ReturnType<typeof drawCrash>>;
@@ -22,7 +23,7 @@ export type CoordinationPlan = Readonly<ReturnType<typeof drawCoordination>>;
 export type RedisPlan = Readonly<ReturnType<typeof drawRedis>>;
 export type SlowDiskPlan = Readonly<ReturnType<typeof drawSlowDisks>>;
 export type OutagePlan = Readonly<ReturnType<typeof drawOutages>>;
-export type GatewayPlan = Readonly<ReturnType<typeof drawGateways> & { hasCrowds: boolean }>;
+export type GatewayPlan = Readonly<ReturnType<typeof drawGateways>>;
 export type DistantHostPlan = Readonly<ReturnType<typeof drawDistantHost>>;
 export type CachePlan = Readonly<ReturnType<typeof drawCache>>;
 export type PreferencePlan = Readonly<ReturnType<typeof drawPreference>>;
@@ -41,215 +42,86 @@ export const MAX_NODES = 14;
 /** No clock runs faster or slower than true time by more than this fraction. */
 export const MAX_CLOCK_DRIFT = 0.04;
 
-/**
- * Half of the runs from this seed on have Redis clients. The lower seeds have none, so the seeds that
- * the bug bank records for other mutants do not depend on Redis commands.
- */
-export const FIRST_REDIS_SEED = 1_001n;
-
-/** A quarter of the runs from this seed on have slow disks on all nodes. The lower seeds have none. */
-export const FIRST_SLOW_DISK_SEED = 1_501n;
-
-/**
- * From this seed on, the nodes count downtime as they do by default, and half of the runs have outages
- * and a wrong clock. With the lower seeds, the nodes have `count_downtime = false`.
- */
-export const FIRST_OUTAGE_SEED = 2_001n;
-
-/** From this seed on, most Redis commands span several entries, and are applied in several turns. */
-export const FIRST_PARTS_SEED = 2_501n;
-
-/** From this seed on, an archive reads the log, so the leaders stamp their writes. */
-export const FIRST_ARCHIVE_SEED = 3_001n;
-
-export const FIRST_REPLACEMENT_SEED = 3_501n;
-const LAST_REPLACEMENT_SEED = 4_000n;
-/** New features may change the seeds above this one, so the bug bank avoids them where it can. */
-const LAST_RECORDED_SEED = 6_000n;
-
-/** Redis clients replace keys in one range of seeds, and in a quarter of the unrecorded ones. */
-export function replacesKeys(seed: bigint): boolean {
-  if (seed > LAST_RECORDED_SEED) return seed % 8n < 2n;
-  return seed >= FIRST_REPLACEMENT_SEED && seed <= LAST_REPLACEMENT_SEED;
-}
-
-/**
- * From this seed on, nodes see the bytes of incomplete frames as they do on sockets, half of the runs
- * have large writes on slow links, and a node may be frozen during an outage.
- */
-export const FIRST_SLOW_LINK_SEED = 4_001n;
-
-/** From this seed on, a run ends by archiving its log in a simulated store with faults. */
-export const FIRST_ARCHIVER_SEED = 5_001n;
-
-export const FIRST_CACHE_SEED = 5_501n;
-
-/** Rounds overlap in a full cache in one range of seeds, and in an eighth of the unrecorded ones. */
-export function fillsCaches(seed: bigint): boolean {
-  return seed > LAST_RECORDED_SEED ? seed % 8n === 2n : seed >= FIRST_CACHE_SEED;
-}
-
-export const FIRST_SUSPENSION_SEED = 6_001n;
-const LAST_SUSPENSION_SEED = 6_500n;
-
-/** Hosts are suspended in one range of seeds, and in an eighth of the higher ones. */
-export function suspendsHosts(seed: bigint): boolean {
-  return seed > LAST_SUSPENSION_SEED ? seed % 8n === 3n : seed >= FIRST_SUSPENSION_SEED;
-}
-
-export const FIRST_GATEWAY_SEED = 20_001n;
-const LAST_GATEWAY_SEED = 21_000n;
-
-/** Redis gateways run in one range of seeds, and in an eighth of the higher ones. */
-export function runsGateways(seed: bigint): boolean {
-  return seed > LAST_GATEWAY_SEED ? seed % 8n === 7n : seed >= FIRST_GATEWAY_SEED;
-}
-
-export const FIRST_PREFERENCE_SEED = 8_501n;
-const LAST_PREFERENCE_SEED = 9_000n;
-
-/** Priorities move the leader only in one range of seeds. Elsewhere they only break ties. */
-export function prefersLeader(seed: bigint): boolean {
-  return seed >= FIRST_PREFERENCE_SEED && seed <= LAST_PREFERENCE_SEED;
-}
-
-export const FIRST_NARROWING_SEED = 10_001n;
-const LAST_NARROWING_SEED = 11_000n;
-
-/** Half of the members narrow (narrowing.ts) in one range of seeds, and in some with readers. */
-export function narrowsMembers(seed: bigint): boolean {
-  if (hasReaders(seed)) return seed % 8n === 0n;
-  return seed >= FIRST_NARROWING_SEED && seed <= LAST_NARROWING_SEED;
-}
-
-export const FIRST_SWAP_SEED = 12_001n;
-const LAST_SWAP_SEED = 12_500n;
-
-/** In one range of seeds, replacements swap the whole native table under watches (O16, W10). */
-export function swapsTables(seed: bigint): boolean {
-  return seed >= FIRST_SWAP_SEED && seed <= LAST_SWAP_SEED;
-}
-
-export const FIRST_FLUSH_SEED = 13_001n;
-const LAST_FLUSH_SEED = 13_500n;
-
-/** In one range of seeds, clients flush databases, whose earlier states the nodes keep (Y50). */
-export function flushesDatabases(seed: bigint): boolean {
-  return seed >= FIRST_FLUSH_SEED && seed <= LAST_FLUSH_SEED;
-}
-
-export const FIRST_READER_SEED = 15_001n;
-const LAST_READER_SEED = 16_000n;
-
-/** In one range of seeds, clients read all the time, and confirm their reads themselves (Q8). */
-export function hasReaders(seed: bigint): boolean {
-  return seed >= FIRST_READER_SEED && seed <= LAST_READER_SEED;
-}
-
-/** From this seed on, half of the gateways let their callers share fuller batches (G99). */
-export const FIRST_CROWD_SEED = 20_501n;
-
-export const FIRST_DISTANT_HOST_SEED = 17_001n;
-const LAST_DISTANT_HOST_SEED = 18_000n;
-
-/** In one range of seeds, a gateway, an archiver and a new node share one narrow link (R14). */
-export function hasDistantHost(seed: bigint): boolean {
-  return seed >= FIRST_DISTANT_HOST_SEED && seed <= LAST_DISTANT_HOST_SEED;
-}
-
 /** Only an even number of members has a half that is too small for an ordinary quorum. */
 const NARROWING_NODE_COUNTS = [2, 2, 3, 4, 4, 4, 4, 4, 5, 6];
 
-function drawNarrowing(prng: Prng, narrows: DrawOptions['narrows']) {
+function drawNarrowing(prng: Prng, hasBothHalves: boolean) {
   return {
     everyMs: logUniform(prng, 30, 600),
     /** How often a narrowed leader is asked for the stop sign, which leaves fewer members. */
     endShare: prng.pick([0, 0.05, 0.5]),
     /** Whether the other half is lost for good when the faults end. */
     losesHalf: prng.chance(0.6),
-    hasBothHalves: narrows === 'bothHalves',
+    hasBothHalves,
   };
 }
 
 export interface DrawOptions {
-  readonly hasPreference?: boolean;
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;
-  readonly mayUseRedis?: boolean;
-  readonly hasReplacements?: boolean;
-  readonly hasFullCaches?: boolean;
-  readonly mayHaveSlowDisks?: boolean;
-  readonly countsDowntime?: boolean;
-  readonly hasSuspensions?: boolean;
-  readonly hasBacklogs?: boolean;
-  readonly hasSmallParts?: boolean;
-  readonly narrows?: 'oneHalf' | 'bothHalves' | undefined;
+  /** Default: none. */
+  readonly features?: readonly Feature[];
+  readonly narrowsBothHalves?: boolean | undefined;
 }
 
-export function drawPlan(prng: Prng, options: DrawOptions) {
+/** Each of these features brings clients that send Redis commands without a gateway. */
+const REDIS_FEATURES = ['redis', 'replacements', 'swaps', 'caches', 'flushes'] as const;
+
+/** Whether the run has any of these features. */
+type Has = (...features: readonly Feature[]) => boolean;
+
+export function drawPlan(prng: Prng, options: DrawOptions): RunPlan {
+  return options.features?.includes('distant-host') === true
+    ? drawDistantHostRun(prng, options.nodeCount)
+    : drawFaultyRun(prng, options);
+}
+
+function drawFaultyRun(prng: Prng, options: DrawOptions) {
+  const { features = [], narrowsBothHalves = false } = options;
+  const has: Has = (...wanted) => wanted.some((feature) => features.includes(feature));
   const faults = new FaultClasses(prng.split('classes'));
-  const nodeCount =
-    options.nodeCount ?? (options.narrows && prng.split('halves').pick(NARROWING_NODE_COUNTS));
-  const cluster = drawCluster(prng.split('cluster'), { ...options, nodeCount });
-  const disk = drawDisk(prng.split('disk'), faults);
+  const cluster = drawCluster(prng.split('cluster'), options.nodeCount, has);
+  const disk = drawDisk(prng.split('disk'), faults, has);
   const network = drawNetwork(prng.split('network'), faults);
-  const nemesis = drawNemesis(prng.split('nemesis'), faults, options.narrows !== undefined);
-  const isCoordinating = prng.split('coordinates').chance(0.4);
-  const { hasReplacements = false, hasFullCaches = false } = options;
-  const usesRedis =
-    hasReplacements ||
-    hasFullCaches ||
-    (options.mayUseRedis === true && prng.split('uses Redis').chance(0.5));
-  const slowShare = options.mayHaveSlowDisks === true ? 0.25 : 0;
-  const slowSyncMs = faults.draw('slow disks on all nodes', slowShare, 0, () => {
-    return logUniform(prng.split('slow sync'), 300, 3_000);
-  });
-  const slowDisks =
-    slowSyncMs > 0 ? drawSlowDisks(prng.split('slow disks'), slowSyncMs) : undefined;
-  const countsDowntime = options.countsDowntime === true;
-  const outages = drawOutagesIfAny(prng.split('outages'), faults, options);
-  const hasBacklogs = options.hasBacklogs === true;
-  const slowBytesPerSecond = faults.draw(
-    'large writes on slow links',
-    hasBacklogs ? 0.5 : 0,
-    0,
-    () => logUniform(prng.split('slow links'), 60_000, 200_000),
-  );
-  const clientCount = prng.split('clients').int(1, 3);
+  const nemesis = drawNemesis(prng.split('nemesis'), faults, has('narrowing'));
+  const ifAny = <Part>(name: string, isPresent: boolean, draw: (own: Prng) => Part) => {
+    return isPresent ? draw(prng.split(name)) : undefined;
+  };
+  const usesRedis = has(...REDIS_FEATURES);
+  const usesGateways = has('gateways', 'gateway-cache');
+  const clientCount = usesGateways
+    ? Number(prng.split('clients').chance(0.1) && !has('gateway-cache'))
+    : Math.max(1, prng.split('clients').int(1, 3) - Number(has('coordination')));
   return {
-    /**
-     * Undefined if the clients use only feature level 1, the basic reads and writes. Level 2 adds
-     * TTLs, transactions, locks, watches and the quota. A run with a user's machine has no clients
-     * of these features, even if this is set.
-     */
-    coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
-    redis: usesRedis ? drawRedis(prng.split('Redis'), hasReplacements, hasFullCaches) : undefined,
-    parts: usesRedis && options.hasSmallParts === true ? drawParts(prng.split('parts')) : undefined,
-    /** Only `drawGatewayPlan` sets this. */
-    gateways: undefined as GatewayPlan | undefined,
-    /** Only `drawDistantHostPlan` sets this. */
+    features,
+    coordination: ifAny('coordination', has('coordination'), (own) => drawCoordination(own, has)),
+    redis: ifAny('Redis', usesRedis, (own) => drawRedis(own, has)),
+    parts: ifAny('parts', has('parts'), drawParts),
+    gateways: ifAny('gateways', usesGateways, (own) => drawGateways(own, faults, has)),
+    /** Only `drawDistantHostRun` sets this. */
     distantHost: undefined as DistantHostPlan | undefined,
-    slowDisks,
-    countsDowntime,
-    narrowing: options.narrows && drawNarrowing(prng.split('narrowing'), options.narrows),
-    /** Whether nodes are told of each read from a peer (E15). */
-    hasBacklogs,
+    slowDisks: ifAny('slow disks', has('slow-disks'), (own) => drawSlowDisks(own, faults)),
     /** The bandwidth in the phase of slow-links.ts, or 0 if there is no such phase. */
-    slowBytesPerSecond,
-    outages,
-    preference:
-      options.hasPreference === true ? drawPreference(prng.split('preference')) : undefined,
+    slowBytesPerSecond: faults.draw(
+      'large writes on slow links',
+      has('slow-links') ? 1 : 0,
+      0,
+      () => logUniform(prng.split('slow links'), 60_000, 200_000),
+    ),
+    outages: ifAny('outages', has('outages', 'suspensions'), (own) =>
+      drawOutages(own, faults, has),
+    ),
+    countsDowntime: !has('uncounted-downtime'),
+    narrowing: ifAny('narrowing', has('narrowing'), (own) => drawNarrowing(own, narrowsBothHalves)),
+    preference: ifAny('preference', has('preference'), drawPreference),
     // Starting a segment takes four syncs, which with real segment sizes is too rare to matter.
-    cluster: slowDisks === undefined ? cluster : { ...cluster, segmentBytes: 262_144 },
-    // A synchronous sync takes no virtual time, so it cannot be slow.
-    disk: slowDisks === undefined ? disk : { ...disk, quickSyncProbability: 0 },
+    cluster: has('slow-disks') ? { ...cluster, segmentBytes: 262_144 } : cluster,
+    disk,
     network,
     nemesis,
     clients: {
-      /**
-       * The number of level-1 clients. A run with level-2 clients has one fewer, but at least one.
-       */
-      count: isCoordinating ? Math.max(1, clientCount - 1) : clientCount,
+      /** The number of clients that only read and write. Other clients take the place of some. */
+      count: clientCount,
       /** The mean of the random part of the one-way latency between a client and a node. */
       meanLatencyUs: network.meanLatencyUs,
       /** The probability that a frame breaks its connection, losing everything in flight. */
@@ -265,49 +137,21 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
 }
 
 /**
- * The plan of a run with Redis gateways. Their clients are its main load, so it has at most one other
- * client, and none of the long phases, in which the gateways would no longer run.
- */
-export function drawGatewayPlan(
-  prng: Prng,
-  nodeCount: number | undefined,
-  safetyMs: number,
-  hasCrowds = false,
-) {
-  const own = prng.split('gateways');
-  const plan = drawPlan(prng, { nodeCount: nodeCount ?? own.pick(GATEWAY_NODE_COUNTS), safetyMs });
-  const faults = new FaultClasses(own.split('classes'));
-  const gateways = drawGateways(own, faults);
-  const isCache = gateways.cache !== undefined;
-  return {
-    ...plan,
-    gateways: { ...gateways, hasCrowds },
-    coordination: undefined,
-    parts: own.chance(0.2) && !isCache ? drawParts(own.split('parts')) : undefined,
-    countsDowntime: true,
-    cluster: { ...plan.cluster, snapshots: drawSnapshots(own.split('snapshots'), 8) },
-    // A leader whose disk is almost full evicts nothing.
-    disk: isCache ? { ...plan.disk, capacityBytes: Infinity } : plan.disk,
-    clients: { ...plan.clients, count: own.chance(0.1) && !isCache ? 1 : 0 },
-    faults: [...plan.faults.filter((name) => !isCache || name !== 'full disk'), ...faults.present],
-  };
-}
-
-/**
  * The plan of a run with a distant host. That run bounds the time and the bytes of each transfer, so it
  * has no faults. It moves megabytes, so its files have realistic sizes.
  */
-export function drawDistantHostPlan(prng: Prng, nodeCount: number | undefined): RunPlan {
+function drawDistantHostRun(prng: Prng, wantedCount: number | undefined): RunPlan {
   const own = prng.split('distant host');
-  const plan = drawGatewayPlan(prng, nodeCount ?? own.pick([1, 2, 2, 3]), 0);
+  const nodeCount = wantedCount ?? own.pick([1, 2, 2, 3]);
+  const calm = withoutFaults(
+    drawFaultyRun(prng, { nodeCount, safetyMs: 0, features: ['gateways'] }),
+  );
   const distantHost = drawDistantHost(own);
   const pointBytes = distantHost.joinsBySnapshot ? distantHost.storeBytes : 64 * MiB;
-  const calm = withoutFaults(plan);
   return {
     ...calm,
+    features: ['distant-host'],
     distantHost,
-    gateways: { ...plan.gateways, cache: undefined },
-    hasBacklogs: true,
     cluster: {
       ...calm.cluster,
       snapshots: { pointBytes, keptBytes: 16 * MiB },
@@ -339,8 +183,6 @@ export function withoutFaults(plan: RunPlan): RunPlan {
   const never = Object.fromEntries(Object.keys(plan.nemesis).map((name) => [name, Infinity]));
   return {
     ...plan,
-    coordination: undefined,
-    parts: undefined,
     nemesis: { ...plan.nemesis, ...never },
     cluster: {
       ...plan.cluster,
@@ -374,7 +216,7 @@ export function withoutFaults(plan: RunPlan): RunPlan {
   };
 }
 
-function drawGateways(prng: Prng, faults: FaultClasses) {
+function drawGateways(prng: Prng, faults: FaultClasses, has: Has) {
   const every = (name: string, probability: number): number => {
     return faults.draw(name, probability, Infinity, () => logUniform(prng.split(name), 400, 4_000));
   };
@@ -388,8 +230,15 @@ function drawGateways(prng: Prng, faults: FaultClasses) {
     /** The share of calls after which a client closes its connection, with or without the reply. */
     leaveShare: faults.draw('Redis clients that leave', 0.5, 0, () => prng.pick([0.02, 0.1])),
     thinkMs: prng.pick([100, 200, 400]),
-    /** If this is set, the clients use the cluster only as a cache. */
-    cache: prng.chance(0.15) ? drawCache(prng.split('cache')) : undefined,
+    /** Whether half of the gateways let their callers share fuller batches (G99). */
+    hasCrowds: prng.chance(0.5),
+    /** Whether clients use queues, channels and transactions. */
+    hasApplications: has('gateways'),
+    /** The database of those clients. A swap takes every key of database 0 away. */
+    db: has('swaps') ? 5 : 0,
+    cache: has('gateway-cache') ? drawCache(prng.split('cache')) : undefined,
+    /** Whether other clients may set a quota, or store keys that the cache cannot evict. */
+    mayBeFull: has('coordination', ...REDIS_FEATURES) || (has('gateways') && has('gateway-cache')),
   };
 }
 
@@ -425,27 +274,21 @@ export function drawClockRate(prng: Prng): number {
   return 1 - MAX_CLOCK_DRIFT + 2 * MAX_CLOCK_DRIFT * prng.fraction();
 }
 
-/** How the clients use the features of level 2, and how the nodes are set up for them. */
-export function drawCoordination(prng: Prng) {
+/** How the clients use TTLs, transactions, locks, watches and the quota. */
+function drawCoordination(prng: Prng, has: Has) {
   return {
-    /** The clients begin late in some runs, so that the level is raised in a cluster with data. */
     startMs: prng.pick([0, 0, 700, 1_500]),
-    /**
-     * Whether nodes know their peers' versions, so that an empty cluster raises its level at once.
-     */
-    knowsVersions: prng.chance(0.5),
     thinkUs: prng.pick([10_000, 30_000, 100_000]),
     maxTtlMs: prng.pick([30, 200, 1_000]),
-    bankShare: prng.pick([0, 0.3, 0.8]),
+    /** A swap takes the accounts away with all other native keys. */
+    bankShare: has('swaps') ? 0 : prng.pick([0, 0.3, 0.8]),
     quotaShare: prng.pick([0, 0, 0.05]),
-    /**
-     * The share of changes to invitations, credentials and node ids, which need feature level 3.
-     */
+    /** The share of changes to invitations, credentials and node ids. */
     accessShare: prng.split('access').pick([0, 0, 0, 0.6]),
     lockTtlMs: prng.pick([200, 500, 1_000]),
     /** `lockUserCount` and `watcherCount` are per client. */
     lockUserCount: prng.pick([0, 1, 2]),
-    watcherCount: prng.pick([0, 1, 1]),
+    watcherCount: has('swaps') ? 3 : prng.pick([0, 1, 1]),
     historySizes: {
       changeBytes: prng.pick([2_048, 4_096, 65_536]),
       valueBytes: prng.pick([2_048, 65_536]),
@@ -456,52 +299,15 @@ export function drawCoordination(prng: Prng) {
   };
 }
 
-/** A swap takes every native key away, so the run has no client that relies on one. */
-export function drawSwapPlan(prng: Prng, nodeCount: number | undefined, safetyMs: number): RunPlan {
-  const hasSmallParts = prng.split('small parts').chance(0.3);
-  const plan = drawPlan(prng, { nodeCount, safetyMs, hasReplacements: true, hasSmallParts });
-  return {
-    ...plan,
-    cluster: { ...plan.cluster, snapshots: { pointBytes: 2_048, keptBytes: 512 } },
-    redis: { ...plan.redis!, swapsTables: true },
-    coordination: { ...drawCoordination(prng.split('watches')), startMs: 0, watcherCount: 3 },
-  };
-}
-
-/** The run has none of the costly features, and always has followers. */
-export function drawReaderPlan(prng: Prng, options: DrawOptions): RunPlan {
-  const counts = options.narrows ? NARROWING_NODE_COUNTS : NODE_COUNTS.filter((count) => count > 1);
-  const nodeCount = options.nodeCount ?? prng.split('followers').pick(counts);
-  return {
-    ...drawPlan(prng, { ...options, nodeCount }),
-    coordination: undefined,
-  };
-}
-
-/** The clients flush only their caches, whose replies have no model. */
-export function drawFlushPlan(
-  prng: Prng,
-  nodeCount: number | undefined,
-  safetyMs: number,
-): RunPlan {
-  const hasSmallParts = prng.split('small parts').chance(0.3);
-  const plan = drawPlan(prng, { nodeCount, safetyMs, hasFullCaches: true, hasSmallParts });
-  return {
-    ...plan,
-    cluster: { ...plan.cluster, snapshots: { pointBytes: 8_192, keptBytes: 1_024 } },
-    redis: { ...plan.redis!, startMs: 0, thinkUs: 60_000, hasFlushes: true },
-  };
-}
-
-/** How the clients use Redis commands, which need feature level 4. */
-function drawRedis(prng: Prng, hasReplacements: boolean, hasFullCaches: boolean) {
+function drawRedis(prng: Prng, has: Has) {
+  const hasFullCaches = has('caches', 'flushes');
   return {
     startMs: prng.pick([0, 0, 700]),
     /**
      * The users of one client share its connections and sessions. Without users there are no queues,
      * and thus no reserve that would excuse an excess over the quota.
      */
-    userCount: prng.pick(hasFullCaches ? [0, 0, 1] : [1, 2, 3]),
+    userCount: prng.pick(has('redis', 'replacements') ? [1, 2, 3] : [0, 0, 1]),
     thinkUs: prng.pick(hasFullCaches ? [10_000, 30_000] : [5_000, 30_000, 100_000]),
     maxTtlMs: prng.pick([10, 50, 500]),
     /** The share of calls that are native writes of the keys of the Redis commands. */
@@ -514,13 +320,11 @@ function drawRedis(prng: Prng, hasReplacements: boolean, hasFullCaches: boolean)
     hasCache: prng.chance(0.6) || hasFullCaches,
     /** Whether each client fills the caches with several callers, whose rounds overlap (G57). */
     hasFullCaches,
-    hasReplacements,
-    /** Only `drawSwapPlan` sets this. */
-    swapsTables: false,
-    /** Only `drawFlushPlan` sets this. */
-    hasFlushes: false,
-    /** Like replacements, the TTLs of hash fields need feature level 6. */
-    hasFieldTtls: hasReplacements && prng.chance(0.5),
+    swapsTables: has('swaps'),
+    /** The clients flush only their caches, whose replies have no model. */
+    hasFlushes: has('flushes'),
+    hasFieldTtls: prng.chance(0.5),
+    replacerCount: has('replacements', 'swaps') ? prng.int(1, 3) : 0,
   };
 }
 
@@ -530,10 +334,11 @@ function drawParts(prng: Prng) {
 }
 
 /** How slow the disks become, in the safety phase and in a phase of their own (slow-disks.ts). */
-function drawSlowDisks(prng: Prng, syncMs: number) {
+function drawSlowDisks(prng: Prng, faults: FaultClasses) {
+  faults.present.push('slow disks on all nodes');
   return {
     /** Each sync takes between `minShare` of this time and all of it. */
-    syncMs,
+    syncMs: logUniform(prng.split('sync'), 300, 3_000),
     minShare: prng.pick([1, 0.8, 0.5]),
     /** The mean time between two changes of one disk's speed in the safety phase. */
     changeEveryMs: prng.pick([300, 1_000, 3_000]),
@@ -542,24 +347,21 @@ function drawSlowDisks(prng: Prng, syncMs: number) {
   };
 }
 
-function drawOutagesIfAny(prng: Prng, faults: FaultClasses, options: DrawOptions) {
-  const suspendEveryMs = faults.draw('suspension', options.hasSuspensions ? 1 : 0, Infinity, () => {
+/** The outages of a phase of their own (outages.ts), and the wall clock that is wrong throughout. */
+function drawOutages(prng: Prng, faults: FaultClasses, has: Has) {
+  const suspendEveryMs = faults.draw('suspension', has('suspensions') ? 1 : 0, Infinity, () => {
     return logUniform(prng.split('suspension'), 500, 10_000);
   });
-  const share = suspendEveryMs < Infinity ? 1 : options.countsDowntime === true ? 0.5 : 0;
-  if (faults.draw('outages', share, 0, () => 1) === 0) return undefined;
-  return drawOutages(prng, options.hasBacklogs === true, suspendEveryMs);
-}
-
-/** The outages of a phase of their own (outages.ts), and the wall clock that is wrong throughout. */
-function drawOutages(prng: Prng, mayFreeze: boolean, suspendEveryMs: number) {
+  faults.present.push('outages');
   return {
     /** The mean time between two suspensions of hosts in the safety phase. */
     suspendEveryMs,
     /** The share of outages that consist of a suspension. */
     suspendedShare: suspendEveryMs < Infinity ? 0.8 : 0,
     /** The share of outages that one node spends frozen, with messages in its sockets. */
-    frozenShare: mayFreeze ? 0.6 : 0,
+    frozenShare: prng.split('frozen').pick([0, 0.6]),
+    /** With `count_downtime = false`, a key may outlive an outage, but still must not expire early. */
+    isCounted: !has('uncounted-downtime'),
     roundCount: prng.int(1, 2),
     /** The mean time between two jumps of the wrong clock in the safety phase. */
     jumpEveryMs: prng.pick([300, 2_000]),
@@ -578,14 +380,26 @@ function drawPreference(prng: Prng) {
 }
 
 /** Priorities above 0 are distinct if they move the leader, so that one node is the preferred one. */
-function drawPriority(prng: Prng, index: number, hasPreference = false): number {
+function drawPriority(prng: Prng, index: number, hasPreference: boolean): number {
   if (!hasPreference) return prng.pick([0, 0, 0, 1, 5]);
   return prng.chance(0.4) ? 0 : prng.int(1, 9) * MAX_NODES + index;
 }
 
-function drawCluster(prng: Prng, options: DrawOptions) {
-  const { nodeCount: wanted, hasFullCaches, hasPreference } = options;
-  const nodeCount = wanted ?? prng.split('nodes').pick(NODE_COUNTS);
+function nodeCountsOf(has: Has): readonly number[] {
+  if (has('narrowing')) return NARROWING_NODE_COUNTS;
+  const counts = has('gateways', 'gateway-cache') ? GATEWAY_NODE_COUNTS : NODE_COUNTS;
+  // A reader confirms its reads with followers.
+  return has('readers') ? counts.filter((count) => count > 1) : counts;
+}
+
+/** How many times the usual amount of log the clients write. */
+function logScaleOf(has: Has): number {
+  if (has('caches')) return 16;
+  return has('flushes', 'gateways', 'gateway-cache') ? 8 : 1;
+}
+
+function drawCluster(prng: Prng, wantedCount: number | undefined, has: Has) {
+  const nodeCount = wantedCount ?? prng.split('nodes').pick(nodeCountsOf(has));
   const numbers = Array.from({ length: MAX_NODES }, (_, i) => i);
   return {
     nodeCount,
@@ -595,13 +409,13 @@ function drawCluster(prng: Prng, options: DrawOptions) {
     /** The speed of each node's clock relative to true time. */
     clockRates: numbers.map((i) => drawClockRate(prng.split(`clock ${i}`))),
     leaderPriorities: numbers.map((i) =>
-      drawPriority(prng.split(`priority ${i}`), i, hasPreference),
+      drawPriority(prng.split(`priority ${i}`), i, has('preference')),
     ),
     segmentBytes: prng.pick([4_096, 8_192, 16_384, 65_536]),
     tailCacheBytes: prng.pick([1_024, 16_384, 1_048_576]),
     sessionLimit: prng.pick([4, 8, 64, 1_024]),
     oneShotLimit: prng.pick([4, 16, 1_024]),
-    snapshots: drawSnapshots(prng.split('snapshots'), hasFullCaches === true ? 16 : 1),
+    snapshots: drawSnapshots(prng.split('snapshots'), logScaleOf(has)),
   };
 }
 
@@ -623,7 +437,7 @@ function drawQuorum(prng: Prng, nodeCount: number): FlexibleQuorum | undefined {
   return { readQuorumSize: Math.max(2, readQuorumSize), writeQuorumSize };
 }
 
-function drawDisk(prng: Prng, faults: FaultClasses) {
+function drawDisk(prng: Prng, faults: FaultClasses, has: Has) {
   const rate = (name: string, probability: number, min: number, max: number): number => {
     return faults.draw(name, probability, 0, () => logUniform(prng.split(name), min, max));
   };
@@ -632,8 +446,11 @@ function drawDisk(prng: Prng, faults: FaultClasses) {
     /** Means of exponential distributions. Writes and fdatasyncs are drawn independently. */
     writeLatencyUs: syncLatencyUs / 10,
     syncLatencyUs,
-    /** The probability that a flush calls fdatasync synchronously, as on a fast disk (R8). */
-    quickSyncProbability: prng.split('quick').pick([0, 0, 0, 0.5, 1]),
+    /**
+     * The probability that a flush calls fdatasync synchronously, as on a fast disk (R8). Such a sync
+     * takes no virtual time, so it cannot be slow.
+     */
+    quickSyncProbability: has('slow-disks') ? 0 : prng.split('quick').pick([0, 0, 0, 0.5, 1]),
     spikeProbability: rate('slow disk', 0.3, 0.001, 0.02),
     spikeUs: logUniform(prng.split('spike'), 20_000, 800_000),
     /** The probability that any one call fails with EIO. */

@@ -9,11 +9,10 @@ import type { Actor } from './simulated-client.js';
 /** Creates the actors of one Redis client, each with its own stream of random numbers. */
 export function redisActors(clientId: number, shared: Omit<RedisActorOptions, 'name'>): Actor[] {
   const optionsOf = (name: string) => ({ ...shared, name, prng: shared.prng.split(name) });
-  const names = Array.from({ length: shared.plan.userCount }, (_, i) => `${clientId}.${i}`);
-  const replacers = (): Actor[] => names.map((name) => new RedisReplacer(optionsOf(`r${name}`)));
-  if (shared.plan.swapsTables) return replacers();
-  const { hasQuota, hasCache, hasFullCaches, hasReplacements } = shared.plan;
-  const cacheNames = hasFullCaches ? [0, 1, 2].map((i) => `${clientId}.${i}`) : [clientId];
+  const namesOf = (length: number) => Array.from({ length }, (_, i) => `${clientId}.${i}`);
+  const { userCount, replacerCount, hasQuota, hasCache, hasFullCaches } = shared.plan;
+  const names = namesOf(userCount);
+  const cacheNames = hasFullCaches ? namesOf(3) : [clientId];
   return [
     ...names.map((name) => new RedisUser(optionsOf(`u${name}`))),
     ...names.map((name) => new RedisWaiter(optionsOf(`w${name}`))),
@@ -21,6 +20,6 @@ export function redisActors(clientId: number, shared: Omit<RedisActorOptions, 'n
     ...(hasQuota && hasCache
       ? cacheNames.map((name) => new RedisCache(optionsOf(`c${name}`)))
       : []),
-    ...(hasReplacements ? replacers() : []),
+    ...namesOf(replacerCount).map((name) => new RedisReplacer(optionsOf(`r${name}`))),
   ];
 }

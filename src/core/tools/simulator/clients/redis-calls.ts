@@ -45,7 +45,7 @@ export function unitOf(commands: readonly Arguments[]): Unit {
 /** Sends a batch that may write. The answer has no result for the ECHO that identifies the batch. */
 export function sendWrite(options: RedisActorOptions, units: readonly Unit[], onEnd: OnEnd): void {
   const { redis } = options.invariants;
-  const batch = redis.announce((id) => [unitOf([['ECHO', String(id)]]), ...units]);
+  const batch = redis.announce((name) => [unitOf([['ECHO', name]]), ...units]);
   options.process.handle().send(
     { kind: 'redis', batch: encodeBatch(batch.units) },
     {},

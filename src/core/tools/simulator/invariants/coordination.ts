@@ -9,6 +9,7 @@
 
 import {
   LARGE_DATA_LEVEL,
+  LOWEST_SERVED_LEVEL,
   NETWORK_LEVEL,
   OPERATOR_LEVEL,
   RECOVERY_LEVEL,
@@ -140,7 +141,7 @@ export class CoordinationCheck {
   }
 
   onFolded(index: number, command: Command, execution: Execution | undefined): void {
-    this.#checkLevel(index, command);
+    this.#checkLevel(index, command, execution);
     for (; this.#examinedCount < this.changes.length; this.#examinedCount++) {
       this.#onChange(this.changes[this.#examinedCount]!);
     }
@@ -175,7 +176,7 @@ export class CoordinationCheck {
     return position;
   }
 
-  #checkLevel(index: number, command: Command): void {
+  #checkLevel(index: number, command: Command, execution: Execution | undefined): void {
     if (command.kind === 'configure' && command.machineName !== undefined)
       this.#level = NETWORK_LEVEL;
     if (command.kind === 'level' && command.level > this.#level) {
@@ -184,6 +185,9 @@ export class CoordinationCheck {
     }
     let needed = 'operation' in command ? levelOf(command.operation) : (LEVELS[command.kind] ?? 1);
     if (this.#effects.some(isNetResult)) needed = RECOVERY_LEVEL;
+    // The requests of an old log have reached no node in this run.
+    if (execution !== undefined && execution.arrivedUs > 0)
+      needed = Math.max(needed, LOWEST_SERVED_LEVEL);
     if (needed <= this.#level) return;
     throw new InvariantViolation(
       26,
@@ -264,6 +268,10 @@ export class CoordinationCheck {
 
   /** Follows the TTLs that Redis commands give to native keys. */
   #onEffect(effect: Effect, leaseOf: (ttlMs: number) => Lease): void {
+    if (effect.kind === 'exchange') {
+      for (const key of this.#leases.keys())
+        if (this.#machine.store.get(key) === undefined) this.#leases.delete(key);
+    }
     const key = 'key' in effect ? nativeKeyOf(effect.db, effect.key) : undefined;
     const keepsTtl = effect.kind === 'patch' || (effect.kind === 'set' && effect.keepsTtl);
     if (key === undefined || keepsTtl) return;

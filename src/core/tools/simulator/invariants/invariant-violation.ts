@@ -32,7 +32,7 @@ export const INVARIANTS = {
   23: 'a lock has no more holders than its limit, they come in order of arrival, and fences grow',
   24: 'a watch delivers exactly the changes of the log, and its view equals the state',
   25: 'the usage is counted exactly, and only workers grow it beyond the quota',
-  26: 'no entry is in the log before the feature level that it needs',
+  26: 'no entry is in the log before the feature level that it needs, and no old level serves a write',
   27: 'transfers between accounts keep their sum',
   28: 'no node id is given out twice',
   29: 'an invitation is redeemed once, and exactly the redeemed and unrevoked names have credentials',

@@ -14,7 +14,11 @@ import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { WOULD_WRITE } from '../../../base/error-texts.js';
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
 import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
-import { decodeResults, type UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import {
+  decodeResults,
+  nextStepOf,
+  type UnitResult,
+} from '../../../logic/redis-commands/batch/results.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
 import { isDue, NO_EXPIRY, type Expiry } from '../../../logic/kv/model/expiry.js';
@@ -32,7 +36,7 @@ import { checkLeaseEnd, type Lease } from './leases.js';
 import { RedisModel, type ModelKeys, type ModelValue } from './redis-model.js';
 import { blocked, isBlocked, NULL_ARRAY } from './redis-replies.js';
 import { GROUP, type ModelStream } from './redis-stream.js';
-import { isOfReplacement, ReplacementCheck, replacesDatabase0 } from './replacement.js';
+import { isOfReplacement, ReplacementCheck, typesSwappedBy } from './replacement.js';
 import { isCollection, lifetimeOfField } from '../../../logic/kv/redis/model/values.js';
 
 /** The keys that Redis commands write. Native writes use them too. */
@@ -88,6 +92,17 @@ function executedBatchOf(
   return execution && { results: command.results, arrivedUs: execution.arrivedUs };
 }
 
+/**
+ * Returns the id with which a simulated client's batch begins. The batches of gateways have none, and
+ * neither has a batch of only `GREEDY_SCRIPT`. Such a batch must leave the model's keys as they are.
+ */
+function idOf({ results }: ExecutedBatch): number | undefined {
+  if (results.length === 0 || nextStepOf(results) !== undefined) return undefined;
+  const [first] = decodeResults(results).results;
+  const digits = first && /^\$\d+\r\n#(\d+)\r\n$/.exec(textOf(first))?.[1];
+  return digits === undefined ? undefined : Number(digits);
+}
+
 function indexOfResults(results: Uint8Array): number {
   return new ByteReader(results).uint();
 }
@@ -115,6 +130,7 @@ export class RedisCheck {
   /** What the state machine has reported about the current entry. */
   readonly #reported = new Set<string>();
   readonly #expired = new Set<string>();
+  readonly #published: { readonly channel: string; readonly message: string }[] = [];
   #fieldsEndMs = 0;
   /** The expiries that the hash's fields had before the current entry. */
   #fieldExpiries: readonly (readonly [field: string, Expiry])[] = [];
@@ -145,10 +161,10 @@ export class RedisCheck {
     return this.#messages.at(-1)?.index ?? -1;
   }
 
-  /** Registers a batch that may write. `build` must begin its units with an ECHO of the id. */
-  announce(build: (id: number) => readonly Unit[]): SentBatch & { readonly id: number } {
+  /** Registers a batch that may write. `build` must begin its units with an ECHO of the name. */
+  announce(build: (name: string) => readonly Unit[]): SentBatch & { readonly id: number } {
     const id = this.#batches.length;
-    const batch = { id, units: build(id) };
+    const batch = { id, units: build(`#${id}`) };
     this.#batches.push(batch);
     return batch;
   }
@@ -227,7 +243,9 @@ export class RedisCheck {
   }
 
   onEffect(effect: Effect): void {
-    this.#replacement.onEffect(effect);
+    // A test may run the real command instead, whose steps the model does not know.
+    if (this.#batches.length > 0) this.#replacement.onEffect(effect);
+    if (effect.kind === 'publish') this.#published.push(effect);
     if (effect.kind === 'edit' && effect.edit.kind === 'hashEnd')
       this.#fieldsEndMs = effect.edit.beforeMs;
     if (effect.kind !== 'drop' || effect.db !== 0 || !MODELLED_KEYS.has(effect.key)) return;
@@ -238,7 +256,6 @@ export class RedisCheck {
   onFolded(index: number, command: Command, execution: Execution | undefined): void {
     this.#checkParts(index, command, execution);
     const executed = executedBatchOf(index, command, execution);
-    // A test may connect a real gateway instead, whose batches the model does not know.
     const isBatch = executed !== undefined && this.#batches.length > 0;
     const last = this.#states.at(-1)!;
     const ended = this.#takeEndedFields(command);
@@ -251,6 +268,10 @@ export class RedisCheck {
     if (isBatch) this.#replay(keys, index, executed);
     else for (const key of this.#reported) this.#copyNative(keys, key, index);
     if (keys !== last && this.#batches.length > 0) this.#compareData(keys, index);
+    // The model knows only the messages of simulated clients. `SubscriptionCheck` checks a gateway's.
+    for (const { channel, message } of this.#published.splice(0))
+      if (executed !== undefined && idOf(executed) === undefined)
+        this.#messages.push({ kind: 'message', index, channel, message });
     this.#states.push(keys);
     this.#replacement.onFolded(index);
     this.#reported.clear();
@@ -337,11 +358,11 @@ export class RedisCheck {
     }
   }
 
-  #replay(keys: ModelKeys, index: number, { results: encoded, arrivedUs }: ExecutedBatch): void {
+  #replay(keys: ModelKeys, index: number, executed: ExecutedBatch): void {
+    const { results: encoded, arrivedUs } = executed;
+    const id = idOf(executed);
+    if (id === undefined) return;
     const { results } = decodeResults(encoded);
-    // A batch of only `GREEDY_SCRIPT` has no id. The model's data must stay as it is.
-    if (results[0]?.kind === 'discarded') return;
-    const id = Number(textOf(results[0]!).split('\r\n')[1]);
     const batch = this.#batches[id];
     if (batch === undefined || batch.results !== undefined || batch.isRejected === true) {
       const what = batch?.results === undefined ? 'is unknown or was rejected' : 'ran before';
@@ -353,7 +374,7 @@ export class RedisCheck {
     results.forEach((result, at) => {
       const unit = batch.units[at]!;
       const expected = this.#expectedOf(model, unit, result);
-      if (replacesDatabase0(unit, expected)) keys.clear();
+      this.#swapOut(keys, typesSwappedBy(unit, expected), index);
       for (const key of model.changed) this.#changedIdx.set(key, index);
       if (textOf(result) === expected) return;
       throw new InvariantViolation(32, describe(`in entry ${index}`, unit, result, expected));
@@ -363,6 +384,14 @@ export class RedisCheck {
     }
     this.#options.mark('Redis batch executed');
     if (results.length < batch.units.length) this.#options.mark('Redis batch answered in part');
+  }
+
+  #swapOut(keys: ModelKeys, types: string | undefined, index: number): void {
+    for (const [key, { value }] of types === undefined ? [] : keys) {
+      if (types === 'native' && value.type !== 'string') continue;
+      keys.delete(key);
+      this.#changedIdx.set(key, index);
+    }
   }
 
   /** Runs the unit, unless it must or may have no effect. Returns the reply that it must have. */

@@ -38,10 +38,11 @@ export function isOfReplacement({ commands: [args = []] }: Unit): boolean {
   return STEPS.has(args[0]!) || REPLACED_KEYS.includes(args[1]!);
 }
 
-/** Whether the unit has taken the keys of all other clients away. */
-export function replacesDatabase0({ commands: [args = []] }: Unit, reply: string): boolean {
-  const [name, , prefix, , ...databases] = args;
-  return name === HIDDEN.exchange.name && reply === OK && prefix === '' && databases.includes('0');
+/** Says which types of keys the unit has taken away from all other clients, if any. */
+export function typesSwappedBy({ commands: [args = []] }: Unit, reply: string): string | undefined {
+  const [name, , prefix, types, ...databases] = args;
+  const isSwap = name === HIDDEN.exchange.name && prefix === '' && databases.includes('0');
+  return isSwap && reply === OK ? types : undefined;
 }
 
 export class ReplacementCheck {
