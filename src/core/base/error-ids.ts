@@ -86,8 +86,8 @@ const registry = {
   OMNIKV_COMMAND_DIVERGED: {
     exit: EXIT.failed,
     meaning:
-      'The apply function of a replicated state machine threw on this node, for a command that the cluster has accepted. The node has stopped, and its data is intact.',
-    next: 'Start the node again with code that can apply the command. Do not delete its directory.',
+      'A replicated state machine threw on this node for a command that the cluster has accepted, or had another result or state than the leader. The node has stopped, and its data is intact.',
+    next: 'Start the node again with code that gives the command its recorded effect. Do not delete its directory.',
   },
   OMNIKV_WRONG_MACHINE: {
     exit: EXIT.corrupt,

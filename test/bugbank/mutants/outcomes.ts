@@ -2,6 +2,7 @@
 
 import type * as Probes from '../../logic/machine/probe-scenarios.js';
 import type * as Scenarios from '../../runtime/replica/outcome-scenarios.js';
+import type * as Checks from '../../runtime/replica/verification-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const RECORDS = 'src/core/runtime/replica/outcomes/recorded-outcomes.ts';
@@ -23,6 +24,20 @@ const NEEDS_PROBED_MACHINE =
 function probeScenario(name: 'everyWriteIsUndone' | 'unfaithfulProbeIsDistrusted'): Mutant['kill'] {
   return async (load: Load) =>
     (await load<typeof Probes>('test/logic/machine/probe-scenarios.ts'))[name]();
+}
+
+const VERIFIER = 'src/core/logic/machine/verifier.ts';
+const NEEDS_OTHER_EFFECT =
+  'the older code of the simulator only throws, and never has another effect';
+
+function checkScenario(
+  name: Exclude<
+    keyof typeof Checks,
+    'assertStopped' | 'balancesIn' | 'bankWith' | 'stoppedByAnotherFee'
+  >,
+): Mutant['kill'] {
+  return async (load: Load) =>
+    (await load<typeof Checks>('test/runtime/replica/verification-scenarios.ts'))[name]();
 }
 
 export const OUTCOME_MUTANTS: readonly Mutant[] = [
@@ -185,5 +200,79 @@ export const OUTCOME_MUTANTS: readonly Mutant[] = [
     ],
     unseenBySimulator: 'work takes no virtual time, and the simulated states are small',
     kill: scenario('rollbacksStarveNoCommand'),
+  },
+  {
+    id: 1660,
+    title: 'a node serves a result that differs from its record',
+    takenFrom: 'rule F11',
+    edits: [
+      {
+        file: VERIFIER,
+        find: 'checksumOf(state.lastResult) !== recorded.result',
+        replace: 'false',
+      },
+    ],
+    unseenBySimulator: NEEDS_OTHER_EFFECT,
+    kill: checkScenario('otherResultStopsTheReplay'),
+  },
+  {
+    id: 1661,
+    title: 'a replay skips every recorded state',
+    takenFrom: 'rule F11',
+    edits: [
+      { file: RECORDS, find: 'state: isCompared ? state : undefined', replace: 'state: undefined' },
+    ],
+    unseenBySimulator: NEEDS_OTHER_EFFECT,
+    kill: checkScenario('otherStateStopsTheReplay'),
+  },
+  {
+    id: 1662,
+    title: 'a raised revision is still compared with the old records',
+    takenFrom: 'rule F11',
+    edits: [
+      {
+        file: 'src/core/logic/machine/machine-code.ts',
+        find: 'machine.revision ?? 0',
+        replace: '0',
+      },
+    ],
+    unseenBySimulator: NEEDS_OTHER_EFFECT,
+    kill: checkScenario('raisedRevisionGoesOn'),
+  },
+  {
+    id: 1663,
+    title: 'a leader records no large state for a snapshot',
+    takenFrom: 'rule F11',
+    edits: [{ file: RECORDER, find: 'application.checks?.requestState()', replace: 'void 0' }],
+    unseenBySimulator: NEEDS_OTHER_EFFECT,
+    kill: checkScenario('largeStateIsComparedBeforeItsSnapshot'),
+  },
+  {
+    id: 1664,
+    title: 'a node takes a snapshot of a state that was not compared',
+    takenFrom: 'rule F11',
+    edits: [
+      {
+        file: VERIFIER,
+        find: 'this.awaitsComparison = recorded.state === undefined;',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: NEEDS_OTHER_EFFECT,
+    kill: checkScenario('snapshotWaitsForComparison'),
+  },
+  {
+    id: 1665,
+    title: 'a node compares its state with one that descends from another initial state',
+    takenFrom: 'rule F11',
+    edits: [
+      {
+        file: VERIFIER,
+        find: 'recorded.state?.origin !== origin',
+        replace: 'recorded.state === undefined',
+      },
+    ],
+    unseenBySimulator: NEEDS_OTHER_EFFECT,
+    kill: checkScenario('droppedFieldStopsNoNode'),
   },
 ];

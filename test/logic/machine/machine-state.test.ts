@@ -20,6 +20,8 @@ describe('a definition', () => {
     [{ apply: undefined }, 'needs a function "apply"'],
     [{ apply: async () => await Promise.resolve() }, 'must be synchronous'],
     [{ save: () => 1 }, 'needs a function "restore"'],
+    [{ revision: '2' }, 'is an integer from 0'],
+    [{ isChecked: 'no' }, 'is true or false'],
     [{ initial: () => 0 }, 'The state must be an object'],
     [{ initial: () => ({ clock: new URL('file:///') }) }, 'state.clock is an instance of URL'],
   ])('is rejected with %o', (change, message) => {

@@ -148,7 +148,7 @@ describe('simulate', () => {
         { command },
       ),
     );
-    expect(random.message).toContain('replicas diverge in the initial state');
+    expect(random.message).toMatch(/two different states from initial.*\n.*Math.random/);
     const check = ({ orders }: Orders): void => expect(orders.length).toBeLessThan(3);
     const failed = await failureOf(
       simulate(

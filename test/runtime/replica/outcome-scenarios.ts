@@ -176,7 +176,8 @@ export function retriesGetTheRecordedOutcome(): void {
 }
 
 export function snapshotsKeepFailures(): void {
-  const cluster = shopCluster({ snapshotBytes: 1_024 });
+  // With the checks, a snapshot would wait for the last compared state of the batch.
+  const cluster = shopCluster({ snapshotBytes: 1_024, isChecked: false });
   const { world, leader, followers, older, send, ordersOf } = cluster;
   const [restarted, fetching] = followers;
   older.add(leader.pid);

@@ -132,6 +132,7 @@ function watched(machine: AnyMachine, sources: AmbientSources): AnyMachine {
   };
   return {
     name: machine.name,
+    revision: machine.revision,
     isChecked: machine.isChecked,
     initial: () => sources.watch(() => machine.initial()),
     apply: (state, command, context) => sources.watch(() => machine.apply(state, command, context)),

@@ -13,7 +13,7 @@ import type { ContentPart, FrozenContent, StateHead } from './frozen-state.js';
 import type { MemoryUse } from './memory-use.js';
 import type { Command, OperationReply } from './operations/command.js';
 import type { ApplicationOperation } from './operations/index.js';
-import type { Apply, RecordedOutcome } from './operations/machine.js';
+import type { Apply, RecordedChecks, RecordedOutcome } from './operations/machine.js';
 
 /** The content of the last clock entry, by which the leader advances the replicated time. */
 export interface LogTime {
@@ -29,6 +29,8 @@ export interface Application {
   readonly nextDeadlineMs: number;
   /** Whether a TTL may be waiting for the clock entry that starts it. */
   readonly hasUnstartedTtls: boolean;
+  /** Whether a snapshot should wait, until the state has been compared with the leader's (F11). */
+  readonly awaitsComparison?: boolean;
 
   /**
    * Executes the operation of the log entry at `index`. An exception stops the node. `recorded` is
@@ -69,12 +71,29 @@ export interface Application {
 export interface DryRunApplication extends Application {
   /** Whether a command has thrown and may have left changes, which the next one must not see. */
   readonly needsRollback: boolean;
-  /** The index of the last command after which whole states were compared, which may be slow. */
-  readonly comparedIdx: number;
+  /** Undefined if the machine's checks are off. */
+  readonly checks: DryRunChecks | undefined;
   /** While a rollback is needed, tries a later command and says whether it would need one too. */
   forecastsRollback(operation: Apply, index: number): boolean;
   /** Undoes those changes, which takes time in proportion to the size of the state. */
   rollBack(): void;
+}
+
+/** The checksums that a dry run has computed since the last record. */
+export interface DryRunChecks {
+  /** Undefined if no command has succeeded since. */
+  readonly collected: RecordedChecks | undefined;
+  /** The index of the last command whose state was compared, which may have been slow. */
+  readonly stateIdx: number | undefined;
+  /** Whether the caller must call `addDueState` before the next command or record. */
+  readonly isStateDue: boolean;
+  /** Whether the record has space for the result of the entry at `index`. */
+  fits(index: number): boolean;
+  /** Asks for the checksum of the state after the next command that succeeds. */
+  requestState(): void;
+  /** Takes time in proportion to the size of the state. */
+  addDueState(): void;
+  clear(): void;
 }
 
 /** The error for data or a node of another application. An undefined name means the store. */

@@ -50,7 +50,7 @@ interface Tables {
 
 /** A copy of a user's machine with its sessions, which may run ahead of the decided log (F6). */
 export interface DryRun {
-  readonly stateMachine: Pick<KvStateMachine, 'appliedIdx' | 'apply'>;
+  readonly stateMachine: Pick<KvStateMachine, 'appliedIdx' | 'level' | 'apply'>;
   readonly application: Omit<DryRunApplication, keyof Application>;
 }
 
@@ -199,6 +199,11 @@ export class KvStateMachine {
   /** Whether the last applied entry is a part of a command, which a snapshot would lose (G22). */
   get hasParts(): boolean {
     return this.#parts.isOpen;
+  }
+
+  /** See `Application.awaitsComparison`. */
+  get awaitsComparison(): boolean {
+    return this.#application.awaitsComparison === true;
   }
 
   /** Prefetches what the next commands need into the CPU cache. Does not change the state. */

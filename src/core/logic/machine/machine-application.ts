@@ -5,7 +5,7 @@
  * nodes learn their addresses from that record, and it keeps an id from being used twice (F4).
  *
  * In a snapshot, the content is UTF-8 text that is cut into chunks: one line of JSON with the Unix
- * time and the joined nodes, and then the state as data-codec.ts encodes it.
+ * time, the joined nodes and the state's lineage, and then the state as data-codec.ts encodes it.
  */
 
 import { assert, assertRule } from '../../base/assert.js';
@@ -17,13 +17,17 @@ import type { Operation } from '../kv/operations/index.js';
 import type { Apply, Enroll, RecordedOutcome } from '../kv/operations/machine.js';
 import type { OperationReply } from '../kv/operations/replies.js';
 import { SNAPSHOT_CHUNK_BYTES } from '../../base/limits.js';
+import { CheckRecorder } from './check-recorder.js';
+import { MachineCode, type Lineage } from './machine-code.js';
 import { MachineState } from './machine-state.js';
 import type { AnyMachine } from './machine.js';
 import { Repeater, type RepeatedAttempt } from './repeater.js';
+import { savedChecksum } from './saved-checksum.js';
+import { Verifier } from './verifier.js';
 
 type JoinedNode = Omit<Enroll, 'kind'>;
 
-interface Header {
+interface Header extends Partial<Lineage> {
   readonly wallMs: number;
   readonly joined: readonly JoinedNode[];
 }
@@ -32,13 +36,16 @@ export class MachineApplication implements DryRunApplication {
   readonly machineName: string;
   readonly nextDeadlineMs = Infinity;
   readonly hasUnstartedTtls = false;
+  /** These two are set if this is a dry run of a machine that is checked. */
+  readonly repeater: Repeater | undefined;
+  readonly checks: CheckRecorder | undefined;
   readonly #machine: AnyMachine;
+  readonly #code: MachineCode;
+  readonly #verifier: Verifier;
   /** The state from which this one was copied, if this is a dry run. */
   readonly #original: MachineState | undefined;
   #state: MachineState;
-  /** Set if this is a dry run of a machine that is checked. */
-  readonly repeater: Repeater | undefined;
-  #comparedIdx = -1;
+  #lineage: Lineage;
   #needsRollback = false;
   #nowMs = 0;
   #wallMs = 0;
@@ -47,13 +54,19 @@ export class MachineApplication implements DryRunApplication {
   #chunks: Uint8Array[] = [];
 
   /** Throws `OMNIKV_INVALID_MACHINE` if the initial state is unusable. */
-  constructor(machine: AnyMachine, original?: MachineState) {
+  constructor(machine: AnyMachine, original?: MachineApplication) {
     this.machineName = machine.name;
     this.#machine = machine;
-    this.#original = original;
-    this.#state = new MachineState(machine, original?.checkpoint());
-    if (original !== undefined && machine.isChecked !== false)
-      this.repeater = new Repeater(machine, this.#state);
+    this.#original = original?.state;
+    const state = (this.#state = new MachineState(machine, this.#original?.checkpoint()));
+    this.#code = original === undefined ? new MachineCode(machine, state) : original.#code;
+    this.#lineage = original === undefined ? this.#code.lineage : original.#lineage;
+    this.#verifier = new Verifier(machine, this.#code);
+    const { revision } = this.#code;
+    if (original === undefined || revision === undefined) return;
+    this.repeater = new Repeater(machine, state);
+    const stateChecksum = (): number | undefined => savedChecksum(machine, state.current);
+    this.checks = new CheckRecorder({ revision, origin: this.#lineage.origin, stateChecksum });
   }
 
   get state(): MachineState {
@@ -63,6 +76,10 @@ export class MachineApplication implements DryRunApplication {
   /** The time that the next command sees, unless a log entry advances the clock before it. */
   get time(): LogTime {
     return { nowMs: this.#nowMs, wallMs: this.#wallMs };
+  }
+
+  get awaitsComparison(): boolean {
+    return this.#verifier.awaitsComparison;
   }
 
   /** The address that a node gave when it joined. */
@@ -76,19 +93,24 @@ export class MachineApplication implements DryRunApplication {
     assert(operation.kind === 'apply', "a machine's log holds no operation of the store");
     const { command } = operation;
     const context = { index, nowMs: this.#nowMs, wallMs: this.#wallMs };
-    if (recorded === 'succeeded') return this.#state.runSucceeded(command, context);
+    if (recorded === 'succeeded' || (recorded !== undefined && 'result' in recorded)) {
+      const outcome = this.#state.runSucceeded(command, context);
+      const checks = recorded === 'succeeded' ? undefined : recorded;
+      this.#verifier.verify(this.#state, this.#lineage.origin, index, checks);
+      return outcome;
+    }
     if (recorded !== undefined) return { kind: 'threw', message: recorded.message };
     if (this.#original === undefined) return this.#state.run(command, context);
     assertRule(!this.#needsRollback, 'F2', 'a dry run undoes a failed command before the next');
     this.#state.shareCheckpoint(this.#original);
     const attempt: RepeatedAttempt = (this.repeater ?? this.#state).attempt(command, context);
     this.#needsRollback = attempt.needsRollback;
-    if (attempt.checksums?.state !== undefined) this.#comparedIdx = index;
+    if (attempt.checksums !== undefined) this.checks?.add(index, attempt.checksums);
     return attempt.outcome;
   }
 
   dryRun(): MachineApplication {
-    const copy = new MachineApplication(this.#machine, this.#state);
+    const copy = new MachineApplication(this.#machine, this);
     copy.advance(this.time);
     copy.#joined = new Map(this.#joined);
     return copy;
@@ -96,10 +118,6 @@ export class MachineApplication implements DryRunApplication {
 
   get needsRollback(): boolean {
     return this.#needsRollback;
-  }
-
-  get comparedIdx(): number {
-    return this.#comparedIdx;
   }
 
   forecastsRollback({ command }: Apply, index: number): boolean {
@@ -135,7 +153,7 @@ export class MachineApplication implements DryRunApplication {
 
   /** Encodes the whole state at once, because `apply` changes it in place. */
   freeze(): FrozenContent {
-    const bytes = Buffer.from(`${this.#header()}\n${this.#state.checkpoint()}`);
+    const bytes = Buffer.from(`${this.#header(this.#lineage)}\n${this.#state.checkpoint()}`);
     const parts: ContentPart[] = [];
     for (let at = 0; at < bytes.length; at += SNAPSHOT_CHUNK_BYTES) {
       parts.push({ kind: 'machineState', bytes: bytes.subarray(at, at + SNAPSHOT_CHUNK_BYTES) });
@@ -159,10 +177,12 @@ export class MachineApplication implements DryRunApplication {
     const bytes = Buffer.concat(this.#chunks);
     this.#chunks = [];
     const lineEnd = bytes.indexOf('\n');
-    const { wallMs, joined } = JSON.parse(bytes.toString('utf8', 0, lineEnd)) as Header;
+    const { wallMs, joined, ...lineage } = JSON.parse(bytes.toString('utf8', 0, lineEnd)) as Header;
     this.#wallMs = wallMs;
     this.#joined = new Map(joined.map((node) => [node.pid, node]));
     this.#state = new MachineState(this.#machine, bytes.toString('utf8', lineEnd + 1));
+    this.#lineage = this.#code.adopt(this.#state, lineage);
+    this.#verifier.awaitsComparison = false;
   }
 
   digestContent(digest: Digest): void {
@@ -173,8 +193,8 @@ export class MachineApplication implements DryRunApplication {
     // A machine has no quota and no locks.
   }
 
-  #header(): string {
-    const header: Header = { wallMs: this.#wallMs, joined: [...this.#joined.values()] };
+  #header(lineage?: Lineage): string {
+    const header: Header = { wallMs: this.#wallMs, joined: [...this.#joined.values()], ...lineage };
     return JSON.stringify(header);
   }
 

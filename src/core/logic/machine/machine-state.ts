@@ -111,6 +111,13 @@ export class MachineState {
     return this.#checkpoint;
   }
 
+  /** Changes a state that has run no command yet. Throws `OMNIKV_INVALID_MACHINE`. */
+  amend(change: (state: object) => void): void {
+    change(this.#state);
+    this.#checkpoint = this.encode();
+    this.#state = this.restore(this.#checkpoint);
+  }
+
   /** Runs an encoded command. Throws `OMNIKV_INVALID_MACHINE` if the node cannot continue. */
   run(command: string, context: ApplyContext): Outcome {
     const outcome = this.#outcomeOf(command, context);

@@ -24,6 +24,11 @@ export interface Machine<State extends object, Command, Result, Saved = unknown>
    */
   readonly name: string;
   /**
+   * Raise this in a release that gives old commands other results or states on purpose. A node compares
+   * only what was recorded under its own revision and initial state. Default: 0.
+   */
+  readonly revision?: number | undefined;
+  /**
    * False turns off the checks that `apply` gives the same result and state wherever it runs. Nodes
    * can then differ without an error. Default: true.
    */
@@ -57,10 +62,12 @@ function problemOf(definition: unknown): string | undefined {
     return 'a machine is an object with name, initial and apply';
   }
   const fields = definition as Partial<Record<keyof AnyMachine, unknown>>;
-  const { name, isChecked, save, restore } = fields;
+  const { name, revision = 0, isChecked, save, restore } = fields;
   if (typeof name !== 'string' || !isMachineName(name)) {
     return 'the name of a machine is 1 to 128 printable ASCII characters without spaces, such as "bank/1"';
   }
+  if (!Number.isSafeInteger(revision) || (revision as number) < 0)
+    return `"revision" of machine ${name} is an integer from 0`;
   if (isChecked !== undefined && typeof isChecked !== 'boolean')
     return `"isChecked" of machine ${name} is true or false`;
   const conversions = (save ?? restore) === undefined ? [] : (['save', 'restore'] as const);

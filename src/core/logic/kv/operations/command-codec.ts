@@ -29,7 +29,7 @@ import { notKnown } from '../../../base/codec/decode-failure.js';
 import type { Command, EffectsCommand, PartCommand } from './command.js';
 import { NONCE_BYTES } from '../model/nonce.js';
 import { readOperation, writeOperation } from './index.js';
-import { machineNameField, outcomeRecordField } from './machine.js';
+import { machineNameField, outcomeRecordField, recordedChecksField } from './machine.js';
 import type { ByteReader } from '../../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import type { Configuration } from '../../../base/membership.js';
@@ -59,6 +59,8 @@ const COMMAND_KIND = {
 
 const COMMIT_PARTS = 10;
 const CONFIGURE_MACHINE = 20;
+/** From feature level 9 on, a record of outcomes can have checksums. */
+const CHECKED_OUTCOMES = 22;
 
 export const members: Field<readonly number[]> = {
   write: (writer, pids) => {
@@ -143,13 +145,14 @@ export function isLevelEntry(entry: Uint8Array): boolean {
 }
 
 export function isOutcomesEntry(entry: Uint8Array): boolean {
-  return entry[0] === COMMAND_KIND.outcomes;
+  return entry[0] === COMMAND_KIND.outcomes || entry[0] === CHECKED_OUTCOMES;
 }
 
 function codeOf(command: Command): number {
   if (command.kind === 'request') return COMMAND_KIND.request;
   if (command.kind === 'configure' && command.machineName !== undefined) return CONFIGURE_MACHINE;
   if (command.kind === 'effects' && command.partBytes !== undefined) return COMMIT_PARTS;
+  if (command.kind === 'outcomes' && command.checks !== undefined) return CHECKED_OUTCOMES;
   return COMMAND_KIND[command.kind];
 }
 
@@ -191,6 +194,7 @@ export function writeCommand(writer: ByteWriter, command: Command): void {
       return;
     case 'outcomes':
       outcomeRecordField.write(writer, command);
+      if (command.checks !== undefined) recordedChecksField.write(writer, command.checks);
       return;
     case 'register':
       writeNonce(writer, command.nonce);
@@ -237,6 +241,10 @@ export function readCommand(reader: ByteReader): Command {
       return readCommit(reader);
     case COMMAND_KIND.outcomes:
       return { kind: 'outcomes', ...outcomeRecordField.read(reader) };
+    case CHECKED_OUTCOMES: {
+      const outcomes = outcomeRecordField.read(reader);
+      return { kind: 'outcomes', ...outcomes, checks: recordedChecksField.read(reader) };
+    }
     case COMMAND_KIND.register:
       return { kind: 'register', nonce: reader.fixedBytes(NONCE_BYTES) };
     case COMMAND_KIND.request:

@@ -3,7 +3,7 @@
  * results are text that only the machine interprets.
  */
 
-import { list, pid, record, text, uint } from '../../../base/codec/fields.js';
+import { list, optional, pid, record, text, uint } from '../../../base/codec/fields.js';
 import { MAX_VALUE_BYTES } from '../../../base/limits.js';
 import { utf8ByteLength } from '../../../base/text.js';
 import { NETWORK_LEVEL } from '../model/format-constants.js';
@@ -31,6 +31,31 @@ export interface Enroll {
 export interface OutcomeRecord {
   readonly untilIdx: number;
   readonly failures: readonly RecordedFailure[];
+  /** Absent below feature level 9, if the leader's checks are off, or if no command has succeeded. */
+  readonly checks?: RecordedChecks | undefined;
+}
+
+/** What the leader's dry run has computed, for all nodes and later replays to compare (F11). */
+export interface RecordedChecks {
+  /** Identifies the code of the leader's machine. */
+  readonly revision: number;
+  readonly fromIdx: number;
+  /** The checksum of the result of each entry from `fromIdx` on, or 0 if the entry has none. */
+  readonly results: readonly number[];
+  readonly state: RecordedState | undefined;
+}
+
+/** The checksum of the state after the command at `index`. Only states of one origin are compared. */
+export interface RecordedState {
+  readonly index: number;
+  readonly origin: number;
+  readonly checksum: number;
+}
+
+export interface RecordedSuccess {
+  readonly revision: number;
+  readonly result: number;
+  readonly state: RecordedState | undefined;
 }
 
 export interface RecordedFailure {
@@ -39,7 +64,7 @@ export interface RecordedFailure {
 }
 
 /** What the log says about one command. */
-export type RecordedOutcome = 'succeeded' | RecordedFailure;
+export type RecordedOutcome = 'succeeded' | RecordedSuccess | RecordedFailure;
 
 /**
  * The recorded message of a command that the leader has shed (F9). The text is part of the format:
@@ -50,6 +75,7 @@ export const SHED_MESSAGE =
 
 /** With this many of the longest messages, a record is still smaller than the largest command. */
 export const MAX_RECORDED_FAILURES = 256;
+export const MAX_RECORDED_RESULTS = 4_096;
 /** The message of a command that threw is cut to this many UTF-16 code units. */
 export const MAX_MACHINE_MESSAGE_LENGTH = 1_024;
 const MAX_NAME_BYTES = 128;
@@ -59,7 +85,14 @@ export const machineNameField = text(MAX_NAME_BYTES, 'machine name');
 export const machineDataField = text(MAX_VALUE_BYTES, 'machine data');
 export const machineMessageField = text(3 * MAX_MACHINE_MESSAGE_LENGTH, 'message');
 
-export const outcomeRecordField = record<OutcomeRecord>({
+export const recordedChecksField = record<RecordedChecks>({
+  revision: uint,
+  fromIdx: uint,
+  results: list(uint, MAX_RECORDED_RESULTS),
+  state: optional(record<RecordedState>({ index: uint, origin: uint, checksum: uint })),
+});
+
+export const outcomeRecordField = record<Omit<OutcomeRecord, 'checks'>>({
   untilIdx: uint,
   failures: list(record({ index: uint, message: machineMessageField }), MAX_RECORDED_FAILURES),
 });

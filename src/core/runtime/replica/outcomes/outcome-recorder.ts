@@ -9,6 +9,9 @@
  * No node applies or acknowledges a command without a decided record. A new leader may therefore
  * record any outcome for the commands that it inherits without one, whatever code it runs.
  *
+ * From feature level 9 on, a record also has the checksums of the results, and sometimes of a state
+ * (F11). One such state follows each snapshot point, because the snapshots of all nodes wait for it.
+ *
  * The dry run blocks only the leader, and before the commands have left it. If that caused an
  * election, the next leader would get the same commands and be replaced as well. So work that is
  * expected to take long is announced with a busy notice (G27).
@@ -17,7 +20,7 @@
 import { SLICE_MS } from '../../../base/limits.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
 import type { DryRun } from '../../../logic/kv/kv-state-machine.js';
-import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import { LEVEL_9, OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand, isOperationEntry } from '../../../logic/kv/operations/command-codec.js';
 import {
   MAX_RECORDED_FAILURES,
@@ -28,6 +31,7 @@ import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
 import { decodeEntry } from './decode-entry.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
+import type { Snapshots } from '../snapshot/snapshots.js';
 import type { BusyPeriods } from '../time/busy-periods.js';
 import type { RecordedOutcomes } from './recorded-outcomes.js';
 import { Rollbacks } from './rollbacks.js';
@@ -50,7 +54,7 @@ export interface OutcomeRecorderOptions {
   readonly outcomes: Pick<RecordedOutcomes, 'applicableIdx'>;
   readonly clock: Clock;
   readonly busyPeriods: Pick<BusyPeriods, 'announce' | 'runLong'>;
-  readonly isLoading: () => boolean;
+  readonly snapshots: Pick<Snapshots, 'isLoading' | 'points'> | undefined;
 }
 
 export class OutcomeRecorder {
@@ -59,6 +63,8 @@ export class OutcomeRecorder {
   #ballot: Ballot | undefined;
   #dryRun: DryRun | undefined;
   #rollbacks: Rollbacks;
+  /** The encoded size of all entries that the dry run has passed, from the start of the log. */
+  #loggedBytes = 0;
   /** Whether the dry run has passed a command since the last record, and which of those failed. */
   #hasUnrecorded = false;
   #failures: RecordedFailure[] = [];
@@ -82,7 +88,7 @@ export class OutcomeRecorder {
     this.#isWaiting = false;
     if (!this.#leads()) return;
     if (this.#isBehind()) this.#advance();
-    if (this.#hasUnrecorded) this.#record(this.#dryRun!);
+    if (this.#hasUnrecorded && !isStateDue(this.#dryRun!)) this.#record(this.#dryRun!);
   }
 
   /** Discards the dry run of an earlier ballot, whose entries may have been replaced. */
@@ -109,22 +115,22 @@ export class OutcomeRecorder {
   }
 
   #isBehind(): boolean {
-    const { consensus, stateMachine, outcomes, isLoading } = this.#options;
+    const { consensus, stateMachine, outcomes, snapshots } = this.#options;
     // Entries that need no record are applied, and may be compacted, without the dry run.
     if ((this.#dryRun?.stateMachine.appliedIdx ?? Infinity) < consensus.getCompactedIdx())
       this.#reset(this.#ballot);
     const dryRun = this.#dryRun;
     // A ready leader has decided all records of earlier leaders. The dry run starts where they end.
     if (dryRun === undefined)
-      return !isLoading() && outcomes.applicableIdx() === stateMachine.appliedIdx;
-    if (dryRun.application.needsRollback) return true;
+      return snapshots?.isLoading !== true && outcomes.applicableIdx() === stateMachine.appliedIdx;
+    if (hasSlowStep(dryRun)) return true;
     return dryRun.stateMachine.appliedIdx < consensus.getAcceptedIdx();
   }
 
   #advance(): void {
     const { stateMachine, busyPeriods, clock } = this.#options;
     const isLarge = stateMachine.contentBytes >= LARGE_STATE_BYTES;
-    const copiesState = this.#dryRun?.application.needsRollback !== false;
+    const copiesState = this.#dryRun === undefined || hasSlowStep(this.#dryRun);
     this.#announcesAll &&= clock.nowMs() < this.#slowUntilMs;
     if (!this.#announcesAll && !(isLarge && copiesState)) this.#runSlice(isLarge);
     else if (busyPeriods.announce(BUSY_NOTICE_MS))
@@ -133,16 +139,30 @@ export class OutcomeRecorder {
   }
 
   #runSlice(isLarge: boolean): void {
-    const { stateMachine, clock } = this.#options;
+    const { stateMachine, snapshots, clock } = this.#options;
+    if (this.#dryRun === undefined) this.#loggedBytes = snapshots?.points.loggedBytes ?? 0;
     const dryRun = (this.#dryRun ??= stateMachine.dryRun());
-    if (dryRun.application.needsRollback) this.#rollbacks.rollBack(dryRun);
+    this.#takeSlowStep(dryRun);
     const startedAtMs = clock.nowMs();
     this.#runEntries(dryRun, startedAtMs + SLICE_MS, isLarge);
     const nowMs = clock.nowMs();
     if (nowMs - startedAtMs >= SLOW_SLICE_MS) this.#slowUntilMs = nowMs + SLOW_PERIOD_MS;
   }
 
-  /** The rollback of a large state ends the slice, because it must be announced. */
+  #takeSlowStep(dryRun: DryRun): void {
+    if (dryRun.application.needsRollback) this.#rollbacks.rollBack(dryRun);
+    if (isStateDue(dryRun)) dryRun.application.checks?.addDueState();
+  }
+
+  /** Must be called before the dry run applies an entry of this size. */
+  #pass({ stateMachine, application }: DryRun, sizeBytes: number): void {
+    const before = this.#loggedBytes;
+    this.#loggedBytes += sizeBytes;
+    const isPoint = this.#options.snapshots?.points.isTakenBetween(before, this.#loggedBytes);
+    if (isPoint === true && stateMachine.level >= LEVEL_9) application.checks?.requestState();
+  }
+
+  /** The rollback or the checksum of a large state ends the slice, because it must be announced. */
   #runEntries(dryRun: DryRun, endsAtMs: number, isLarge: boolean): void {
     const { stateMachine, application } = dryRun;
     const { consensus, storage, clock } = this.#options;
@@ -152,33 +172,50 @@ export class OutcomeRecorder {
       for (const entry of entries) {
         if (this.#failures.length === MAX_RECORDED_FAILURES) return;
         const index = stateMachine.appliedIdx;
+        if (application.checks?.fits(index) === false) return;
+        this.#pass(dryRun, entry.length);
         const shed = this.#rollbacks.takeShed(index);
         const reply = stateMachine.apply(index, decodeEntry(entry, index), shed);
         this.#hasUnrecorded ||= isOperationEntry(entry);
         // The record of a retry is ignored, because every node finds the reply in the session.
         if (reply.kind === 'executed' && reply.reply.kind === 'threw')
           this.#failures.push({ index, message: reply.reply.message });
-        if (application.needsRollback) {
+        if (hasSlowStep(dryRun)) {
           if (isLarge) return;
-          this.#rollbacks.rollBack(dryRun);
+          this.#takeSlowStep(dryRun);
         }
-        const readsClock = index % CLOCK_INTERVAL === 0 || index === application.comparedIdx;
+        const readsClock = index % CLOCK_INTERVAL === 0 || index === application.checks?.stateIdx;
         if (readsClock && clock.nowMs() >= endsAtMs) return;
       }
     }
   }
 
-  #record({ stateMachine }: DryRun): void {
+  #record(dryRun: DryRun): void {
+    const { stateMachine, application } = dryRun;
     const { consensus } = this.#options;
     const untilIdx = stateMachine.appliedIdx;
-    const record = { kind: 'outcomes', untilIdx, failures: this.#failures } as const;
-    if (!consensus.appendNow([encodeCommand(record)])) {
+    const checks = stateMachine.level >= LEVEL_9 ? application.checks?.collected : undefined;
+    const record = { kind: 'outcomes', untilIdx, failures: this.#failures, checks } as const;
+    const entry = encodeCommand(record);
+    if (!consensus.appendNow([entry])) {
       this.#isWaiting = true;
       return;
     }
     this.#hasUnrecorded = false;
     this.#failures = [];
+    application.checks?.clear();
     // Usually the record is the only entry that is left, and then needs no turn of its own.
-    if (consensus.getAcceptedIdx() === untilIdx + 1) stateMachine.apply(untilIdx, record);
+    if (consensus.getAcceptedIdx() !== untilIdx + 1) return;
+    this.#pass(dryRun, entry.length);
+    stateMachine.apply(untilIdx, record);
   }
+}
+
+function isStateDue({ application }: DryRun): boolean {
+  return application.checks?.isStateDue === true;
+}
+
+/** Whether the next step of the dry run takes time in proportion to the size of the state. */
+function hasSlowStep(dryRun: DryRun): boolean {
+  return dryRun.application.needsRollback || isStateDue(dryRun);
 }

@@ -10,6 +10,7 @@
  */
 
 import { assertRule } from '../../../base/assert.js';
+import { Fifo } from '../../../base/fifo.js';
 import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import {
   isLevelEntry,
@@ -18,6 +19,7 @@ import {
 } from '../../../logic/kv/operations/command-codec.js';
 import type {
   OutcomeRecord,
+  RecordedChecks,
   RecordedFailure,
   RecordedOutcome,
 } from '../../../logic/kv/operations/machine.js';
@@ -44,6 +46,10 @@ export class RecordedOutcomes {
   #applicableIdx = 0;
   /** The failures among the commands that are not applied yet, by index. */
   readonly #failures = new Map<number, RecordedFailure>();
+  /** The checksums of those commands, in the order of the log. */
+  #checks = new Fifo<RecordedChecks>();
+  /** The last checksums that were read and that include a state. */
+  #withLastState: RecordedChecks | undefined;
 
   constructor(options: RecordedOutcomesOptions) {
     this.#options = options;
@@ -68,9 +74,21 @@ export class RecordedOutcomes {
     assertRule(index < this.#applicableIdx, 'F6', 'a command is applied only with its record');
     if (index < this.#recordsFromIdx) return undefined;
     const failure = this.#failures.size === 0 ? undefined : this.#failures.get(index);
-    if (failure === undefined) return 'succeeded';
+    if (failure === undefined) return this.#successAt(index);
     this.#failures.delete(index);
     return failure;
+  }
+
+  #successAt(index: number): RecordedOutcome {
+    const queue = this.#checks;
+    while (queue.length > 0 && endIdxOf(queue.at(0)!) <= index) queue.shift();
+    const checks = queue.length > 0 ? queue.at(0) : undefined;
+    if (checks === undefined || index < checks.fromIdx) return 'succeeded';
+    const { revision, fromIdx, results, state } = checks;
+    // A replay would be slow if it compared every state, so a later one that was read ahead replaces it.
+    const last = this.#withLastState;
+    const isCompared = state?.index === index && (last === checks || last?.revision !== revision);
+    return { revision, result: results[index - fromIdx]!, state: isCompared ? state : undefined };
   }
 
   #continueAfterSnapshot(): void {
@@ -78,6 +96,7 @@ export class RecordedOutcomes {
     this.#readIdx = this.#commandsEndIdx = this.#applicableIdx = appliedIdx;
     this.#recordsFromIdx = level >= OPERATOR_LEVEL ? appliedIdx : Infinity;
     this.#failures.clear();
+    this.#checks = new Fifo();
   }
 
   #read(entry: Uint8Array): void {
@@ -94,10 +113,16 @@ export class RecordedOutcomes {
   }
 
   /** The first record after a snapshot may also cover commands that are in the snapshot. */
-  #add({ untilIdx, failures }: OutcomeRecord): void {
+  #add({ untilIdx, failures, checks }: OutcomeRecord): void {
+    if (checks !== undefined) this.#checks.push(checks);
+    if (checks?.state !== undefined) this.#withLastState = checks;
     for (const failure of failures) {
       if (failure.index >= this.#applicableIdx) this.#failures.set(failure.index, failure);
     }
     this.#applicableIdx = Math.max(this.#applicableIdx, untilIdx);
   }
+}
+
+function endIdxOf({ fromIdx, results }: RecordedChecks): number {
+  return fromIdx + results.length;
 }

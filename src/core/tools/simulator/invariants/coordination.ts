@@ -9,6 +9,7 @@
 
 import {
   LARGE_DATA_LEVEL,
+  LEVEL_9,
   LOWEST_SERVED_LEVEL,
   NETWORK_LEVEL,
   OPERATOR_LEVEL,
@@ -188,6 +189,7 @@ export class CoordinationCheck {
     // The requests of an old log have reached no node in this run.
     if (execution !== undefined && execution.arrivedUs > 0)
       needed = Math.max(needed, LOWEST_SERVED_LEVEL);
+    if (command.kind === 'outcomes' && command.checks !== undefined) needed = LEVEL_9;
     if (needed <= this.#level) return;
     throw new InvariantViolation(
       26,

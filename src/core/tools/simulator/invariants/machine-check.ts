@@ -81,20 +81,26 @@ export class MachineCheck {
       const position = { index, command: operation.command };
       return this.#guard(position, () => {
         let outcome: Outcome;
+        let alarm: unknown;
         try {
           outcome = execute(operation, index, recorded) as Outcome;
         } catch (error) {
           if (errorIdOf(error) !== 'OMNIKV_COMMAND_DIVERGED') throw error;
-          if (isUnknown?.(index) !== true)
-            this.#threwAlone(position, { replica, state: application.state.encode() }, error);
-          this.stopCount += 1;
-          throw error;
+          if ('cause' in (error as Error)) {
+            if (isUnknown?.(index) !== true)
+              this.#threwAlone(position, { replica, state: application.state.encode() }, error);
+            this.stopCount += 1;
+            throw error;
+          }
+          // The node differs from the record (F11). The comparisons below can usually show how.
+          [outcome, alarm] = [appliedWith(application.state.lastResult), error];
         }
         const seen = { replica, state: application.state.encode(), outcome };
         const expected = this.#expected.get(index);
         if (expected !== undefined) this.#compare(position, expected, seen);
         else this.#firstRun(position, { index, ...application.time }, seen);
-        return outcome;
+        if (alarm === undefined) return outcome;
+        return this.#fail({ ...position, kind: 'rejected', error: alarm, state: undefined });
       });
     };
     const dryRun = application.dryRun.bind(application);
