@@ -5,6 +5,11 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 
+/** The commit of the oldest release whose programs and running clusters this build supports. */
+export const SUPPORTED_COMMIT = '9e744f66';
+/** The commit of 0.8.0, the last release whose protocol version this build rejects. */
+export const REJECTED_COMMIT = '5d88333b';
+
 const ROOT = resolve(import.meta.dirname, '../..');
 const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'omnikv-builds');
 

@@ -104,6 +104,7 @@ export const EXAMPLES: Readonly<Record<FindingId, ClusterStatus>> = {
   nodeStarting: absent('starting'),
   foreignProcess: absent('stale'),
   nodeUnreachable: absent('unreachable'),
+  nodeUnsupported: thirdIs({ isUnsupported: true }, three({ silent: [3] })),
   nodeSilent: three({ silent: [3] }),
   dataGone: three({ down: [3], withoutData: [3] }),
   nodeDamaged: reports({ kind: 'damagedPeer', pid: 3 }),

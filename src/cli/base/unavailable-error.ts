@@ -49,6 +49,7 @@ export async function withNextStep(cluster: ClusterLocation, thrown: Error): Pro
   if (isRemote(cluster)) return withOwnName(cluster, withoutLocalAdvice(thrown));
   const managed = manage(cluster);
   const nodes = await whoRuns(managed);
+  if (nodes.unsupported !== undefined) return nodes.unsupported;
   const { down, paused } = nodes;
   if (down.length + paused.length === 0) {
     return nodes.unreachable.length === 0 ? thrown : withoutLocalAdvice(thrown);

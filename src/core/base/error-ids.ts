@@ -19,6 +19,7 @@ import {
   type Advice,
 } from './advice/index.js';
 import { EXIT, type ExitStatus } from './exit-status.js';
+import { OLDEST_SUPPORTED_RELEASE } from './releases.js';
 
 /** What `omnikv explain ID` shows. */
 export interface ErrorEntry {
@@ -428,6 +429,12 @@ const registry = {
     exit: EXIT.unavailable,
     meaning: 'The other end of the socket sent bytes that are not a frame of this protocol.',
     next: 'Check that both ends run compatible versions of omnikv.',
+  },
+  OMNIKV_UNSUPPORTED_VERSION: {
+    exit: EXIT.unavailable,
+    meaning:
+      'A node runs a release that has no protocol version in common with this one. The node is alive, and its cluster may be serving.',
+    next: advice`To keep serving, first upgrade the older nodes to omnikv ${OLDEST_SUPPORTED_RELEASE}, one at a time. If the nodes are the newer ones, upgrade this program instead. An upgrade with a pause also keeps all data: install this release on every host, and run ${stopNodes()}. When all nodes have stopped, run ${startNodes()}`,
   },
   OMNIKV_TIMEOUT: {
     exit: EXIT.unavailable,

@@ -30,7 +30,12 @@ import type { Membership } from '../../base/membership.js';
 import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
 import type { Clock, Logger, Scheduler, SocketFiles } from '../platform/ports/index.js';
 import type { Hello, Rejection } from '../../logic/wire/index.js';
-import { decodeHello, encodeHelloReply, FRAME_KIND } from '../../logic/wire/index.js';
+import {
+  decodeHello,
+  encodeHelloReply,
+  FRAME_KIND,
+  PROTOCOL_VERSIONS,
+} from '../../logic/wire/index.js';
 import { rejectionOf, type AccessGate } from './access-gate.js';
 import { AcceptedClient, type ClientHandshake } from './accepted-client.js';
 import type { CloseReason } from './close-reason.js';
@@ -44,6 +49,8 @@ import type { PeerLinks } from './peer-links.js';
 import { ReceiveBudget } from './receive-budget.js';
 import { checkIsFree, listenAt } from './socket-listener.js';
 import { UnreadAnswers } from './unread-answers.js';
+
+export type OnOutdatedClient = (caller: Caller, address: string, version: number) => void;
 
 export interface SocketServerOptions {
   readonly path: string;
@@ -60,6 +67,8 @@ export interface SocketServerOptions {
   readonly limits: ConnectionLimits;
   /** Default: every authenticated caller is accepted. */
   readonly gate?: AccessGate | undefined;
+  /** Called for a client that the gate accepts, but whose highest protocol version is too old. */
+  readonly onOutdatedClient?: OnOutdatedClient | undefined;
   readonly handshakeTimeoutMs?: number;
   readonly idleClientMs?: number;
   /** Returns the node's state for the handshake reply. `leader` is 0 if no leader is known. */
@@ -278,17 +287,20 @@ export class SocketServer {
     const caller = callerOf(hello.value, clusterId, origin);
     const denial = this.#askGate(caller);
     // A caller that the gate rejects must not evict an idle client.
-    const needsCapacity = hello.value.role === 'client' && denial === undefined;
+    const isAllowedClient = hello.value.role === 'client' && denial === undefined;
     const host = {
       pid,
       clusterId,
       isStopping: this.#isStopping || (this.#rejectsPeers && hello.value.role === 'peer'),
-      isFull: needsCapacity && !this.#hasCapacityForClient(),
+      isFull: isAllowedClient && !this.#hasCapacityForClient(),
       lowestPeerVersion: links.lowestVersion,
     };
     const checked = checkHello(hello.value, host, origin?.identity);
     const result = checked.kind === 'rejected' ? checked : (denial ?? checked);
     const address = origin?.address ?? LOCAL;
+    const { highestVersion } = hello.value;
+    if (isAllowedClient && highestVersion < PROTOCOL_VERSIONS.lowest)
+      this.#options.onOutdatedClient?.(caller, address, highestVersion);
     if (result.kind === 'rejected') this.#rejectHello(socket, hello.value, result, origin);
     else this.#acceptHello(socket, hello.value, { version: result.version, caller, address });
   }

@@ -25,7 +25,7 @@ export interface Lockout {
   readonly caller: string;
   readonly reason: string;
   /** `restored` means that a restore has kept the caller's credential from the cluster that it replaced. */
-  readonly cause: 'restored' | 'notRenewed' | 'invalid';
+  readonly cause: 'restored' | 'notRenewed' | 'outdated' | 'invalid';
   /** What the caller's certificate says, which no node may have verified. */
   readonly client?: { readonly role: string; readonly name: string } | undefined;
 }
@@ -84,6 +84,8 @@ export interface Wording {
 function remedyForLockout({ cause, client }: Lockout): Advice {
   if (cause === 'restored')
     return advice`A gateway or an archiver follows the restore by itself. On the host of any other client, run ${elsewhere(omnikv`authority renew`)}`;
+  if (cause === 'outdated')
+    return 'Install this release of omnikv for that client, gateway or archiver, and restart it.';
   const { role, name } = client ?? { role: 'ROLE', name: 'NAME' };
   const invite = advice`invite it again, with any --prefix that it had: ${omnikv`invite ${role} ${name}`}`;
   if (cause === 'invalid') return advice`Stop it, or if it is yours, ${invite}`;

@@ -75,6 +75,7 @@ export const CONDITIONS = {
   nodeStarting:          { severity: 'warning',  impact: 'absence',  read: members.starting,        alerts: ['OmnikvNodeDown'] },
   foreignProcess:        { severity: 'warning',  impact: 'absence',  read: members.foreignProcess,  alerts: HOST_ONLY },
   nodeUnreachable:       { severity: 'warning',  impact: 'absence',  read: members.unreachable,     alerts: ['OmnikvNodeDown', 'OmnikvLinkDown'] },
+  nodeUnsupported:       { severity: 'warning',  impact: 'absence',  read: members.unsupported,     alerts: ['OmnikvLinkDown'] },
   nodeSilent:            { severity: 'warning',  impact: 'absence',  read: members.silent,          alerts: ['OmnikvNodeDown'] },
   dataGone:              { severity: 'warning',  impact: 'absence',  read: members.dataGone,        alerts: ['OmnikvNodeDown'] },
   nodeDamaged:           { severity: 'critical',                     read: reports.damaged,         alerts: ['OmnikvNodeDamaged'] },

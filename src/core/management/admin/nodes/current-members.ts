@@ -9,6 +9,7 @@
 import type { Configuration, FlexibleQuorum, Membership } from '../../../base/membership.js';
 import { NodeContact } from './node-contact.js';
 import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
+import { unsupportedError } from './unsupported-nodes.js';
 
 const ASK_MS = 500;
 const REMOTE_ASK_MS = 1_500;
@@ -66,5 +67,6 @@ export async function whoRuns(cluster: ManagedCluster) {
     running,
     of: members.length,
     needed: quorumSizeOf(membership),
+    unsupported: await unsupportedError(cluster, answers),
   };
 }

@@ -16,6 +16,7 @@ import {
   type NodeState,
 } from './managed-cluster.js';
 import { RemoteContact, withHearsay } from './remote-contact.js';
+import { requireSupportedNodes, unsupportedAnswer } from './unsupported-nodes.js';
 
 const POLL_MS = 20;
 /** The poll interval grows with the time already waited, because each poll slows the nodes. */
@@ -34,7 +35,8 @@ const MAX_THROTTLED_MS = 3_000;
 
 /**
  * Polls all nodes until `evaluate` returns something other than undefined. Once `isOver` is true,
- * the timeout has expired and `evaluate` must return a result or throw.
+ * the timeout has expired and `evaluate` must return a result or throw. Throws
+ * `OMNIKV_UNSUPPORTED_VERSION` if too many nodes run a release that cannot be polled.
  */
 export async function askUntil<Result>(
   cluster: ManagedCluster,
@@ -58,6 +60,7 @@ export async function askUntil<Result>(
         throw error;
       });
       const pauseMs = pauseAfter(nowMs() - askedAtMs);
+      await requireSupportedNodes(cluster, answers ?? []);
       const result = answers && (await evaluate(answers, nowMs() >= deadlineMs, contact));
       if (result !== undefined) return result;
       const pollMs = Math.max(POLL_MS, pauseMs, POLL_SHARE * (nowMs() - startedAtMs));
@@ -148,6 +151,8 @@ export class NodeContact {
       return { pid, process, status: await nodeStatus(client, pid, options), problem: undefined };
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
+      const unsupported = unsupportedAnswer(pid, error);
+      if (unsupported !== undefined) return unsupported;
       const forMs = Math.round(nowMs() - askedAtMs);
       const kind = await stateOf(pid);
       if (ended.signal.aborted || kind === 'paused') {

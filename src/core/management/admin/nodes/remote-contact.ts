@@ -11,6 +11,7 @@ import { errorIdOf, OmnikvError, type ErrorId } from '../../../base/errors.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
 import { nowMs } from '../../../io/platform/node/real-time.js';
 import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
+import { unsupportedAnswer } from './unsupported-nodes.js';
 
 /** How often a repeated poll also asks for the members. */
 const MEMBERS_PERIOD_MS = 1_000;
@@ -89,6 +90,8 @@ export class RemoteContact {
         return { pid, process: { kind: 'running' }, status, problem: undefined };
       } catch (error) {
         if (!(error instanceof OmnikvError)) throw error;
+        const unsupported = unsupportedAnswer(pid, error);
+        if (unsupported !== undefined) return unsupported;
         silence = { problem: error.message, isPinging: false };
         this.#silent.set(pid, silence);
       }

@@ -12,6 +12,7 @@ import { linkFaultsOf } from '../faults/link-faults.js';
 import { NodeContact, servingLeader } from '../nodes/node-contact.js';
 import { zoneOf } from '../nodes/node-zones.js';
 import { leaderByHearsay } from '../nodes/remote-contact.js';
+import { requireSupportedNodes } from '../nodes/unsupported-nodes.js';
 import type { Configuration, FlexibleQuorum } from '../../../base/membership.js';
 import {
   membersInForce,
@@ -43,6 +44,8 @@ export interface NodeView extends NodeDetails {
   /** Undefined if the node is not running or did not respond. */
   readonly status: NodeStatus | undefined;
   readonly unresponsive?: Unresponsiveness | undefined;
+  /** Set if the node runs a release that has no protocol version in common with this one. */
+  readonly isUnsupported?: true | undefined;
 }
 
 /**
@@ -87,10 +90,12 @@ export async function collectStatus(
   }
 }
 
+/** Throws `OMNIKV_UNSUPPORTED_VERSION` if too many nodes run a release that gives no status. */
 export async function describeAnswers(
   cluster: ManagedCluster,
   answers: readonly NodeAnswer[],
 ): Promise<ClusterStatus> {
+  await requireSupportedNodes(cluster, answers);
   const configuration = newestConfiguration(answers);
   const nodes = await Promise.all(
     answers.map(async (answer): Promise<NodeView> => {
@@ -99,13 +104,24 @@ export async function describeAnswers(
       const byItself = answer.status?.configuration === null ? 'joining' : 'member';
       const standing =
         configuration === undefined ? byItself : standingOf(answer.pid, configuration);
-      const { pid, process, status, unresponsive } = answer;
+      const { pid, process, status, unresponsive, isUnsupported } = answer;
       const isRemote = cluster.network.isEnabled && !cluster.pids.includes(pid);
       const details = isRemote ? remoteDetailsOf(answer) : await cluster.detailsOf(answer);
       const address = cluster.network.addressOf(pid);
       const state = process.kind;
       const zone = await zoneOf(cluster, answer, answers);
-      return { ...details, pid, standing, state, isRemote, address, zone, status, unresponsive };
+      return {
+        ...details,
+        pid,
+        standing,
+        state,
+        isRemote,
+        address,
+        zone,
+        status,
+        unresponsive,
+        isUnsupported,
+      };
     }),
   );
   const members = nodes.filter((node) => node.standing === 'member');

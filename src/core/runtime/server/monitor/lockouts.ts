@@ -1,6 +1,6 @@
-/** The callers whose certificates a node keeps rejecting, as after a restore or a revocation. */
+/** The callers that a node keeps rejecting, as after a restore, a revocation or an upgrade. */
 
-import { describeIdentity, type Identity } from '../../../base/identity.js';
+import { describeIdentity, type Caller, type Identity } from '../../../base/identity.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
 import type { GateDecision } from '../../../io/transport/access-gate.js';
 import type { Lockout } from '../../../logic/wire/node-conditions.js';
@@ -71,6 +71,14 @@ export class Lockouts {
         'notRenewed',
         caller,
       );
+  }
+
+  /** Records a client, a gateway or an archiver whose release is too old for this node. */
+  noteOutdated(caller: Caller, address: string, version: number): void {
+    const name = caller.isLocal
+      ? 'a program on this host'
+      : `${describeIdentity(caller)} at ${address}`;
+    this.record(name, `its omnikv is too old, with protocol version ${version}`, 'outdated');
   }
 
   /**

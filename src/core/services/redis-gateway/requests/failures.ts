@@ -17,6 +17,8 @@ const UNAVAILABLE: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_CERTIFICATE',
   'OMNIKV_NO_CREDENTIALS',
   'OMNIKV_WRONG_CLUSTER',
+  // A gateway that was upgraded before its nodes waits for them.
+  'OMNIKV_UNSUPPORTED_VERSION',
 ]);
 
 export function isUnavailable(error: OmnikvError): boolean {

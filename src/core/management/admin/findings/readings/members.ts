@@ -55,9 +55,21 @@ export const foreignProcess = inState(
   'not the process that its run file names',
 );
 
-export const silent: Reading = ({ overview }) => {
-  const nodes = overview.nodes.filter(({ state, isAnswering, symptoms }) => {
-    return state === 'running' && !isAnswering && symptoms === undefined;
+export const unsupported: Reading = ({ status }) =>
+  together(
+    status.nodes.filter(({ isUnsupported }) => isUnsupported),
+    (pids) => ({
+      sentence: `${withVerb(pids, 'runs', 'run')} a release that this one cannot talk to`,
+      actions: [advice`install the other nodes' release there, and run ${restartNodes(...pids)}`],
+    }),
+  );
+
+export const silent: Reading = ({ overview, status }) => {
+  const explained = pidsOf(status.nodes.filter(({ isUnsupported }) => isUnsupported));
+  const nodes = overview.nodes.filter(({ pid, state, isAnswering, symptoms }) => {
+    return (
+      state === 'running' && !isAnswering && symptoms === undefined && !explained.includes(pid)
+    );
   });
   return together(nodes, (pids) => ({
     sentence: `${withVerb(pids, 'does', 'do')} not answer`,
