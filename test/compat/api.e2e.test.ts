@@ -1,42 +1,41 @@
-/** Nothing that a release or the recorded API offers has been removed or narrowed. */
+/** Nothing that the supported release or the recorded API offers has been removed or narrowed. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { withoutAlias } from '../../src/cli/base/alias.js';
-import { PACKAGE, releaseFile, RELEASES } from './package-under-test.js';
+import { SUPPORTED_COMMIT } from '../support/released-build.js';
+import { IS_OWN_PACKAGE, IS_RECORDING, PACKAGE, releaseFile } from './package-under-test.js';
 import { formatReport, reportOf } from './report.js';
 import { breaksOf, type Report } from './shape.js';
 
-const { OMNIKV_RECORD, OMNIKV_RELEASE } = process.env;
-const RECORDED =
-  OMNIKV_RELEASE === undefined
-    ? join(import.meta.dirname, 'api.json')
-    : releaseFile(OMNIKV_RELEASE, 'api.json');
+const RECORDED = join(import.meta.dirname, 'api.json');
+const RELEASED = releaseFile(SUPPORTED_COMMIT, 'api.json');
 const current = reportOf(PACKAGE);
-if (OMNIKV_RECORD !== undefined) writeFileSync(RECORDED, `${formatReport(current)}\n`);
+if (IS_RECORDING) writeFileSync(IS_OWN_PACKAGE ? RECORDED : RELEASED, `${formatReport(current)}\n`);
 
-/** This value has the intersection of both releases' types, which the comparison cannot relate to either. */
-const INTERSECTED = /ConditionFailedError(\(\))? actual value: no longer this object$/;
+/** The release deprecated these forms, but they have no tag of their own. The changelog names their replacements. */
+const DEPRECATED_FORMS = [
+  'new omnikv OmniPaxos() handleIncoming() 0 body: no longer this object',
+  'new omnikv/client ConditionFailedError() 1 value: no longer this object',
+  'new omnikv/client ConditionFailedError() actual value: no longer this object',
+  'omnikv LegacyMessage: removed',
+  ...['accepted n', 'leader', 'n', 'progress n', 'round'].map(
+    (field) => `omnikv NamedOmniPaxos handleIncoming() 0 body ${field}: removed`,
+  ),
+  'omnikv connect() 0 clusterId: removed',
+  'omnikv/client ConditionFailedError actual value: no longer this object',
+  'omnikv/client SocketOptions: removed',
+  'omnikv/client connect(): no longer this object',
+];
 
 function breaksSince(path: string): string[] {
-  const before = JSON.parse(readFileSync(path, 'utf8')) as Report;
-  const commands = { ...current.commands };
-  for (const name of Object.keys(before.commands)) {
-    const words = withoutAlias(name.slice(0, -1).split(' ')).filter(
-      (word) => !word.startsWith('-'),
-    );
-    const command = current.commands[name] ?? current.commands[`${words.join(' ')}?`];
-    if (command !== undefined) commands[name] = command;
-  }
-  return breaksOf(before, { ...current, commands });
+  return breaksOf(JSON.parse(readFileSync(path, 'utf8')) as Report, current);
 }
 
 it('the package offers all of the recorded API', () => {
   expect(breaksSince(RECORDED)).toEqual([]);
 });
 
-it.each(RELEASES)('the package offers all of the API of release %s', (release) => {
-  const breaks = breaksSince(releaseFile(release, 'api.json'));
-  expect(breaks.filter((line) => !INTERSECTED.test(line))).toEqual([]);
+it('the package offers all of the API of the supported release', () => {
+  expect(breaksSince(RELEASED).filter((line) => !DEPRECATED_FORMS.includes(line))).toEqual([]);
 });

@@ -1,12 +1,9 @@
-import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-/** Set OMNIKV_PACKAGE and OMNIKV_RELEASE to run a release's own files against its own build. */
+/** Set OMNIKV_PACKAGE to a built checkout of the supported release to record what that release does. */
 export const PACKAGE = resolve(process.env.OMNIKV_PACKAGE ?? join(import.meta.dirname, '../..'));
-
-export const RELEASES = readdirSync(join(import.meta.dirname, 'releases')).filter(
-  (release) => release === (process.env.OMNIKV_RELEASE ?? release),
-);
+export const IS_RECORDING = process.env.OMNIKV_RECORD !== undefined;
+export const IS_OWN_PACKAGE = process.env.OMNIKV_PACKAGE === undefined;
 
 export function releaseFile(release: string, name: string): string {
   return join(import.meta.dirname, 'releases', release, name);

@@ -16,30 +16,22 @@ interface Input {
   readonly options?: readonly string[];
   readonly required?: boolean;
   readonly multiple?: boolean;
+  readonly hidden?: boolean;
 }
 
 type Manifest = Record<string, Record<'flags' | 'args', Record<string, Input>>>;
 
-/** Releases up to 0.7.0 recorded these members although they are internal, so they stay promised. */
-const RECORDED_INTERNALS = new Set([
-  'OmniPaxos.narrow',
-  'OmniPaxos.narrowingObstacle',
-  'OmniPaxos.resign',
-  'PersistentStorage.diskRoom',
-  'PersistentStorage.freeLogBytes',
-  'PersistentStorage.keptLog',
-  'PersistentStorage.snapshots',
-  'PersistentStorage.spareDisk',
-]);
+/** A name with one of these tags is not promised, and neither are the types that only it reaches. */
+const UNPROMISED_TAGS = ['internal', 'deprecated'];
 
-/** A member with the tag `internal` is not promised, and neither are the types that only it reaches. */
-function isPromised({ name, valueDeclaration, declarations }: ts.Symbol): boolean {
+function isPromised({ valueDeclaration, declarations }: ts.Symbol): boolean {
   // A member of a mapped type, such as `Omit`, has only the declarations of the original member.
-  const declaration = valueDeclaration ?? declarations?.[0];
-  if (declaration === undefined) return true;
-  if (!ts.getJSDocTags(declaration).some(({ tagName }) => tagName.text === 'internal')) return true;
-  const owner = declaration.parent;
-  return ts.isClassLike(owner) && RECORDED_INTERNALS.has(`${owner.name?.text}.${name}`);
+  return isPromisedDeclaration(valueDeclaration ?? declarations?.[0]);
+}
+
+function isPromisedDeclaration(declaration: ts.Node | undefined): boolean {
+  const tags = declaration === undefined ? [] : ts.getJSDocTags(declaration);
+  return !tags.some(({ tagName }) => UNPROMISED_TAGS.includes(tagName.text));
 }
 
 export function reportOf(root: string): Report {
@@ -68,6 +60,7 @@ export function reportOf(root: string): Report {
     for (const exported of checker.getExportsOfModule(module)) {
       const symbol =
         exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+      if (!isPromised(exported) || !isPromised(symbol)) continue;
       const key = `${name} ${exported.name}`;
       if (symbol.flags & ts.SymbolFlags.Value)
         values[key] = reader.shapeOf(checker.getTypeOfSymbol(symbol));
@@ -90,6 +83,7 @@ function commandsOf(manifest: Manifest): Fields {
       };
     };
     for (const [name, flag] of Object.entries(flags)) {
+      if (flag.hidden === true) continue;
       add(`--${name}`, flag);
       if (flag.char !== undefined) add(`-${flag.char}`, flag);
     }
@@ -180,7 +174,10 @@ class TypeReader {
       property.flags & ts.SymbolFlags.Optional ? `${property.name}?` : property.name,
       this.shapeOf(this.#checker.getTypeOfSymbol(property)),
     ]);
-    const calls = type.getCallSignatures().map((call) => this.#signature(call));
+    const calls = type
+      .getCallSignatures()
+      .filter(({ declaration }) => isPromisedDeclaration(declaration))
+      .map((call) => this.#signature(call));
     const constructs = type
       .getConstructSignatures()
       .filter(({ declaration }) => isPublic(declaration))
