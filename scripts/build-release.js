@@ -2,12 +2,18 @@
  * Builds earlier commits into the cache of the upgrade test. It needs no installed package, so CI
  * runs it during the installation. If the clone lacks a commit, the upgrade test reports that.
  *
- * node scripts/build-release.js d025f619 5d88333b
+ * node scripts/build-release.js [COMMIT…]    (by default, the releases that the tests of CI run)
  */
 
-import { builtCommit, resolveCommit } from './support/built-commit.js';
+import {
+  builtCommit,
+  REJECTED_COMMIT,
+  resolveCommit,
+  SUPPORTED_COMMIT,
+} from './support/built-commit.js';
 
-for (const revision of process.argv.slice(2)) {
+const named = process.argv.slice(2);
+for (const revision of named.length > 0 ? named : [SUPPORTED_COMMIT, REJECTED_COMMIT]) {
   const commit = resolveCommit(revision);
   if (commit !== undefined) builtCommit(commit);
 }

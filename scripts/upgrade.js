@@ -1,23 +1,20 @@
 /**
- * Upgrades a cluster of an earlier commit with a rolling restart, while clients write and read. It then
- * uses every new operation, and replaces a node. If the earlier release has a Redis gateway, that
- * gateway keeps running and must serve its connections throughout. An upgrade from 0.3.0 or later
- * is also rolled back once, before the feature level rises.
+ * Upgrades a cluster of the oldest supported release with a rolling restart, rolls it back, upgrades it
+ * again, finishes the upgrade, and replaces a node. Meanwhile clients write and read, BullMQ runs jobs,
+ * and a gateway of the earlier release must keep serving its connections.
  *
- * No request may fail, the clients' history must be linearizable, and all nodes must have the same state. The
- * earlier commit is built once and cached.
+ * No request may fail, the clients' history must be linearizable, every job must run exactly once, and all
+ * nodes must have the same state. The earlier commit is built once and cached, and
+ * `node scripts/redis-clients.js` installs BullMQ.
  *
- * An upgrade from the last release also runs under BullMQ, which `node scripts/redis-clients.js` installs.
- * Every job must run exactly once.
- *
- * node scripts/upgrade.js --from d025f619 --concurrency 16 --pause-ms 0
+ * node scripts/upgrade.js --concurrency 16 --pause-ms 0
  */
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { builtCommit, resolveCommit } from './support/built-commit.js';
+import { builtCommit, resolveCommit, SUPPORTED_COMMIT } from './support/built-commit.js';
 import { underCheckedLoad } from './support/checked-load.js';
 import { startJobLoad } from './support/job-load.js';
 import { createSandbox, killIfAlive, withCleanup } from './support/omnikv.js';
@@ -25,66 +22,16 @@ import { processesOf } from './support/processes.js';
 import { readOptions } from './support/options.js';
 import { connectToGateway, startQueueLoad, startRedisLoad } from './support/redis-load.js';
 
-/** The first release. Its nodes cannot change their members. */
-const FIRST = '35b0596';
-/** The second release. It has only feature level 1, and no Redis gateway. */
-const SECOND = '220eb36';
-/** Release 0.2.0. Its gateway has only strings, and needs feature level 3. */
-const THIRD = '18c3494f';
-const PREVIOUS = 'd025f619';
-/** The feature levels of the releases from 0.3.0 on. */
-const LEVELS = {
-  '38d8db21': 4,
-  '7d7b0918': 5,
-  da5c3d9a: 6,
-  '22742a1d': 7,
-  '0a76e47e': 7,
-  '5d88333b': 8,
-  [PREVIOUS]: 8,
-};
-/** `restart redis` raises the level this far, and only `upgrade finish` goes further. */
-const AUTOMATIC_LEVEL = 6;
-const HIGHEST_LEVEL = 8;
-/** The releases from this level on can undo a flush without an archive. */
-const UNDO_LEVEL = 8;
+/** The feature level of the earlier release's new clusters. */
+const EARLIER_LEVEL = 8;
 /** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
 const GATEWAY_SOCKET = 'run/redis.sock';
-const options = readOptions({ from: PREVIOUS, concurrency: 16, 'pause-ms': 0 });
-const hasGateway = ![FIRST, SECOND].includes(options.from);
-
-/** The members must not change while a node is too old to decode a stop sign (M6). */
-async function expectMembersToStay(sandbox) {
-  const { exit, stderr } = await sandbox.run(['member', 'remove', '3']);
-  if (exit !== 0 && stderr.includes('node 2 runs an earlier version')) return;
-  throw new Error(`member remove beside earlier nodes ended with ${exit}: ${stderr}`);
-}
+const options = readOptions({ from: SUPPORTED_COMMIT, concurrency: 16, 'pause-ms': 0 });
 
 async function expectOutput(sandbox, args, pattern, bin) {
   const stdout = await sandbox.ok(args, bin);
   if (!pattern.test(stdout)) throw new Error(`omnikv ${args.join(' ')} printed ${stdout}`);
-}
-
-/** An earlier node confirms that it has reloaded its faults, but it ignores those of disks. */
-async function expectDiskFaultToBeReported(sandbox) {
-  const { stderr } = await sandbox.run(['disk', '2', '--delay', '1ms']);
-  await sandbox.ok(['disk', '--heal']);
-  if (!stderr.includes('node 2 has not applied the change: it runs an earlier version')) {
-    throw new Error(`disk beside earlier nodes said: ${stderr}`);
-  }
-}
-
-/** An upgraded leader must not write an entry that its followers cannot read (O4). */
-async function expectNewOperationsToWait(sandbox) {
-  await expectOutput(sandbox, ['get', 'old', '--meta'], /kept/);
-  const { stderr } = await sandbox.run(['put', 'new', '1', '--ttl', '1h']);
-  if (!stderr.includes('OMNIKV_UPGRADE_PENDING')) throw new Error(`put --ttl said: ${stderr}`);
-}
-
-/** The new gateway needs feature level 4, so it must not replace the old one before all nodes can serve it. */
-async function expectGatewayToStay(sandbox) {
-  const { stderr } = await sandbox.run(['restart', 'redis']);
-  if (!stderr.includes('OMNIKV_UPGRADE_PENDING')) throw new Error(`restart redis said: ${stderr}`);
 }
 
 /** A socket's file exists a moment before its server listens. */
@@ -115,27 +62,7 @@ async function withFurtherGateway(sandbox, bin, work) {
   }
 }
 
-/** Gives a gateway of this version, and one of 0.2.0, a key that holds a hash. */
-async function useNewGateway(sandbox, path) {
-  const oldPath = join(sandbox.directory, GATEWAY_SOCKET);
-  const [current, old, other] = [path, oldPath, oldPath].map(connectToGateway);
-  try {
-    await current.expect('HSET hash field 1', ':1');
-    await old.expect('INCR hash', /^-/);
-    // The old gateway combines these with each other and with the load's commands, which must not fail.
-    for (let count = 1; count <= 20; count++) {
-      await Promise.all([old.expect('INCR hash', /^-/), other.expect('INCR beside', `:${count}`)]);
-    }
-    await old.expect('SET shared 1', '+OK');
-    await current.expect('INCR shared', ':2');
-    await old.expect('GET shared', '2');
-    await current.expect('HGETALL hash', '[field 1]');
-  } finally {
-    for (const connection of [current, old, other]) connection.close();
-  }
-}
-
-async function useNewOperations(sandbox) {
+async function useNativeOperations(sandbox) {
   const { version } = await sandbox.json(['put', 'count', '5']);
   await expectOutput(sandbox, ['transaction', 'check old kept; decr count 2; put moved 2'], /3/);
   await expectOutput(sandbox, ['mget', 'count', 'moved'], /count\t3\nmoved\t2/);
@@ -150,19 +77,6 @@ async function useNewOperations(sandbox) {
   await expectOutput(sandbox, watch, /"put".*\n.*"isExpired":true/);
 }
 
-async function upgradeOlderRelease(sandbox) {
-  await sandbox.ok(['restart', '1']);
-  await sandbox.ok(['leader', 'move', '1']);
-  if (options.from === FIRST) await expectMembersToStay(sandbox);
-  else if (options.from === SECOND) await expectNewOperationsToWait(sandbox);
-  else await expectGatewayToStay(sandbox);
-  await expectDiskFaultToBeReported(sandbox);
-  await sandbox.ok(['restart', '--rolling']);
-  await useNewOperations(sandbox);
-  if (options.from !== THIRD) return;
-  await withFurtherGateway(sandbox, undefined, (path) => useNewGateway(sandbox, path));
-}
-
 /** Checks the level, and that every node runs the release of `bin`. */
 async function expectCluster(sandbox, level, bin) {
   const [release] = /\d+\.\d+\.\d+/.exec(await sandbox.ok(['--version'], bin));
@@ -171,12 +85,8 @@ async function expectCluster(sandbox, level, bin) {
   throw new Error(`level ${store.level} on ${nodes.map(({ version }) => version).join(', ')}`);
 }
 
-/** Restarts the directory's gateway, which must say `pattern` and then serve. */
-async function restartGateway(sandbox, pattern) {
-  const { exit, stdout, stderr } = await sandbox.run(['restart', 'redis']);
-  if (exit !== 0 || !pattern.test(stdout + stderr)) {
-    throw new Error(`restart redis ended with ${exit}: ${stdout}${stderr}`);
-  }
+async function restartGateway(sandbox) {
+  await sandbox.ok(['restart', 'redis']);
   await expectGatewayToServe(sandbox);
 }
 
@@ -191,13 +101,13 @@ async function expectGatewayToServe(sandbox) {
   }
 }
 
-/** Has the new gateway write more than feature level 4 allows. */
-async function writeLargeData(sandbox, expected) {
+/** Writes a command that needs several log entries. */
+async function writeLargeData(sandbox) {
   const gateway = connectToGateway(join(sandbox.directory, GATEWAY_SOCKET));
   const script =
     "local v = string.rep('x', 2^22) redis.call('RPUSH', 'large', v, v) " +
     "return redis.call('SET', 'large-string', v)";
-  await gateway.expect(`EVAL "${script}" 0`, expected).finally(() => gateway.close());
+  await gateway.expect(`EVAL "${script}" 0`, '+OK').finally(() => gateway.close());
 }
 
 async function expectNoFinish(sandbox, flags, pattern) {
@@ -207,12 +117,12 @@ async function expectNoFinish(sandbox, flags, pattern) {
 }
 
 /** Afterwards the earlier release still works as a client, but cannot run a node or harm its data. */
-async function finishUpgrade(sandbox, earlier) {
+async function finishUpgrade(sandbox, highestLevel, earlier) {
   await sandbox.ok(['stop', '3']);
   await expectNoFinish(sandbox, ['--yes'], /node 3 does not answer/);
   await sandbox.ok(['start', '3']);
   await expectOutput(sandbox, ['upgrade', 'finish', '--yes'], /the upgrade is finished/);
-  await expectCluster(sandbox, HIGHEST_LEVEL);
+  await expectCluster(sandbox, highestLevel);
   await expectOutput(sandbox, ['get', 'old'], /kept/, earlier);
   await sandbox.ok(['verify']);
   await sandbox.ok(['stop', '3']);
@@ -247,44 +157,39 @@ async function flush(sandbox, db) {
 }
 
 async function upgradeAndRollBack(sandbox, earlier) {
-  const level = LEVELS[options.from];
-  const isRaised = level < HIGHEST_LEVEL;
-  const undoOlderFlush = level >= UNDO_LEVEL ? await flush(sandbox, 5) : undefined;
+  const { highestLevel } = await sandbox.json(['upgrade']);
+  const isRaised = highestLevel > EARLIER_LEVEL;
+  const undoOlderFlush = await flush(sandbox, 5);
   await sandbox.ok(['restart', '1']);
-  const unchanged = (reason) =>
-    new RegExp(level < AUTOMATIC_LEVEL ? `not raised: ${reason}` : `at feature level ${level}`);
-  await sandbox.ok(['leader', 'move', '2']);
-  await restartGateway(sandbox, unchanged('the leader runs an older omnikv'));
-  await sandbox.ok(['leader', 'move', '1']);
-  await restartGateway(sandbox, unchanged('node 2 runs an older omnikv'));
+  for (const leader of ['2', '1']) {
+    await sandbox.ok(['leader', 'move', leader]);
+    await restartGateway(sandbox);
+  }
   if (isRaised) await expectNoFinish(sandbox, ['--yes'], /node 2, 3 runs an older omnikv/);
-  await writeLargeData(sandbox, level < 5 ? /^-.*OMNIKV_UPGRADE_PENDING/ : '+OK');
+  await writeLargeData(sandbox);
   await sandbox.ok(['restart', '--rolling']);
-  await useNewOperations(sandbox);
+  await useNativeOperations(sandbox);
   await sandbox.ok(['backup', 'upgraded.backup']);
-  if (level >= AUTOMATIC_LEVEL) await restartGateway(sandbox, unchanged());
   if (isRaised) await expectNoFinish(sandbox, [], /no terminal to ask on/);
   await expectOutput(sandbox, ['upgrade'], /A rollback is possible/);
-  await expectCluster(sandbox, level);
+  await expectCluster(sandbox, EARLIER_LEVEL);
 
   // Each release reads what the other's nodes have kept, and serves it to the other's command.
-  await undoOlderFlush?.(earlier);
-  const undoNewerFlush = level >= UNDO_LEVEL ? await flush(sandbox, 6) : undefined;
+  await undoOlderFlush(earlier);
+  const undoNewerFlush = await flush(sandbox, 6);
   await rollBack(sandbox, earlier);
-  await undoNewerFlush?.();
+  await undoNewerFlush();
 
   await sandbox.ok(['restart', '--rolling']);
-  const warning = level < AUTOMATIC_LEVEL ? `[^]*this raises the feature level from ${level}` : '';
-  const reached = Math.max(level, AUTOMATIC_LEVEL);
-  await restartGateway(sandbox, new RegExp(`is at feature level ${reached}${warning}`));
-  await expectCluster(sandbox, reached);
-  if (isRaised) await finishUpgrade(sandbox, earlier);
+  await restartGateway(sandbox);
+  await expectCluster(sandbox, EARLIER_LEVEL);
+  if (isRaised) await finishUpgrade(sandbox, highestLevel, earlier);
   else await expectOutput(sandbox, ['upgrade', 'finish', '--json'], /alreadyFinished/);
-  await writeLargeData(sandbox, '+OK');
+  await writeLargeData(sandbox);
   await sandbox.ok(['leader', 'move']);
 }
 
-/** These are the manual's steps. `restart redis` of 0.4.0 would make an upgraded leader raise the level. */
+/** These are the manual's steps. */
 async function rollBack(sandbox, earlier) {
   await sandbox.ok(['stop', 'redis'], earlier);
   await sandbox.ok(['start', 'redis'], earlier);
@@ -292,7 +197,7 @@ async function rollBack(sandbox, earlier) {
   await expectGatewayToServe(sandbox);
   await sandbox.ok(['export', 'upgraded.backup', '--output', 'upgraded.ndjson'], earlier);
   await sandbox.ok(['verify'], earlier);
-  await expectCluster(sandbox, LEVELS[options.from], earlier);
+  await expectCluster(sandbox, EARLIER_LEVEL, earlier);
 }
 
 /** Runs `work` while clients use the earlier release's gateway at `path`. */
@@ -302,9 +207,9 @@ async function underRedisLoad(sandbox, path, work) {
   const pauseMs = options['pause-ms'];
   try {
     const stopWrites = startRedisLoad(open(), pauseMs);
-    const stopQueue = options.from === THIRD ? undefined : await startQueueLoad(open, pauseMs);
+    const stopQueue = await startQueueLoad(open, pauseMs);
     await work();
-    const [rounds, jobs = 0] = await Promise.all([stopWrites(), stopQueue?.()]);
+    const [rounds, jobs] = await Promise.all([stopWrites(), stopQueue()]);
     await expectOutput(sandbox, ['get', 'redis-counter'], new RegExp(`^${rounds}\n`));
     process.stdout.write(
       `the gateway of ${options.from} served ${rounds} rounds of commands and ${jobs} jobs\n`,
@@ -330,24 +235,19 @@ async function underJobLoad(sandbox, path, work) {
 }
 
 async function replaceNodes(sandbox, earlier) {
-  const isRecent = options.from in LEVELS;
   const work = async () => {
     await sleep(1_000);
-    await (isRecent ? upgradeAndRollBack(sandbox, earlier) : upgradeOlderRelease(sandbox));
+    await upgradeAndRollBack(sandbox, earlier);
     await sandbox.ok(['member', 'replace', '3']);
     await sleep(1_000);
   };
-  const workUnderLoads = (path) => {
-    const withJobs = () => underJobLoad(sandbox, path, work);
-    return underRedisLoad(sandbox, path, options.from === PREVIOUS ? withJobs : work);
-  };
-  if (isRecent) await withFurtherGateway(sandbox, earlier, workUnderLoads);
-  else if (hasGateway) await underRedisLoad(sandbox, join(sandbox.directory, GATEWAY_SOCKET), work);
-  else await work();
+  await withFurtherGateway(sandbox, earlier, (path) =>
+    underRedisLoad(sandbox, path, () => underJobLoad(sandbox, path, work)),
+  );
 }
 
 async function upgrade(sandbox, earlier) {
-  await sandbox.ok(['init', '--nodes', '3', ...(hasGateway ? ['--redis'] : [])], earlier);
+  await sandbox.ok(['init', '--nodes', '3', '--redis'], earlier);
   await sandbox.ok(['start'], earlier);
   await sandbox.ok(['put', 'old', 'kept', '--text'], earlier);
   const load = { concurrency: options.concurrency, pauseMs: options['pause-ms'] };

@@ -1,42 +1,35 @@
-/**
- * The guide's three steps from 0.8.0 to a log with a name and snapshots, and the way back. In between,
- * the named servers go back to 0.9.0, which is the first release with names.
- */
+/** Servers of the log library upgrade from the previous release one by one, go back, and upgrade again. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 
 import * as current from '../../src/core/index.js';
 import { collectWarnings } from '../entry-points/library/programs.js';
-import { ROOT } from '../style/sources.js';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
 
-type Stage = '0.8.0' | 'upgraded' | 'named' | 'snapshots' | '0.9.0';
+type Library = typeof current;
 
 const warnings = collectWarnings();
-const directory = mkdtempSync(join(tmpdir(), 'omnikv-log-upgrade-'));
 const codec = current.jsonCodec<number>();
 const servers = new Map<number, Awaited<ReturnType<typeof start>>>();
-const released = new Map<Stage, typeof current>();
+let released: Library;
+let directory: string;
+let isNamed: boolean;
 
 beforeAll(async () => {
-  const { builtCommit, resolveCommit } = await import(
-    join(ROOT, 'scripts/support/built-commit.js')
-  );
-  const load = (commit: string) =>
-    import(join(builtCommit(resolveCommit(commit)), 'dist/esm/index.js'));
-  released.set('0.8.0', await load('5d88333b')).set('0.9.0', await load('d025f619'));
+  released = await import(join(await releasedBuild(SUPPORTED_COMMIT), 'dist/esm/index.js'));
 }, 600_000);
-afterAll(async () => {
+beforeEach(() => void (directory = mkdtempSync(join(tmpdir(), 'omnikv-log-upgrade-'))));
+afterEach(async () => {
   for (const { storage } of servers.values()) await storage.close();
+  servers.clear();
   rmSync(directory, { recursive: true });
 });
 
-async function start(pid: number, stage: Stage, method: 'create' | 'open') {
-  const library = released.get(stage) ?? current;
-  const hasSnapshots = stage === 'snapshots' || stage === '0.9.0';
+async function start(pid: number, library: Library, method: 'create' | 'open') {
   const logOptions = { sync: 'never', segmentBytes: 65_536 } as const;
   const storage = await library.PersistentStorage[method]<number>({
     path: join(directory, String(pid)),
@@ -47,25 +40,17 @@ async function start(pid: number, stage: Stage, method: 'create' | 'open') {
   const restore = (bytes: Uint8Array) =>
     state.splice(0, Infinity, ...JSON.parse(Buffer.from(bytes).toString()));
   const peers = [1, 2, 3].filter((peer) => peer !== pid);
-  const server = new library.OmniPaxosConfig({ configurationId: 1, pid, peers }).build(storage, {
-    ...(stage === 'named' && { clusterName: 'shop' }),
-    ...(hasSnapshots && {
-      clusterName: 'shop',
-      snapshots: { save, restore, everyEntries: 2 },
-    }),
-  });
-  const saved = hasSnapshots ? undefined : await storage.loadSnapshot();
-  if (saved !== undefined) restore(saved.bytes);
+  const options = isNamed
+    ? { clusterName: 'shop', snapshots: { save, restore, everyEntries: 2 } }
+    : {};
+  const server = new library.OmniPaxosConfig({ configurationId: 1, pid, peers }).build(
+    storage,
+    options,
+  );
   const apply = () => {
-    if (!hasSnapshots) state.push(...server.readDecided(state.length));
-    else for (const item of server.takeDecided()) if (item.kind === 'entry') state.push(item.entry);
+    for (const item of server.takeDecided()) if (item.kind === 'entry') state.push(item.entry);
   };
-  return { library, storage, server, state, save, apply, reader: new library.MessageReader(codec) };
-}
-
-async function restart(pid: number, stage: Stage) {
-  await servers.get(pid)!.storage.close();
-  servers.set(pid, await start(pid, stage, 'open'));
+  return { library, storage, server, state, apply, reader: new library.MessageReader(codec) };
 }
 
 async function runUntil(isDone: () => boolean) {
@@ -85,50 +70,49 @@ async function runUntil(isDone: () => boolean) {
   }
 }
 
-it('a cluster of 0.8.0 gets its name and snapshots server by server, and returns with all entries', async () => {
-  for (const pid of [1, 2, 3]) servers.set(pid, await start(pid, '0.8.0', 'create'));
-  const expected: number[] = [];
-  const write = async (pid: number) => {
-    await runUntil(() => [...servers.values()].every(({ server }) => server.isSynchronised));
-    servers.get(pid)!.server.append(expected.length);
-    expected.push(expected.length);
-    await runUntil(() =>
-      [...servers.values()].every(({ state }) => state.length === expected.length),
-    );
-    for (const { state } of servers.values()) expect(state).toEqual(expected);
-  };
-  await write(1);
-  for (const { server, storage, save } of servers.values())
-    server.compact(await storage.saveSnapshot(1, save()));
-  const switchTo = async (stage: Stage) => {
-    for (const pid of [1, 2, 3]) {
-      await restart(pid, stage);
-      await write(pid);
-      if (stage === 'snapshots')
-        await runUntil(() => servers.get(pid)!.server.getCompactedIdx() > 1);
-    }
-  };
-  /** Server 3 misses entries that the others then compact, so it needs a snapshot of their release. */
-  const catchUpAs = async (stage: Stage) => {
-    await servers.get(3)!.storage.close();
-    servers.delete(3);
-    const missedIdx = expected.length;
-    await runUntil(() => [1, 2].includes(servers.get(1)!.server.getCurrentLeader()?.pid ?? 3));
-    for (let count = 0; count < 4; count++) await write(1);
-    await runUntil(() =>
-      [...servers.values()].every(({ server }) => server.getCompactedIdx() > missedIdx),
-    );
-    servers.set(3, await start(3, stage, 'open'));
-    await write(3);
-  };
-  for (const stage of ['upgraded', 'named', 'snapshots'] as const) await switchTo(stage);
-  await catchUpAs('0.9.0');
-  await switchTo('0.9.0');
-  await catchUpAs('snapshots');
-  for (const stage of ['snapshots', 'named', 'upgraded', '0.8.0'] as const) await switchTo(stage);
-  expect(warnings).toEqual([]);
-
-  // The control: a name before the first step has ended reaches a server of 0.8.0.
-  await restart(1, 'named');
-  await expect(write(1)).rejects.toMatchObject({ code: 'OMNIKV_PROTOCOL' });
-});
+it.for([true, false])(
+  'no entry is lost or repeated in a mix of both releases (named: %s)',
+  async (hasName) => {
+    isNamed = hasName;
+    for (const pid of [1, 2, 3]) servers.set(pid, await start(pid, released, 'create'));
+    const expected: number[] = [];
+    const write = async (pid: number) => {
+      await runUntil(() => [...servers.values()].every(({ server }) => server.isSynchronised));
+      servers.get(pid)!.server.append(expected.length);
+      expected.push(expected.length);
+      await runUntil(() =>
+        [...servers.values()].every(({ state }) => state.length >= expected.length),
+      );
+      for (const { state } of servers.values()) expect(state).toEqual(expected);
+    };
+    const switchTo = async (library: Library) => {
+      for (const pid of [1, 2, 3]) {
+        await servers.get(pid)!.storage.close();
+        servers.set(pid, await start(pid, library, 'open'));
+        for (const writer of [1, 2, 3]) await write(writer);
+      }
+    };
+    /** Server 3 misses entries. A named log compacts them, so it needs a snapshot of the others' release. */
+    const catchUpAs = async (library: Library) => {
+      await servers.get(3)!.storage.close();
+      servers.delete(3);
+      const missedIdx = expected.length;
+      await runUntil(() => [1, 2].includes(servers.get(1)!.server.getCurrentLeader()?.pid ?? 3));
+      for (let count = 0; count < 4; count++) await write(1);
+      await runUntil(
+        () =>
+          !isNamed ||
+          [...servers.values()].every(({ server }) => server.getCompactedIdx() > missedIdx),
+      );
+      servers.set(3, await start(3, library, 'open'));
+      await write(3);
+    };
+    await write(1);
+    await switchTo(current);
+    await catchUpAs(released);
+    await switchTo(released);
+    await catchUpAs(current);
+    await switchTo(current);
+    expect(warnings).toEqual([]);
+  },
+);

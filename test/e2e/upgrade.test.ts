@@ -1,6 +1,6 @@
 /**
- * Runs scripts/upgrade.js, a rolling upgrade under load, from earlier releases. That script begins
- * with an earlier release's directory, so a further test gives the previous release a new one.
+ * Runs scripts/upgrade.js, a rolling upgrade under load, from the previous release. That script begins
+ * with that release's directory, so a further test gives the previous release a new one.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -9,38 +9,26 @@ import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../bench/ports.js';
 import { ROOT } from '../style/sources.js';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 const UNAVAILABLE = 69;
 const TIMEOUT_MS = 1_200_000;
-const OLDER = [
-  '35b0596',
-  '220eb36',
-  '18c3494f',
-  '38d8db21',
-  '7d7b0918',
-  'da5c3d9a',
-  '22742a1d',
-  '0a76e47e',
-  '5d88333b',
+const LOAD = [
+  '--concurrency',
+  IS_WHOLE_SWEEP ? '16' : '4',
+  '--pause-ms',
+  IS_WHOLE_SWEEP ? '0' : '50',
 ];
-const PREVIOUS = 'd025f619';
-const RELEASES = IS_WHOLE_SWEEP ? [...OLDER, PREVIOUS] : [PREVIOUS];
 
-/** Most users upgrade from the previous release, so only that one gets the full load. */
-function loadFor(release: string): string[] {
-  const isFull = IS_WHOLE_SWEEP && release === PREVIOUS;
-  return ['--concurrency', isFull ? '16' : '4', '--pause-ms', isFull ? '0' : '50'];
-}
-
-it.for(RELEASES)(
-  'a rolling upgrade from %s fails no request, and enables the new operations',
+it(
+  'a rolling upgrade, a rollback and another upgrade fail no request',
   { timeout: TIMEOUT_MS },
-  (release, context) => {
+  (context) => {
     const { status, stdout, stderr } = spawnSync(
       process.execPath,
-      ['scripts/upgrade.js', '--from', release, ...loadFor(release)],
+      ['scripts/upgrade.js', ...LOAD],
       {
         cwd: ROOT,
         encoding: 'utf8',
@@ -62,10 +50,7 @@ it.for([
   'the previous release starts, reads and writes a cluster that this build $state',
   { timeout: TIMEOUT_MS },
   async ({ pids, hasRun }) => {
-    const { builtCommit, resolveCommit } = await import(
-      join(ROOT, 'scripts/support/built-commit.js')
-    );
-    const bin = join(builtCommit(resolveCommit(PREVIOUS)), 'bin/run.js');
+    const bin = join(await releasedBuild(SUPPORTED_COMMIT), 'bin/run.js');
     const cluster = new TempCluster('cluster');
     onTestFinished(() => cluster.dispose());
     const run = execa({ cwd: cluster.directory });

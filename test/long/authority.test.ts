@@ -5,23 +5,21 @@
 
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
 import { readSavedAuthority } from '../../src/core/io/certificates/index.js';
 import { openCatalog } from '../../src/core/tools/archive/index.js';
-import { ROOT } from '../style/sources.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { cliEnvironment, envelopeOf, RUN_JS } from '../support/cli.js';
 import { PATIENT } from '../support/patient-timeout.js';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
 import { RotationDrill, trustOf } from '../support/rotation-drill.js';
 import { RunProcess } from '../support/run-process.js';
 import type { TempCluster } from '../support/temp-cluster.js';
 import { until, wallClockMs } from '../support/until.js';
 
-const RELEASE_0_5 = 'da5c3d9a9c081c3e1cfa37ce638820217d80fc36';
 const SWITCH = ['switch', '--yes'];
 
 /** Starts a command that runs until the test ends, and collects what it prints. */
@@ -65,10 +63,8 @@ describe('on three hosts', { timeout: 600_000 }, () => {
     await drill.dispose();
   });
 
-  it('rotates twice, while a client of 0.5.0 holds a lock', async () => {
-    const script = pathToFileURL(join(ROOT, 'scripts/support/built-commit.js')).href;
-    const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
-    const program = join(builtCommit(RELEASE_0_5), 'bin/run.js');
+  it('rotates twice, while a client of the previous release holds a lock', async () => {
+    const program = join(await releasedBuild(SUPPORTED_COMMIT), 'bin/run.js');
     const old = await drill.addClient('writer', 'old');
     const job = ['sh', '-c', 'echo held; until [ -e done ]; do sleep 0.2; done'];
     const holder = background(

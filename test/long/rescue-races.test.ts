@@ -1,23 +1,19 @@
 /**
- * `rescue` meets nodes that are busy or of an older release, and nodes and archives that come or go in
+ * `rescue` meets nodes that are busy, and nodes and archives that come or go in
  * the middle of it. An operator pastes the command of each refusal, and loses no write.
  */
 
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { BACKUPS_FILE } from '../../src/core/io/config/backups-file.js';
-import { ROOT } from '../style/sources.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { holdAt } from '../support/held-command.js';
 import { printedIn } from '../support/printed-command.js';
 import { advised, clusterIdOf, paste, startHosts } from '../support/rescue-hosts.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { pace, until, wallClockMs } from '../support/until.js';
-
-const RELEASE_0_6 = '22742a1d';
 
 /** With this preload, a node never notices a rescue, because its `stat` hangs as on a stalled disk. */
 const STALLED_STAT = `
@@ -29,17 +25,17 @@ const STALLED_STAT = `
       String(path).endsWith('data/rescue') ? new Promise(() => {}) : status);
   syncBuiltinESMExports();`;
 
-// A rescue waits 30 s for an election, and the old release must be built once.
+// A rescue waits 30 s for an election.
 vi.setConfig({ testTimeout: 1_200_000 });
 
 /** A stopped cluster in which node 1 lacks the key `late`, and nodes 2 and 3 have it. */
-async function withStaleNode(nodeCount: 3 | 5, program = 'omnikv'): Promise<TempCluster> {
+async function withStaleNode(nodeCount: 3 | 5): Promise<TempCluster> {
   const cluster = new TempCluster();
   onTestFinished(() => cluster.dispose());
   const stale = nodeCount === 3 ? '1' : '1,5';
-  await paste(cluster, `${program} init --nodes ${nodeCount}`);
+  await paste(cluster, `omnikv init --nodes ${nodeCount}`);
   for (const words of ['start', 'put early 1', 'verify', `stop ${stale}`, 'put late 1', 'stop'])
-    await paste(cluster, `${program} ${words} --timeout 90s`);
+    await paste(cluster, `omnikv ${words} --timeout 90s`);
   return cluster;
 }
 
@@ -205,20 +201,6 @@ it('keeps a saved disk on the way past a node that "has not stopped"', async () 
   expect(refusal.stderr).toContain('node 1 has not stopped');
   const why = await cluster.runAsTyped(printedIn(refusal, /omnikv why/));
   expect([why.status, clusterIdOf(cluster)]).toEqual([69, oldId]);
-  await paste(cluster, advised(refusal, 'stop'));
-  await paste(cluster, advised(refusal, 'rescue'));
-  expect(await cluster.ok('get', 'late')).toBe('1');
-});
-
-it('keeps a saved disk on the way past a running node of 0.6.0', async () => {
-  const script = pathToFileURL(join(ROOT, 'scripts/support/built-commit.js')).href;
-  const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
-  const program = `"$node" '${join(builtCommit(RELEASE_0_6), 'bin/run.js')}'`;
-  const cluster = await withStaleNode(3, program);
-  await paste(cluster, `${program} start 1 --no-wait`);
-  unmount(cluster, 2, 3);
-  const refusal = await paste(cluster, 'omnikv rescue --from disk2 --yes', 69);
-  expect(refusal.stderr).toContain('node 1 runs an older omnikv');
   await paste(cluster, advised(refusal, 'stop'));
   await paste(cluster, advised(refusal, 'rescue'));
   expect(await cluster.ok('get', 'late')).toBe('1');

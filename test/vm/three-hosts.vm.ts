@@ -1,5 +1,5 @@
 /**
- * Three hosts upgrade from 0.2.0, and then reboot and lose their power together. The hosts db2 and
+ * Three hosts upgrade from 0.10.0, and then reboot and lose their power together. The hosts db2 and
  * db3 are network namespaces of the guest. They run copies of the unit that differ only in the
  * namespace and the directory, and they have no Redis gateway.
  */
@@ -15,7 +15,7 @@ import { Deployment, guideScript, LONG_TIMEOUT } from './deployment.js';
 import { Ledger } from './ledger.js';
 import { cutUnderLoad, drawCut } from './power-cuts.js';
 
-const RELEASE = '18c3494f5089e6980a9b0071b78cfd46ba53c6da';
+const RELEASE = '9e744f6646f74f30864da2b471eea543c938ec9e';
 const RELEASE_CHECKOUT = join(CACHE, 'omnikv-builds', RELEASE);
 const OTHER_HOSTS = ['db2', 'db3'];
 const UNITS = ['omnikv', 'omnikv-db2', 'omnikv-db3'];
@@ -44,15 +44,15 @@ beforeAll(async () => {
 afterAll(() => machine.destroy());
 deployment.explainFailures();
 
-it('three hosts form a cluster with the release, the unit and the guide of 0.2.0', async () => {
+it('three hosts form a cluster with the release, the unit and the guide of 0.10.0', async () => {
   // This has the result of `npm install --global`, which takes minutes under emulation.
   await machine.run(`
     mkdir /usr/lib/node_modules/omnikv
     cd /usr/lib/node_modules/omnikv
-    tar -xf /opt/omnikv-0.2.0.tgz --strip-components 1
-    rm /opt/omnikv-0.2.0.tgz
+    tar -xf /opt/omnikv-0.10.0.tgz --strip-components 1
+    rm /opt/omnikv-0.10.0.tgz
     ln -s ../lib/node_modules/omnikv/bin/run.js /usr/bin/omnikv
-    ${guideScript('docs/deployment.md', 'Three hosts with systemd', RELEASE_CHECKOUT)}
+    ${guideScript('docs/operate/deploy.md', 'Three hosts with systemd', RELEASE_CHECKOUT)}
     ${COPY_UNITS}`);
   await deployment.asOmnikv('omnikv init --nodes 1 --listen 0.0.0.0:16664 --advertise db1');
   await machine.run('sudo systemctl enable --now omnikv');
@@ -65,7 +65,7 @@ it('three hosts form a cluster with the release, the unit and the guide of 0.2.0
       ip netns exec ${host} sudo -u omnikv ${command} --listen 0.0.0.0:16664 --advertise ${host} ${LONG_TIMEOUT}
       sudo systemctl enable --now omnikv-${host}`);
   }
-  await deployment.asOmnikv(`omnikv put release 0.2.0 ${LONG_TIMEOUT}`);
+  await deployment.asOmnikv(`omnikv put release 0.10.0 ${LONG_TIMEOUT}`);
   expect(await deployment.asOmnikv(`omnikv member list ${LONG_TIMEOUT}`)).toMatch(
     /db1[^]*db2[^]*db3/,
   );
@@ -80,10 +80,9 @@ it("the guide's upgrade keeps the data, and the new version serves Redis clients
   await machine.run(`${COPY_UNITS}\nsystemctl daemon-reload`);
   for (const host of OTHER_HOSTS) await machine.run(`systemctl restart omnikv-${host}`);
 
-  // A Redis user needs feature level 4, which the cluster reaches only if all nodes were upgraded.
   await deployment.createRedisUser();
   redis = await deployment.connect();
-  expect(await redis.get('release')).toBe('0.2.0');
+  expect(await redis.get('release')).toBe('0.10.0');
 });
 
 it('a host finishes booting while its node waits for a quorum', async () => {
