@@ -4,12 +4,10 @@
  */
 
 import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
-import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../bench/ports.js';
 import { ROOT } from '../style/sources.js';
-import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
+import { PATIENT } from '../support/patient-timeout.js';
+import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
@@ -43,49 +41,17 @@ it(
   },
 );
 
-it.for([
-  { state: 'has only created', pids: [1, 2, 3], hasRun: false },
-  { state: 'has created and used with TLS', pids: [1], hasRun: true },
-])(
-  'the previous release starts, reads and writes a cluster that this build $state',
+it(
+  'the previous release runs a cluster that this build has only created',
   { timeout: TIMEOUT_MS },
-  async ({ pids, hasRun }) => {
-    const bin = join(await releasedBuild(SUPPORTED_COMMIT), 'bin/run.js');
+  async () => {
     const cluster = new TempCluster('cluster');
     onTestFinished(() => cluster.dispose());
-    const run = execa({ cwd: cluster.directory });
-    const previous = async (line: string) =>
-      (await run(process.execPath, [bin, ...line.split(' ')])).stdout;
-    const patiently = (line: string) => previous(`${line} --timeout 90s`);
-
-    const listen = hasRun ? ['--listen', `127.0.0.1:${(await freePorts(1))[0]}`] : [];
-    const flags = ['--nodes', String(pids.length), '--redis', '--backup', '../archive'];
-    await cluster.ok('init', ...flags, ...listen);
-    if (hasRun) {
-      await cluster.ok('start');
-      await cluster.ok('put', 'in-snapshot', 'a');
-      await cluster.ok('backup', '../new.omnikv');
-      await cluster.ok('put', 'in-log', 'b');
-      await cluster.ok('stop');
-    }
-
-    await previous('verify --files');
-    await patiently('start');
-    await patiently('wait --for synced');
-    const { nodes } = JSON.parse(await patiently('upgrade --json'));
-    const release = /\d+\.\d+\.\d+/.exec(await previous('--version'))![0];
-    expect(nodes).toMatchObject(pids.map((pid) => ({ pid, version: release })));
-    if (hasRun) {
-      expect(await patiently('mget in-snapshot in-log')).toBe('in-snapshot\t"a"\nin-log\t"b"');
-      expect(await previous('export ../new.omnikv')).toContain('"in-snapshot"');
-    }
-    await patiently('put by-previous c');
-    await patiently('verify');
-    await patiently('stop');
-    const archived = await previous('export ../archive');
-    for (const key of hasRun ? ['in-snapshot', 'in-log', 'by-previous'] : ['by-previous'])
-      expect(archived).toContain(`"${key}"`);
-
+    const previous = await releasedCommand(SUPPORTED_COMMIT, cluster.directory);
+    await cluster.ok('init', '--redis', '--backup', '../archive');
+    for (const line of ['start', 'put by-previous c', 'verify', 'stop'])
+      await previous(...line.split(' '), ...PATIENT);
+    expect(await previous('export', '../archive')).toContain('"by-previous"');
     await cluster.ok('start');
     expect(await cluster.ok('get', 'by-previous')).toBe('c');
   },

@@ -4,7 +4,6 @@
  */
 
 import { existsSync, readFileSync, renameSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { BACKUPS_FILE } from '../../src/core/io/config/backups-file.js';
