@@ -19,26 +19,16 @@ import {
   openCurrentState,
   sortRecords,
 } from '../core/tools/backup/index.js';
+import { advice, again } from '../core/base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../core/base/errors.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../core/base/limits.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
 import { isBucketUrl, writeFileAt, type EncryptionKey } from '../core/tools/object-store/index.js';
-import {
-  EXPORT_FORMATS,
-  lineOfLibrary,
-  writePieces,
-  writeRdb,
-  writeRecords,
-} from '../core/tools/formats/index.js';
+import { EXPORT_FORMATS, writeExport, writeRdb } from '../core/tools/formats/index.js';
 import { LISTPACK_FORMS, type ListpackForm } from '../core/logic/rdb/index.js';
 import { printable } from '../core/base/text.js';
-import {
-  describeLibraries,
-  nameOfLibrary,
-  SHARED,
-  type OwnedLibrary,
-} from '../core/tools/import/index.js';
+import { describeLibraries, SHARED, type OwnedLibrary } from '../core/tools/import/index.js';
 import { describeKey, readLeaderClock, type KeyPiece } from '../core/tools/redis-transfer/index.js';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
@@ -52,6 +42,7 @@ interface ExportFlags extends DirectoryFlags, MomentFlags {
   readonly timeout: number;
   readonly 'keep-deadlines': boolean;
   readonly 'native-only': boolean;
+  readonly 'skip-unsupported': boolean;
   readonly listpacks: ListpackForm | undefined;
 }
 
@@ -62,7 +53,7 @@ export default class Export extends ClusterCommand {
     'The export is one consistent state, in key order: that of the running cluster, a backup or ' +
     'an archive. omnikv import reads each format. The TTLs in a backup are shortened by its age, ' +
     'and keys that have expired since then are left out. JSON Lines keeps every key, value, kind ' +
-    'and remaining TTL. CSV cannot hold the data types, databases and binary keys of Redis. RDB ' +
+    'and deadline. CSV cannot hold the data types, databases and binary keys of Redis. RDB ' +
     'stores numbers, text and bytes alike as strings. It is the format of dump.rdb, which Redis ' +
     '7.0 or later and Valkey load. If a hash field has a TTL, the file needs Redis 7.4 or later, ' +
     'and Valkey cannot load it.';
@@ -89,10 +80,13 @@ export default class Export extends ClusterCommand {
       description: 'read the data directory of a stopped node instead',
       helpValue: 'DIR',
     }),
-    'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
+    'keep-deadlines': boolean({ description: 'let each TTL that was left count from the import' }),
     'native-only': boolean({ description: 'leave out the keys that only Redis clients see' }),
+    'skip-unsupported': boolean({
+      description: 'leave out the libraries that the format cannot hold',
+    }),
     listpacks: option({ options: LISTPACK_FORMS })({
-      description: 'old or new: the form of streams in RDB; needed only after a warning (old)',
+      description: 'old or new: the form of streams in RDB; needed only if export asks for it',
     }),
     ...momentFlags(),
     ...keyFileFlag(),
@@ -102,7 +96,6 @@ export default class Export extends ClusterCommand {
 
   #key: EncryptionKey | undefined;
   #keyCount = 0;
-  #listpackForm: ListpackForm | undefined;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Export);
@@ -175,7 +168,8 @@ export default class Export extends ClusterCommand {
     const nowMs = Date.now();
     const isLive = (backup ?? flags.from) === undefined;
     const wallMs = isLive || flags['keep-deadlines'] ? undefined : nowMs;
-    const sorted = await sortRecords(file, name, { signal, wallMs }).finally(() => file.close());
+    const options = { signal, wallMs, withDeadlines: !flags['keep-deadlines'] };
+    const sorted = await sortRecords(file, name, options).finally(() => file.close());
     const { sorter, pieces, redisKeyCount } = sorted;
     try {
       noteAgeing(this.output, sorted, 'will not be exported');
@@ -184,7 +178,8 @@ export default class Export extends ClusterCommand {
       const hasPieces = redisKeyCount > 0 && !flags['native-only'];
       if (hasPieces) this.#keyCount += redisKeyCount;
       else if (redisKeyCount > 0) this.output.note(`left out ${redisKeys}`);
-      const libraries = this.#exportable(sorted.libraries, format, flags['native-only']);
+      if (hasPieces && format === 'csv') throw cannotHold(redisKeys);
+      const libraries = this.#exportable(sorted.libraries, format, flags);
       if (format === 'rdb') {
         const withFieldTtls = hasPieces && pieces.hasFieldTtls;
         if (withFieldTtls) this.output.warn(FIELD_TTLS_WARNING);
@@ -193,15 +188,13 @@ export default class Export extends ClusterCommand {
           nowMs: isLive && hasTtls ? await this.#toLeaderTime(nowMs, flags) : nowMs,
           withFieldTtls,
           libraries: libraries.map(({ code }) => code),
-          chooseForm: (key) => (this.#listpackForm ??= flags.listpacks ?? this.#assumeOldForm(key)),
+          chooseForm: (key) => flags.listpacks ?? rejectUnknownForm(key),
         });
         return;
       }
-      if (hasPieces && format === 'csv') throw cannotHold(redisKeys);
-      // These lines come first, so that `import` sees at once that this is no list of operations.
-      yield* libraries.map((each) => lineOfLibrary(each, nameOfLibrary(each.code)));
-      if (hasPieces) yield* writePieces(pieces.sorted());
-      yield* writeRecords(sorter.sorted(), format);
+      const count = libraries.length + (hasPieces ? pieces.count : 0) + sorter.count;
+      const content = { count, libraries, records: sorter.sorted() };
+      yield* writeExport({ ...content, pieces: hasPieces ? pieces.sorted() : [] }, format);
     } finally {
       sorter.close();
       pieces.close();
@@ -231,24 +224,22 @@ export default class Export extends ClusterCommand {
   }
 
   /** RDB has no owners, so every user of the next server would run a private library (G62). */
-  #exportable(all: readonly OwnedLibrary[], format: Format, isNativeOnly: boolean): OwnedLibrary[] {
+  #exportable(all: readonly OwnedLibrary[], format: Format, flags: ExportFlags): OwnedLibrary[] {
     const fits = ({ owner }: OwnedLibrary): boolean =>
-      !isNativeOnly && (format === 'jsonl' || (format === 'rdb' && owner === SHARED));
+      !flags['native-only'] && (format === 'jsonl' || (format === 'rdb' && owner === SHARED));
     const omitted = all.filter((library) => !fits(library));
-    if (omitted.length > 0)
-      this.output.warn(
-        `left out ${describeLibraries(omitted)}; a backup or a full export as JSON Lines has all libraries`,
-      );
+    if (omitted.length === 0) return [...all];
+    if (!flags['native-only'] && !flags['skip-unsupported']) {
+      const message = `${format.toUpperCase()} cannot hold ${describeLibraries(omitted)}; nothing was exported`;
+      throw new OmnikvError('OMNIKV_USAGE', message, {
+        suggestions: [
+          'A backup or an export as JSON Lines has all libraries.',
+          advice`To export the rest: ${again({ 'skip-unsupported': true })}`,
+        ],
+      });
+    }
+    this.output.note(`left out ${describeLibraries(omitted)}`);
     return all.filter(fits);
-  }
-
-  #assumeOldForm(key: Pick<KeyPiece, 'db' | 'key'>): ListpackForm {
-    this.output.warn(
-      `${printable(describeKey(key))} has a string of a length that servers store in two ways. ` +
-        'This file suits Redis 7.0 and 7.2, but Redis 8.8 and Valkey 9.1 would crash when they ' +
-        'read that stream: for them, export again with --listpacks new',
-    );
-    return 'old';
   }
 
   async #open(backup: string | undefined, flags: ExportFlags): ReturnType<typeof openBackup> {
@@ -285,6 +276,17 @@ function cannotHold(redisKeys: string): OmnikvError {
     suggestions: [
       '--format jsonl and --format rdb export everything',
       '--native-only leaves those keys out',
+    ],
+  });
+}
+
+/** A server crashes when it reads a stream in the form that it does not expect. */
+function rejectUnknownForm(key: Pick<KeyPiece, 'db' | 'key'>): never {
+  const message = `${printable(describeKey(key))} has a string of a length that servers store in two ways, so the file depends on the server that will load it`;
+  throw new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: [
+      advice`For Redis 7.0 or 7.2: ${again({ listpacks: 'old' })}`,
+      advice`For Redis 8.8 or Valkey 9.1: ${again({ listpacks: 'new' })}`,
     ],
   });
 }

@@ -15,11 +15,13 @@ import {
   givenFlags,
   redisUrlFlags,
   replacementFlags,
+  selectionFlags,
   skipFlag,
 } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { BatchCommand, batchFlags, type BatchFlags } from '../cli/operations/batch-command.js';
+import { runComparison } from '../cli/operations/compare-command.js';
 import { parseImportLine, ReplacedByLines } from '../cli/operations/import-lines.js';
 import { openSource, type SourceContext } from '../cli/operations/import-sources.js';
 import {
@@ -32,15 +34,18 @@ import { counted } from '../cli/terminal/counted.js';
 import type { JsonObject } from '../cli/terminal/output.js';
 import { runMeasuredStep } from '../cli/terminal/progress.js';
 import { noteSkew } from '../cli/views/render-ageing.js';
-import { listKeys, repeatAdvice } from '../cli/views/render-import.js';
+import { listKeys, mixingError, REPEAT_ADVICE } from '../cli/views/render-import.js';
 import type { Client } from '../core/runtime/client/index.js';
 import { adviceOf, EXIT, OmnikvError } from '../core/base/errors.js';
 import { Input } from '../core/tools/files/index.js';
+import { describeShortfall } from '../core/tools/formats/index.js';
 import {
   describeLibraries,
   importKeys,
+  rejectChanged,
   type ImportData,
   type ImportEvent,
+  type ImportMode,
   type ImportOutcome,
   type KeyTally,
 } from '../core/tools/import/index.js';
@@ -52,16 +57,20 @@ interface Outcome extends ImportOutcome {
   readonly error?: OmnikvError | undefined;
 }
 
+const MODES = ['replace', 'keep-existing', 'merge', 'compare'] as const;
+const NEED_ALL_KEYS = ['dry-run', 'keep-existing', 'replace', 'compare', 'keep-deadlines'] as const;
+
 export default class Import extends BatchCommand {
   static override summary = 'Store the keys of a file, a Redis, a backup or an archive.';
   static override description =
     'The format is detected: JSON Lines, a JSON array or object, CSV, TSV, .env, etcdctl get -w json ' +
     'or consul kv export, plain or gzip. The whole file is validated before the first key is written, ' +
-    'and existing keys are named and overwritten. A list of operations, such as the default output of omnikv ' +
+    'and its keys are overwritten. A list of operations, such as the default output of omnikv ' +
     'export, runs line by line as in omnikv batch; --format jsonl validates an export first. ' +
     "Redis's dump.rdb, or the socket or the redis:// or rediss:// URL of a running Redis or Valkey, is copied " +
-    'with all its types, databases and deadlines, and so is a backup or a moment of an archive. ' +
-    'If something cannot be copied, the command names it and writes nothing. ' +
+    'with all its types, databases and deadlines, and so is a backup, a moment of an archive, or an export with Redis keys. ' +
+    'Such a copy writes nothing if the cluster holds other data, unless --replace, --keep-existing or --merge is given. ' +
+    'Nothing is written either if something cannot be copied, or if a Redis changes while it is read. ' +
     '--replace also removes the keys that the source lacks, changes all keys in one step, and saves the previous ones. ' +
     'To take back a flush, use omnikv undo.';
   static override examples = [
@@ -78,6 +87,10 @@ export default class Import extends BatchCommand {
   static override flags = {
     ...dryRunFlag(),
     'keep-existing': boolean({ description: 'add only the keys that the cluster lacks' }),
+    merge: boolean({ description: 'overwrite the keys that both have, and keep the others' }),
+    compare: boolean({
+      description: 'write nothing, and succeed only if the selected keys are equal',
+    }),
     replace: boolean({ description: "make the selected keys equal to the source's, in one step" }),
     ...replacementFlags(),
     ...contentFlags(),
@@ -93,14 +106,14 @@ export default class Import extends BatchCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Import);
-    checkReplaceFlags(flags);
+    checkModeFlags(flags);
     const path = args.file ?? '-';
     const context: SourceContext = {
       flags,
       key: await keyOf(flags, this.output),
       output: this.output,
       signal: this.interruption.signal,
-      mayStream: !flags['dry-run'] && !flags['keep-existing'] && !flags.replace,
+      mayStream: NEED_ALL_KEYS.every((name) => !flags[name]),
       onStart: () => {
         if (!flags['dry-run']) this.reachCluster(flags);
       },
@@ -109,6 +122,10 @@ export default class Import extends BatchCommand {
     };
     if (flags.replace) {
       this.output.success(await this.#replace(path, flags, context));
+      return;
+    }
+    if (flags.compare) {
+      await this.#compare(path, flags, context);
       return;
     }
     const source = await openSource(path, context);
@@ -130,7 +147,8 @@ export default class Import extends BatchCommand {
       ).finally(() => client.close());
       noteSkew(this.output, this.#clock());
     } catch (error) {
-      if (!(error instanceof OmnikvError) || (flags.replace && !flags['dry-run'])) throw error;
+      if (!(error instanceof OmnikvError) || flags.compare || (flags.replace && !flags['dry-run']))
+        throw error;
       this.#clockFailure = error;
     }
     return this.#clock;
@@ -139,11 +157,12 @@ export default class Import extends BatchCommand {
   async #replace(source: string, flags: ImportFlags, context: SourceContext): Promise<JsonObject> {
     const { argv, output, interruption } = this;
     const open = async (): Promise<ImportData> => {
-      const data = (await openSource(source, context)) as ImportData;
-      if (data.obstacleCount === 0 || flags['skip-unsupported'])
-        return selectFrom(data, flags, output);
-      data.close();
-      throw cannotCopy(data);
+      const data = selectFrom(await openWhole(source, flags, context), flags, output);
+      await this.#rejectChanged(data, 'nothing was replaced').catch((error: unknown) => {
+        data.close();
+        throw error;
+      });
+      return data;
     };
     const connect = (): Promise<Client> =>
       this.#clockFailure === undefined
@@ -164,7 +183,30 @@ export default class Import extends BatchCommand {
     }).finally(() => client.close());
   }
 
+  async #compare(source: string, flags: ImportFlags, context: SourceContext): Promise<void> {
+    const data = selectFrom(
+      await openWhole(source, flags, context),
+      flags,
+      this.output,
+      'compared',
+    );
+    try {
+      const client = await this.openClient(flags);
+      const { answer, error } = await runComparison(client, data, this.output, {
+        deadlineMs: flags.timeout,
+      }).finally(() => client.close());
+      this.conclude(answer, error);
+    } finally {
+      data.close();
+    }
+  }
+
+  #rejectChanged(data: ImportData, outcome: string): Promise<void> {
+    return this.step('checking that the source is unchanged', () => rejectChanged(data, outcome));
+  }
+
   async #import(data: ImportData, flags: ImportFlags): Promise<void> {
+    if (data.shortfall !== undefined) this.output.warn(describeShortfall(data.shortfall));
     if (data.obstacleCount > 0 && !flags['skip-unsupported']) {
       this.#report(data, flags, { imported: 0, error: cannotCopy(data) });
     } else if (flags['dry-run']) this.#report(data, flags, await this.#rehearse(data, flags));
@@ -175,6 +217,8 @@ export default class Import extends BatchCommand {
     try {
       const outcome = await this.#copy(await this.openClient(flags), data, flags);
       if (outcome.failure !== undefined) throw outcome.failure.cause;
+      if (outcome.refusal !== undefined)
+        this.output.note(`the import would fail: ${outcome.refusal.message}`);
       return outcome;
     } catch (error) {
       if (!(error instanceof OmnikvError) || error.code === 'OMNIKV_ABORTED') throw error;
@@ -184,15 +228,16 @@ export default class Import extends BatchCommand {
   }
 
   async #store(data: ImportData, flags: ImportFlags): Promise<Outcome> {
+    await this.#rejectChanged(data, 'nothing was imported');
     const client = await this.openClient(flags);
     const { interruption } = this;
     interruption.begin();
     const outcome = await this.#copy(client, data, flags).finally(() => interruption.end());
-    if (outcome.failure === undefined) return outcome;
+    if (outcome.failure === undefined) return { ...outcome, error: outcome.refusal };
     const { imported } = outcome;
-    const { cause, hasBegun } = outcome.failure;
+    const { cause, isHalfDone } = outcome.failure;
     const done = `${imported} of ${counted(data.keyCount, 'key')} imported`;
-    const advice = hasBegun ? [repeatAdvice(flags['keep-existing'])] : [];
+    const advice = isHalfDone ? [REPEAT_ADVICE[modeOf(data, flags)]] : [];
     const isOwn = cause instanceof OmnikvError;
     if (interruption.isInterrupted && !(isOwn && cause.exit === EXIT.unknownOutcome)) {
       return { imported, error: interruption.error(done, advice) };
@@ -206,13 +251,14 @@ export default class Import extends BatchCommand {
   async #copy(client: Client, data: ImportData, flags: ImportFlags): Promise<ImportOutcome> {
     if (this.#clockFailure !== undefined) {
       client.close();
-      return { imported: 0, failure: { cause: this.#clockFailure, hasBegun: false } };
+      return { imported: 0, failure: { cause: this.#clockFailure, isHalfDone: false } };
     }
-    const { warning, ...outcome } = await importKeys(client, data, {
+    return await importKeys(client, data, {
       deadlineMs: flags.timeout,
       clock: this.#clock,
       concurrency: flags.concurrency,
-      keepsExisting: flags['keep-existing'],
+      mode: modeOf(data, flags),
+      refuse: (reason) => mixingError(reason, data),
       isDryRun: flags['dry-run'],
       skipsUnsupported: flags['skip-unsupported'],
       signal: this.interruption.signal,
@@ -220,8 +266,6 @@ export default class Import extends BatchCommand {
       step: (label, work, share) => runMeasuredStep(this.output, label, work, share),
       report: (event) => this.#noteEvent(event, data, flags),
     }).finally(() => client.close());
-    if (warning !== undefined) this.output.warn(warning);
-    return outcome;
   }
 
   #noteExisting(existing: KeyTally, collections: KeyTally | undefined, flags: ImportFlags): void {
@@ -251,7 +295,7 @@ export default class Import extends BatchCommand {
   #report(
     data: ImportData,
     flags: ImportFlags,
-    { imported, error, existing, extra }: Outcome,
+    { imported, error, existing, equalCount = 0, extra, refusal }: Outcome,
   ): void {
     const { format, keyCount: keys, duplicateCount: duplicates, obstacleCount: skipped } = data;
     // oclif leaves a switch undefined if it is not given.
@@ -260,7 +304,7 @@ export default class Import extends BatchCommand {
     if (kept !== undefined && kept.count > 0) {
       this.output.note(`${dryRun ? 'would keep' : 'kept'} ${listKeys(kept, 'existing key')}`);
     }
-    if (extra !== undefined && extra.count > 0) {
+    if (extra !== undefined && extra.count > 0 && refusal === undefined) {
       this.output.note(
         `only the cluster has ${listKeys(extra)}; such keys stay unless you import with --replace`,
       );
@@ -268,12 +312,17 @@ export default class Import extends BatchCommand {
     const details = [format];
     if (duplicates > 0) details.push(counted(duplicates, 'duplicate'));
     if (skipped > 0) details.push(`${skipped} skipped`);
+    if (equalCount > 0) details.push(`${equalCount} already equal`);
     const done = dryRun
-      ? `would import ${counted(keys - (kept?.count ?? 0), 'key')}`
+      ? `would import ${counted(keys - (kept?.count ?? 0) - equalCount, 'key')}`
       : `imported ${counted(imported, 'key')}`;
-    if (error === undefined) this.output.line(`${done} (${details.join(', ')})`);
+    const line = refusal ? `would import none of ${counted(keys, 'key')}` : done;
+    if (error === undefined) this.output.line(`${line} (${details.join(', ')})`);
     const counts = {
-      ...(data.isStore ? { skipped } : { duplicates }),
+      ...(!data.isStore && { duplicates }),
+      skipped,
+      ...(refusal && { refused: true }),
+      ...(equalCount > 0 && { unchanged: equalCount }),
       ...(data.libraries.length > 0 && { libraries: data.libraries.length }),
       ...(existing && { [kept === undefined ? 'replaced' : 'kept']: existing.count }),
       ...(extra && { onlyInCluster: extra.count }),
@@ -282,19 +331,45 @@ export default class Import extends BatchCommand {
   }
 }
 
-function checkReplaceFlags(flags: ImportFlags): void {
-  if (!flags.replace) {
-    const [given] = givenFlags(flags, replacementFlags());
-    if (given !== undefined) throw usageError('import', `--${given[0]} is only for --replace`);
-  } else if (flags['keep-existing'])
-    throw usageError('import', '--replace and --keep-existing exclude each other');
-  else checkSelection('import', flags);
+function checkModeFlags(flags: ImportFlags): void {
+  const [mode, second = flags.compare && flags['dry-run'] ? 'dry-run' : undefined] = MODES.filter(
+    (name) => flags[name],
+  );
+  if (second !== undefined)
+    throw usageError('import', `--${mode} and --${second} exclude each other`);
+  for (const [name] of flags.replace ? [] : givenFlags(flags, replacementFlags())) {
+    if (!(name in selectionFlags())) throw usageError('import', `--${name} is only for --replace`);
+    if (!flags.compare) throw usageError('import', `--${name} is only for --replace and --compare`);
+  }
+  if (flags.replace || flags.compare) checkSelection('import', flags);
 }
 
-function cannotCopy({ format, obstacleCount, isDamaged }: ImportData): OmnikvError {
+/** A file of settings overwrites its keys, but the keys of a Redis depend on each other. */
+function modeOf({ isStore, scope }: ImportData, flags: ImportFlags): ImportMode {
+  if (flags['keep-existing']) return 'keep';
+  return flags.merge || (!isStore && scope.isNativeOnly) ? 'merge' : 'copy';
+}
+
+/** Opens a source for a mode in which no list of operations runs line by line. */
+async function openWhole(
+  source: string,
+  flags: ImportFlags,
+  context: SourceContext,
+): Promise<ImportData> {
+  const data = (await openSource(source, context)) as ImportData;
+  if (data.obstacleCount === 0 || flags['skip-unsupported']) return data;
+  data.close();
+  throw cannotCopy(data);
+}
+
+function cannotCopy({ format, isStore, obstacleCount, isDamaged }: ImportData): OmnikvError {
   const isRedis = format === 'redis' || format === 'rdb';
-  const items = `${counted(obstacleCount, 'item')} of the ${isRedis ? 'Redis' : format}`;
-  const remedy = isRedis ? 'Change or delete them in Redis' : 'Use a shorter --prefix';
+  const items = `${counted(obstacleCount, 'item')} of the ${isRedis ? 'Redis' : isStore ? format : 'file'}`;
+  const remedy = isRedis
+    ? 'Change or delete them in Redis'
+    : isStore
+      ? 'Use a shorter --prefix'
+      : 'Change the file';
   return new OmnikvError(
     isDamaged === true ? 'OMNIKV_CORRUPT_DATA' : 'OMNIKV_INVALID_VALUE',
     `${items} cannot be copied; nothing was imported`,

@@ -93,7 +93,7 @@ describe('an import', () => {
       replaced: 1,
       onlyInCluster: 1,
     });
-    const { stdout, stderr } = await cluster.run(['import', 'all.omnikv']);
+    const { stdout, stderr } = await cluster.run(['import', 'all.omnikv', '--merge']);
     expect(stdout).toBe('imported 4 keys (backup)\n');
     expect(stderr).toContain('replaces 1 existing key: "plain"');
     expect(stderr).toContain('only the cluster has 1 key: "newer"');
@@ -140,7 +140,7 @@ it('an RDB file with an invalid value is corrupt, unless that key may be skipped
     fileOf('REDIS0012\xfe\0', '\x10\x01k\x03abc', '\0\x01a\x01b'),
   );
   expect((await cluster.json('import', 'odd.rdb')).error?.code).toBe('OMNIKV_CORRUPT_DATA');
-  expect(await cluster.json('import', 'odd.rdb', '--skip-unsupported')).toMatchObject({
+  expect(await cluster.json('import', 'odd.rdb', '--skip-unsupported', '--merge')).toMatchObject({
     imported: 1,
   });
 });

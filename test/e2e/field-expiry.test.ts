@@ -38,7 +38,7 @@ it.each(['jsonl', 'rdb'])('an export as %s keeps them', async (format) => {
   const { stderr } = await cluster.run(['export', '--output', path]);
   expect(stderr.includes('Redis 7.4')).toBe(format === 'rdb');
   expect(readFileSync(path, 'latin1')).toMatch(
-    /^REDIS0012|\["1","v",\{"ttlMs":\d+\}\],\["2","v"\]/,
+    /^REDIS0012|\["1","v",\{"ttlMs":\d+,"ttlFrom":"[^"]+"\}\],\["2","v"\]/,
   );
   await ask(cluster, ['FLUSHALL']);
   await cluster.ok('import', path);

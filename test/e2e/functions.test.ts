@@ -49,6 +49,7 @@ afterAll(() => Promise.all([cluster, restored, redis, target].map((each) => each
 it('imports the libraries of a Redis, and replaces one only where it replaces keys', async () => {
   await ask([load('shop', 0)]);
   for (const flags of [
+    [],
     ['--dry-run'],
     ['--keep-existing'],
     ['--prefix', 'p'],
@@ -57,7 +58,7 @@ it('imports the libraries of a Redis, and replaces one only where it replaces ke
     expect((await cluster.run(['import', redis.url, ...flags])).stderr).toContain('shop');
     expect(await results('shop')).toEqual([':0']);
   }
-  await cluster.ok('import', redis.url);
+  await cluster.ok('import', redis.url, '--merge');
   expect(await results('shop large')).toEqual([':1', ':2']);
 });
 
@@ -74,7 +75,9 @@ it('replaces libraries together with the keys, and the saved file brings them ba
 });
 
 it('gives Redis the shared libraries, in a file or a payload, and names the private ones', async () => {
-  const { stderr } = await cluster.run(['export', '--output', 'out.rdb']);
+  const words = ['export', '--output', 'out.rdb'];
+  expect((await cluster.run(words)).status).toBe(64);
+  const { stderr } = await cluster.run([...words, '--skip-unsupported']);
   expect(stderr).toContain('left out the function library own (private to app)');
   await target.start('redis-server', readFileSync(cluster.path('out.rdb')));
   expect(await target.ask('FCALL', 'large', '0')).toBe(':2');

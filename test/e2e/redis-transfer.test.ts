@@ -87,15 +87,21 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     expect(result.notes).toHaveLength(4);
     expect(firstDifference(await redis.dumpCluster(first.directory), expected)).toBeUndefined();
     expect(await first.ok('get', 'native')).toBe('41');
+    const compared = await first.json('import', redis.url, '--compare', '--skip-unsupported');
+    expect(compared).toMatchObject({ ok: true, equal: SAMPLE_KEY_COUNT });
   });
 
   it('survives an export and an import, also when they are repeated', async () => {
     const path = first.path('all.jsonl');
     expect(await first.ok('export', '--output', path)).toBe(`${path}: ${SAMPLE_KEY_COUNT} keys`);
     await second.ok('put', 'hash', 'is replaced');
-    for (let round = 0; round < 2; round++) {
-      expect(await second.ok('import', path)).toBe(`imported ${SAMPLE_KEY_COUNT} keys (json)`);
-    }
+    const done = `imported ${SAMPLE_KEY_COUNT} keys (json)`;
+    expect((await second.json('import', path)).error?.code).toBe('OMNIKV_DATA_DIFFERS');
+    expect(await second.ok('import', path, '--merge')).toBe(done);
+    expect(await second.json('import', path)).toMatchObject({
+      ok: true,
+      unchanged: SAMPLE_KEY_COUNT,
+    });
     expect(firstDifference(await redis.dumpCluster(second.directory), expected)).toBeUndefined();
     expect(readFileSync(path, 'utf8')).toContain(
       '{"op":"redis","db":15,"key":"native","type":"string","value":"other"}\n',
@@ -108,14 +114,15 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     const loaded = new SourceRedis();
     onTestFinished(() => loaded.dispose());
     await loaded.start('redis-server', readFileSync(path));
-    // An exported TTL may be 10 s too long, so other tests compare the times.
     const contents = (keys: readonly DumpedKey[]) =>
       keys.map(({ line, ttlMs }) => [line, ttlMs > 0]);
     expect(contents(await loaded.dump())).toEqual(contents(expected));
 
     await loaded.run([['SET', 'native', 'changed']]);
     writeFileSync(second.path('dump.gz'), gzipSync(await loaded.save()));
-    expect(await second.ok('import', 'dump.gz')).toBe(`imported ${SAMPLE_KEY_COUNT} keys (rdb)`);
+    expect(await second.ok('import', 'dump.gz', '--merge')).toBe(
+      `imported ${SAMPLE_KEY_COUNT} keys (rdb)`,
+    );
     expect(contents(await redis.dumpCluster(second.directory))).toEqual(
       contents(await loaded.dump()),
     );
@@ -128,7 +135,7 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     expect((await second.run(['import', '--format', 'jsonl'], { input })).status).toBe(0);
     await second.ok('export', '--native-only', '--output', path);
     await second.ok('del', key);
-    await second.ok('import', path);
+    await second.ok('import', path, '--merge');
     const copy = (await redis.dumpCluster(second.directory)).find(({ line }) => line.includes(key));
     expect(Math.abs(copy!.ttlMs - ttlMs)).toBeLessThan(3_600_000);
   });
@@ -148,7 +155,7 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     expect(refused).toMatchObject({ status: 64, stdout: '' });
     expect(refused.stderr).toContain('15 Redis keys with a type, database or name that CSV cannot');
     const native = await first.run(['export', '--format', 'csv', '--native-only']);
-    expect(native.stdout).toBe('key,value,kind,ttlMs\nnative,41,u64,\n');
+    expect(native.stdout).toBe('key,value,kind,ttlMs,ttlFrom,exportedRecords\nnative,41,u64,,,1\n');
     expect(native.stderr).toContain('left out 15 Redis keys');
     const input = 'put a 1\n{"op":"redis","db":1,"key":"k","type":"string","value":"v"}\n';
     const mixed = await second.run(['import'], { input });
@@ -173,7 +180,7 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     const withFile = await first.run([...trusting, '--password-file', '-'], {
       input: `${PASSWORD}\n`,
     });
-    expect(withFile.stdout).toBe('would import 6 keys (redis)\n');
+    expect(withFile.stdout).toBe('would import 0 keys (redis, 6 already equal)\n');
     expect(withFile.stderr).toContain('the URL leaves out database 0, which has 13 keys');
     const environment = { REDISCLI_AUTH: PASSWORD };
     expect((await first.run(trusting, { environment })).status).toBe(0);

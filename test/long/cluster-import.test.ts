@@ -64,7 +64,7 @@ describe.skipIf(lacksHosts())('a Redis Cluster of three primaries', { timeout: 3
   it('is copied whole from the URL of one node', async () => {
     const { status, stderr } = await host.run(IMPORT);
     expect([status, stderr]).toEqual([0, expect.stringContaining('reading 3 primaries')]);
-    expect(stderr).not.toContain('accepted writes');
+    await host.ok(...IMPORT, '--compare');
     expect(await copied('dbsize')).toBe(String(KEY_COUNT));
     expect(await copied('lrange', 'list:299', '0', '-1')).toBe('a\n299');
     expect(await copied('fcall', 'one', '0')).toBe('1');

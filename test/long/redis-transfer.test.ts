@@ -47,7 +47,6 @@ describe.skipIf(!HAS_REDIS)('a large Redis', () => {
       await second.ok('stop');
       await third.startWithSteadyLeader(1);
       await succeed(third, 'import', first.path('all.rdb'));
-      // The deadlines in an RDB file may be 10 s late, as the TTLs in any export of a cluster may.
       const contents = (keys: readonly DumpedKey[]) =>
         keys.map(({ line, ttlMs }) => `${line} ${ttlMs > 0}`);
       const copied = contents(await redis.dumpCluster(third.directory));

@@ -37,10 +37,12 @@ export function textFlags() {
   };
 }
 
-/** The flags for a backup or an archive. */
+/** The flags for a backup, an archive or an export. */
 export function stateFlags() {
   return {
-    'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
+    'keep-deadlines': boolean({
+      description: 'do not shorten TTLs by the age of the backup or export',
+    }),
   };
 }
 
@@ -64,20 +66,21 @@ export function redisUrlFlags() {
       description: 'a file with the password of the Redis (REDISCLI_AUTH)',
       helpValue: 'FILE',
     }),
+    'allow-changes': boolean({ description: 'copy a Redis even if it changes meanwhile' }),
     'redis-ca': string({ description: 'the authority to trust for rediss://', helpValue: 'FILE' }),
   };
 }
 
 export function skipFlag() {
   return {
-    'skip-unsupported': boolean({ description: 'leave out the Redis data that cannot be copied' }),
+    'skip-unsupported': boolean({ description: 'leave out what cannot be copied' }),
   };
 }
 
 export function selectionFlags() {
   return {
-    db: databaseFlag('replace only in this database'),
-    only: string({ description: 'replace only the keys with this prefix', helpValue: 'PREFIX' }),
+    db: databaseFlag('select only this database'),
+    only: string({ description: 'select only the keys with this prefix', helpValue: 'PREFIX' }),
   };
 }
 

@@ -14,6 +14,7 @@ import { MAX_CLIENT_SESSIONS } from '../../core/base/limits.js';
 import { countFlag, longTimeoutFlag } from '../base/flags.js';
 import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
 import { BatchRun, type BatchLine } from './batch-run.js';
+import { ExportedPuts } from './exported-puts.js';
 import { MAX_LINE_BYTES, readLines } from './line-reader.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import type { KeyOperation } from '../verbs/index.js';
@@ -57,16 +58,18 @@ export abstract class BatchCommand extends StoreCommand {
   ): Promise<void> {
     const client = await this.openClient(flags);
     const scans = new ScanWarning(this.output);
+    const exported = new ExportedPuts(client, flags.timeout);
     const batch = new BatchRun({
       concurrency: flags.concurrency,
-      run: async (operation) => {
-        const run = () =>
-          runOperation(client, operation, { deadlineMs: flags.timeout, changesAs: 'sessions' });
-        const outcome = await (observer?.around(client, operation, run) ?? run());
-        if (operation.kind === 'scan' && outcome.kind === 'ok')
-          await scans.after(client, operation);
-        return outcome;
-      },
+      run: (line) =>
+        exported.run(line, async (operation) => {
+          const run = () =>
+            runOperation(client, operation, { deadlineMs: flags.timeout, changesAs: 'sessions' });
+          const outcome = await (observer?.around(client, operation, run) ?? run());
+          if (operation.kind === 'scan' && outcome.kind === 'ok')
+            await scans.after(client, operation);
+          return outcome;
+        }),
       write: (lines) => this.output.lines(lines),
       onStop: () => input.close(),
     });
@@ -74,18 +77,20 @@ export abstract class BatchCommand extends StoreCommand {
     signal.addEventListener('abort', () => batch.stop('the batch was interrupted'));
     this.interruption.begin();
     try {
-      await batch.run(this.#linesOf(input, parseLine));
+      await batch.run(this.#linesOf(input, parseLine, exported));
     } finally {
       this.interruption.end();
       client.close();
     }
     observer?.end();
+    exported.end(this.output, batch.stopReason === undefined);
     this.#conclude(batch);
   }
 
   async *#linesOf(
     input: Input,
     parseLine: typeof parseOperationLine,
+    exported: ExportedPuts,
   ): AsyncGenerator<BatchLine, void> {
     try {
       await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
@@ -94,7 +99,9 @@ export abstract class BatchCommand extends StoreCommand {
         if (parsed?.kind === 'operation' && parsed.warning !== undefined) {
           this.output.warn(`line ${line.number}, ${parsed.warning}`);
         }
-        if (parsed !== undefined) yield { line: line.number, parsed };
+        if (parsed === undefined) continue;
+        exported.count(parsed);
+        yield { line: line.number, parsed };
       }
     } catch (cause) {
       // Stopping the run closes the input on purpose.

@@ -11,6 +11,7 @@ import {
   FormatError,
   readJsonLine,
   RedisRecordError,
+  splitExportFields,
   type KeyRecord,
 } from '../../core/tools/formats/index.js';
 import { KeyTally } from '../../core/tools/import/index.js';
@@ -29,9 +30,9 @@ import { parseOperationLine, type ParsedOperation } from '../verbs/operation-lin
 /** JSON.parse may round a number with a fraction or an exponent to a whole one. */
 const INEXACT_VALUE = /"value"\s*:\s*-?\d+[.eE]/;
 
-function putOf({ key, value, ttlMs }: KeyRecord): KeyOperation {
+function putOf({ key, value, ttlMs, expiresAtMs }: KeyRecord): KeyOperation {
   const operation = { kind: 'put', key, value, condition: undefined, ttlMs } as const;
-  return { kind: 'change', operation, requestId: undefined, node: undefined };
+  return { kind: 'change', operation, requestId: undefined, node: undefined, expiresAtMs };
 }
 
 export function isOperation(line: string): boolean {
@@ -45,7 +46,8 @@ export function parseImportLine(line: string): ParsedOperation | undefined {
   try {
     const [record, second] = readJsonLine(line);
     if (second !== undefined) return parsed;
-    return record && { kind: 'operation', operation: putOf(record) };
+    const exportedCount = splitExportFields(line, 1).recordCount;
+    return record && { kind: 'operation', operation: putOf(record), exportedCount };
   } catch (error) {
     if (error instanceof RedisRecordError) {
       const rejection = new OmnikvError('OMNIKV_USAGE', error.message, {
@@ -68,12 +70,13 @@ export function recordsOfLine(text: string, line: number): readonly KeyRecord[] 
   if (parsed.kind === 'bad') {
     throw new FormatError(line, parsed.error.message, ...adviceOf(parsed.error));
   }
-  const change = parsed.operation.kind === 'change' ? parsed.operation.operation : undefined;
+  const { operation: change, expiresAtMs } =
+    parsed.operation.kind === 'change' ? parsed.operation : {};
   if (change?.kind === 'put' && change.condition === undefined && change.ttlMs !== 'keep') {
-    return [{ key: change.key, value: change.value, ttlMs: change.ttlMs }];
+    return [{ key: change.key, value: change.value, ttlMs: change.ttlMs, expiresAtMs }];
   }
   const message =
-    '--prefix, --dry-run, --keep-existing, --replace and --encoding work only if every operation is a plain put';
+    '--prefix, --dry-run, --compare, --keep-existing, --keep-deadlines, --replace and --encoding work only if every operation is a plain put';
   throw new FormatError(line, message, advice`to run any operation: ${omnikv`batch FILE`}`);
 }
 

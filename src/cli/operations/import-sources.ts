@@ -11,7 +11,12 @@ import {
   openSeekable,
   rejectOtherKind,
 } from '../../core/tools/files/index.js';
-import { detectFormat, importError, stageImport } from '../../core/tools/formats/index.js';
+import {
+  detectFormat,
+  importError,
+  stageImport,
+  type ImportFormat,
+} from '../../core/tools/formats/index.js';
 import {
   checkStore,
   dataOfText,
@@ -27,12 +32,12 @@ import {
   type ImportSource,
   type WallClock,
 } from '../../core/tools/redis-transfer/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import {
   contentFlags,
   givenFlags,
   redisUrlFlags,
-  skipFlag,
   stateFlags,
   textFlags,
   type SourceFlags,
@@ -64,7 +69,9 @@ export interface SourceContext {
 type StoreContext = Pick<SourceContext, 'flags' | 'output' | 'signal' | 'readClock'>;
 
 const FILE_FLAGS = { format: contentFlags().format, ...textFlags() };
-const A_STATE = 'a backup or an archive';
+const A_STATE = 'a backup, an archive or a text export';
+/** A failed copy leaves an empty file, which is a valid text file, but never a dump or a backup. */
+const NEVER_EMPTY = /\.(?:rdb|omnikv)(?:\.gz)?(?:\.age)?$/i;
 
 /** Returns an `Input` for a list of operations that is to run line by line. The caller closes the result. */
 export async function openSource(
@@ -115,7 +122,7 @@ async function openUrl(url: string, context: SourceContext): Promise<ImportData>
     signal,
     clock: await context.readClock(),
   };
-  return await openStore(await openServerSource(url, options), 'redis', context);
+  return await openStore(await openServerSource(url, options), 'redis', context, options.clock);
 }
 
 async function openFile(input: Input, context: SourceContext): Promise<ImportData | Input> {
@@ -127,16 +134,37 @@ async function openFile(input: Input, context: SourceContext): Promise<ImportDat
     return await openState('backup', context, async () =>
       sourceOfBackup({ file: await openSeekable(input), name: nameOfInput(input.path) }),
     );
-  rejectFlags(flags, stateFlags(), A_STATE);
-  if (flags.format === 'rdb' || kind === 'redisDump') return await openRdb(input, context);
+  if (NEVER_EMPTY.test(input.path) && (await input.peek((head) => head.length > 0)).length === 0) {
+    throw new OmnikvError(
+      'OMNIKV_CORRUPT_DATA',
+      `${nameOfInput(input.path)} is empty; nothing was imported`,
+      {
+        suggestions: ['The copy of the file has probably failed. Copy it again.'],
+      },
+    );
+  }
+  const { format } = flags;
+  if (format === 'rdb' || kind === 'redisDump') return await openRdb(input, context);
   await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
-  rejectFlags(flags, skipFlag(), 'a Redis URL or an RDB file');
+  if (format === undefined && /\.rdb(?:\.gz)?$/i.test(input.path))
+    return await openRdb(input, context);
+  return await openText(input, context, format, isTyped);
+}
+
+async function openText(
+  input: Input,
+  context: SourceContext,
+  named: ImportFormat | undefined,
+  isTyped: boolean,
+): Promise<ImportData | Input> {
+  const { flags } = context;
+  const hasColumns = (flags.header ?? flags['key-column'] ?? flags['value-column']) !== undefined;
   const { prefix, encoding, quoting } = flags;
   const delimiter = ['tab', '\\t'].includes(flags.delimiter ?? '') ? '\t' : flags.delimiter;
   const format =
-    flags.format ??
+    named ??
     ((delimiter ?? quoting) === undefined ? undefined : 'csv') ??
-    (isTyped ? 'operations' : await detectFormat(input, { encoding, isOperation }));
+    (isTyped ? 'operations' : await detectFormat(input, { encoding, hasColumns, isOperation }));
   if (format === 'operations' && context.mayStream && (prefix ?? encoding) === undefined)
     return input;
   const staged = await runMeasuredStep(
@@ -145,7 +173,7 @@ async function openFile(input: Input, context: SourceContext): Promise<ImportDat
     () =>
       stageImport(input, {
         format,
-        isFormatNamed: flags.format !== undefined,
+        isFormatNamed: named !== undefined,
         quoting,
         prefix,
         encoding,
@@ -154,10 +182,13 @@ async function openFile(input: Input, context: SourceContext): Promise<ImportDat
         keyColumn: flags['key-column'],
         valueColumn: flags['value-column'],
         readOperation: recordsOfLine,
+        keepsDeadlines: flags['keep-deadlines'],
+        readTime: async () => (await context.readClock())(),
       }),
     () => (input.sizeBytes === undefined ? undefined : input.readBytes / input.sizeBytes),
   );
   for (const note of staged.notes) context.output.note(printable(note));
+  for (const each of staged.obstacles) context.output.note(printable(`cannot copy ${each}`));
   return dataOfText(staged, prefix ?? '');
 }
 
@@ -165,6 +196,7 @@ async function openRdb(input: Input, context: SourceContext): Promise<ImportData
   const { flags } = context;
   const name = nameOfInput(input.path);
   rejectFlags(flags, textFlags(), 'a text file');
+  rejectFlags(flags, stateFlags(), A_STATE);
   if (flags.format !== undefined && flags.format !== 'rdb') {
     throw usageError('import', `${name} is an RDB file: omit --format`);
   }
@@ -194,13 +226,15 @@ function openStore(
   source: ImportSource,
   format: string,
   context: StoreContext,
+  clock?: WallClock,
 ): Promise<ImportData> {
   const { flags, output, signal } = context;
   const note = (text: string): void => {
     output.endLine();
     output.note(text);
   };
-  const options = { format, prefix: flags.prefix ?? '', isDryRun: flags['dry-run'], signal, note };
+  const allowsChanges = flags['dry-run'] === true || flags['allow-changes'] === true;
+  const options = { format, prefix: flags.prefix ?? '', allowsChanges, clock, signal, note };
   return runMeasuredStep(
     output,
     'checking',

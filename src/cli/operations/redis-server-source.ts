@@ -32,7 +32,7 @@ export interface ServerOptions {
 /** One server, or all primaries of a cluster. */
 interface Servers {
   readonly keyCount: number;
-  read(clock?: WallClock): AsyncIterable<readonly Finding[]>;
+  read(): AsyncIterable<readonly Finding[]>;
   writes(): Promise<Writes>;
 }
 
@@ -40,12 +40,6 @@ const HIDDEN_NODES =
   'the keys on the other nodes of this Redis Cluster: the user needs the rights +cluster|slots and +cluster|nodes';
 const SILENCE_MS = 30_000;
 const MAX_OPTION_LENGTH = 1_024 * 1_024;
-const REMEDY = 'stop its clients and import again with --replace';
-const WARNINGS = {
-  none: undefined,
-  some: `the Redis accepted writes meanwhile, and the copy may lack them; ${REMEDY}`,
-  unknown: `the Redis may have accepted writes meanwhile, and the copy may lack them; ${REMEDY}`,
-} as const;
 
 /** An inherited stream such as /dev/stdin can be a socket too, but no server listens at it. */
 export function isSocketFile(path: string): boolean {
@@ -75,7 +69,7 @@ export async function openServerSource(url: string, options: ServerOptions): Pro
   options.signal.addEventListener('abort', close);
   try {
     const databases = ALL_DATABASES.filter((db) => db === (address.db ?? db));
-    return sourceOf(await openServers(seed, connections), databases, close, options.clock);
+    return sourceOf(await openServers(seed, connections, options.clock), databases, close);
   } catch (error) {
     close();
     throw error;
@@ -106,58 +100,68 @@ class Connections {
   }
 }
 
-async function openServers(seed: RedisAddress, connections: Connections): Promise<Servers> {
-  const { exchange } = await connections.open(seed);
-  const server = new RedisSource(exchange, seed);
+async function openServers(
+  seed: RedisAddress,
+  connections: Connections,
+  clock: WallClock | undefined,
+): Promise<Servers> {
+  let connection = await connections.open(seed);
+  const server = new RedisSource((db, commands) => connection.exchange(db, commands), seed, clock);
   const overview = await server.overview();
   const cluster = overview.isClusterNode
-    ? await RedisClusterSource.discover(seed, exchange, connections.open)
+    ? await RedisClusterSource.discover(seed, connection.exchange, connections.open, clock)
     : undefined;
-  return cluster ?? singleServer(server, overview);
+  return (
+    cluster ??
+    singleServer(server, overview, async () => {
+      connection.close();
+      connection = await connections.open(seed);
+    })
+  );
 }
 
-function singleServer(server: RedisSource, overview: Overview): Servers {
+function singleServer(
+  server: RedisSource,
+  first: Overview,
+  reconnect: () => Promise<void>,
+): Servers {
+  let overview = first;
   return {
     keyCount: overview.keyCount,
-    async *read(clock): AsyncGenerator<readonly Finding[], void> {
+    async *read(): AsyncGenerator<readonly Finding[], void> {
       yield overview.notes.map((note) => ({ note }));
       yield overview.obstacles.map((obstacle) => ({ obstacle }));
       if (overview.isClusterNode) yield [{ obstacle: HIDDEN_NODES }];
       if (overview.isPartial || overview.isClusterNode) yield [{ isPartial: true }];
       yield await server.libraries(overview);
-      yield* server.read(overview.databases, clock);
+      yield* server.read(overview.databases);
     },
-    writes: async () => writesBetween(overview, await server.overview()),
+    async writes(): Promise<Writes> {
+      // The server may have closed the idle connection.
+      await reconnect();
+      const before = overview;
+      overview = await server.overview();
+      return writesBetween(before, overview);
+    },
   };
 }
 
-function sourceOf(
-  servers: Servers,
-  databases: readonly number[],
-  close: () => void,
-  clock: WallClock | undefined,
-): ImportSource {
+function sourceOf(servers: Servers, databases: readonly number[], close: () => void): ImportSource {
   let keyCount = 0;
   return {
     databases,
-    isLive: true,
     get checkedShare() {
       return keyCount / servers.keyCount;
     },
     async *read(): AsyncGenerator<readonly Finding[], void> {
-      for await (const run of servers.read(clock)) {
+      for await (const run of servers.read()) {
         keyCount += run.filter(
           (each) => 'reason' in each || ('isLast' in each && each.isLast),
         ).length;
         yield run;
       }
     },
-    // The copy is complete even if the server has stopped, or has closed the idle connection.
-    changeWarning: () =>
-      servers.writes().then(
-        (writes) => WARNINGS[writes],
-        () => WARNINGS.unknown,
-      ),
+    writes: () => servers.writes(),
     close,
   };
 }

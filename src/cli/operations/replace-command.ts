@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { advice, again } from '../../core/base/advice/index.js';
 import { bytesOfText } from '../../core/base/codec/byte-string.js';
 import { OmnikvError } from '../../core/base/errors.js';
+import { describeShortfall } from '../../core/tools/formats/index.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import {
   describeLibraries,
@@ -86,16 +87,24 @@ export function selectFrom(
   source: ImportData,
   { db, only = '', prefix }: Flags,
   output: Output,
+  action: 'replaced' | 'compared' = 'replaced',
 ): ImportData {
-  const reject = (problem: string, suggestion: string): OmnikvError => {
+  const reject = (problem: string, ...suggestions: string[]): OmnikvError => {
     source.close();
-    const suggestions = [suggestion];
-    return new OmnikvError('OMNIKV_USAGE', `${problem}; nothing was replaced`, { suggestions });
+    return new OmnikvError('OMNIKV_USAGE', `${problem}; nothing was ${action}`, { suggestions });
   };
+  const harm = action === 'replaced' ? ', so --replace would remove the others' : '';
   if (source.isPartial === true) {
     throw reject(
-      'the source has only a part of its keys, so --replace would remove the others',
-      'Import it without --replace, which removes no key.',
+      `the source has only a part of its keys${harm}`,
+      'Use a whole source. An import with --merge instead of --replace stores this part, and removes no key.',
+    );
+  }
+  if (source.shortfall !== undefined) {
+    throw reject(
+      `${describeShortfall(source.shortfall)}${harm}`,
+      'The export was probably cut short. Use a whole one.',
+      "If you have removed records on purpose, remove exportedRecords from the first one: jq -c 'del(.exportedRecords)', or empty that cell of a CSV file.",
     );
   }
   const databases = db === undefined ? source.scope.databases : [db];
@@ -104,11 +113,12 @@ export function selectFrom(
   if (isUrlOfDatabase || db !== undefined || only !== '' || prefix !== undefined) {
     if (data.libraries.length > 0)
       output.note(
-        `left out ${describeLibraries(data.libraries)}, because only a database or a prefix is replaced`,
+        `left out ${describeLibraries(data.libraries)}, because only a database or a prefix is ${action}`,
       );
     data = { ...data, libraries: [], libraryOwners: [] };
   }
   if (data.keyCount > 0 || (data.isSaved === true && data.scope.databases.length > 0)) return data;
+  if (source.keyCount === 0 && action === 'compared') return data;
   if (source.keyCount === 0)
     throw reject('the source has no keys', 'Check the source, and the moment of an archive.');
   throw reject(
@@ -143,7 +153,7 @@ export async function rehearseReplacement(
   }
   return {
     ...renderReplacement(output, data, true, context.wording),
-    ...(preview && countsOf(preview)),
+    ...(preview && countsOf(data, preview)),
   };
 }
 
@@ -167,6 +177,7 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
           digestOf({ ...context, source: each }),
         ),
       isRepeatable: source !== '-',
+      comparesValues: context.name === 'undo' || flags.yes !== true,
       interruption,
       open: () => openForReplacement(file, context),
       confirm: async (data, preview) => {
@@ -176,11 +187,10 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
       },
       step: (step, work, share) => runMeasuredStep(output, LABELS[step], work, share),
       report: (event) => {
-        if (event.kind !== 'sourceChanged') context.onReplaced?.();
-        if (event.kind === 'sourceChanged') output.warn(event.warning);
-        else if (event.kind === 'exchanged') {
+        context.onReplaced?.();
+        if (event.kind === 'exchanged') {
           const rendered = renderReplacement(output, event.data, false, context.wording);
-          result = { ...rendered, ...countsOf(event.preview), resumed: false };
+          result = { ...rendered, ...countsOf(event.data, event.preview), resumed: false };
           replacement = { id, undo: event.data.undo };
         } else {
           ({ replacement } = event);

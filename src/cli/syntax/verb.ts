@@ -35,6 +35,8 @@ export interface WriteRequest {
   readonly node: number | undefined;
   /** Says that a statement inside a transaction is probably not what the user meant. */
   readonly warning?: string | undefined;
+  /** The Unix time at which the put of an export expires. It replaces the put's TTL. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 export interface GetRequest {

@@ -5,6 +5,8 @@
 
 import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { adviceOf, type OmnikvError } from '../../core/base/errors.js';
+import { splitExportFields } from '../../core/tools/formats/export-fields.js';
+import { FormatError } from '../../core/tools/formats/record.js';
 import { LineError } from '../syntax/line-error.js';
 import { columnOf, splitLine } from '../syntax/line-syntax.js';
 import type { Statement } from '../syntax/line-syntax.js';
@@ -24,7 +26,13 @@ export interface BadLine {
 }
 
 export type ParsedOperation =
-  | { readonly kind: 'operation'; readonly operation: KeyOperation; readonly warning?: string }
+  | {
+      readonly kind: 'operation';
+      readonly operation: KeyOperation;
+      readonly warning?: string;
+      /** Set by the first line of an export. */
+      readonly exportedCount?: number | undefined;
+    }
   | BadLine;
 
 type SplitOperations =
@@ -33,6 +41,23 @@ type SplitOperations =
 
 /** Parses a line with one operation. Returns undefined if the line is blank or a comment. */
 export function parseOperationLine(line: string): ParsedOperation | undefined {
+  try {
+    const { text, expiresAtMs, recordCount } = splitExportFields(line, 1);
+    const parsed = parsePlainLine(text);
+    if (text === line || parsed?.kind !== 'operation' || parsed.operation.kind !== 'change')
+      return parsed;
+    return {
+      ...parsed,
+      operation: { ...parsed.operation, expiresAtMs },
+      exportedCount: recordCount,
+    };
+  } catch (error) {
+    if (!(error instanceof FormatError)) throw error;
+    return badLine(line, new LineError(0, error.message, error.advice));
+  }
+}
+
+function parsePlainLine(line: string): ParsedOperation | undefined {
   const split = splitOperations(line);
   if (split.kind === 'bad') return split;
   const [statement, second] = split.statements;

@@ -7,9 +7,8 @@ import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
 import { describeLibraries, type ImportData, type Preview } from '../../core/tools/import/index.js';
 import { counted } from '../terminal/counted.js';
 import { quoteForMessage, type JsonObject, type Output } from '../terminal/output.js';
-import { listKeys } from './render-import.js';
+import { listFewKeys } from './render-import.js';
 
-const EXAMPLE_COUNT = 5;
 const LONG_PAUSE = 'all clients may wait for more than a second';
 const PAUSE_NOTES = {
   part: `${LONG_PAUSE}, because the keys move one by one unless a whole database is replaced`,
@@ -59,11 +58,8 @@ export function notePreview(
 ): void {
   output.note(heading(data));
   for (const change of ['add', 'replace', 'remove'] as const) {
-    const { count, named } = preview.keys[change];
-    if (count > 0)
-      output.note(
-        `${labels[change]}: ${listKeys({ count, named: named.slice(0, EXAMPLE_COUNT) })}`,
-      );
+    const keys = preview.keys[change];
+    if (keys.count > 0) output.note(`${labels[change]}: ${listFewKeys(keys)}`);
   }
   const { unchangedCount = 0 } = preview;
   // Beside keys that return, the unchanged ones are no news.
@@ -74,11 +70,15 @@ export function notePreview(
   if (preview.pause !== undefined) output.note(PAUSE_NOTES[preview.pause]);
 }
 
-/** `replaced` counts every key that both sides have, and so includes the unchanged ones. */
-export function countsOf({ keys: { add, replace, remove }, unchangedCount }: Preview): JsonObject {
+/** For an undo, `replaced` counts every key that both sides have, and so includes the unchanged ones. */
+export function countsOf({ undo }: ImportData, preview: Preview): JsonObject {
+  const {
+    keys: { add, replace, remove },
+    unchangedCount,
+  } = preview;
   const counts = {
     added: add.count,
-    replaced: replace.count + (unchangedCount ?? 0),
+    replaced: replace.count + (undo === undefined ? 0 : (unchangedCount ?? 0)),
     removed: remove.count,
   };
   return unchangedCount === undefined ? counts : { ...counts, unchanged: unchangedCount };

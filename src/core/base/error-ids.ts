@@ -604,8 +604,15 @@ const registry = {
   },
   OMNIKV_SOURCE_CHANGED: {
     exit: EXIT.failed,
-    meaning: 'A slot of a Redis Cluster has moved during its import, so nothing was written.',
-    next: 'Wait until the resharding or failover has ended, and import again.',
+    meaning:
+      'A Redis has accepted writes or moved a slot while it was read, so nothing was written.',
+    next: 'Stop its writers, or wait until the resharding or failover has ended, and import again.',
+  },
+  OMNIKV_DATA_DIFFERS: {
+    exit: EXIT.failed,
+    meaning:
+      'The keys of the cluster differ from those of the source of an import. Nothing was written.',
+    next: advice`To see what differs: ${omnikv`import SOURCE --compare`}. --replace, --keep-existing and --merge say which side counts.`,
   },
   OMNIKV_OPERATIONS_FAILED: {
     exit: EXIT.failed,

@@ -16,11 +16,7 @@ import {
 } from '../../../src/core/tools/backup/index.js';
 import type { StateSource } from '../../../src/core/tools/backup/state-source.js';
 import { Input } from '../../../src/core/tools/files/index.js';
-import {
-  stageImport,
-  writeRecords,
-  type KeyRecord,
-} from '../../../src/core/tools/formats/index.js';
+import { stageImport, writeExport, type KeyRecord } from '../../../src/core/tools/formats/index.js';
 import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import { timeLeftMs } from '../../../src/core/logic/kv/model/expiry.js';
 import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
@@ -180,7 +176,7 @@ describe('an export', () => {
     ['csv', 'csv'],
   ] as const)('as %s keeps its TTLs when it is imported as %s', async (written, read) => {
     const records = await exported();
-    expect(await imported([...writeRecords(records, written)].join(''), read)).toEqual(records);
+    expect(await imported([...writeExport({ records }, written)].join(''), read)).toEqual(records);
   });
 
   it.each([

@@ -24,7 +24,7 @@ import type { Edit } from '../../../src/core/logic/kv/redis/model/effect.js';
 import { itemsOfEntry } from '../../../src/core/logic/kv/redis/stream/entry.js';
 import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.js';
 import { Input } from '../../../src/core/tools/files/index.js';
-import { lineOfLibrary, stageImport, writePieces } from '../../../src/core/tools/formats/index.js';
+import { stageImport, writeExport } from '../../../src/core/tools/formats/index.js';
 import { countSavedKeys } from '../../../src/core/tools/import/replaced-file.js';
 import { parsePlan } from '../../../src/core/tools/import/replacement-client.js';
 import { encodeEffects } from '../../logic/kv/redis/redis-state.js';
@@ -252,8 +252,6 @@ it('JSON Lines with libraries and expiring fields are read, and written with the
     ['persisted', '4'],
   ];
   expect([...staged.pieces()]).toMatchObject([{ db: 1, key: 'a:fields', content: { value } }]);
-  const lines = ['a_shared', 'a_private'].map((name, at) =>
-    lineOfLibrary(staged.libraries[at]!, name),
-  );
-  expect([...lines, ...writePieces(staged.pieces())].join('')).toBe(readFileSync(path, 'utf8'));
+  const content = { records: [], libraries: staged.libraries, pieces: staged.pieces() };
+  expect([...writeExport(content, 'jsonl')].join('')).toBe(readFileSync(path, 'utf8'));
 });

@@ -12,7 +12,7 @@ import {
   detectFormat,
   RecordSorter,
   stageImport,
-  writeRecords,
+  writeExport,
   type KeyRecord,
 } from '../../../src/core/tools/formats/index.js';
 import type { StageOptions } from '../../../src/core/tools/formats/stage-import.js';
@@ -21,9 +21,9 @@ import { sweep } from '../../support/sweep.js';
 const root = mkdtempSync(join(tmpdir(), 'omnikv-formats-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
-async function read(content: string | Buffer, options: Partial<StageOptions> = {}) {
-  writeFileSync(join(root, 'input'), content);
-  const input = new Input(join(root, 'input'), '');
+async function read(content: string | Buffer, options: Partial<StageOptions> = {}, name = 'input') {
+  writeFileSync(join(root, name), content);
+  const input = new Input(join(root, name), '');
   try {
     const format = options.format ?? (await detectFormat(input, { ...options, isOperation }));
     const staged = await stageImport(input, { readOperation: recordsOfLine, ...options, format });
@@ -121,7 +121,7 @@ describe('values', () => {
     ];
     const found = await read(JSON.stringify({ header: { revision: 4 }, kvs, more: true }));
     expect(found.values).toEqual({ a: binary, b: '', c: 7n });
-    expect(found.notes.join()).toContain('written with a limit');
+    expect(found).toMatchObject({ isPartial: true, obstacleCount: 1 });
     expect((await read('{"header":{"revision":1}}')).keyCount).toBe(0);
   });
 
@@ -250,6 +250,87 @@ it('reads a table in which some keys begin like a Redis command', async () => {
   expect((await read('set top box,199\n', { format: 'csv' })).keyCount).toBe(1);
 });
 
+describe('a row that is also an operation', () => {
+  const row = { 'del usuario': 'of the user' };
+  it.each<[string, string, Record<string, unknown>]>([
+    ['a.csv', 'del usuario,of the user\n', row],
+    ['A.CSV', 'get started\ndel usuario,of the user\n', row],
+    ['a.tsv', 'del usuario\tof the user\n', row],
+    ['.env.local', 'del = Delete\n', { del: 'Delete' }],
+    ['a.txt', 'del = Delete\n', { del: 'Delete' }],
+    ['a.txt', 'del usuario,of the user\na,b\nc,d\n', { ...row, a: 'b', c: 'd' }],
+    ['a.txt', 'a,b\rdel usuario,of the user\rc,d\r', { ...row, a: 'b', c: 'd' }],
+    ['a.txt', 'del mes\nkey,value\ndel usuario,of the user\n', row],
+  ])('is data in %s with %j', async (name, content, values) => {
+    expect((await read(content, {}, name)).values).toEqual(values);
+  });
+
+  it.each([
+    'del usuario,of the user\n',
+    "del l'eau,of l'eau\nhola,hello\n",
+    'del mes\nhola,hello\nadiós,bye\n',
+  ])('is refused in %j, which may be either', async (content) => {
+    await expect(read(content)).rejects.toThrow(/could be a row of a table, or an operation/);
+  });
+
+  it.each(['put a "1,2"\n', 'put b 1\nput a 1,2\n', 'put a 1,2\nput b 1\n'])(
+    'is an operation in %j, which no table has',
+    async (content) => {
+      expect(await read(content)).toMatchObject({ format: 'operations', values: { a: '1,2' } });
+    },
+  );
+});
+
+it.each([
+  `{"kvs":[{"key":"${base64('a')}","value":"${base64('x')}"}],"count":1,"header":{"revision":3}}`,
+  '{"hasMore":false,"items":[{"key":"a","value":"x"}],"ok":true}',
+  '{"key":"a","op":"put","value":"x"}\n{"keys":1,"ok":true}',
+])('reads the members of %s in any order', async (content) => {
+  expect((await read(content)).values).toEqual({ a: 'x' });
+});
+
+it.each(['Yes,Ja,,\nNo,Nein,a,b\n', 'key,value\nYes,Ja\nNo,Nein,a,b\n'])(
+  'takes two chosen columns from the rows of %j',
+  async (content) => {
+    const { values } = await read(content, { keyColumn: '1', valueColumn: '2' });
+    expect(values).toEqual({ Yes: 'Ja', No: 'Nein' });
+  },
+);
+
+describe('what cannot be imported faithfully', () => {
+  const etcd = (...kvs: object[]) => JSON.stringify({ header: { revision: 1 }, kvs });
+  const plain = { key: base64('a'), value: base64('x') };
+  const lock = { key: base64('lock'), value: base64('x') };
+  const consul = (more: string) => `[{"key":"a","flags":0,"value":"eA=="},{"key":"lock",${more}}]`;
+
+  it.each<[string, RegExp, string[], string[]]>([
+    [etcd(plain, { ...lock, lease: 7 }), /lease/, ['a'], ['lock']],
+    [etcd({ key: plain.key }, { key: lock.key }), /without values/, [], ['a', 'lock']],
+    [consul('"flags":3304740253564472344'), /locks/, ['a'], ['lock']],
+    [consul('"Flags":0,"Session":"adf4"'), /locks/, ['a'], ['lock']],
+    [consul('"flags":7'), /flags/, ['a', 'lock'], []],
+    ['{"ok":true,"items":[],"hasMore":true}', /limit/, [], []],
+    ['key,value,TTL (s)\na,x,\nb,x,60\n', /column "TTL \(s\)"/, ['a', 'b'], []],
+    ['key,value,expires_at\na,x,2030-01-01\n', /column/, ['a'], []],
+    ['{"key":"a","value":"x","sessionTtl":60}', /field "sessionTtl"/, ['a'], []],
+  ])('is an obstacle in %s', async (content, obstacle, keys, skipped) => {
+    const found = await read(content);
+    expect(found.obstacles).toEqual([expect.stringMatching(obstacle)]);
+    expect(Object.keys(found.values)).toEqual(keys);
+    expect(found.skippedKeys.map(({ key }) => key)).toEqual(skipped);
+  });
+
+  it.each([
+    etcd({ key: lock.key }, plain),
+    etcd({ ...plain, value: '', lease: 0 }),
+    'key,value,ttl\na,x,-1\nb,x,\n',
+    'key,value,bottles,settled\na,x,6,yes\n',
+    'key,value,ttlMs,expires\na,x,5000,soon\n',
+  ])('is not seen in %s', async (content) => {
+    expect((await read(content)).obstacles).toEqual([]);
+  });
+});
+
 describe('an export', () => {
   const unit = fc.constantFrom(...'\'"=+-@,;\t\r\n #\\\0\ufeff\u00a0a1é', '😀');
   const value = fc.oneof(
@@ -266,20 +347,24 @@ describe('an export', () => {
   const records = [...new Map(all.map((item) => [item.key, item])).values()].sort(byKey);
 
   it.each(['csv', 'jsonl'] as const)('as %s is imported exactly', async (format) => {
-    const text = [...writeRecords(records, format)].join('');
+    const text = [...writeExport({ records }, format)].join('');
     expect((await read(text)).records).toEqual(records);
     expect((await read(text, { format })).records).toEqual(records);
   });
 
   it.each(['csv', 'jsonl'] as const)('as %s may begin with the largest value', async (format) => {
     const large = [{ key: 'a', value: { kind: 'text', value: '5\n'.repeat(2 ** 19) } } as const];
-    expect((await read([...writeRecords(large, format)].join(''))).records).toEqual(large);
+    expect((await read([...writeExport({ records: large }, format)].join(''))).records).toEqual(
+      large,
+    );
   });
 
   it('as CSV has no cell that begins a formula, whatever the separator', () => {
     const texts = ['=1+1', '+1', '-1', '@SUM(A1)', '\t=1', '\r=1', ' =1', 'a;=1', 'a\t@b'];
     const risky = texts.map((key) => ({ key, value: { kind: 'text', value: key } }) as const);
-    expect([...writeRecords(risky, 'csv')].join('')).not.toMatch(/(?:^|[\n,;\t])"?\s*[=+\-@]/);
+    expect([...writeExport({ records: risky }, 'csv')].join('')).not.toMatch(
+      /(?:^|[\n,;\t])"?\s*[=+\-@]/,
+    );
   });
 
   it('is sorted stably through any number of runs on disk', () => {

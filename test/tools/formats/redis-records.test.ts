@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
 import { Input } from '../../../src/core/tools/files/index.js';
-import { stageImport, writePieces } from '../../../src/core/tools/formats/index.js';
+import { stageImport, writeExport } from '../../../src/core/tools/formats/index.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-records-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -41,7 +41,7 @@ const FILE = `\
 it('writes the records that it has read, byte for byte', async () => {
   const staged = await stage(`${FILE}{"op":"put","key":"native","value":1}`);
   expect(staged.keyCount).toBe(7);
-  expect([...writePieces(staged.pieces())].join('')).toBe(FILE);
+  expect([...writeExport({ records: [], pieces: staged.pieces() }, 'jsonl')].join('')).toBe(FILE);
 });
 
 it('puts the prefix before a key, and counts a repeated key once', async () => {
@@ -62,7 +62,9 @@ it('carries values beyond the limit on a native record, and writes zero bytes as
   );
   const hash = { key: 'k', type: 'hash', value: [[text, { base64: 'A'.repeat((size / 3) * 4) }]] };
   const expected = `${linesOf([{ ...list, key: 'a' }, hash])}\n`;
-  expect([...writePieces(staged.pieces())].join('') === expected).toBe(true);
+  expect(
+    [...writeExport({ records: [], pieces: staged.pieces() }, 'jsonl')].join('') === expected,
+  ).toBe(true);
   staged.close();
 });
 

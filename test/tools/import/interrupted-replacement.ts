@@ -38,7 +38,6 @@ const SOURCE: ImportData = {
   read: () => [KEYS],
   keys: () => KEYS,
   skippedKeys: () => [],
-  changeWarning: () => Promise.resolve(undefined),
   close: () => undefined,
 };
 

@@ -24,10 +24,14 @@ function scripted(answers: Readonly<Record<string, unknown>>): RedisSource {
     await Promise.resolve(
       commands.map(answerTo).map((each) => (each instanceof Function ? (each() as unknown) : each)),
     );
-  return new RedisSource(exchange as unknown as Exchange, {
-    db: undefined,
-    name: 'redis://source:6379',
-  });
+  return new RedisSource(
+    exchange as unknown as Exchange,
+    {
+      db: undefined,
+      name: 'redis://source:6379',
+    },
+    () => 1_000,
+  );
 }
 
 describe('a source', () => {
@@ -70,7 +74,7 @@ describe('a source', () => {
   it('has a TTL dated by the given clock if it reports no deadline', async () => {
     const source = scripted({ SCAN: ['0', ['k']], TYPE: 'string', PTTL: 5, MEMORY: 60, GET: 'v' });
     const findings = [];
-    for await (const run of source.read([0], () => 1_000)) findings.push(...run);
+    for await (const run of source.read([0])) findings.push(...run);
     expect(findings).toMatchObject([{ expiresAtMs: 1_005 }]);
   });
 
@@ -87,7 +91,7 @@ describe('a source', () => {
       XRANGE: [],
     });
     const findings = [];
-    for await (const run of source.read([0], () => 1_000)) findings.push(...run);
+    for await (const run of source.read([0])) findings.push(...run);
     expect(JSON.stringify(findings)).toContain('"deliveredMs":700,');
   });
 
@@ -188,6 +192,35 @@ describe('a source', () => {
       expect(writesBetween(await overview('set:calls=1'), await overview(after))).toBe(writes);
     },
   );
+
+  it.each([
+    ['a replica, which deletes what expires on its primary', 'role:slave', 2],
+    ['a server with a database that is not copied', 'db17:keys=1', 2],
+    ['a server that ran no command that writes', 'role:master', 1],
+  ])('cannot tell from the changes of %s', async (_name, info, calls) => {
+    const overview = (changes: number, count: number) =>
+      scripted({
+        'INFO commandstats': `cmdstat_del:calls=${count}`,
+        INFO: `rdb_changes_since_last_save:${changes}\r\n${info}\r\n`,
+      }).overview();
+    expect(writesBetween(await overview(0, 1), await overview(1, calls))).toBe('unknown');
+  });
+
+  it('gives a key the time that it has left, if the clock of the server is wrong', async () => {
+    const source = scripted({
+      'INFO commandstats': '',
+      INFO: 'server_time_usec:3601000000\r\ndb0:keys=1\r\n',
+      SCAN: ['0', ['session']],
+      TYPE: 'string',
+      PTTL: 500,
+      MEMORY: 10,
+      PEXPIRETIME: 3_601_500,
+      GET: 'ada',
+    });
+    const findings = [];
+    for await (const run of source.read((await source.overview()).databases)) findings.push(...run);
+    expect(findings).toMatchObject([{ key: 'session', expiresAtMs: 1_500 }]);
+  });
 
   it('is rejected if it is a Sentinel, or wants a password', async () => {
     await expect(scripted({ INFO: 'redis_mode:sentinel\r\n' }).overview()).rejects.toThrow(

@@ -1,11 +1,20 @@
 /** Sorts the keys and values of a snapshot by key, without holding the whole state in memory. */
 
 import { PieceSorter, RecordSorter, type KeyRecord } from '../formats/index.js';
-import { isDue, NO_EXPIRY, timeLeftMs, type Lifetime } from '../../logic/kv/model/expiry.js';
+import type { Coordination } from '../../logic/kv/frozen-state.js';
+import {
+  ENDLESS,
+  isDue,
+  NO_EXPIRY,
+  timeLeftMs,
+  unixDeadlineOf,
+  type Lifetime,
+} from '../../logic/kv/model/expiry.js';
 import type { RowsPart } from '../../logic/kv/table/frozen-rows.js';
 import { Rows } from '../../logic/kv/table/rows.js';
 import type { FileHandle } from '../../io/platform/ports/index.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import type { Times } from '../redis-transfer/key-piece.js';
 import { ageingOf, FieldCounts, NO_AGEING, type Ageing } from './ageing.js';
 import { nextTurn } from './ended.js';
 import { librariesIn } from './libraries.js';
@@ -19,6 +28,8 @@ export interface SortOptions {
    * have started. Otherwise each key keeps the time that it had left in the snapshot.
    */
   readonly wallMs?: number | undefined;
+  /** Gives every TTL its Unix deadline, too. */
+  readonly withDeadlines?: boolean;
 }
 
 export interface SortedRecords {
@@ -40,10 +51,11 @@ export interface SortedRecords {
 export async function sortRecords(
   file: Pick<FileHandle, 'read'>,
   name: string,
-  { signal, wallMs }: SortOptions = {},
+  { signal, wallMs, withDeadlines = false }: SortOptions = {},
 ): Promise<SortedRecords> {
   const sorter = new RecordSorter();
   let ageing = NO_AGEING;
+  let coordination: Coordination | undefined;
   let expiringKeyCount = 0;
   let overdueKeyCount = 0;
   let redisKeyCount = 0;
@@ -52,49 +64,58 @@ export async function sortRecords(
   const pieces = new PieceSorter();
   const clock = {
     isOverdue: ({ expiry }: Lifetime) => isDue(expiry, ageing.logMs),
-    timesOf: ({ expiry }: Lifetime) => ({ ttlMs: timeLeftMs(expiry, ageing.logMs) }),
+    timesOf: (lifetime: Lifetime) => timesOf(lifetime, ageing, coordination),
   };
-  const redis = new SnapshotPieces(clock, ({ expiry, ...piece }) => {
+  const redis = new SnapshotPieces(clock, ({ expiry, unixMs, ...piece }) => {
     const keyCount = Number(piece.isLast);
     if (expiry !== NO_EXPIRY) expiringKeyCount += keyCount;
     if (isDue(expiry, ageing.logMs)) overdueKeyCount += keyCount;
     else {
       redisKeyCount += keyCount;
-      pieces.add({ ...piece, ttlMs: piece.isLast ? timeLeftMs(expiry, ageing.logMs) : undefined });
+      pieces.add({ ...piece, ...clock.timesOf(piece.isLast ? { expiry, unixMs } : ENDLESS) });
     }
   });
   try {
     for (const { part } of readOpenSnapshot(file, name)) {
       if (part.kind === 'head') ageing = ageingOf(part.coordination, wallMs);
+      if (part.kind === 'head' && withDeadlines) ({ coordination } = part);
       if (part.kind === 'redisKeys') {
         redis.add(part);
         fields.add(part, clock.isOverdue);
         libraries.push(...librariesIn(part));
       }
-      for (const { key, value, expiry } of part.kind === 'rows' ? rowsOf(part) : []) {
+      for (const { key, value, expiry, unixMs } of part.kind === 'rows' ? rowsOf(part) : []) {
         if (expiry !== NO_EXPIRY) expiringKeyCount += 1;
         if (isDue(expiry, ageing.logMs)) overdueKeyCount += 1;
-        else sorter.add({ key, value, ttlMs: timeLeftMs(expiry, ageing.logMs) });
+        else sorter.add({ key, value, ...clock.timesOf({ expiry, unixMs }) });
       }
       await nextTurn();
       signal?.throwIfAborted();
     }
     redis.end();
-    return {
-      sorter,
-      pieces,
-      redisKeyCount,
-      libraries,
-      ageing,
-      expiringKeyCount,
-      overdueKeyCount,
-      fields,
-    };
+    const counts = { redisKeyCount, expiringKeyCount, overdueKeyCount, fields };
+    return { sorter, pieces, libraries, ageing, ...counts };
   } catch (error) {
     sorter.close();
     pieces.close();
     throw error;
   }
+}
+
+/**
+ * Adds the deadline if `coordination` is given. Its last clock entry ties log time to the leader's wall
+ * clock, so this host's clock does not matter. Only a TTL that has not started counts from now.
+ */
+function timesOf(
+  lifetime: Lifetime,
+  ageing: Ageing,
+  coordination: Coordination | undefined,
+): Times {
+  const ttlMs = timeLeftMs(lifetime.expiry, ageing.logMs);
+  if (ttlMs === undefined || coordination === undefined) return { ttlMs };
+  const { nowMs, wallMs } = coordination;
+  const fromMs = lifetime.expiry > 0 && wallMs > 0 ? wallMs : Math.max(wallMs, Date.now());
+  return { ttlMs, expiresAtMs: unixDeadlineOf(lifetime, nowMs, fromMs) };
 }
 
 export function* rowsOf(part: RowsPart): Generator<KeyRecord & Lifetime, void> {

@@ -26,6 +26,7 @@ export interface CsvLayout {
   readonly skippedRows: number;
   readonly header: Row | undefined;
   readonly titleCount: number;
+  /** A row with more cells probably has a separator that lacks its quotes. */
   readonly width: number;
   readonly keyAt: number;
   readonly valueAt: number;
@@ -33,6 +34,9 @@ export interface CsvLayout {
   readonly kindAt: number;
   /** The column named ttlMs; -1 if there is none. */
   readonly ttlAt: number;
+  /** The columns ttlFrom and exportedRecords of `omnikv export`; -1 if there is none. */
+  readonly ttlFromAt: number;
+  readonly countAt: number;
 }
 
 export type Row = readonly string[];
@@ -111,6 +115,10 @@ function tablesOf(sample: string, choice: CsvChoice): readonly Table[] {
   });
 }
 
+function hasBothColumns({ keyColumn, valueColumn }: CsvChoice): boolean {
+  return keyColumn !== undefined && valueColumn !== undefined;
+}
+
 function columnOf(row: Row, chosen: string | undefined, names: string): number {
   if (chosen !== undefined && /^\d+$/.test(chosen)) return Number(chosen) - 1;
   const cells = row.map((cell) => cell.normalize().replace(/^#/, '').trim().toLowerCase());
@@ -169,11 +177,13 @@ function layoutWithHeader(
     skippedRows: at + 1,
     header,
     titleCount: above.length,
-    width: widthOf(header),
+    width: hasBothColumns(choice) ? Infinity : widthOf(header),
     keyAt,
     valueAt,
     kindAt: hasKinds ? kindAt : -1,
     ttlAt: ttlAt === keyAt || ttlAt === valueAt ? -1 : ttlAt,
+    ttlFromAt: columnOf(header, undefined, 'ttlfrom'),
+    countAt: columnOf(header, undefined, 'exportedrecords'),
   };
 }
 
@@ -210,7 +220,7 @@ function layoutByPosition({ delimiter, quoting, rows }: Table, choice: CsvChoice
   );
   const first = rows[start] ?? [];
   const width = Math.max(2, widthOf(first));
-  if (width > 2 && (choice.keyColumn === undefined || choice.valueColumn === undefined)) {
+  if (width > 2 && !hasBothColumns(choice)) {
     const message = `${quoted(first.join(delimiter))} has ${width} columns, and no header names "key" and "value"`;
     throw new FormatError(start + 1, message, NAME_COLUMNS);
   }
@@ -223,10 +233,12 @@ function layoutByPosition({ delimiter, quoting, rows }: Table, choice: CsvChoice
     skippedRows: header === undefined ? start : start + 1,
     header,
     titleCount: rows.slice(0, start).filter((row) => !isBlankOrComment(row)).length,
-    width: width > 2 ? Infinity : Math.max(2, keyAt + 1, valueAt + 1),
+    width: hasBothColumns(choice) ? Infinity : Math.max(2, keyAt + 1, valueAt + 1),
     keyAt,
     valueAt,
     kindAt: -1,
     ttlAt: -1,
+    ttlFromAt: -1,
+    countAt: -1,
   };
 }

@@ -1,13 +1,17 @@
 /**
  * Decides from its first lines which format an input has. A name that ends in .csv, .tsv or .env settles
- * it, unless the content is JSON or operations or begins with a `sep=` line.
+ * it, unless the content is JSON or begins with a `sep=` line.
+ *
+ * A row such as `del usuario,of the user` is also an operation, and running it would delete a key. So the
+ * input is a list of operations only if one of them cannot be a row, and no other line looks like one.
  */
 
+import { advice, again } from '../../base/advice/index.js';
 import { redisCommandsAdvice, type Input } from '../files/index.js';
 import { hasKnownHeader } from './csv-layout.js';
 import { ASSIGNMENT } from './read-env.js';
 import { isScanOutput } from './read-scan.js';
-import { FormatError, MAX_RECORD_LENGTH } from './record.js';
+import { FormatError, MAX_RECORD_LENGTH, quoted } from './record.js';
 import { decoderFor, detectEncoding } from './text-input.js';
 
 export const IMPORT_FORMATS = [
@@ -30,64 +34,105 @@ export type DetectedFormat = ImportFormat | 'any-json';
 
 export interface DetectOptions {
   readonly encoding?: string | undefined;
+  /** Whether the user has given an option that only tables and records have. */
+  readonly hasColumns?: boolean;
   /** Whether `omnikv batch` accepts the line. */
   readonly isOperation: (line: string) => boolean;
 }
 
 const SAMPLE_BYTES = 64 * 1024;
-/** A row such as `del<TAB>yes` is also an operation, and running it would delete a key. */
-const TABLE_ROW = /^\w+\t[^\t]*$/;
+/** A word, a tab and one more cell are never taken for an operation. */
+const TAB_ROW = /^\w+\t[^\t]*$/;
+const QUOTED_WORD = /(?<=\s)(?:"(?:[^"\\]|\\.)*"|'[^']*')/g;
+const JSON_START = /^\s*(?:\{|\/\/|\[\s*(?:[{["\]\d]|$))/;
+const FORMAT_NAME = /\.(csv|tsv|env)(?:\.gz)?$|(?:^|\/)\.(env)\.[^/]*$/;
 
 /** The commands with which a file for `redis-cli` typically fills a server. */
 const REDIS_COMMAND =
   /^\s*(?:(?:[hm]?set(?:nx)?|hmset|p?setex|[lr]push|(?:[szx]|geo|pf)add|setbit|json\.set|[hz]?incrby|p?expire) +\S+ +\S|(?:select \d+|flushdb|flushall|multi|exec)\s*$)/i;
 
-/** Throws FormatError for Redis commands, which could pass for a table if their values have commas. */
+/** Throws FormatError if the lines could be either rows or commands. */
 export async function detectFormat(input: Input, options: DetectOptions): Promise<DetectedFormat> {
-  const { encoding } = options;
-  const isOperation = (line: string): boolean => !TABLE_ROW.test(line) && options.isOperation(line);
-  // A program may wait for the answer to its first operation before it writes a second one.
-  const head = await input.peek((bytes) => {
-    return bytes.length >= SAMPLE_BYTES || contentLines(textOf(bytes, encoding)).length > 0;
-  });
-  const [first] = contentLines(textOf(head, encoding));
-  if (first !== undefined && isOperation(first)) return 'operations';
+  const { encoding, hasColumns = false } = options;
+  const isOperation = (line: string): boolean =>
+    !hasColumns && !TAB_ROW.test(line) && options.isOperation(line);
+  const match = FORMAT_NAME.exec(input.path.toLowerCase());
+  const named = match?.[1] ?? match?.[2];
+  if (named === undefined && (await beginsWithOperations(input, { encoding, isOperation })))
+    return 'operations';
 
   const sample = await readSample(input, encoding);
   const lines = contentLines(`${sample}\n`);
   const [line] = lines;
-  if (
-    line === undefined ||
-    isOperation(line) ||
-    (await isLongOperation(input, line, { encoding, isOperation }))
-  ) {
-    return 'operations';
-  }
-  if (/^\s*(?:\{|\/\/|\[\s*(?:[{["\]\d]|$))/.test(line)) {
+  // The reader of JSON skips comments, and rejects any row that follows the sample.
+  if (line === undefined) return named === 'env' ? named : 'jsonl';
+  const isLong = await isLongOperation(input, line, { encoding, isOperation });
+  if (JSON_START.test(line)) {
     const isOtherOperation = (text: string): boolean =>
       !/"op"\s*:\s*"put"/.test(text) && isOperation(text);
-    return line.trim().endsWith('}') && lines.some(isOtherOperation) ? 'operations' : 'any-json';
+    const hasOthers = line.trim().endsWith('}') && lines.some(isOtherOperation);
+    return isLong || isOperation(line) || hasOthers ? 'operations' : 'any-json';
   }
-  const name = input.path.toLowerCase().replace(/\.gz$/, '');
-  if (/^"?sep=.\W*$/i.test(line) || name.endsWith('.csv')) return 'csv';
-  if (name.endsWith('.tsv') && line.includes('\t') && !isScanOutput(lines)) return 'tsv';
-  if (ASSIGNMENT.test(line) || name.endsWith('.env')) return 'env';
+  if (/^"?sep=.\W*$/i.test(line) || named === 'csv') return 'csv';
+  if (named === 'tsv' && line.includes('\t') && !isScanOutput(lines)) return 'tsv';
+  if (ASSIGNMENT.test(line) || named === 'env') return 'env';
   if (hasKnownHeader(sample)) return 'csv';
-  const commandCount = lines.filter(
-    (each) => REDIS_COMMAND.test(each) && !isOperation(each),
-  ).length;
-  if (2 * commandCount > lines.length) {
-    throw new FormatError(
-      undefined,
-      'the lines are Redis commands, which import does not run',
-      ...redisCommandsAdvice(input),
-      '--format csv reads them as a table',
-    );
-  }
-  if (lines.some(isOperation) || /^\s*(?:put|get|del|incr|cas) [^,;\t]*$/.test(line)) {
-    return 'operations';
-  }
+  rejectRedisCommands(input, lines, isOperation);
+  const mayRun = (each: string): boolean => (isLong && each === line) || isOperation(each);
+  if (named === undefined && !hasColumns && isListOfOperations(lines, mayRun)) return 'operations';
   return isScanOutput(lines) ? 'scan' : 'csv';
+}
+
+/** A program may wait for the answer to its first operation, so this reads only what has arrived with it. */
+async function beginsWithOperations(input: Input, options: DetectOptions): Promise<boolean> {
+  const linesOf = (bytes: Buffer) => contentLines(textOf(bytes, options.encoding));
+  const head = await input.peek(
+    (bytes) => bytes.length >= SAMPLE_BYTES || linesOf(bytes).length > 0,
+  );
+  const lines = linesOf(head);
+  const [first] = lines;
+  if (first === undefined || mayBeRow(first) || !options.isOperation(first)) return false;
+  return lines.every((line) => !mayBeRow(line) || options.isOperation(line));
+}
+
+function isListOfOperations(
+  lines: readonly string[],
+  isOperation: DetectOptions['isOperation'],
+): boolean {
+  const operations = lines.filter(isOperation);
+  const rowCount = lines.filter((line) => mayBeRow(line) && !isOperation(line)).length;
+  const isClear = operations.some((line) => !mayBeRow(line));
+  // The batch explains what is wrong with a mistyped operation.
+  if (!lines.some(mayBeRow)) return isClear || /^\s*(?:put|get|del|incr|cas) /.test(lines[0]!);
+  if (isClear && rowCount === 0) return true;
+  if (!isClear && rowCount > operations.length) return false;
+  throw new FormatError(
+    undefined,
+    `${quoted(operations.find(mayBeRow) ?? operations[0]!)} could be a row of a table, or an operation`,
+    advice`to store every line as a key and its value: ${again({ format: 'csv' })}`,
+    advice`to run every line: ${again({ format: 'operations' })}`,
+  );
+}
+
+function mayBeRow(line: string): boolean {
+  if (/^\s*\{/.test(line)) return false;
+  return ASSIGNMENT.test(line) || /[,;|\t]/.test(line.trimStart().replaceAll(QUOTED_WORD, ''));
+}
+
+/** Redis commands could pass for a table if their values have commas. */
+function rejectRedisCommands(
+  input: Input,
+  lines: readonly string[],
+  isOperation: DetectOptions['isOperation'],
+): void {
+  const commands = lines.filter((line) => REDIS_COMMAND.test(line) && !isOperation(line));
+  if (2 * commands.length <= lines.length) return;
+  throw new FormatError(
+    undefined,
+    'the lines are Redis commands, which import does not run',
+    ...redisCommandsAdvice(input),
+    '--format csv reads them as a table',
+  );
 }
 
 /** The beginning of the input as text, without a last line that may be cut off. */
@@ -120,6 +165,6 @@ function textOf(bytes: Buffer, encoding: string | undefined): string {
 
 /** The complete lines that are neither blank nor comments. */
 function contentLines(text: string): readonly string[] {
-  const lines = text.split(/\r?\n/).slice(0, -1);
-  return lines.filter((line) => !/^\s*(?:#[^\r]*)?$/.test(line));
+  const lines = text.split(/\r\n?|\n/).slice(0, -1);
+  return lines.filter((line) => !/^\s*(?:#|$)/.test(line));
 }

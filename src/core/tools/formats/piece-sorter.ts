@@ -27,6 +27,10 @@ export class PieceSorter {
     this.#sorter.add({ key, value: { kind: 'text', value: JSON.stringify(stored) } });
   }
 
+  get count(): number {
+    return this.#sorter.count;
+  }
+
   /** Can be iterated more than once. */
   *sorted(): Generator<KeyPiece, void> {
     for (const { content, ...head } of this.#stored()) {

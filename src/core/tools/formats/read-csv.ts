@@ -13,9 +13,12 @@ import {
   type CsvLayout,
   type Row,
 } from './csv-layout.js';
+import { recordCountOfText, timesOf } from './export-fields.js';
 import { unescapeFormulas } from './formula-escape.js';
 import {
+  droppedExpiry,
   FormatError,
+  holdsExpiry,
   isKind,
   quoted,
   ttlOfText,
@@ -42,19 +45,26 @@ export async function readCsv(
   sink: RecordSink,
   isQuotingNamed: boolean,
 ): Promise<void> {
-  const { delimiter, quoting, keyAt, valueAt } = layout;
+  const { delimiter, quoting, keyAt, valueAt, countAt } = layout;
+  const unused = unusedColumns(layout);
   describeLayout(layout, sink);
   // A table with kinds comes from `omnikv export`, whose quoting is known.
   const isGuessed = !isQuotingNamed && layout.kindAt === -1;
   let rowCount = 0;
   let line = 1;
+  let isLastRowCut = false as boolean;
   const onData = (row: Row, raw: string): void => {
     const skipped = reasonToSkip(row, layout);
     if (skipped !== undefined) {
       sink.note(skipped);
       return;
     }
-    sink.add(recordOf(quoting === 'backslash' ? row.map(unescapeCell) : row, layout, line), line);
+    const record = recordOf(quoting === 'backslash' ? row.map(unescapeCell) : row, layout, line);
+    sink.add(record, line);
+    if (row[countAt]) sink.expect(recordCountOfText(row[countAt], line));
+    isLastRowCut = row.length <= countAt && !/[\r\n]$/.test(raw);
+    for (const [at, name] of record.ttlMs === undefined ? unused : [])
+      if (holdsExpiry(name, row[at] ?? '')) sink.unsupported(droppedExpiry('column', name));
     if (!isGuessed || !MAY_BE_MISREAD.test(raw)) return;
     const cells = [row[keyAt]!, row[valueAt]!];
     for (const doubt of doubtsAbout({ raw, cells, delimiter, quoting })) sink.note(doubt);
@@ -75,6 +85,9 @@ export async function readCsv(
     const message = isUnclosed ? 'a quote is never closed' : 'text follows a closing quote';
     throw new FormatError(line, message, QUOTING, NO_QUOTING);
   }
+  if (!isLastRowCut) return;
+  const advice = 'Use a whole export, or give the row all its cells.';
+  throw new FormatError(line - 1, 'the export ends in the middle of a row', advice);
 }
 
 function reasonToSkip(row: Row, layout: CsvLayout): string | undefined {
@@ -85,7 +98,7 @@ function reasonToSkip(row: Row, layout: CsvLayout): string | undefined {
 }
 
 function describeLayout(layout: CsvLayout, sink: RecordSink): void {
-  const { header, titleCount, keyAt, valueAt, kindAt, ttlAt } = layout;
+  const { header, titleCount } = layout;
   if (titleCount > 0) sink.note(`rows above the table were skipped as a title: ${titleCount}`);
   if (header === undefined) {
     const separator = quoted(layout.delimiter);
@@ -94,11 +107,14 @@ function describeLayout(layout: CsvLayout, sink: RecordSink): void {
     );
     return;
   }
-  const unused = header.filter(
-    (name, at) => name !== '' && ![keyAt, valueAt, kindAt, ttlAt].includes(at),
-  );
-  if (unused.length > 0)
-    sink.note(`columns that are not imported: ${unused.map(quoted).join(', ')}`);
+  const unused = unusedColumns(layout).map(([, name]) => quoted(name));
+  if (unused.length > 0) sink.note(`columns that are not imported: ${unused.join(', ')}`);
+}
+
+function unusedColumns(layout: CsvLayout): readonly (readonly [at: number, name: string])[] {
+  const { header = [], keyAt, valueAt, kindAt, ttlAt, ttlFromAt, countAt } = layout;
+  const used = [keyAt, valueAt, kindAt, ttlAt, ttlFromAt, countAt];
+  return [...header.entries()].filter(([at, name]) => name !== '' && !used.includes(at));
 }
 
 /** Files that were joined with `cat` repeat their header. */
@@ -119,13 +135,13 @@ function recordOf(row: Row, layout: CsvLayout, line: number): KeyRecord {
     throw new FormatError(line, message, 'Remove the row, or add a separator for an empty value.');
   }
   const kind = row[layout.kindAt]?.toLowerCase() ?? '';
-  const ttlMs = ttlOfText(row[layout.ttlAt] ?? '', line);
-  if (kind === '') return { key, value: valueOfText(text), ttlMs };
+  const times = timesOf(ttlOfText(row[layout.ttlAt] ?? '', line), row[layout.ttlFromAt], line);
+  if (kind === '') return { key, value: valueOfText(text), ...times };
   if (!isKind(kind))
     throw new FormatError(line, `the kind ${quoted(kind)} is not u64, text or bytes`);
   return {
     key: unescapeFormulas(key),
     value: valueOfKind(kind, unescapeFormulas(text), line),
-    ttlMs,
+    ...times,
   };
 }

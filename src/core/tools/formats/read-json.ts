@@ -8,11 +8,14 @@ import { isUtf8 } from 'node:buffer';
 import { advice, again, omnikv } from '../../base/advice/index.js';
 import type { Value } from '../../logic/kv/model/value.js';
 import { Base64Hint } from './base64-hint.js';
+import { recordCountOfText, timesOf } from './export-fields.js';
 import { JsonParser, type JsonHandler, type JsonMember, type JsonNode } from './json-parser.js';
 import { fieldOf, plainOfMembers, valueOfBytes, valueOfJson } from './json-value.js';
 import {
   bytesOfBase64,
+  droppedExpiry,
   FormatError,
+  holdsExpiry,
   MAX_RECORD_LENGTH,
   MAX_REDIS_RECORD_LENGTH,
   quoted,
@@ -47,6 +50,10 @@ const RECORD_ADVICE = [
   '--format json-object stores each member of an object under its name',
 ];
 
+/** The flags with which Consul's clients mark a lock and a semaphore. */
+const CONSUL_LOCKS: readonly unknown[] = ['3304740253564472344', '16210313421097356768'];
+const NO_VALUES = `the keys of a listing without values, as --keys-only writes it; if all values are empty, jq '.kvs[].value = ""' says so`;
+
 export class RedisRecordError extends FormatError {}
 
 /** Returns the shape that was found. */
@@ -59,6 +66,7 @@ export async function readJson(
   const parser = new JsonParser(reader);
   for await (const chunk of chunks) parser.write(chunk);
   parser.end();
+  reader.end();
   if (reader.base64.isLikely && choice.shape === undefined && choice.isLiteral !== true) {
     sink.note(
       'all values look like base64, and are stored as they are written; --format consul decodes the values of records, and --format etcd also their keys',
@@ -70,6 +78,9 @@ export async function readJson(
 /** The records of one line of JSON: none for the summary of `export --json`. Throws FormatError. */
 export function readJsonLine(text: string): readonly KeyRecord[] {
   const records: KeyRecord[] = [];
+  const reject = (message: string): never => {
+    throw new FormatError(1, message);
+  };
   const sink: RecordSink = {
     add: (record) => records.push(record),
     addPiece: () => {
@@ -79,9 +90,10 @@ export function readJsonLine(text: string): readonly KeyRecord[] {
         advice`to read an export that has Redis keys: ${again({ format: 'jsonl' })}`,
       );
     },
-    note: (note) => {
-      throw new FormatError(1, note);
-    },
+    note: reject,
+    unsupported: reject,
+    partial: () => reject('the line is only one page of a listing'),
+    expect: () => undefined,
   };
   const parser = new JsonParser(new JsonReader({ shape: 'json' }, sink));
   parser.write(text);
@@ -98,6 +110,11 @@ class JsonReader implements JsonHandler {
   #held: JsonMember[] | undefined;
   #line = 1;
   #hasList = false;
+  /**
+   * The etcd keys without a value, until a key with one follows. etcd omits an empty value, so only a
+   * listing without any value is taken for the output of `--keys-only`.
+   */
+  #valueless: { readonly key: string; readonly line: number }[] | undefined = [];
 
   constructor(choice: JsonChoice, sink: RecordSink) {
     const hasColumns = choice.keyColumn !== undefined || choice.valueColumn !== undefined;
@@ -120,7 +137,7 @@ class JsonReader implements JsonHandler {
     if (this.#held === undefined) return false;
     if (name === 'kvs' && (this.shape === 'etcd' || isEtcdResponse(this.#held))) {
       this.shape = 'etcd';
-    } else if (name !== 'items' || fieldOf(this.#held, 'ok')?.text !== 'true') return false;
+    } else if (name !== 'items' || !isOk(this.#held)) return false;
     this.#hasList = true;
     return true;
   }
@@ -154,13 +171,20 @@ class JsonReader implements JsonHandler {
     if (members === undefined) return;
     const isEtcd = isEtcdResponse(members) && this.shape !== 'json';
     if (isEtcd) this.shape = 'etcd';
-    if (isEtcd || this.#hasList) {
-      if (['more', 'hasMore'].some((name) => fieldOf(members, name)?.text === 'true')) {
-        this.#sink.note('the file says that its source has more keys: it was written with a limit');
-      }
+    // A list was held instead of streamed if it came before the member that identifies it.
+    const list = fieldOf(members, isEtcd ? 'kvs' : 'items');
+    const isListHeld = list?.kind === 'array' && (isEtcd || isOk(members));
+    if (isEtcd || this.#hasList || isListHeld) {
+      if (isListHeld) for (const { node } of list.members) this.item(node);
+      if (['more', 'hasMore'].some((name) => fieldOf(members, name)?.text === 'true'))
+        this.#sink.partial();
     } else if (isExportSummary(members)) this.shape ??= 'json';
     else if (this.shape === undefined && !looksLikeRecord(members)) this.#becomeMap(members);
     else this.#addObject(members, this.#line);
+  }
+
+  end(): void {
+    for (const { key } of this.#valueless ?? []) this.#sink.unsupported(NO_VALUES, key);
   }
 
   #becomeMap(members: readonly JsonMember[]): void {
@@ -191,6 +215,9 @@ class JsonReader implements JsonHandler {
   }
 
   #addRecord(members: readonly JsonMember[], line: number): void {
+    const count = fieldOf(members, 'exportedRecords');
+    if (count !== undefined && count.text !== 'null')
+      this.#sink.expect(recordCountOfText(count.text, line));
     if (isRedisRecord(members)) {
       this.#sink.addPiece(pieceOfJson(plainOfMembers(members), line), line);
       return;
@@ -199,7 +226,7 @@ class JsonReader implements JsonHandler {
     const isNamed = fieldOf(members, 'key') === undefined && fieldOf(members, 'name') !== undefined;
     const { keyColumn = isNamed ? 'name' : 'key', valueColumn = 'value' } = this.#choice;
     const chosen = [keyColumn.toLowerCase(), valueColumn.toLowerCase()];
-    const used = ['op', 'ttlms', ...chosen];
+    const used = ['op', 'ttlms', 'ttlfrom', 'exportedrecords', ...chosen];
     const unused = members.filter(({ name }) => !used.includes(name.toLowerCase()));
     // A condition that was ignored would overwrite the value that it was meant to protect.
     const condition = unused.find(({ name }) => op !== undefined || /^if[A-Z]/.test(name));
@@ -210,10 +237,15 @@ class JsonReader implements JsonHandler {
     }
     const key = keyOf(required(members, keyColumn, line));
     const value = this.#valueOf(required(members, valueColumn, line));
-    for (const { name } of unused) this.#sink.note(`the field ${quoted(name)} is not imported`);
     const ttl = chosen.includes('ttlms') ? undefined : fieldOf(members, 'ttlMs')?.text;
     const ttlMs = ttl === undefined || ttl === 'null' ? undefined : ttlOfText(ttl, line);
-    this.#sink.add({ key, value, ttlMs }, line);
+    for (const { name, node } of unused) {
+      if (ttlMs === undefined && holdsExpiry(name, node.text))
+        this.#sink.unsupported(droppedExpiry('field', name));
+      else this.#sink.note(`the field ${quoted(name)} is not imported`);
+    }
+    const from = fieldOf(members, 'ttlFrom');
+    this.#sink.add({ key, value, ...timesOf(ttlMs, from && JSON.parse(from.text), line) }, line);
   }
 
   #addEtcd(members: readonly JsonMember[], line: number): void {
@@ -223,11 +255,16 @@ class JsonReader implements JsonHandler {
       throw new FormatError(line, message, 'Export a prefix that leaves out binary keys.');
     }
     const value = fieldOf(members, 'value');
-    if (value === undefined) {
-      this.#sink.note('keys without a value are stored as empty text (was --keys-only used?)');
+    const name = key.toString();
+    if (value !== undefined) {
+      for (const held of this.#valueless ?? [])
+        this.#sink.add({ key: held.key, value: valueOfBytes(Buffer.alloc(0)) }, held.line);
+      this.#valueless = undefined;
     }
-    if (isSet(members, 'lease')) this.#sink.note('etcd leases are not imported: the keys stay');
-    this.#sink.add({ key: key.toString(), value: valueOfBytes(decoded(value)) }, line);
+    if (isSet(members, 'lease'))
+      this.#sink.unsupported('the keys with an etcd lease, which would never expire', name);
+    else if (this.#valueless !== undefined) this.#valueless.push({ key: name, line });
+    else this.#sink.add({ key: name, value: valueOfBytes(decoded(value)) }, line);
   }
 
   #addConsul(members: readonly JsonMember[], line: number): void {
@@ -238,7 +275,11 @@ class JsonReader implements JsonHandler {
         'the records have Consul\'s field "flags", so their values were decoded from base64, some to bytes; --format json takes them as they are',
       );
     }
-    if (isSet(members, 'flags')) this.#sink.note('Consul flags are not imported');
+    if (isSet(members, 'session') || CONSUL_LOCKS.includes(fieldOf(members, 'flags')?.text)) {
+      this.#sink.unsupported('the locks and semaphores of Consul, which would never end', key);
+      return;
+    }
+    if (isSet(members, 'flags')) this.#sink.unsupported("the flags of Consul's keys");
     if (key.endsWith('/') && bytes.length === 0) this.#sink.note('Consul folders were skipped');
     else this.#sink.add({ key, value: valueOfBytes(bytes) }, line);
   }
@@ -261,13 +302,17 @@ function isEtcdResponse(members: readonly JsonMember[]): boolean {
   return ['cluster_id', 'revision'].some((name) => fieldOf(header.members, name) !== undefined);
 }
 
+function isOk(members: readonly JsonMember[]): boolean {
+  return fieldOf(members, 'ok')?.text === 'true';
+}
+
 function isExportSummary(members: readonly JsonMember[]): boolean {
   const isOurs = members.every(({ name }) => ['ok', 'keys', 'notes'].includes(name));
-  return isOurs && members[0]?.node.text === 'true' && fieldOf(members, 'keys')?.kind === 'number';
+  return isOurs && isOk(members) && fieldOf(members, 'keys')?.kind === 'number';
 }
 
 function isSet(members: readonly JsonMember[], name: string): boolean {
-  return !['0', '"0"', undefined].includes(fieldOf(members, name)?.text);
+  return !['0', '"0"', '""', 'null', undefined].includes(fieldOf(members, name)?.text);
 }
 
 function required(members: readonly JsonMember[], name: string, line: number): JsonNode {

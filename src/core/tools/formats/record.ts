@@ -14,6 +14,8 @@ export interface KeyRecord {
   readonly value: Value;
   /** The remaining time, if the key expires. */
   readonly ttlMs?: number | undefined;
+  /** The Unix time of the expiry, if it is known. It takes precedence over `ttlMs`. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** Where a reader delivers what it finds. */
@@ -22,6 +24,12 @@ export interface RecordSink {
   addPiece(piece: KeyPiece | OwnedLibrary, line: number): void;
   /** Reports something that was left out or assumed. A repeated note is shown once. */
   note(text: string): void;
+  /** Reports something that cannot be imported faithfully. `key` is given if a whole key is left out. */
+  unsupported(subject: string, key?: string): void;
+  /** Reports that the input is only one page of a listing. */
+  partial(): void;
+  /** Reports how many records the export had whose first record this is. */
+  expect(recordCount: number): void;
 }
 
 /** Which fields of a CSV row or a JSON object hold the key and the value. */
@@ -46,6 +54,10 @@ export class FormatError extends Error {
 export const MAX_RECORD_LENGTH = 16 * 1024 * 1024;
 /** The same for a Redis record, in which the largest field and the largest value fit as base64. */
 export const MAX_REDIS_RECORD_LENGTH = 3 * MAX_REDIS_VALUE_BYTES;
+
+const EXPIRY_NAME =
+  /(?<![a-z])(?:p?ttl(?:s|ms|secs?|seconds)?(?![a-z])|p?expir|time[ _-]?to[ _-]?live|valid[ _-]?until|ablauf)/i;
+const NO_EXPIRY_TEXT = /^(?:|""|0|-1|null|none|never|false|\\N)$/i;
 
 /**
  * Like an argument of `omnikv put`: digits without a leading zero that fit a u64 become a number,
@@ -82,6 +94,16 @@ export function ttlOfText(text: string, line: number): number | undefined {
     `the ttlMs ${quoted(text)} is not a whole number from 1 to ${MAX_LONG_TTL_MS}`,
     'Write the milliseconds as plain digits, or omit them for a key that does not expire.',
   );
+}
+
+/** Whether a column or field that omnikv does not read says when its key expires. */
+export function holdsExpiry(name: string, text: string): boolean {
+  const words = name.replaceAll(/(?<=[a-z])(?=[A-Z])/g, ' ');
+  return EXPIRY_NAME.test(words) && !NO_EXPIRY_TEXT.test(text.trim());
+}
+
+export function droppedExpiry(noun: 'column' | 'field', name: string): string {
+  return `the ${noun} ${quoted(name)}, so its keys would never expire; omnikv reads a TTL in milliseconds from the ${noun} ttlMs`;
 }
 
 export function textOfValue(value: Value): string {

@@ -10,38 +10,55 @@ import * as z from 'zod/mini';
 import { bytesOfText, textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { utf8ByteLength } from '../../base/text.js';
-import { bytesIn, type Content, type KeyPiece } from '../redis-transfer/key-piece.js';
+import {
+  bytesIn,
+  type Content,
+  type Field,
+  type KeyPiece,
+  type Times,
+} from '../redis-transfer/key-piece.js';
 import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
+import { timesOf, ttlFromOf } from './export-fields.js';
 import { FormatError, MAX_RECORD_LENGTH } from './record.js';
 
 /** JSON needs six characters for each of these. */
 const LONG_ESCAPE = /[\0-\x07\x0b\x0e-\x1f]/;
 const MAX_ESCAPED_BYTES = MAX_RECORD_LENGTH / 6;
 
-export function lineOfPiece({ db, key, part, isLast, ttlMs, content }: KeyPiece): string {
+export function jsonOfPiece(piece: KeyPiece): object {
+  const { db, key, part, isLast, content } = piece;
+  const value = content.type === 'hash' ? content.value.map(jsonOfField) : content.value;
   const isLarge = bytesIn(content) > MAX_ESCAPED_BYTES;
-  const record = {
+  return {
     op: 'redis',
     db,
     key: jsonOf(key, false),
     type: content.type,
     part: part === 0 && isLast ? undefined : part,
     more: isLast ? undefined : true,
-    value: jsonOf(content.value, isLarge),
-    ttlMs,
+    value: jsonOf(value, isLarge),
+    ...jsonOfTimes(piece),
   };
-  return `${JSON.stringify(record)}\n`;
 }
 
-export function lineOfLibrary({ owner, code }: OwnedLibrary, name: string): string {
+function jsonOfField([name, value, times]: Field): readonly unknown[] {
+  return times === undefined ? [name, value] : [name, value, jsonOfTimes(times)];
+}
+
+function jsonOfTimes(times: Times): object {
+  return { ttlMs: times.ttlMs, ttlFrom: ttlFromOf(times) };
+}
+
+export function jsonOfLibrary({ owner, code }: OwnedLibrary): object {
   const record = {
     op: 'redis',
-    key: name,
+    key: nameOfLibrary(code),
     type: 'library',
     owner: owner === SHARED ? undefined : owner,
     value: code,
   };
-  return `${JSON.stringify(jsonOf(record, true))}\n`;
+  return jsonOf(record, true) as object;
 }
 
 /** Encodes every string in a value. Ids, scores and kinds are ASCII, so they stay as they are. */
@@ -105,8 +122,9 @@ function isScore(text: string): boolean {
 const id = matching(isId, 'must be an id such as "1700000000000-0"');
 const score = matching(isScore, 'must be a number in a string, such as "1.5" or "-inf"');
 const counter = wholeNumber(0);
+const ttlFrom = z.optional(z.unknown());
 const fieldTimes = z.strictObject(
-  { ttlMs: wholeNumber(1) },
+  { ttlMs: wholeNumber(1), ttlFrom },
   'must be a TTL such as {"ttlMs":1000}',
 );
 const fields = listOf(bytes).check(
@@ -152,6 +170,8 @@ function recordOf<Type extends string, Value extends z.ZodMiniType>(type: Type, 
     more: z.optional(z.boolean('must be true or false')),
     value,
     ttlMs: z.optional(wholeNumber(1)),
+    ttlFrom,
+    exportedRecords: z.nullish(counter),
   });
 }
 
@@ -173,6 +193,7 @@ const RECORD = z.discriminatedUnion(
       type: z.literal('library'),
       owner: z.optional(bytes),
       value: bytes,
+      exportedRecords: z.nullish(counter),
     }),
   ],
   'must be string, list, set, hash, zset, stream or library',
@@ -184,8 +205,16 @@ export function pieceOfJson(json: unknown, line: number): KeyPiece | OwnedLibrar
   if (result.success) {
     if (result.data.type === 'library')
       return { owner: result.data.owner ?? SHARED, code: result.data.value };
-    const { db, key, type, value, part = 0, more, ttlMs } = result.data;
-    return { db, key, part, isLast: more !== true, ttlMs, content: { type, value } as Content };
+    const { data } = result;
+    const { db, key, type, part = 0, more } = data;
+    const value =
+      data.type === 'hash'
+        ? data.value.map(([name, text, times]): Field => {
+            return times ? [name, text, timesOf(times.ttlMs, times.ttlFrom, line)] : [name, text];
+          })
+        : data.value;
+    const times = timesOf(data.ttlMs, data.ttlFrom, line);
+    return { db, key, part, isLast: more !== true, ...times, content: { type, value } as Content };
   }
   const issue = result.error.issues[0]!;
   const [path, problem] =

@@ -13,13 +13,16 @@ import { checkKey, checkValue } from '../../logic/kv/model/validate.js';
 import {
   describeKey,
   exceededLimit,
+  mapFieldTimes,
   workOf,
   type KeyPiece,
   type KeyPlace,
+  type Times,
 } from '../redis-transfer/key-piece.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import { detectLayout, type CsvChoice } from './csv-layout.js';
 import { readSample, type DetectedFormat, type ImportFormat } from './detect-format.js';
+import { describeExpired, splitExportFields, type Shortfall } from './export-fields.js';
 import { PieceSequence } from './piece-sequence.js';
 import { PieceSorter } from './piece-sorter.js';
 import { readCsv } from './read-csv.js';
@@ -36,6 +39,10 @@ export interface StageOptions extends CsvChoice {
   readonly isFormatNamed?: boolean;
   readonly encoding?: string | undefined;
   readonly prefix?: string | undefined;
+  /** Lets every TTL count from the import, even if the record says from when it counts. */
+  readonly keepsDeadlines?: boolean | undefined;
+  /** Returns the Unix time. Is called only if a key or a hash field has a deadline. Default: this host's. */
+  readonly readTime?: () => Promise<number>;
   /** Reads one line of the format `operations`, the input of `omnikv batch`. Throws FormatError. */
   readonly readOperation: (text: string, line: number) => readonly KeyRecord[];
 }
@@ -49,10 +56,20 @@ export interface StagedImport {
   /** Records that a later record with the same key replaces. */
   readonly duplicateCount: number;
   readonly notes: readonly string[];
+  /** What cannot be imported faithfully, and is missing from the records. */
+  readonly obstacles: readonly string[];
+  /** The keys that are left out for that reason. */
+  readonly skippedKeys: readonly KeyPlace[];
+  readonly obstacleCount: number;
+  /** Whether the input says that its source has more keys. */
+  readonly isPartial: boolean;
+  /** Set if the input is an export that has lost records. */
+  readonly shortfall: Shortfall | undefined;
   /** In key order, with the last value of each key. */
   records(): Iterable<KeyRecord>;
   /** The Redis records, in key order, with the last value of each key. */
   pieces(): Iterable<KeyPiece>;
+  /** Whether the input has Redis records, even if their keys have expired. */
   readonly hasPieces: boolean;
   readonly libraries: readonly OwnedLibrary[];
   /** The names of the records and pieces. */
@@ -67,8 +84,8 @@ const MAX_NOTES = 20;
  * the line if there is one. Errors of the input or the temporary file pass through.
  */
 export async function stageImport(input: Input, options: StageOptions): Promise<StagedImport> {
-  const stage = new Stage(input, options.prefix ?? '');
-  const { sorter, pieces, notes } = stage;
+  const stage = new Stage(input, options);
+  const { sorter, pieces } = stage;
   const close = (): void => {
     sorter.close();
     pieces.close();
@@ -76,35 +93,41 @@ export async function stageImport(input: Input, options: StageOptions): Promise<
   try {
     const format = await readRecords(input, options, stage);
     stage.sequence.end();
-    const native = countKeys(sorter.sorted());
-    const redis = countKeys(firstPieces(pieces.heads()));
-    const example =
-      (native.example && quoted(native.example.key)) ??
-      (redis.example && describeKey(redis.example));
-    if (example !== undefined) {
-      notes.add(`some keys occur more than once, such as ${example}; the last value counts`);
-    }
-    return {
-      format,
-      keyCount: native.keyCount + redis.keyCount,
-      work: native.keyCount + stage.pieceWork,
-      duplicateCount: native.duplicateCount + redis.duplicateCount,
-      notes: [...notes],
-      records: () => lastOfEachKey(sorter.sorted()),
-      pieces: () => (redis.duplicateCount === 0 ? pieces.sorted() : withoutReplaced(pieces)),
-      hasPieces: redis.keyCount > 0,
-      libraries: stage.libraries,
-      *keys() {
-        for (const { key } of lastOfEachKey(sorter.sorted()))
-          yield { db: 0, key: bytesOfText(key) };
-        yield* lastOfEachKey(pieces.heads());
-      },
-      close,
-    };
+    const nowMs = stage.hasDeadlines ? await (options.readTime?.() ?? Date.now()) : 0;
+    return { format, ...stage.report(), ...currentKeysOf(stage, nowMs), close };
   } catch (error) {
     close();
     throw importError(input, error);
   }
+}
+
+/** Keeps the last value of each key, unless that has expired by `nowMs`. */
+function currentKeysOf(stage: Stage, nowMs: number) {
+  const { sorter, pieces, notes } = stage;
+  const isLive = ({ expiresAtMs = Infinity }: Partial<Times>): boolean => expiresAtMs > nowMs;
+  const native = countKeys(sorter.sorted(), isLive);
+  const redis = countKeys(lastPieces(pieces), isLive);
+  const example =
+    (native.example && quoted(native.example.key)) ?? (redis.example && describeKey(redis.example));
+  if (example !== undefined)
+    notes.add(`some keys occur more than once, such as ${example}; the last value counts`);
+  const expiredCount = native.expiredCount + redis.expiredCount;
+  if (expiredCount > 0) notes.add(describeExpired(expiredCount));
+  const records = () => lastOfEachKey(sorter.sorted(), isLive);
+  const hasAllPieces = redis.duplicateCount + redis.expiredCount === 0;
+  return {
+    keyCount: native.keyCount + redis.keyCount,
+    work: native.keyCount + stage.pieceWork,
+    duplicateCount: native.duplicateCount + redis.duplicateCount,
+    notes: [...notes],
+    records,
+    pieces: () => (hasAllPieces ? pieces.sorted() : currentPieces(pieces, isLive)),
+    hasPieces: pieces.count > 0,
+    *keys() {
+      for (const { key } of records()) yield { db: 0, key: bytesOfText(key) };
+      yield* lastOfEachKey(lastPieces(pieces), isLive);
+    },
+  };
 }
 
 class Stage implements RecordSink {
@@ -112,14 +135,21 @@ class Stage implements RecordSink {
   readonly pieces = new PieceSorter();
   readonly sequence = new PieceSequence();
   readonly notes = new Set<string>();
-  readonly libraries: OwnedLibrary[] = [];
   pieceWork = 0;
+  hasDeadlines = false;
+  readonly #libraries: OwnedLibrary[] = [];
+  /** The keys that each obstacle leaves out. */
+  readonly #obstacles = new Map<string, string[]>();
+  #isPartial = false;
+  #exportedCount = 0;
   readonly #input: Input;
   readonly #prefix: string;
+  readonly #keepsDeadlines: boolean;
 
-  constructor(input: Input, prefix: string) {
+  constructor(input: Input, { prefix = '', keepsDeadlines = false }: StageOptions) {
     this.#input = input;
     this.#prefix = prefix;
+    this.#keepsDeadlines = keepsDeadlines;
   }
 
   add(record: KeyRecord, line: number): void {
@@ -128,16 +158,20 @@ class Stage implements RecordSink {
     if (violation !== undefined) {
       throw new OmnikvError(violation.code, rejection(this.#input, line, violation.message));
     }
-    this.sorter.add({ ...record, key });
+    this.sorter.add({ ...this.#timed(record), key });
   }
 
   addPiece(found: KeyPiece | OwnedLibrary, line: number): void {
     if ('code' in found) {
-      this.libraries.push(found);
+      this.#libraries.push(found);
       return;
     }
     this.sequence.add(found, line);
-    const piece = { ...found, key: bytesOfText(this.#prefix) + found.key };
+    const piece = {
+      ...this.#timed(found),
+      key: bytesOfText(this.#prefix) + found.key,
+      content: mapFieldTimes(found.content, (times) => this.#timed(times)),
+    };
     const reason = exceededLimit(piece);
     if (reason !== undefined) throw new FormatError(line, `${describeKey(piece)}: ${reason}`);
     this.pieces.add(piece);
@@ -146,6 +180,45 @@ class Stage implements RecordSink {
 
   note(text: string): void {
     if (this.notes.size < MAX_NOTES) this.notes.add(text);
+  }
+
+  unsupported(subject: string, key?: string): void {
+    const keys = this.#obstacles.get(subject) ?? [];
+    if (key !== undefined) keys.push(key);
+    this.#obstacles.set(subject, keys);
+  }
+
+  partial(): void {
+    this.#isPartial = true;
+    this.unsupported('the further keys of the source: the listing was written with a limit');
+  }
+
+  /** Exports that were joined with `cat` add up. */
+  expect(recordCount: number): void {
+    this.#exportedCount += recordCount;
+  }
+
+  report() {
+    const lists = [...this.#obstacles.values()];
+    const foundCount = this.sorter.count + this.pieces.count + this.#libraries.length;
+    const exportedCount = this.#exportedCount;
+    return {
+      libraries: this.#libraries,
+      obstacles: Array.from(this.#obstacles, ([subject, [key]]) =>
+        key === undefined ? subject : `${quoted(key)} and the like: ${subject}`,
+      ).slice(0, MAX_NOTES),
+      skippedKeys: lists.flat().map((key) => ({ db: 0, key: bytesOfText(this.#prefix + key) })),
+      obstacleCount: lists.reduce((sum, keys) => sum + Math.max(1, keys.length), 0),
+      isPartial: this.#isPartial,
+      shortfall: foundCount < exportedCount ? { foundCount, exportedCount } : undefined,
+    };
+  }
+
+  #timed<Item extends Partial<Times>>(item: Item): Item {
+    if (item.expiresAtMs === undefined) return item;
+    if (this.#keepsDeadlines) return { ...item, expiresAtMs: undefined };
+    this.hasDeadlines = true;
+    return item;
   }
 }
 
@@ -194,6 +267,8 @@ async function readRecords(
       return format;
     case 'operations':
       await forEachLine(text, (content, line) => {
+        const { recordCount } = splitExportFields(content, line);
+        if (recordCount !== undefined) sink.expect(recordCount);
         for (const record of options.readOperation(content, line)) sink.add(record, line);
       });
       return format;
@@ -209,7 +284,7 @@ async function readRecords(
   }
 }
 
-interface Named {
+interface Named extends Partial<Times> {
   readonly db?: number;
   readonly key: string;
 }
@@ -218,46 +293,52 @@ function hasSameKey(a: Named, b: Named): boolean {
   return a.key === b.key && a.db === b.db;
 }
 
-function countKeys<Item extends Named>(sorted: Iterable<Item>) {
-  let keyCount = 0;
-  let duplicateCount = 0;
-  let previous: Item | undefined;
+type IsLive = (times: Partial<Times>) => boolean;
+
+function countKeys<Item extends Named>(sorted: Iterable<Item>, isLive: IsLive) {
+  const counts = { keyCount: 0, expiredCount: 0, duplicateCount: 0 };
   let example: Item | undefined;
-  for (const item of sorted) {
-    if (previous !== undefined && hasSameKey(previous, item)) {
-      duplicateCount += 1;
-      example ??= item;
-    } else keyCount += 1;
-    previous = item;
+  for (const [item, isReplaced] of withReplaced(sorted)) {
+    if (isReplaced) example ??= item;
+    counts[isReplaced ? 'duplicateCount' : isLive(item) ? 'keyCount' : 'expiredCount'] += 1;
   }
-  return { keyCount, duplicateCount, example };
+  return { ...counts, example };
 }
 
-function* firstPieces<Piece extends Pick<KeyPiece, 'part'>>(
-  pieces: Iterable<Piece>,
-): Generator<Piece, void> {
-  for (const piece of pieces) if (piece.part === 0) yield piece;
+/** The last piece of a key has its expiry. */
+function* lastPieces(pieces: PieceSorter) {
+  for (const head of pieces.heads()) if (head.isLast) yield head;
 }
 
-/** A second reader runs one key ahead, to see whether that key has the same name. */
-function* withoutReplaced(pieces: PieceSorter): Generator<KeyPiece, void> {
-  const ahead = firstPieces(pieces.heads());
-  ahead.next();
-  let isReplaced = false;
+/** A second reader runs ahead, to see whether each key has expired or is replaced by the next one. */
+function* currentPieces(pieces: PieceSorter, isLive: IsLive): Generator<KeyPiece, void> {
+  const ahead = withReplaced(lastPieces(pieces));
+  let isCurrent = false;
   for (const piece of pieces.sorted()) {
     if (piece.part === 0) {
-      const next = ahead.next();
-      isReplaced = next.done !== true && hasSameKey(next.value, piece);
+      const [last, isReplaced] = ahead.next().value!;
+      isCurrent = !isReplaced && isLive(last);
     }
-    if (!isReplaced) yield piece;
+    if (isCurrent) yield piece;
   }
 }
 
-function* lastOfEachKey<Item extends Named>(sorted: Iterable<Item>): Generator<Item, void> {
+function* lastOfEachKey<Item extends Named>(
+  sorted: Iterable<Item>,
+  isLive: IsLive,
+): Generator<Item, void> {
+  for (const [item, isReplaced] of withReplaced(sorted))
+    if (!isReplaced && isLive(item)) yield item;
+}
+
+/** Says for each item whether the next one has the same key. */
+function* withReplaced<Item extends Named>(
+  sorted: Iterable<Item>,
+): Generator<readonly [Item, boolean], undefined> {
   let previous: Item | undefined;
-  for (const record of sorted) {
-    if (previous !== undefined && !hasSameKey(previous, record)) yield previous;
-    previous = record;
+  for (const item of sorted) {
+    if (previous !== undefined) yield [previous, hasSameKey(previous, item)];
+    previous = item;
   }
-  if (previous !== undefined) yield previous;
+  if (previous !== undefined) yield [previous, false];
 }

@@ -20,7 +20,7 @@ const CHUNK_BYTES = 64 * 1_024;
 const MAX_HELD_BYTES = 1_024 * 1_024;
 
 export interface RdbOptions {
-  /** The Unix time from which the TTLs count. */
+  /** The Unix time from which a TTL without a deadline counts. */
   readonly nowMs: number;
   /** Must be set if a field of some hash expires. Only Redis 7.4 and later load such a file. */
   readonly withFieldTtls?: boolean;
@@ -43,9 +43,9 @@ export function writeRdb(
   return sealFile(chunksOf(all, options));
 }
 
-function pieceOf({ key, value, ttlMs }: KeyRecord): KeyPiece {
+function pieceOf({ key, value, ttlMs, expiresAtMs }: KeyRecord): KeyPiece {
   const content = { type: 'string', value: bytesOfValue(value) } as const;
-  return { db: 0, key: bytesOfText(key), part: 0, isLast: true, ttlMs, content };
+  return { db: 0, key: bytesOfText(key), part: 0, isLast: true, ttlMs, expiresAtMs, content };
 }
 
 function* chunksOf(
@@ -57,7 +57,7 @@ function* chunksOf(
   let selected: number | undefined;
   let writer: ValueWriter | undefined;
   try {
-    for (const { db, key, part, isLast, ttlMs, content } of pieces) {
+    for (const { db, key, part, isLast, ttlMs, expiresAtMs, content } of pieces) {
       if (part === 0) {
         // The encoding is chosen before the later pieces of a hash show whether they have a TTL.
         const mayExpire =
@@ -70,7 +70,7 @@ function* chunksOf(
       for (const edit of editsOf(content, nowMs)) writer!.add(edit);
       if (!isLast) continue;
       if (db !== selected) chunk += databaseRecord((selected = db));
-      if (ttlMs !== undefined) chunk += expiryRecord(nowMs + ttlMs);
+      if (ttlMs !== undefined) chunk += expiryRecord(expiresAtMs ?? nowMs + ttlMs);
       chunk += writer!.head(key);
       if (body.isSpilled) {
         yield arrayOfBytes(chunk);

@@ -1,64 +1,71 @@
 /**
- * The formats of `omnikv export`.
+ * The text formats of `omnikv export`. Every line is one record, so the number of records, by which an
+ * import notices a file that was cut short, is a field of the first one.
  */
 
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import type { KeyPiece } from '../redis-transfer/key-piece.js';
+import { ttlFromOf } from './export-fields.js';
 import { escapeFormulas } from './formula-escape.js';
 import { textOfValue, type KeyRecord } from './record.js';
-import { lineOfPiece } from './redis-record.js';
+import { jsonOfLibrary, jsonOfPiece } from './redis-record.js';
 
-interface RecordWriter {
-  readonly header: string;
-  readonly line: (record: KeyRecord) => string;
+export const EXPORT_FORMATS = ['jsonl', 'csv'] as const;
+
+export interface ExportContent {
+  /** The number of all records, pieces and libraries. */
+  readonly count?: number | undefined;
+  readonly records: Iterable<KeyRecord>;
+  /** CSV can hold neither of these. */
+  readonly pieces?: Iterable<KeyPiece>;
+  readonly libraries?: readonly OwnedLibrary[];
 }
-
-const WRITERS = {
-  jsonl: {
-    header: '',
-    line: ({ key, value, ttlMs }) => {
-      const typed = { kind: value.kind, value: textOfValue(value) };
-      return `${JSON.stringify({ op: 'put', key, value: typed, ttlMs })}\n`;
-    },
-  },
-  csv: {
-    header: 'key,value,kind,ttlMs\n',
-    line: ({ key, value, ttlMs }) =>
-      `${csvCell(key)},${csvCell(textOfValue(value))},${value.kind},${ttlMs ?? ''}\n`,
-  },
-} as const satisfies Record<string, RecordWriter>;
-
-export type ExportFormat = keyof typeof WRITERS;
-export const EXPORT_FORMATS = Object.keys(WRITERS) as readonly ExportFormat[];
 
 const CHUNK_LENGTH = 64 * 1024;
 
 /** Yields whole lines, many at a time. */
-export function writeRecords(
-  records: Iterable<KeyRecord>,
-  format: ExportFormat,
+export function* writeExport(
+  content: ExportContent,
+  format: (typeof EXPORT_FORMATS)[number],
 ): Generator<string, void> {
-  const { header, line }: RecordWriter = WRITERS[format];
-  return chunksOf(records, line, header);
-}
-
-/** Writes JSON Lines, because CSV cannot hold Redis keys. */
-export function writePieces(pieces: Iterable<KeyPiece>): Generator<string, void> {
-  return chunksOf(pieces, lineOfPiece, '');
-}
-
-function* chunksOf<Item>(
-  records: Iterable<Item>,
-  line: (record: Item) => string,
-  header: string,
-): Generator<string, void> {
-  let text = header;
-  for (const record of records) {
-    text += line(record);
+  let text = '';
+  for (const line of format === 'csv' ? csvLines(content) : jsonLines(content)) {
+    text += `${line}\n`;
     if (text.length < CHUNK_LENGTH) continue;
     yield text;
     text = '';
   }
   if (text !== '') yield text;
+}
+
+function* jsonLines(content: ExportContent): Generator<string, void> {
+  let { count } = content;
+  for (const record of jsonRecords(content)) {
+    yield JSON.stringify(count === undefined ? record : { ...record, exportedRecords: count });
+    count = undefined;
+  }
+}
+
+/** The Redis records come first, so that `import` sees at once that this is no list of operations. */
+function* jsonRecords({ libraries = [], pieces = [], records }: ExportContent): Generator<object> {
+  yield* libraries.map(jsonOfLibrary);
+  for (const piece of pieces) yield jsonOfPiece(piece);
+  for (const record of records) {
+    const { key, value, ttlMs } = record;
+    const typed = { kind: value.kind, value: textOfValue(value) };
+    yield { op: 'put', key, value: typed, ttlMs, ttlFrom: ttlFromOf(record) };
+  }
+}
+
+function* csvLines({ records, count }: ExportContent): Generator<string, void> {
+  yield 'key,value,kind,ttlMs,ttlFrom,exportedRecords';
+  let stated = count;
+  for (const record of records) {
+    const { key, value, ttlMs } = record;
+    const cells = [csvCell(key), csvCell(textOfValue(value)), value.kind];
+    yield [...cells, ttlMs, ttlFromOf(record), stated].join();
+    stated = undefined;
+  }
 }
 
 function csvCell(text: string): string {

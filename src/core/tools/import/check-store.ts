@@ -1,9 +1,12 @@
 /**
  * Reads a whole store before anything is written, to name what cannot be copied. A file is read again
- * for the copy. A server is read only once, because its clients wait, so its keys are spooled.
+ * for the copy. The keys of a server are spooled, because its clients wait, and may change them.
  */
 
+import { isDeepStrictEqual } from 'node:util';
+
 import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
+import { errorIdOf } from '../../base/errors.js';
 import { printable } from '../../base/text.js';
 import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
 import { checkKey } from '../../logic/kv/model/validate.js';
@@ -14,9 +17,11 @@ import {
   type ImportSource,
   type KeyPlace,
   type Unfinished,
+  type WallClock,
 } from '../redis-transfer/index.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import { checkLibrary } from '../../logic/redis-commands/functions/library.js';
+import { isSameRead } from './compare-reads.js';
 import {
   endsKey,
   placeOf,
@@ -32,8 +37,10 @@ export interface CheckOptions {
   readonly format: string;
   /** The text to put before every key. */
   readonly prefix: string;
-  /** The values are not spooled, so `read` would ask a server again. */
-  readonly isDryRun?: boolean | undefined;
+  /** Lets `hasChanged` return false without asking the source. */
+  readonly allowsChanges?: boolean;
+  /** The leader's clock. Default: this host's. */
+  readonly clock?: WallClock | undefined;
   readonly signal: AbortSignal;
   readonly note: (text: string) => void;
 }
@@ -76,6 +83,9 @@ class CheckedStore implements ImportData {
   readonly #skipped = new PlaceSpool();
   /** The keys that have some pieces, but no last one. */
   readonly #unfinished = new Set<ByteString>();
+  /** The code of all libraries, including those that cannot be copied. */
+  readonly #codes: ByteString[] = [];
+  #isConsistent = false;
 
   constructor(source: ImportSource, options: CheckOptions) {
     this.format = options.format;
@@ -86,7 +96,7 @@ class CheckedStore implements ImportData {
     };
     this.#source = source;
     this.#options = options;
-    this.#items = source.isLive && options.isDryRun !== true ? new Spool() : undefined;
+    this.#items = source.writes && new Spool();
   }
 
   add(finding: Finding): void {
@@ -115,15 +125,36 @@ class CheckedStore implements ImportData {
     return this.#skipped.places();
   }
 
-  changeWarning(): Promise<string | undefined> {
-    return this.#source.changeWarning();
-  }
+  readonly hasChanged = async (isSelected?: (place: KeyPlace) => boolean): Promise<boolean> => {
+    if (this.#options.allowsChanges === true) return false;
+    try {
+      const hasChanged = await this.#findChange(isSelected);
+      this.#isConsistent = !hasChanged;
+      return hasChanged;
+    } catch (error) {
+      // A server may be stopped as soon as it has been read consistently.
+      if (this.#isConsistent && errorIdOf(error) === 'OMNIKV_UNREACHABLE') return false;
+      throw error;
+    }
+  };
 
   close(): void {
     for (const each of [this.#source, this.#items, this.#keys, this.#skipped]) each?.close();
   }
 
+  /** The counters of a server cover all its keys, so they prove a change only if all keys are selected. */
+  async #findChange(isSelected: ((place: KeyPlace) => boolean) | undefined): Promise<boolean> {
+    const writes = (await this.#source.writes?.()) ?? 'none';
+    if (writes === 'none') return false;
+    if (writes === 'some' && isSelected === undefined) return true;
+    const codes: ByteString[] = [];
+    const clock = this.#options.clock ?? Date.now;
+    if (!(await isSameRead(this, this.#readAgain(codes), clock, isSelected))) return true;
+    return isSelected === undefined && !isDeepStrictEqual(codes.sort(), this.#codes.sort());
+  }
+
   #addLibrary(library: OwnedLibrary): void {
+    this.#codes.push(library.code);
     const obstacle = checkLibrary(library.code);
     if (obstacle === undefined) this.libraries.push(library);
     else this.#report(obstacle);
@@ -156,8 +187,10 @@ class CheckedStore implements ImportData {
     if (place.key.length <= MAX_REDIS_KEY_BYTES) this.#skipped.add(place);
   }
 
-  async *#readAgain(): AsyncGenerator<readonly ImportItem[], void> {
+  /** Adds the code of each library to `codes`. */
+  async *#readAgain(codes: ByteString[] = []): AsyncGenerator<readonly ImportItem[], void> {
     for await (const findings of this.#source.read()) {
+      for (const finding of findings) if ('code' in finding) codes.push(finding.code);
       yield findings
         .map((each) =>
           'leaf' in each || 'content' in each || 'value' in each ? this.#prefixed(each) : undefined,

@@ -2,9 +2,13 @@
 
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { MAX_VALUE_BYTES } from '../../base/limits.js';
+import { splitPrefixes } from '../../logic/kv/model/prefixes.js';
 import { nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import { DatabaseReader, scanKeys, type Exchange, type KeyPlace } from '../redis-transfer/index.js';
 import type { ImportData } from './import-data.js';
+import { DEADLINE_TOLERANCE_MS } from './key-summary.js';
+import { isDraftName } from './key-draft.js';
 
 const MAX_NAMED_KEYS = 100;
 const GROUP_KEYS = 2_000;
@@ -73,25 +77,59 @@ export async function findCollections(
   return tally;
 }
 
-export async function compareNames(cluster: Exchange, data: ImportData): Promise<NameComparison> {
+/** Returns the parts of a prefix that the user may use. The keys in the other parts are not the user's. */
+export async function ownPrefixes(cluster: Exchange, prefix: ByteString): Promise<ByteString[]> {
+  const [answer] = await cluster(0, [HIDDEN.checkTopics.encode(['channel'])]);
+  const own = splitPrefixes(HIDDEN.checkTopics.tryDecode(answer) ?? '');
+  if (own.some((each) => prefix.startsWith(each))) return [prefix];
+  return own.filter((each) => each.startsWith(prefix));
+}
+
+/**
+ * `ignoresPassing` leaves the drafts of an import, and the keys that are about to expire, out of `extra`.
+ * `prefixes` limits the scan to some parts of the scope.
+ */
+export async function compareNames(
+  cluster: Exchange,
+  data: ImportData,
+  { ignoresPassing = false, prefixes = [data.scope.prefix] } = {},
+): Promise<NameComparison> {
   const extra = new KeyTally();
-  // A hash of eight bytes represents each name. A collision can change only the reported counts.
-  let known: Float64Array | undefined;
+  let known: NameIndex | undefined;
   let isLive: Uint8Array | undefined;
-  for (const db of data.scope.databases) {
-    for await (const names of scanKeys(new DatabaseReader(cluster, db), data.scope.prefix)) {
-      const unknown: ByteString[] = [];
+  const parts = data.scope.databases.flatMap((db) => prefixes.map((prefix) => ({ db, prefix })));
+  for (const { db, prefix } of parts) {
+    for await (const names of scanKeys(new DatabaseReader(cluster, db), prefix)) {
+      let unknown: ByteString[] = [];
       for (const key of names) {
-        known ??= sortedHashes(data);
-        const at = indexOf(known, hashOf({ db, key }));
+        known ??= new NameIndex(data.keyCount, data.keys(), [...data.skippedKeys()]);
+        const at = known.positionOf({ db, key });
         if (at < 0) unknown.push(key);
-        else (isLive ??= new Uint8Array(known.length))[at] = 1;
+        else (isLive ??= new Uint8Array(known.size))[at] = 1;
       }
-      for (const key of data.scope.isNativeOnly ? await nativeOf(cluster, unknown) : unknown)
-        extra.add({ db, key });
+      if (data.scope.isNativeOnly) unknown = await nativeOf(cluster, unknown);
+      if (ignoresPassing) unknown = await lastingOf(cluster, db, unknown);
+      for (const key of unknown) extra.add({ db, key });
     }
   }
-  return { extra, exists: isLive && ((place) => isLive[indexOf(known!, hashOf(place))] === 1) };
+  return { extra, exists: isLive && ((place) => isLive[known!.positionOf(place)] === 1) };
+}
+
+/** A key that has just expired in the source may last a moment longer in its copy. */
+async function lastingOf(
+  cluster: Exchange,
+  db: number,
+  names: readonly ByteString[],
+): Promise<ByteString[]> {
+  const ttls = await cluster(
+    db,
+    names.map((key) => ['PTTL', key]),
+  );
+  return names.filter((key, at) => {
+    const ttlMs = ttls[at];
+    if (typeof ttlMs !== 'number' || ttlMs === -1) return true;
+    return ttlMs > DEADLINE_TOLERANCE_MS && !isDraftName(key);
+  });
 }
 
 async function nativeOf(cluster: Exchange, names: readonly ByteString[]): Promise<ByteString[]> {
@@ -120,13 +158,26 @@ function* groupsOf(keys: Iterable<KeyPlace>): Generator<{ db: number; names: Byt
   if (group.names.length > 0) yield group;
 }
 
-function sortedHashes(data: ImportData): Float64Array {
-  const skipped = Array.from(data.skippedKeys(), hashOf);
-  const hashes = new Float64Array(data.keyCount + skipped.length);
-  hashes.set(skipped);
-  let count = skipped.length;
-  for (const key of data.keys()) hashes[count++] = hashOf(key);
-  return hashes.subarray(0, count).sort();
+/** Numbers a set of names. Each is held as a hash of 53 bits, so two of them can collide, though hardly ever. */
+export class NameIndex {
+  readonly #hashes: Float64Array;
+
+  /** `keys` yields at most `count` names. */
+  constructor(count: number, keys: Iterable<KeyPlace>, further: readonly KeyPlace[] = []) {
+    const hashes = new Float64Array(count + further.length);
+    let size = 0;
+    for (const list of [keys, further]) for (const key of list) hashes[size++] = hashOf(key);
+    this.#hashes = hashes.subarray(0, size).sort();
+  }
+
+  get size(): number {
+    return this.#hashes.length;
+  }
+
+  /** Returns -1 for any other name. */
+  positionOf(place: KeyPlace): number {
+    return indexOf(this.#hashes, hashOf(place));
+  }
 }
 
 /** Joins two independent hashes into 53 bits. */

@@ -1,10 +1,11 @@
 /** What every source of an import becomes once it has been read and validated. */
 
+import { advice, again } from '../../base/advice/index.js';
 import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
 import { OmnikvError } from '../../base/errors.js';
 import { valueSizeBytes } from '../../logic/kv/model/value.js';
 import { checkLibrary } from '../../logic/redis-commands/functions/library.js';
-import type { StagedImport } from '../formats/index.js';
+import type { Shortfall, StagedImport } from '../formats/index.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import {
   ALL_DATABASES,
@@ -34,7 +35,9 @@ export interface ImportData {
   /** Whether the source is a file of replaced keys, which states its own scope. */
   readonly isSaved?: boolean | undefined;
   /** Whether the source lacks keys that `skippedKeys` cannot name, as a node of a Redis Cluster does. */
-  readonly isPartial?: boolean;
+  readonly isPartial?: boolean | undefined;
+  /** Set if the source is an export that has lost records. */
+  readonly shortfall?: Shortfall | undefined;
   /** Set by an undo, whose source is the cluster's own state before this entry. */
   readonly undo?: {
     readonly history: number;
@@ -62,8 +65,10 @@ export interface ImportData {
   keys(): Iterable<KeyPlace>;
   /** The keys that the source has, but that cannot be copied. */
   skippedKeys(): Iterable<KeyPlace>;
-  /** Returns a warning if the source may have changed since it was opened. */
-  changeWarning(): Promise<string | undefined>;
+  /** Says whether a server has changed the keys, or the selected ones, since they were read (G100). */
+  readonly hasChanged?:
+    | ((isSelected?: (place: KeyPlace) => boolean) => Promise<boolean>)
+    | undefined;
   close(): void;
 }
 
@@ -84,6 +89,20 @@ export function sizeOf(item: ImportItem): number {
   if ('leaf' in item) return ITEM_BYTES + item.key.length + item.leaf.length;
   const valueBytes = 'content' in item ? bytesIn(item.content.value) : valueSizeBytes(item.value);
   return ITEM_BYTES + item.key.length + valueBytes;
+}
+
+/** Throws `OMNIKV_SOURCE_CHANGED`. `outcome` says what that means for the cluster. */
+export async function rejectChanged(data: ImportData, outcome?: string): Promise<void> {
+  if ((await data.hasChanged?.()) !== true) return;
+  const problem =
+    'the Redis has changed while it was read, so a copy could lack some data and have other data twice';
+  throw new OmnikvError('OMNIKV_SOURCE_CHANGED', outcome ? `${problem}; ${outcome}` : problem, {
+    suggestions: [
+      'Stop the programs that write to the Redis, and run the same command again.',
+      'Or use a dump, which is one consistent state: redis-cli --rdb dump.rdb writes one, and omnikv import reads it.',
+      advice`If an inexact copy will do, as for a cache: ${again({ 'allow-changes': true })}`,
+    ],
+  });
 }
 
 /** Closing the result closes `staged`. */
@@ -108,14 +127,15 @@ export function dataOfText(staged: StagedImport, prefix: string): ImportData {
     work,
     duplicateCount,
     libraries: staged.libraries,
-    obstacleCount: 0,
+    obstacleCount: staged.obstacleCount,
+    isPartial: staged.isPartial,
+    shortfall: staged.shortfall,
     *read() {
       yield* runsOf(staged.records());
       yield* runsOf(staged.pieces());
     },
     keys: () => staged.keys(),
-    skippedKeys: () => [],
-    changeWarning: () => Promise.resolve(undefined),
+    skippedKeys: () => staged.skippedKeys,
     close: () => staged.close(),
   };
 }

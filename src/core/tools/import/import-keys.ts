@@ -1,10 +1,19 @@
 /** The steps of an import without `--replace`: compare, copy the function libraries, and store each key. */
 
+import { advice, again, omnikv } from '../../base/advice/index.js';
 import { OmnikvError, reasonOf } from '../../base/errors.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import type { Client } from '../../runtime/client/index.js';
-import { clusterExchange, lacksRedisReads, RejectionError } from '../redis-transfer/index.js';
-import { compareNames, findCollections, findExisting, type KeyTally } from './compare.js';
+import {
+  clusterExchange,
+  errorOfRejection,
+  lacksRedisReads,
+  RejectionError,
+  type Exchange,
+} from '../redis-transfer/index.js';
+import { compareNames, findCollections, findExisting, KeyTally, ownPrefixes } from './compare.js';
+import { compareValues } from './compare-values.js';
 import type { ImportData } from './import-data.js';
 import { compareLibraries, storeLibraries } from './libraries.js';
 import { PlainImport, type PlainOptions } from './plain-import.js';
@@ -18,7 +27,21 @@ export type ImportEvent =
     }
   | { readonly kind: 'librariesSkipped'; readonly reason: string };
 
-export interface ImportOptions extends PlainOptions {
+/**
+ * `copy` adds the missing keys, but only if the cluster holds nothing else in the source's scope (G101).
+ * `merge` overwrites the keys that both have, and `keep` leaves them alone.
+ */
+export type ImportMode = 'copy' | 'merge' | 'keep';
+
+/** What a cluster has that would mix with a copy. */
+export interface Mixture {
+  readonly different: KeyTally;
+  readonly extra: KeyTally;
+  readonly libraries: readonly OwnedLibrary[];
+}
+
+export interface ImportOptions extends Omit<PlainOptions, 'keepsExisting'> {
+  readonly mode: ImportMode;
   readonly isDryRun: boolean;
   /** Copies the keys even if the cluster rejects the function libraries. */
   readonly skipsUnsupported: boolean;
@@ -27,6 +50,8 @@ export interface ImportOptions extends PlainOptions {
    * `collections` are those among them that a source without Redis types cannot replace.
    */
   readonly onExisting: (existing: KeyTally, collections: KeyTally | undefined) => void;
+  /** Returns the error with which a copy is refused. */
+  readonly refuse: (mixture: Mixture) => OmnikvError;
   /** Runs a step that may take long. `share` says how much is done, from 0 to 1. */
   readonly step: <Result>(
     step: 'comparing' | 'importing',
@@ -36,18 +61,21 @@ export interface ImportOptions extends PlainOptions {
   readonly report: (event: ImportEvent) => void;
 }
 
-/** A tally is undefined if the cluster was not asked, or did not tell. */
+/** A count is undefined if the cluster was not asked, or did not tell. */
 interface Comparison {
-  /** The keys of the source that the cluster had. */
+  /** The keys of the source that the cluster had, apart from those in `equalCount`. */
   readonly existing?: KeyTally | undefined;
+  readonly equalCount?: number | undefined;
   /** The keys that only the cluster has. */
   readonly extra?: KeyTally | undefined;
+  /** Why a copy must not be written. */
+  readonly refusal?: OmnikvError | undefined;
 }
 
 export interface ImportOutcome extends Comparison {
   readonly imported: number;
-  /** `hasBegun` says whether keys may have been written. */
-  readonly failure?: { readonly cause: unknown; readonly hasBegun: boolean };
+  /** `isHalfDone` says whether some keys may have been written, and others not. */
+  readonly failure?: { readonly cause: unknown; readonly isHalfDone: boolean };
 }
 
 /** The errors with which a working cluster rejects function libraries. */
@@ -58,52 +86,140 @@ export async function importKeys(
   client: Client,
   data: ImportData,
   options: ImportOptions,
-): Promise<ImportOutcome & { readonly warning?: string | undefined }> {
-  const copy = new PlainImport(client, options);
-  let hasBegun = false;
+): Promise<ImportOutcome> {
+  const { mode, step } = options;
+  const cluster = clusterExchange(client, sendOptionsOf(options));
+  let copy: PlainImport | undefined;
+  let isHalfDone = false;
   try {
-    const comparison = await compare(client, data, options);
+    const comparison = await (mode === 'copy'
+      ? step('comparing', () => checkTarget(cluster, data, options))
+      : compare(cluster, data, options));
+    if (comparison.refusal !== undefined) return { imported: 0, ...comparison };
     await copyLibraries(client, data, options);
     if (options.isDryRun) return { imported: 0, ...comparison };
-    hasBegun = true;
-    await options.step(
-      'importing',
-      () => copy.store(data),
-      () => copy.doneWork / data.work,
-    );
-    return {
-      imported: copy.keyCount,
-      existing: options.keepsExisting === true ? copy.kept : comparison.existing,
-      extra: comparison.extra,
-      warning: await data.changeWarning(),
-    };
-  } catch (cause) {
-    return { imported: copy.keyCount, failure: { cause, hasBegun } };
+    const evictedCount = await countEvicted(cluster);
+    // Clients may already use the keys of an earlier run, so they are not written again.
+    const keepsExisting = mode === 'keep' || (comparison.equalCount ?? 0) > 0;
+    const writer = (copy = new PlainImport(client, { ...options, keepsExisting }));
+    isHalfDone = true;
+    if (comparison.equalCount !== data.keyCount)
+      await step(
+        'importing',
+        () => writer.store(data),
+        () => writer.doneWork / data.work,
+      );
+    isHalfDone = false;
+    await step('comparing', () => checkResult(cluster, data, evictedCount, options));
+    const existing = mode === 'keep' ? copy.kept : comparison.existing;
+    return { ...comparison, imported: copy.keyCount, existing };
+  } catch (error) {
+    const cause =
+      error instanceof RejectionError ? errorOfRejection('cannot compare', error) : error;
+    return { imported: copy?.keyCount ?? 0, failure: { cause, isHalfDone } };
+  }
+}
+
+async function checkTarget(
+  cluster: Exchange,
+  data: ImportData,
+  options: ImportOptions,
+): Promise<Comparison> {
+  const { clock = Date.now } = options;
+  const prefixes = await ownPrefixes(cluster, data.scope.prefix);
+  const { extra, exists } = await compareNames(cluster, data, { ignoresPassing: true, prefixes });
+  const { different, equalCount } = exists
+    ? await compareValues(cluster, data, clock, exists)
+    : { different: new KeyTally(), equalCount: 0 };
+  const libraries = data.scope.prefix === '' ? await findOtherVersions(cluster, data) : [];
+  const isMixed = different.count + extra.count + libraries.length > 0;
+  const refusal = isMixed ? options.refuse({ different, extra, libraries }) : undefined;
+  return { existing: different, equalCount, extra, refusal };
+}
+
+/** `copyLibraries` deals with a cluster that rejects libraries. */
+async function findOtherVersions(
+  cluster: Exchange,
+  { libraries }: ImportData,
+): Promise<OwnedLibrary[]> {
+  try {
+    return (await compareLibraries(cluster, { libraries })).replace;
+  } catch (error) {
+    if (isRejection(error)) return [];
+    throw error;
   }
 }
 
 async function compare(
-  client: Client,
+  cluster: Exchange,
   data: ImportData,
   options: ImportOptions,
 ): Promise<Comparison> {
-  const cluster = clusterExchange(client, sendOptionsOf(options));
+  const { clock = Date.now, step } = options;
   const attempt = (keys: 'existing' | 'extra', search: () => Promise<KeyTally>) =>
-    options.step('comparing', search).catch((error: unknown) => {
+    step('comparing', search).catch((error: unknown) => {
       if (!(error instanceof RejectionError || lacksRedisReads(error))) throw error;
       options.report({ kind: 'notCompared', keys, reason: reasonOf(error) });
       return undefined;
     });
-  const existing = await attempt('existing', () => findExisting(cluster, data.keys()));
-  if (existing !== undefined && existing.count > 0 && options.keepsExisting !== true) {
+  let existing = await attempt('existing', () => findExisting(cluster, data.keys()));
+  let equalCount: number | undefined;
+  if (existing !== undefined && existing.count > 0 && options.mode === 'merge') {
+    if (options.isDryRun) {
+      const { different } = await step('comparing', () => compareValues(cluster, data, clock));
+      [existing, equalCount] = [different, existing.count - different.count];
+    }
     const collections = data.scope.isNativeOnly
       ? await findCollections(cluster, data.keys())
       : undefined;
-    options.onExisting(existing, collections);
+    if (existing.count > 0) options.onExisting(existing, collections);
   }
-  if (!data.isStore) return { existing };
+  if (!data.isStore) return { existing, equalCount };
   const extra = await attempt('extra', async () => (await compareNames(cluster, data)).extra);
-  return { existing, extra };
+  return { existing, equalCount, extra };
+}
+
+/** Returns undefined if the cluster does not tell. */
+async function countEvicted(cluster: Exchange): Promise<number | undefined> {
+  const [answer] = await cluster(0, [HIDDEN.eviction.encode([])]);
+  return HIDDEN.eviction.tryDecode(answer)?.evictedKeyCount;
+}
+
+/** Throws if the cluster lacks keys or writes of the source, although every write has succeeded. */
+async function checkResult(
+  cluster: Exchange,
+  data: ImportData,
+  evictedCount: number | undefined,
+  { clock = Date.now }: ImportOptions,
+): Promise<void> {
+  if ((await countEvicted(cluster)) !== evictedCount) {
+    const { missing } = await compareValues(cluster, data, clock);
+    if (missing.count > 0) {
+      throw new OmnikvError(
+        'OMNIKV_PARTLY_DONE',
+        `the cluster is full, and has evicted ${missing.count} of them`,
+        {
+          suggestions: [
+            advice`Give the cluster more space, and import again. To see its limit and its eviction policies: ${omnikv`quota`}`,
+          ],
+        },
+      );
+    }
+  }
+  if ((await data.hasChanged?.()) !== true) return;
+  throw new OmnikvError(
+    'OMNIKV_PARTLY_DONE',
+    'the Redis has changed since it was read, and the cluster lacks those writes',
+    {
+      suggestions: [
+        advice`Stop the programs that write to the Redis. Then see what differs: ${again({ compare: true, merge: false, 'keep-existing': false })}`,
+      ],
+    },
+  );
+}
+
+function isRejection(error: unknown): error is OmnikvError {
+  return error instanceof OmnikvError && REJECTIONS.includes(error.code);
 }
 
 /** A prefix puts a copy beside the live keys, so it must not replace the live code either. */
@@ -113,7 +229,7 @@ async function copyLibraries(
   options: ImportOptions,
 ): Promise<void> {
   const sendOptions = sendOptionsOf(options);
-  const keeps = options.keepsExisting === true || scope.prefix !== '';
+  const keeps = options.mode !== 'merge' || scope.prefix !== '';
   try {
     const cluster = clusterExchange(client, sendOptions);
     const { add, replace } = await compareLibraries(cluster, { libraries });
@@ -123,8 +239,7 @@ async function copyLibraries(
     if (options.isDryRun) return;
     await storeLibraries(client, { libraries: keeps ? add : [...add, ...replace] }, sendOptions);
   } catch (error) {
-    const isRejected = error instanceof OmnikvError && REJECTIONS.includes(error.code);
-    if (!isRejected || !options.skipsUnsupported) throw error;
+    if (!isRejection(error) || !options.skipsUnsupported) throw error;
     options.report({ kind: 'librariesSkipped', reason: error.message });
   }
 }

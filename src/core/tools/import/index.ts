@@ -4,8 +4,15 @@ export { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 export { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
 export { checkStore } from './check-store.js';
 export { KeyTally } from './compare.js';
-export { dataOfText, type ImportData } from './import-data.js';
-export { importKeys, type ImportEvent, type ImportOutcome } from './import-keys.js';
+export { compareCopy, type CopyComparison } from './compare-copy.js';
+export { dataOfText, rejectChanged, type ImportData } from './import-data.js';
+export {
+  importKeys,
+  type ImportEvent,
+  type ImportMode,
+  type ImportOutcome,
+  type Mixture,
+} from './import-keys.js';
 export { describeLibraries } from './libraries.js';
 export {
   previewReplacement,

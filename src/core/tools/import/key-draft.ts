@@ -6,6 +6,8 @@
  * complete: if it is flushed, evicted or expires, the next part creates a key without one.
  */
 
+import { randomBytes } from 'node:crypto';
+
 import { assertRule } from '../../base/assert.js';
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
@@ -39,6 +41,15 @@ if redis.call(ARGV[1], KEYS[1], KEYS[2]) == 0 then redis.call('DEL', KEYS[1]) re
 redis.pcall('HDEL', KEYS[2], KEYS[1])
 if ARGV[2] then redis.call(ARGV[2], KEYS[2], ARGV[3]) end
 return 1`;
+
+export function newDraftName(): ByteString {
+  return `omnikv-import:${randomBytes(8).toString('hex')}`;
+}
+
+/** The draft of a user who is confined to a prefix has that prefix before its name. */
+export function isDraftName(key: ByteString): boolean {
+  return /(?:^|:)omnikv-import:[\da-f]{16}$/.test(key);
+}
 
 export class KeyDraft {
   readonly #options: DraftOptions;

@@ -3,8 +3,6 @@
  * several transactions share a batch. A large key is built as a draft.
  */
 
-import { randomBytes } from 'node:crypto';
-
 import { assertRule } from '../../base/assert.js';
 import type { Client, SendOptions } from '../../runtime/client/index.js';
 import type { ByteString } from '../../base/codec/byte-string.js';
@@ -26,7 +24,7 @@ import {
   type PackedKey,
 } from '../redis-transfer/index.js';
 import { KeyTally } from './compare.js';
-import { additionOf, KeyDraft } from './key-draft.js';
+import { additionOf, KeyDraft, newDraftName } from './key-draft.js';
 import { unpack } from './packed-key.js';
 import {
   commandsOf,
@@ -81,7 +79,7 @@ export class KeyWriter {
   readonly #client: Pick<Client, 'sender'>;
   readonly #options: WriterOptions;
   readonly #unitOf: typeof unitOf;
-  readonly #draftName = `omnikv-import:${randomBytes(8).toString('hex')}`;
+  readonly #draftName = newDraftName();
   #isRestricted: boolean | undefined;
   /** The first pieces of the current key, while it may turn out to be small. */
   #held: KeyPiece[] = [];

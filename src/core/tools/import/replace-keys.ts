@@ -11,11 +11,11 @@ import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { Scheduler } from '../../io/platform/ports/index.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import type { Client, SendOptions } from '../../runtime/client/index.js';
-import { clusterExchange, RejectionError } from '../redis-transfer/index.js';
+import { clusterExchange, readLeaderClock, RejectionError } from '../redis-transfer/index.js';
 import { compareNames, KeyTally } from './compare.js';
 import { compareValues } from './compare-values.js';
 import { predictPause, type PauseCause } from './exchange-pause.js';
-import type { ImportData } from './import-data.js';
+import { rejectChanged, type ImportData } from './import-data.js';
 import { compareLibraries } from './libraries.js';
 import { ReplacementClient, type Replacement } from './replacement-client.js';
 
@@ -24,7 +24,7 @@ type Change = 'add' | 'replace' | 'remove';
 /** What a replacement would change now. Clients may change that until the exchange. */
 export interface Preview {
   readonly keys: Readonly<Record<Change, KeyTally>>;
-  /** The keys that already equal those of the source. Only an undo counts them apart from `replace`. */
+  /** The keys that already equal those of the source. Unless the values were compared, they count in `replace`. */
   readonly unchangedCount: number | undefined;
   readonly libraries: Readonly<Record<Change, readonly OwnedLibrary[]>>;
   /** Set if the exchange may stop the clients for more than a second. */
@@ -36,7 +36,6 @@ export type ReplaceStep = 'waiting' | 'staging' | 'comparing' | 'exchanging';
 export type ReplaceEvent =
   /** An earlier run of the same command has made the exchange, so this run only saves the keys. */
   | { readonly kind: 'resumed'; readonly replacement: Replacement }
-  | { readonly kind: 'sourceChanged'; readonly warning: string }
   | { readonly kind: 'exchanged'; readonly data: ImportData; readonly preview: Preview };
 
 export interface SaveOptions<Saved> {
@@ -60,6 +59,8 @@ export interface ReplaceOptions<Saved> extends SaveOptions<Saved> {
   readonly formerCommands?: () => Promise<readonly string[]>;
   /** False if the source may hold other data in each run, as standard input does. */
   readonly isRepeatable: boolean;
+  /** Whether the preview tells the equal keys from the changed ones, for which it reads their values. */
+  readonly comparesValues?: boolean;
   readonly interruption: {
     readonly signal: AbortSignal;
     /** Returns undefined unless the signal has aborted. */
@@ -114,7 +115,7 @@ export async function previewReplacement(
   client: Pick<Client, 'send'>,
   data: ImportData,
   options: SendOptions,
-  notedCount?: number,
+  { notedCount, comparesValues = true }: { notedCount?: number; comparesValues?: boolean } = {},
 ): Promise<Preview> {
   const cluster = clusterExchange(client, options);
   const { extra: remove, exists } = await compareNames(cluster, data);
@@ -122,15 +123,13 @@ export async function previewReplacement(
   for (const place of data.keys()) (exists?.(place) === true ? existing : add).add(place);
   const libraries = await compareLibraries(cluster, data);
   const pause = await predictPause(client, data, { add, existing, remove }, options, notedCount);
-  if (data.undo === undefined)
-    return {
-      keys: { add, replace: existing, remove },
-      unchangedCount: undefined,
-      libraries,
-      pause,
-    };
-  const { changed, unchangedCount } = await compareValues(cluster, data, exists);
-  return { keys: { add, replace: changed, remove }, unchangedCount, libraries, pause };
+  const preview = { keys: { add, replace: existing, remove }, libraries, pause };
+  if (!comparesValues) return { ...preview, unchangedCount: undefined };
+  if (exists === undefined) return { ...preview, unchangedCount: 0 };
+  const clock = await readLeaderClock(client, options);
+  const { different } = await compareValues(cluster, data, clock, exists);
+  const unchangedCount = existing.count - different.count;
+  return { ...preview, keys: { add, replace: different, remove }, unchangedCount };
 }
 
 /** Moves the keys that a replacement has replaced out of the cluster. Any admin may do that. */
@@ -168,16 +167,20 @@ async function prepare<Saved>(
     () => replacements.stage(id, data, signal),
     () => replacements.stagedCount / Math.max(1, data.keyCount),
   );
-  const warning = await data.changeWarning();
-  if (warning !== undefined) options.report({ kind: 'sourceChanged', warning });
   const preview = await step('comparing', () =>
-    previewReplacement(replacements.persistentClient(signal), data, {}, replacements.notedCount),
+    previewReplacement(
+      replacements.persistentClient(signal),
+      data,
+      {},
+      { notedCount: replacements.notedCount, comparesValues: options.comparesValues === true },
+    ),
   );
   if (!(await options.confirm(data, preview))) {
     throw new OmnikvError('OMNIKV_INTERRUPTED', 'the answer was not yes', {
       suggestions: ['--db N and --only PREFIX narrow the selection.'],
     });
   }
+  await step('comparing', () => rejectChanged(data));
   signal.throwIfAborted();
   return preview;
 }

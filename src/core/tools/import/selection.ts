@@ -22,7 +22,8 @@ export function narrow(data: ImportData, by: Narrowing): ImportData {
   }
   let keyCount = 0;
   for (const place of data.keys()) keyCount += Number(isSelected(place));
-  const { format, isStore, isSaved, work, duplicateCount, obstacleCount } = data;
+  const { format, isStore, isSaved, work, duplicateCount, obstacleCount, hasChanged } = data;
+  const isNarrower = databases.length < data.scope.databases.length || prefix !== data.scope.prefix;
   return {
     format,
     scope: { databases, prefix, isNativeOnly: data.scope.isNativeOnly || by.isNativeOnly },
@@ -39,7 +40,7 @@ export function narrow(data: ImportData, by: Narrowing): ImportData {
     },
     keys: () => selected(data.keys()),
     skippedKeys: () => selected(data.skippedKeys(), by.keptKeys ?? []),
-    changeWarning: () => data.changeWarning(),
+    hasChanged: hasChanged && (() => hasChanged(isNarrower ? isSelected : undefined)),
     close: () => data.close(),
   };
 }

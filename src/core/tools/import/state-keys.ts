@@ -39,7 +39,6 @@ const NO_TIMES: Times = { ttlMs: undefined };
 
 export class StateKeys implements ImportSource {
   readonly databases = ALL_DATABASES;
-  readonly isLive = false;
   readonly checkedShare = undefined;
   /** These four describe the latest call of `read`. */
   ageing = NO_AGEING;
@@ -95,10 +94,6 @@ export class StateKeys implements ImportSource {
     }
     pieces.end();
     yield run;
-  }
-
-  changeWarning(): Promise<undefined> {
-    return Promise.resolve(undefined);
   }
 
   close(): void {

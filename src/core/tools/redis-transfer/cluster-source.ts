@@ -11,11 +11,11 @@ import { formatEndpoint, tcpEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
 import { REDIS_CLUSTER_SLOTS } from '../../logic/redis-commands/model/cluster-slots.js';
 import type { Answer, Exchange } from './exchange.js';
-import type { Finding } from './import-source.js';
+import type { Finding, Writes } from './import-source.js';
 import type { WallClock } from './leader-clock.js';
 import { pairsOf } from './read-key.js';
 import type { RedisAddress } from './redis-address.js';
-import { RedisSource, writesBetween, type Overview, type Writes } from './redis-source.js';
+import { RedisSource, writesBetween, type Overview } from './redis-source.js';
 
 interface Connection {
   readonly exchange: Exchange;
@@ -37,7 +37,8 @@ interface Claim {
 interface Surveyed {
   readonly primary: Primary;
   readonly claim: Claim;
-  readonly overview: Overview;
+  /** The latest one. */
+  overview: Overview;
 }
 
 const SHOWN_RANGES = 5;
@@ -51,12 +52,12 @@ class Primary {
   #connection: Connection | undefined;
   readonly source: RedisSource;
 
-  constructor(id: string, addresses: readonly RedisAddress[], connect: Connect) {
+  constructor(id: string, addresses: readonly RedisAddress[], connect: Connect, clock?: WallClock) {
     this.id = id;
     this.#addresses = addresses;
     this.#connect = connect;
     const exchange: Exchange = (db, commands) => this.#connection!.exchange(db, commands);
-    this.source = new RedisSource(exchange, addresses.at(-1)!);
+    this.source = new RedisSource(exchange, addresses.at(-1)!, clock);
   }
 
   get name(): string {
@@ -101,6 +102,7 @@ export class RedisClusterSource {
     seed: RedisAddress,
     exchange: Exchange,
     connect: Connect,
+    clock?: WallClock,
   ): Promise<RedisClusterSource | undefined> {
     const seedClaim = await claimOf(exchange);
     const [ranges] = await exchange(0, [['CLUSTER', 'SLOTS']]);
@@ -112,6 +114,7 @@ export class RedisClusterSource {
         id,
         id === seedClaim.id ? [seed, announced] : [announced],
         connect,
+        clock,
       );
       try {
         await primary.visit(async (claim) => {
@@ -133,7 +136,7 @@ export class RedisClusterSource {
   }
 
   /** Throws `OMNIKV_SOURCE_CHANGED` after the last key if a slot has moved. */
-  async *read(clock?: WallClock): AsyncGenerator<readonly Finding[], void> {
+  async *read(): AsyncGenerator<readonly Finding[], void> {
     const overviews = this.#surveyed.map(({ overview }) => overview);
     const count = overviews.length;
     const notes = [
@@ -145,28 +148,30 @@ export class RedisClusterSource {
     yield obstacles.map((obstacle) => ({ obstacle }));
     if (this.#obstacles.length > 0) yield [{ isPartial: true }];
     const libraries = new Map<string, ByteString>();
-    for (const each of this.#surveyed) yield* this.#readPrimary(each, libraries, clock);
+    for (const each of this.#surveyed) yield* this.#readPrimary(each, libraries);
     await this.#checkClaims();
   }
 
-  /** Says whether any primary has accepted writes since the cluster was discovered. */
+  /** Says whether any primary has accepted writes since the last call, or since the cluster was discovered. */
   async writes(): Promise<Writes> {
     const all: Writes[] = [];
-    for (const { primary, overview } of this.#surveyed)
-      all.push(writesBetween(overview, await primary.visit(() => primary.source.overview())));
+    for (const each of this.#surveyed) {
+      const { primary, overview } = each;
+      each.overview = await primary.visit(() => primary.source.overview());
+      all.push(writesBetween(overview, each.overview));
+    }
     return (['some', 'unknown'] as const).find((each) => all.includes(each)) ?? 'none';
   }
 
   async *#readPrimary(
     { primary, claim, overview }: Surveyed,
     libraries: Map<string, ByteString>,
-    clock: WallClock | undefined,
   ): AsyncGenerator<readonly Finding[], void> {
     try {
       checkClaim(primary, claim, await primary.open());
       const found = await primary.source.libraries(overview);
       yield found.flatMap((finding) => unlessRepeated(finding, libraries));
-      yield* primary.source.read(overview.databases, clock);
+      yield* primary.source.read(overview.databases);
     } catch (error) {
       // A key of a moving slot is answered with a redirection, which says less than the claims do.
       if (error instanceof OmnikvError) await this.#checkClaims();

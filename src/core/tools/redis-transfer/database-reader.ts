@@ -55,10 +55,13 @@ export class DatabaseReader {
   readonly db: number;
   /** Turns the durations that the server reports into Unix times. */
   readonly clock: WallClock;
+  /** How far the server's clock is ahead of `clock`. */
+  readonly skewMs: number;
   readonly #exchange: Exchange;
   #waiting: Call[] = [];
 
-  constructor(exchange: Exchange, db: number, clock: WallClock = Date.now) {
+  constructor(exchange: Exchange, db: number, clock: WallClock = Date.now, skewMs = 0) {
+    this.skewMs = skewMs;
     this.clock = clock;
     this.#exchange = exchange;
     this.db = db;

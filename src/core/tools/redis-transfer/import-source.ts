@@ -40,16 +40,16 @@ export type Finding =
   | { readonly isPartial: true }
   | { readonly note: string };
 
+export type Writes = 'none' | 'some' | 'unknown';
+
 export interface ImportSource {
   /** The databases that the source describes, including the empty ones. */
   readonly databases: readonly number[];
-  /** Whether a second call of `read` may give other data. */
-  readonly isLive: boolean;
   /** How far the first call of `read` has come, from 0 to 1, if that is known. */
   readonly checkedShare: number | undefined;
   /** Reads everything, in runs of bounded size. */
   read(): AsyncIterable<readonly Finding[]>;
-  /** Returns a warning if the data may have changed since the source was opened. */
-  changeWarning(): Promise<string | undefined>;
+  /** Only a server has this. It says whether it has accepted writes since the last call, or since it was opened. */
+  readonly writes?: () => Promise<Writes>;
   close(): void;
 }

@@ -33,10 +33,12 @@ export {
   type ImportSource,
   type NativeKey,
   type Unfinished,
+  type Writes,
 } from './import-source.js';
 export { readLeaderClock, type WallClock } from './leader-clock.js';
 export { RdbSource } from './rdb-source.js';
+export { readKeys, withFieldTtls } from './read-database.js';
 export { pairsOf } from './read-key.js';
 export { isUrl, parseRedisUrl, socketAddress, type RedisAddress } from './redis-address.js';
 export { SourceConnection, type ConnectOptions } from './source-connection.js';
-export { RedisSource, writesBetween, type Overview, type Writes } from './redis-source.js';
+export { MAX_SKEW_MS, RedisSource, writesBetween, type Overview } from './redis-source.js';

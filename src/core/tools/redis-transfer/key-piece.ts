@@ -100,6 +100,14 @@ export function hasFieldTtls({ type, value }: Content): boolean {
   return type === 'hash' && value.some((field) => field[2] !== undefined);
 }
 
+export function mapFieldTimes(content: Content, change: (times: Times) => Times): Content {
+  if (content.type !== 'hash' || !hasFieldTtls(content)) return content;
+  const value = content.value.map(([name, text, times]): Field => {
+    return times === undefined ? [name, text] : [name, text, change(times)];
+  });
+  return { type: 'hash', value };
+}
+
 /** The total length of the strings in a value, and a little for each. */
 export function bytesIn(value: unknown): number {
   if (typeof value === 'string') return value.length + 4;

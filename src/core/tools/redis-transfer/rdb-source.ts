@@ -36,7 +36,6 @@ const MAX_TAIL_BYTES = 41;
 
 export class RdbSource implements ImportSource {
   readonly databases = ALL_DATABASES;
-  readonly isLive = false;
   checkedShare = 0;
   readonly #file: SeekableFile;
   readonly #name: string;
@@ -62,10 +61,6 @@ export class RdbSource implements ImportSource {
       await setImmediate();
     }
     yield run;
-  }
-
-  changeWarning(): Promise<undefined> {
-    return Promise.resolve(undefined);
   }
 
   close(): void {

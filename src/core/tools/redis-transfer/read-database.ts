@@ -13,10 +13,13 @@ import {
   wholeKeyCommand,
 } from './read-key.js';
 
-interface ScanPage {
-  readonly cursor: string;
+interface DescribedKeys {
   readonly keys: readonly KeyFacts[];
   readonly deadlines: Deadlines;
+}
+
+interface ScanPage extends DescribedKeys {
+  readonly cursor: string;
 }
 
 /** The Unix time at which each key with a TTL expires. */
@@ -30,15 +33,30 @@ const UNKNOWN_KEY_BYTES = GROUP_BYTES / 64;
 /** Yields the findings in runs. Like SCAN, it may repeat a key while the server resizes its table. */
 export async function* readDatabase(reader: DatabaseReader): AsyncGenerator<KeyFinding[], void> {
   for (let next: Promise<ScanPage> | undefined = scanPage(reader, '0'); next !== undefined;) {
-    const { cursor, keys, deadlines }: ScanPage = await next;
+    const { cursor, ...page }: ScanPage = await next;
     // The server works on the next page while this one is parsed. Its failure is reported in turn.
     next = cursor === '0' ? undefined : scanPage(reader, cursor);
     next?.catch(() => undefined);
-    for (const group of groupsOf(keys)) {
-      const { pieces, others } = await readSmallKeys(reader, group, deadlines);
-      yield pieces;
-      yield* readInPages(reader, others, deadlines);
-    }
+    yield* readDescribed(reader, page);
+  }
+}
+
+/** Like `readDatabase`, for those of the named keys that exist. */
+export async function* readKeys(
+  reader: DatabaseReader,
+  names: readonly ByteString[],
+): AsyncGenerator<KeyFinding[], void> {
+  yield* readDescribed(reader, await describeKeys(reader, names));
+}
+
+async function* readDescribed(
+  reader: DatabaseReader,
+  { keys, deadlines }: DescribedKeys,
+): AsyncGenerator<KeyFinding[], void> {
+  for (const group of groupsOf(keys)) {
+    const { pieces, others } = await readSmallKeys(reader, group, deadlines);
+    yield pieces;
+    yield* readInPages(reader, others, deadlines);
   }
 }
 
@@ -66,7 +84,7 @@ export async function withFieldTtls(
       const time = Array.isArray(times) ? Number(times[index]) : 0;
       if (time === -1) return [name, text];
       // A field that has vanished since it was read gets a time in the past.
-      return [name, text, { ttlMs: undefined, expiresAtMs: Math.max(1, time) }];
+      return [name, text, { ttlMs: undefined, expiresAtMs: Math.max(1, time - reader.skewMs) }];
     });
     findings[at] = { ...piece, content: { type: 'hash', value } };
   }
@@ -80,6 +98,13 @@ async function scanPage(reader: DatabaseReader, from: string): Promise<ScanPage>
     'COUNT',
     SCAN_COUNT,
   );
+  return { cursor, ...(await describeKeys(reader, names)) };
+}
+
+async function describeKeys(
+  reader: DatabaseReader,
+  names: readonly ByteString[],
+): Promise<DescribedKeys> {
   const found = (await reader.factsOf(names)).filter((each) => each !== undefined);
   const seenAtMs = reader.clock();
   const expiring = found.filter(({ ttlMs }) => ttlMs !== undefined);
@@ -91,12 +116,14 @@ async function scanPage(reader: DatabaseReader, from: string): Promise<ScanPage>
     if (time === -1) continue;
     deadlines.set(
       key,
-      typeof time === 'number' && time > 0 ? limitDeadline(time) : seenAtMs + ttlMs!,
+      typeof time === 'number' && time > 0
+        ? limitDeadline(time - reader.skewMs)
+        : seenAtMs + ttlMs!,
     );
   }
   const hasSizes = found.every(({ memoryBytes }) => memoryBytes !== undefined);
   const keys = hasSizes ? found : await Promise.all(found.map((each) => withSize(reader, each)));
-  return { cursor, keys, deadlines };
+  return { keys, deadlines };
 }
 
 /** Reads the usual keys in one round trip. `others` are large, are streams, or have a problem. */

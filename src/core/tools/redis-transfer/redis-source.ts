@@ -7,7 +7,7 @@ import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { SHARED } from '../../logic/kv/redis/libraries.js';
 import { DatabaseReader } from './database-reader.js';
 import { RejectionError, type Exchange } from './exchange.js';
-import type { Finding, KeyFinding } from './import-source.js';
+import type { Finding, KeyFinding, Writes } from './import-source.js';
 import type { WallClock } from './leader-clock.js';
 import { readDatabase, withFieldTtls } from './read-database.js';
 import type { RedisAddress } from './redis-address.js';
@@ -37,11 +37,15 @@ interface Activity {
   readonly saves: string;
   /** The calls of commands that may write. Undefined if the server does not count them. */
   readonly calls: string | undefined;
+  /** Whether a write may leave the copied keys as they were: in another database, or by deleting an expired key on a replica. */
+  readonly countsOthers: boolean;
+  /** Whether the server is omnikv, whose gateway counts only its own clients. */
+  readonly isIncomplete: boolean;
 }
 
-const MAX_SKEW_MS = 5_000;
-const OMNIKV_URL =
-  'a URL leaves out private function libraries, and may miss what native clients write meanwhile; a backup has neither limit';
+/** The deadlines of a server whose clock differs by less than this are copied unchanged. */
+export const MAX_SKEW_MS = 5_000;
+const OMNIKV_URL = 'a URL leaves out private function libraries; a backup has them';
 const OLD_GATEWAY =
   'this gateway is older than 0.5.0, so the copy lacks any TTLs of hash fields and function libraries; upgrade the gateway, or import a backup';
 const DETACHED_REPLICA = 'what this replica has not received: its link to the primary is down';
@@ -49,16 +53,30 @@ const DETACHED_REPLICA = 'what this replica has not received: its link to the pr
 const HARMLESS_COMMAND =
   /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|httl|eval_ro|h?pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|cluster|command|config|latency|slowlog|function\|list|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
 
-export type Writes = 'none' | 'some' | 'unknown';
-
 /** Says whether the server accepted writes between two overviews. */
 export function writesBetween(
   { activity: before }: Overview,
   { activity: after }: Overview,
 ): Writes {
-  if (before.writes !== undefined && before.saves === after.saves)
-    return before.writes === after.writes ? 'none' : 'some';
-  return before.calls !== undefined && before.calls === after.calls ? 'none' : 'unknown';
+  if (after.isIncomplete) return 'unknown';
+  const hasSameCalls = before.calls !== undefined && before.calls === after.calls;
+  if (before.writes === undefined || before.saves !== after.saves)
+    return hasSameCalls ? 'none' : 'unknown';
+  if (before.writes === after.writes) return 'none';
+  return hasSameCalls || after.countsOthers ? 'unknown' : 'some';
+}
+
+/** The server read its clock at some moment of the request, so a slow reply is no skew. */
+function skewOf(
+  info: ReadonlyMap<string, string>,
+  askedAtMs: number,
+  answeredAtMs: number,
+): number {
+  // A gateway of omnikv reports its own time, but the leader's deadlines.
+  if (info.has('omnikv_version')) return 0;
+  const serverMs = Math.round(Number(info.get('server_time_usec')) / 1_000);
+  const skewMs = serverMs - Math.min(Math.max(serverMs, askedAtMs), answeredAtMs);
+  return Math.abs(skewMs) > MAX_SKEW_MS ? skewMs : 0;
 }
 
 export class RedisSource {
@@ -66,13 +84,23 @@ export class RedisSource {
   readonly #address: Pick<RedisAddress, 'db' | 'name'>;
   /** The databases in which an overview has found that fields may expire. */
   readonly #withFieldTtls = new Set<number>();
+  readonly #clock: WallClock;
+  /** Is measured once, so that every read gives a key the same deadline. */
+  #skewMs: number | undefined;
 
-  constructor(exchange: Exchange, address: Pick<RedisAddress, 'db' | 'name'>) {
+  /** All times that the source yields are those of `clock`. */
+  constructor(
+    exchange: Exchange,
+    address: Pick<RedisAddress, 'db' | 'name'>,
+    clock: WallClock = Date.now,
+  ) {
+    this.#clock = clock;
     this.#exchange = exchange;
     this.#address = address;
   }
 
   async overview(): Promise<Overview> {
+    const askedAtMs = this.#clock();
     const text = await new DatabaseReader(this.#exchange, 0)
       .call<ByteString>('INFO')
       .catch((error: unknown) => {
@@ -89,11 +117,11 @@ export class RedisSource {
     const isPartial = info.get('master_link_status') === 'down';
     const obstacles = isPartial ? [DETACHED_REPLICA] : [];
     const notes: string[] = [];
-    const skewMs = Number(info.get('server_time_usec')) / 1_000 - Date.now();
-    if (Math.abs(skewMs) > MAX_SKEW_MS) {
-      const skew = `${formatDuration(Math.round(Math.abs(skewMs)))} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
+    const skewMs = (this.#skewMs ??= skewOf(info, askedAtMs, this.#clock()));
+    if (skewMs !== 0) {
+      const skew = `${formatDuration(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
       notes.push(
-        `the clock of the Redis is ${skew} this host's, and its deadlines are absolute times`,
+        `the clock of the Redis is ${skew} the cluster's, so each key gets the time that it has left`,
       );
     }
     let keyCount = 0;
@@ -127,21 +155,17 @@ export class RedisSource {
       notes,
       hasOwners: isUncounted,
       hasLibraries: Number(info.get('number_of_libraries')) > 0,
-      activity: await this.#activity(info),
+      activity: await this.#activity(info, databases),
     };
   }
 
   /**
    * Reads every key of the databases. This is not one consistent state if the server is in use.
-   * `clock` dates the idle times of pending entries, and the TTLs of a server that reports no deadlines.
    */
-  async *read(
-    databases: readonly number[],
-    clock: WallClock = Date.now,
-  ): AsyncGenerator<readonly KeyFinding[], void> {
+  async *read(databases: readonly number[]): AsyncGenerator<readonly KeyFinding[], void> {
     try {
       for (const db of databases) {
-        const reader = new DatabaseReader(this.#exchange, db, clock);
+        const reader = new DatabaseReader(this.#exchange, db, this.#clock, this.#skewMs);
         for await (const run of readDatabase(reader))
           yield this.#withFieldTtls.has(db) ? await withFieldTtls(reader, run) : run;
       }
@@ -173,14 +197,19 @@ export class RedisSource {
     return typeof version !== 'number' || version > 0x07_02_00;
   }
 
-  async #activity(info: ReadonlyMap<string, string>): Promise<Activity> {
+  async #activity(info: ReadonlyMap<string, string>, copied: readonly number[]): Promise<Activity> {
     const [statistics] = await this.#exchange(0, [['INFO', 'commandstats']]);
     const counts =
       typeof statistics === 'string' ? [...statistics.matchAll(/^cmdstat_(.+?):calls=\d+/gm)] : [];
     const mayWrite = counts.filter(([, name]) => !HARMLESS_COMMAND.test(name!));
     return {
       writes: info.get('rdb_changes_since_last_save'),
-      saves: `${info.get('rdb_saves')} ${info.get('rdb_last_save_time')}`,
+      countsOthers:
+        info.get('role') === 'slave' ||
+        this.#address.db !== undefined ||
+        [...info.keys()].filter((field) => /^db\d+$/.test(field)).length > copied.length,
+      isIncomplete: info.has('omnikv_version'),
+      saves: `${info.get('run_id')} ${info.get('rdb_saves')} ${info.get('rdb_last_save_time')}`,
       calls:
         counts.length === 0
           ? undefined

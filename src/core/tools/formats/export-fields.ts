@@ -1,0 +1,72 @@
+/** The fields `ttlFrom` and `exportedRecords`, by which an export keeps its deadlines and shows whether it is whole. */
+
+import { parseJson } from '../../base/json.js';
+import type { Times } from '../redis-transfer/key-piece.js';
+import { FormatError, quoted } from './record.js';
+
+/** An export has fewer records than its first one states. */
+export interface Shortfall {
+  readonly foundCount: number;
+  readonly exportedCount: number;
+}
+
+interface ExportedLine {
+  /** The line without the fields of an export. */
+  readonly text: string;
+  readonly expiresAtMs?: number | undefined;
+  readonly recordCount?: number | undefined;
+}
+
+const ISO_TIME = /^[+-]?\d{4,6}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/;
+
+/**
+ * An export states from when `ttlMs` counts, rather than the deadline. A user can then still change or
+ * remove a TTL by editing `ttlMs` alone. The time is ISO 8601, which a spreadsheet does not round.
+ */
+export function ttlFromOf({ ttlMs, expiresAtMs }: Partial<Times>): string | undefined {
+  if (ttlMs === undefined || expiresAtMs === undefined) return undefined;
+  return new Date(expiresAtMs - ttlMs).toISOString();
+}
+
+/** The inverse of `ttlFromOf`. */
+export function timesOf(ttlMs: number | undefined, ttlFrom: unknown, line: number): Times {
+  if (ttlMs === undefined || (ttlFrom ?? '') === '') return { ttlMs };
+  const isTime = typeof ttlFrom === 'string' && ISO_TIME.test(ttlFrom);
+  const fromMs = isTime ? Date.parse(ttlFrom) : NaN;
+  if (!Number.isNaN(fromMs)) return { ttlMs, expiresAtMs: fromMs + ttlMs };
+  throw new FormatError(
+    line,
+    `the ttlFrom ${JSON.stringify(ttlFrom).slice(0, 60)} is not a time such as 2026-03-01T13:09:12.000Z`,
+    'Restore the time that omnikv export wrote, or omit it to let ttlMs count from the import.',
+  );
+}
+
+/** Reads the field `exportedRecords`. */
+export function recordCountOfText(text: string, line: number): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new FormatError(line, `the exportedRecords ${quoted(text)} is not a whole number`);
+}
+
+/** Takes the fields of an export out of a put, which then is an ordinary operation. Throws FormatError. */
+export function splitExportFields(text: string, line: number): ExportedLine {
+  const hasFields = /^\s*\{/.test(text) && /"(?:ttlFrom|exportedRecords)"/.test(text);
+  const json = hasFields ? parseJson(text) : undefined;
+  const { ttlFrom, exportedRecords, ...put } = (json ?? {}) as Record<string, unknown>;
+  if (put.op !== 'put') return { text };
+  const ttlMs = typeof put.ttlMs === 'number' ? put.ttlMs : undefined;
+  const count = JSON.stringify(exportedRecords ?? null);
+  return {
+    text: JSON.stringify(put),
+    expiresAtMs: timesOf(ttlMs, ttlFrom, line).expiresAtMs,
+    recordCount: count === 'null' ? undefined : recordCountOfText(count, line),
+  };
+}
+
+export function describeShortfall({ foundCount, exportedCount }: Shortfall): string {
+  return `the export has only ${foundCount} of its ${exportedCount} records`;
+}
+
+export function describeExpired(keyCount: number): string {
+  const keys = keyCount === 1 ? '1 key that has' : `${keyCount} keys that have`;
+  return `left out ${keys} expired since the export; import --keep-deadlines starts every TTL again`;
+}

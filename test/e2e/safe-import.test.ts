@@ -1,0 +1,151 @@
+/** With their defaults, `import` and `export` lose nothing, or refuse and name a way on that works. */
+
+import { writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
+
+const cluster = new TempCluster();
+let fileCount = 0;
+
+function fileOf(text: string, extension = 'jsonl'): string {
+  const name = `${(fileCount += 1)}.${extension}`;
+  writeFileSync(cluster.path(name), text);
+  return name;
+}
+
+const keys = async () => (await cluster.ok('export')).match(/(?<="key":")[^"]+/g) ?? [];
+
+beforeAll(() => cluster.startWithSteadyLeader(1));
+beforeEach(async () => {
+  const list = fileOf('{"op":"redis","db":0,"key":"k","type":"string","value":"v"}');
+  await cluster.ok('import', list, '--replace', '--yes');
+  await cluster.ok('del', 'k');
+});
+afterAll(() => cluster.dispose());
+
+describe.skipIf(!HAS_REDIS)('a Redis', () => {
+  const redis = new SourceRedis();
+  beforeAll(() => redis.start());
+  beforeEach(async () => {
+    redis.onRequest = () => true;
+    await redis.run([
+      ['FLUSHALL'],
+      ['RPUSH', 'jobs', 'a', 'b'],
+      ['SET', 'plan', 'gold', 'EX', '999'],
+    ]);
+  });
+  afterAll(() => redis.dispose());
+
+  /** The write is sent before the request that follows a scan is passed on. */
+  function writeDuringEachScan(...commands: string[][]): void {
+    redis.onRequest = (bytes) => {
+      if (/\r\nscan\r\n/i.test(String(bytes))) void redis.run(commands);
+      return true;
+    };
+  }
+
+  it('is compared, and copied again only in the way that the user names', async () => {
+    const compare = () => cluster.json('import', redis.url, '--compare');
+    expect(await compare()).toMatchObject({ status: 1, equal: 0, missing: 2 });
+    await cluster.ok('import', redis.url);
+    expect(await compare()).toMatchObject({ status: 0, equal: 2 });
+    expect(await cluster.ok('import', redis.url)).toBe('imported 0 keys (redis, 2 already equal)');
+    await cluster.ok('put', 'plan', 'tin');
+    await cluster.ok('put', 'mine', '1');
+    const { status, stderr } = await cluster.run(['import', redis.url]);
+    expect(status).toBe(1);
+    expect(stderr).toMatch(/"plan".*"mine"[^]*--replace\n[^]*--keep-existing\n[^]*--merge\n/);
+    expect(await compare()).toMatchObject({ status: 1, equal: 1, different: 1, extra: 1 });
+    for (const flags of [[], ['--merge'], ['--replace']]) {
+      const rehearsal = await cluster.json('import', redis.url, '--dry-run', ...flags);
+      expect(rehearsal).toMatchObject({ status: 0, replaced: 1, unchanged: 1 });
+    }
+    await cluster.ok('import', redis.url, '--compare', '--only', 'jobs');
+    await cluster.ok('import', redis.url, '--replace', '--yes');
+    expect((await compare()).status).toBe(0);
+  });
+
+  it('is refused while it changes, except by a dry run or with --allow-changes', async () => {
+    writeDuringEachScan(['RPUSH', 'jobs', 'c']);
+    for (const words of [[redis.url], [`${redis.url}/0`], [redis.url, '--replace', '--yes']])
+      expect((await cluster.json('import', ...words)).error?.code).toBe('OMNIKV_SOURCE_CHANGED');
+    await cluster.ok('import', redis.url, '--dry-run');
+    expect(await keys()).toEqual([]);
+    await cluster.ok('import', redis.url, '--allow-changes');
+    expect(await keys()).toEqual(['jobs', 'plan']);
+  });
+
+  it('is copied while only another database changes', async () => {
+    writeDuringEachScan(['SELECT', '1'], ['INCR', 'hits'], ['SELECT', '0']);
+    await cluster.ok('import', `${redis.url}/0`);
+    await cluster.ok('import', redis.url, '--replace', '--yes', '--db', '0');
+  });
+
+  it('is not reported as imported if the cluster has evicted a part of it', async () => {
+    await redis.run([['EVAL', "for i = 1, 3000 do redis.call('SET', i, ('v'):rep(999)) end", '0']]);
+    await cluster.ok('quota', '1MiB', '--evict', 'allkeys-lru', '--db', '0');
+    const { error } = await cluster.json('import', redis.url);
+    await cluster.ok('quota', 'none', '--evict', 'noeviction', '--db', '0');
+    expect(error?.message).toMatch(/has evicted \d+ of them/);
+  });
+});
+
+describe('an export', () => {
+  it('does not revive a key that has expired since, unless the deadlines are kept', async () => {
+    await cluster.ok('put', 'plan', 'gold');
+    await cluster.ok('put', 'session', 'ada', '--ttl', '1h');
+    const files: string[] = [];
+    for (const format of ['jsonl', 'csv']) {
+      const text = await cluster.ok('export', '--format', format);
+      // Only the date is moved, so that no test has to wait or hurry.
+      files.push(fileOf(`${text.replace(/\d{4}(?=-\d\d-\d\dT)/, '2020')}\n`, format));
+    }
+    await cluster.ok('put', 'session', 'renewed');
+    for (const words of [['batch', files[0]!], ...files.map((file) => ['import', file])]) {
+      expect((await cluster.run(words)).stderr).toContain('left out 1 key that has expired');
+      expect(await cluster.ok('get', 'session')).toBe('renewed');
+    }
+    await cluster.ok('import', files[0]!, '--keep-deadlines');
+    expect(await cluster.ok('get', 'session')).toBe('ada');
+  });
+
+  it('states the moment at which the cluster removes a key', async () => {
+    await cluster.ok('put', 'session', 'ada', '--ttl', '1h');
+    const file = fileOf(await cluster.ok('export'));
+    await cluster.ok('import', file, '--compare');
+    await cluster.ok('expire', 'session', '1ms');
+    await until(async () => (await keys()).length === 0, 'the expiry');
+    await cluster.ok('import', file);
+    expect((await cluster.json('get', 'session', '--meta')).ttlMs).toBeLessThan(3_600_000);
+  });
+
+  it.each(['jsonl', 'csv'])('as %s replaces nothing if it was cut short', async (format) => {
+    for (const key of ['a', 'b']) await cluster.ok('put', key, '1');
+    const whole = `${await cluster.ok('export', '--format', format)}\n`;
+    const cut = fileOf(whole.replace(/.*\n$/, ''), format);
+    const { error } = await cluster.json('import', cut, '--replace', '--yes');
+    expect(error?.message).toContain('only 1 of its 2 records');
+    expect((await cluster.run(['import', cut])).stderr).toContain('only 1 of its 2 records');
+    await cluster.ok('import', fileOf(whole, format), '--replace', '--yes');
+    expect(await keys()).toEqual(['a', 'b']);
+  });
+});
+
+it("leaves out etcd's leased keys only on request, and then leaves the cluster's alone", async () => {
+  const kvs = '[{"key":"YQ==","value":"eA=="},{"key":"Yg==","value":"eA==","lease":7}]';
+  const file = fileOf(`{"header":{"revision":1},"kvs":${kvs}}`, 'json');
+  await cluster.ok('put', 'b', 'mine');
+  expect((await cluster.run(['import', file])).status).toBe(64);
+  expect(await keys()).toEqual(['b']);
+  await cluster.ok('import', file, '--skip-unsupported', '--replace', '--yes');
+  expect(await cluster.ok('scan')).toBe('a\t"x"\nb\t"mine"');
+});
+
+it('fails for a dump or a backup that is empty, and says that an empty text has no keys', async () => {
+  for (const file of [fileOf('', 'rdb'), fileOf('', 'omnikv'), fileOf('RED', 'rdb')])
+    expect((await cluster.run(['import', file])).status, file).toBe(65);
+  expect(await cluster.ok('import', fileOf(''))).toMatch(/^imported 0 keys/);
+});
