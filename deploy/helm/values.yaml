@@ -2,7 +2,7 @@
 
 # Required. omnikv publishes no image: build deploy/Dockerfile, and push it to your own registry.
 image: ''
-# The image of the update Job, the archiver and the test, if it is not `image`. It must be 0.6.0 or newer.
+# The image of the update Job, the archiver and the test, if it is not `image`.
 toolsImage: ''
 # For example: [{name: my-registry}]
 imagePullSecrets: []

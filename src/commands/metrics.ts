@@ -34,7 +34,7 @@ export default class Metrics extends ClusterCommand {
     const client = await cluster.connect();
     try {
       const { text } = await client.send({ kind: 'metrics' }, { node, deadlineMs: flags.timeout });
-      // An older node does not escape what a gateway has reported.
+      // The text contains what gateways have reported, which must not control the terminal.
       for (const line of printable(text).trimEnd().split('\n')) this.output.line(line);
       this.output.success({ node, text });
     } finally {

@@ -511,7 +511,7 @@ export const INTERNAL_LIMITS: Readonly<Record<string, Table>> = {
     [
       'Unread responses of one client',
       `${size(limits.MAX_CLIENT_SEND_BUFFER_BYTES / 2)}`,
-      `The node stops reading its requests, and disconnects it after ${time(limits.CLIENT_READ_TIMEOUT_MS)} or at ${size(limits.MAX_REDIS_SEND_BUFFER_BYTES)}. For a client of 0.2.0 or earlier, that is ${size(limits.MAX_CLIENT_SEND_BUFFER_BYTES)}`,
+      `The node stops reading its requests, and disconnects it after ${time(limits.CLIENT_READ_TIMEOUT_MS)} or at ${size(limits.MAX_REDIS_SEND_BUFFER_BYTES)}`,
     ],
     [
       'Unread responses of all clients of a node',

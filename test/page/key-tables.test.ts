@@ -79,12 +79,9 @@ it('shows the holder with its fence, and the waiters in order', () => {
   ]);
 });
 
-it('distinguishes nodes without locks from a cluster in which none is held', () => {
-  const textWith = (locks: [] | undefined) => {
-    return textOf(h(LockTable, { ...PROPS, listing: { ...LISTING, locks } })).join('');
-  };
-  expect(textWith(undefined)).toContain('older omnikv');
-  expect(textWith([])).toBe('No locks are held.');
+it('says that no lock is held', () => {
+  const table = h(LockTable, { ...PROPS, listing: { ...LISTING, locks: [] } });
+  expect(textOf(table).join('')).toBe('No locks are held.');
 });
 
 it('escapes control, bidirectional and zero-width characters, and no others', () => {

@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { OLDEST_SUPPORTED_RELEASE } from '../../src/core/base/releases.js';
 import { readRoot, ROOT, sourceFiles } from './sources.js';
 
 /** A rule is a list item: `- **P4 One batch for a new round.** text`. */
@@ -64,4 +65,15 @@ it.each([
     (name) => !existsSync(join(ROOT, name)) && !paths.some((path) => path.endsWith(`/${name}`)),
   );
   expect(missing).toEqual([]);
+});
+
+it('the fixtures that the readers of old data name exist', () => {
+  const named = sourceFiles(['src']).flatMap(({ text }) => matches(text, /`(test\/[\w/.-]+)`/g));
+  expect(named).toContain('test/fixtures/statements-3.txt');
+  expect(named.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+});
+
+it('the manual promises compatibility with the oldest supported release', () => {
+  const promise = `Programs that follow the manual of ${OLDEST_SUPPORTED_RELEASE} keep working`;
+  expect(readRoot('docs/operate/upgrade.md')).toContain(promise);
 });

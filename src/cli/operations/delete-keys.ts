@@ -20,7 +20,6 @@ import {
   DatabaseReader,
   errorOfRejection,
   firstRedisCursor,
-  lacksRedisReads,
   RejectionError,
   runWrites,
   scanKeys,
@@ -128,7 +127,7 @@ export async function* keysWithPrefix(
     }
   } catch (error) {
     if (error instanceof RejectionError) throw errorOfRejection('cannot list the keys', error);
-    if (!lacksRedisReads(error)) throw error;
+    throw error;
   }
   yield* nativeKeysWithPrefix(client, prefix, options);
 }

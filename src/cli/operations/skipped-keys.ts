@@ -7,7 +7,6 @@ import type { Client } from '../../core/runtime/client/index.js';
 import {
   clusterExchange,
   firstRedisCursor,
-  lacksRedisReads,
 } from '../../core/tools/redis-transfer/cluster-exchange.js';
 import { scanCommand } from '../../core/tools/redis-transfer/database-reader.js';
 import { RejectionError, type Exchange } from '../../core/tools/redis-transfer/exchange.js';
@@ -67,7 +66,6 @@ export async function warnOfSkippedKeys(
       advice`${command} ${found.count === 0 ? 'may skip keys' : `skips ${amount}`}. ${reason}`,
     );
   } catch (error) {
-    if (lacksRedisReads(error)) return false;
     output.warn(`cannot tell whether ${command} skips keys of Redis clients: ${reasonOf(error)}`);
   }
   return true;

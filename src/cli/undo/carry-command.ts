@@ -36,11 +36,6 @@ export function patientClient({ client, flags, interruption: { signal } }: UndoC
   return persistentClient(client, { deadlineMs: flags.timeout, signal });
 }
 
-/** Throws OMNIKV_UPGRADE_PENDING if the leader cannot record the progress. */
-export async function checkLeaderCarries(context: UndoContext): Promise<void> {
-  await readProgress(patientClient(context), '');
-}
-
 export function keepJobsCommand({ history, index }: Entry): Advice {
   const moment = {
     at: false,

@@ -1,6 +1,6 @@
 /** Says what an undo would do to the jobs, and offers a terminal to keep the newer ones. */
 
-import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { RejectionError } from '../../core/tools/redis-transfer/index.js';
 import {
   cannotCarry,
@@ -12,7 +12,7 @@ import { askForLine, canAsk } from '../terminal/ask.js';
 import type { JsonObject } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
 import { forecastToJson, noteForecast } from './render-jobs.js';
-import { checkLeaderCarries, patientClient } from './carry-command.js';
+import { patientClient } from './carry-command.js';
 import {
   awaitAllChanges,
   type UndoContext,
@@ -68,7 +68,7 @@ export async function reviewJobs(
   if (preview === undefined)
     return { mayKeepJobs: false, keepsJobs: false, answer: { hasUnknownJobs: true } };
   const { mayKeepJobs, hasNoneToKeep } = preview;
-  const isOpen = mayKeepJobs && !isAsked && hasPerson && (await canLeaderCarry(context));
+  const isOpen = mayKeepJobs && !isAsked && hasPerson;
   // A question about no job would be puzzling, but jobs can still arrive until the exchange.
   const isKept = isAsked || (isOpen && hasNoneToKeep && (await canStillCarry(target, context)));
   const isOffered = isOpen && !hasNoneToKeep;
@@ -93,17 +93,6 @@ async function canStillCarry(target: UndoTarget, context: UndoContext): Promise<
   } catch (error) {
     if (!(error instanceof OmnikvError) || context.interruption.isInterrupted) throw error;
     context.output.warn(`jobs that arrive before the undo leave without running: ${error.message}`);
-    return false;
-  }
-}
-
-async function canLeaderCarry(context: UndoContext): Promise<boolean> {
-  try {
-    await checkLeaderCarries(context);
-    return true;
-  } catch (error) {
-    if (errorIdOf(error) !== 'OMNIKV_UPGRADE_PENDING') throw error;
-    context.output.note('the newer jobs can be kept only after the nodes have been upgraded');
     return false;
   }
 }

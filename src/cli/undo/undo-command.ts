@@ -18,12 +18,7 @@ import { flushToJson } from './render-flushes.js';
 import { archiveLocations } from './undo-archive.js';
 import { needOf } from './undo-context.js';
 import { undoWording } from './undo-wording.js';
-import {
-  carryAfterExchange,
-  checkLeaderCarries,
-  finishCarrying,
-  keepJobsCommand,
-} from './carry-command.js';
+import { carryAfterExchange, finishCarrying, keepJobsCommand } from './carry-command.js';
 import { rehearseReplacement, runReplacement } from '../operations/replace-command.js';
 import { checkCarrying, reviewJobs, type JobReview } from './review-jobs.js';
 import {
@@ -90,7 +85,6 @@ async function undoKeys(context: UndoContext, onReplaced: () => void): Promise<J
 /** Returns undefined if the keys that an interrupted run has replaced must be saved first. */
 async function chooseForCarrying(context: UndoContext): Promise<UndoTarget | undefined> {
   const { flags, client } = context;
-  await checkLeaderCarries(context);
   const current = await new ReplacementClient(client, flags.timeout).current();
   if (current?.phase === 'exchanged' && flags['dry-run'] !== true) return undefined;
   return await chooseTarget(context);

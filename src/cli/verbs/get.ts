@@ -1,6 +1,6 @@
 import { omnikv } from '../../core/base/advice/index.js';
 import type { Client, VersionedValue } from '../../core/runtime/client/index.js';
-import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { formatDuration } from '../../core/base/text.js';
 import { checkKey } from '../../core/logic/kv/model/validate.js';
 import type { ValueWithTtl } from '../../core/logic/wire/client-messages.js';
@@ -87,13 +87,7 @@ async function readWithTtl(
 ): Promise<Found | undefined> {
   const { key, consistency, node } = request;
   const query = { kind: 'getMany', keys: [key], consistency, omitsValues: false } as const;
-  try {
-    return (await client.send(query, { node, deadlineMs })).found[0];
-  } catch (error) {
-    if (errorIdOf(error) !== 'OMNIKV_UPGRADE_PENDING') throw error;
-    // Some node is too old for `getMany`. No key can have a TTL in such a cluster.
-    return await read(client, request, deadlineMs);
-  }
+  return (await client.send(query, { node, deadlineMs })).found[0];
 }
 
 /** `moreRows` are printed below the rest. */

@@ -128,7 +128,6 @@ const SYMPTOM_LABELS: Readonly<Record<NodeSymptom['kind'], string>> = {
   starved: 'starved of CPU',
   blocked: 'blocked',
   busy: 'busy',
-  unacknowledged: 'probably stalled',
 };
 
 /** Formats each symptom of a node as `slow disk: 300 ms` or `disk stalled: 8 s`. */

@@ -87,9 +87,6 @@ export function KeyTable({ listing, query, elapsedMs, linkOf }: TableProps): JSX
 
 export function LockTable({ listing, query, elapsedMs }: TableProps): JSX.Element {
   const { locks, hasMoreLocks } = listing;
-  if (locks === undefined) {
-    return <p class="empty">The nodes run an older omnikv, which has no locks or TTLs.</p>;
-  }
   if (locks.length === 0) {
     const withoutPattern = query.prefix === '' ? 'No locks are held.' : 'No lock has this prefix.';
     const text = query.pattern === undefined ? withoutPattern : 'No lock matches this pattern.';

@@ -25,9 +25,6 @@ export function QueuesCard({ figures }: { figures: OverviewFigures | undefined }
   return (
     <section class="card queues" aria-label="Queues">
       <h2>Queues {queues && <small>{noteOf(queues)}</small>}</h2>
-      {figures && !queues && (
-        <p class="empty">The leader runs an older omnikv, which cannot find queues.</p>
-      )}
       {queues?.rows.length === 0 && !queues.isSearching && (
         <p class="empty">No queue has been found. An empty queue may have no keys.</p>
       )}

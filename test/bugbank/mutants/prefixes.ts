@@ -1,4 +1,4 @@
-/** Mutants of several prefixes for one credential or user (N57 to N59). */
+/** Mutants of several prefixes for one credential or user (N57, N58). */
 
 import type * as Scenarios from '../../services/redis-gateway/prefix-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
@@ -52,19 +52,5 @@ export const PREFIX_MUTANTS: readonly Mutant[] = [
     ],
     unseenBySimulator: NOT_SIMULATED,
     kill: async (load) => (await scenariosOf(load)).needsLevel7(),
-  },
-  {
-    id: 315,
-    title: 'a gateway that knows one prefix lets in a user who has several',
-    takenFrom: 'rule N59',
-    edits: [
-      {
-        file: 'src/core/logic/redis-commands/commands/gateways.ts',
-        find: '&& !knowsSeveralPrefixes',
-        replace: '&& false',
-      },
-    ],
-    unseenBySimulator: NOT_SIMULATED,
-    kill: async (load) => await (await scenariosOf(load)).deniesTheLoginOfAnOlderGateway(),
   },
 ];

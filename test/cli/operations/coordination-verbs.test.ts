@@ -14,10 +14,8 @@ import { nonceOf } from '../../logic/kv/arbitraries.js';
 import { memoryOutput } from '../../support/memory-output.js';
 
 let state: KvStateMachine;
-let isOldNode: boolean;
 
 beforeEach(() => {
-  isOldNode = false;
   state = new KvStateMachine();
   state.apply(0, { kind: 'configure', sessionLimit: 8, oneShotLimit: 100 });
   state.apply(1, { kind: 'level', level: 2 });
@@ -27,7 +25,6 @@ function respond(request: Request): unknown {
   if (request.kind === 'get') return { found: state.store.get(request.key) };
   if (request.kind === 'status') throw new OmnikvError('OMNIKV_TIMEOUT', 'no node answers');
   if (request.kind === 'getMany') {
-    if (isOldNode) throw new OmnikvError('OMNIKV_UPGRADE_PENDING', 'node 1 runs an older omnikv');
     const withTtl = (key: string) => {
       const found = state.store.get(key);
       return found && { ...found, ttlMs: timeLeftMs(state.store.expiryOf(key), state.nowMs) };
@@ -106,12 +103,6 @@ describe('single keys', () => {
     expect(await jsonOf('expire a 1s')).toMatchObject({
       error: { code: 'OMNIKV_KEY_NOT_FOUND', exit: 4 },
     });
-  });
-
-  it('get --meta falls back to a plain read on an older node', async () => {
-    await type('put a 1');
-    isOldNode = true;
-    expect(await jsonOf('get a --meta')).toMatchObject({ value: { value: '1' }, ttlMs: null });
   });
 
   it('mget prints a line for each key, in the order given', async () => {

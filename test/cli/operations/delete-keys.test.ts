@@ -2,9 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 import { deleteKeys, keysWithPrefix, readKeys } from '../../../src/cli/operations/delete-keys.js';
-import type { Client } from '../../../src/core/runtime/client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
+import type { Client, Request } from '../../../src/core/runtime/client/client.js';
+import { UnknownOutcomeError } from '../../../src/core/base/errors.js';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../../src/core/base/limits.js';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
+import { localClient } from '../../tools/redis-transfer/local-client.js';
 
 const options = { deadlineMs: 1_000 };
 const many = Array.from({ length: 2 * MAX_KEYS_PER_DELETE + 3 }, (_, at) => `key ${at}`);
@@ -59,13 +61,13 @@ describe('deleting many keys', () => {
     });
   });
 
-  it('finds the keys by prefix across all pages, also in a cluster without Redis reads', async () => {
+  it('finds the keys by prefix across all pages', async () => {
     // The first request only checks the prefix.
     const pages = [['a1'], ['a1', 'a2'], ['a3'], []];
+    const withoutRedisKeys = localClient(new LocalRedis());
     const client = {
-      send: ({ kind }: { kind: string }) => {
-        if (kind !== 'scan')
-          return Promise.reject(new OmnikvError('OMNIKV_UPGRADE_PENDING', 'too old'));
+      send: (request: Request) => {
+        if (request.kind !== 'scan') return withoutRedisKeys.send(request);
         const value = { kind: 'u64', value: 1n };
         const items = pages.shift()!.map((key) => ({ key, value, version: 1 }));
         return Promise.resolve({ items, appliedIdx: 1, hasMore: pages.length > 0 });

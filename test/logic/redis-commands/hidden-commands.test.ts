@@ -31,27 +31,19 @@ it('decodes what the leader replies', () => {
   expect(HIDDEN.fewKeys.decode(keys)).toEqual(['jobs']);
 });
 
-it('names the release that an older leader lacks', () => {
+it('takes a command that the leader lacks for a pending upgrade', () => {
   const unknown = answer(`-ERR ${unknownCommand(HIDDEN.measureKeys.encode(['a']))}\r\n`);
-  expect(() => HIDDEN.measureKeys.decode(unknown, 'this')).toThrow(
+  expect(() => HIDDEN.measureKeys.decode(unknown)).toThrow(
     expect.objectContaining({
       code: 'OMNIKV_UPGRADE_PENDING',
-      message: 'this needs omnikv 0.5.0 or later on every node',
     }),
   );
-  expect(HIDDEN.measureKeys.decodeIfKnown(unknown)).toBeUndefined();
 });
 
 it('does not take another error for an older leader', () => {
   const rejected = answer('-ERR syntax error\r\n');
   expect(() => HIDDEN.setSetting.decode(rejected)).toThrow(RejectionError);
-  expect(() => HIDDEN.setSetting.decodeIfKnown(rejected)).toThrow(RejectionError);
   expect(HIDDEN.setSetting.tryDecode(rejected)).toBeUndefined();
-});
-
-it('tells the status OK, which a leader of 0.3.0 sends, from a prefix that is named OK', () => {
-  expect(HIDDEN.checkTopics.decode(answer('+OK\r\n'))).toBeNull();
-  expect(HIDDEN.checkTopics.decode(answer('$2\r\nOK\r\n'))).toBe('OK');
 });
 
 it('reads the null of RESP3, and rejects a reply of another shape', () => {

@@ -132,16 +132,6 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({ kind: kind('decidedLog'), fromIdx: uint }),
   fc.record({ kind: kind('logPage'), fromIdx: uint, toIdx: uint }),
   fc.record({
-    kind: kind('archiveReport'),
-    report: fc.record({
-      keepFromIdx: maybe(uint),
-      ageMs: maybe(uint),
-      windowStartMs: maybe(uint),
-      gapCount: uint,
-      error: maybe(name),
-    }),
-  }),
-  fc.record({
     kind: kind('namedArchiveReport'),
     name: fc.record({
       id: fc.constant('0a1b'),
@@ -170,24 +160,6 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({
     kind: kind('gatewayAssertions'),
     notice: fc.record({ host: name, place: fc.constant('1'), failureCount: uint }),
-  }),
-  fc.record({
-    kind: kind('gatewayClients'),
-    notice: fc.record({
-      gateway: name,
-      clients: fc.array(
-        fc.record({
-          name,
-          user: name,
-          host: name,
-          connectionCount: uint,
-          commandsPerSecond: uint,
-          inputBytesPerSecond: uint,
-          outputBytesPerSecond: uint,
-        }),
-        { maxLength: 3 },
-      ),
-    }),
   }),
   fc.record({
     kind: kind('gatewayConnections'),

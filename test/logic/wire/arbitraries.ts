@@ -324,18 +324,12 @@ export const clockMessage: fc.Arbitrary<SideMessage> = fc.oneof(
     reading: fc.record(leaderReading),
     isServing: fc.boolean(),
   }),
-  fc.record(
-    { kind: fc.constant('clockQuery' as const), queryId: uint },
-    { requiredKeys: ['kind'] },
-  ),
-  fc.record(
-    {
-      kind: fc.constant('clockReport' as const),
-      reading: fc.option(agedReading, { nil: undefined }),
-      queryId: uint,
-    },
-    { requiredKeys: ['kind', 'reading'] },
-  ),
+  fc.record({ kind: fc.constant('clockQuery' as const), queryId: uint }),
+  fc.record({
+    kind: fc.constant('clockReport' as const),
+    reading: fc.option(agedReading, { nil: undefined }),
+    queryId: uint,
+  }),
 );
 
 const chunkName = { snapshotIdx: uint, digest: uint, number: uint };

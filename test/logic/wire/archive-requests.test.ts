@@ -3,11 +3,8 @@ import { expect, it } from 'vitest';
 import * as wire from '../../../src/core/logic/wire/index.js';
 import { bodyOf, valueOf } from './frames.js';
 
-const report = { keepFromIdx: 7, ageMs: undefined, windowStartMs: 9, gapCount: 2, error: 'no' };
-
 it.each<[wire.ClientRequestBody, string]>([
   [{ kind: 'logPage', fromIdx: 3, toIdx: 5 }, '2a0305'],
-  [{ kind: 'archiveReport', report }, '2b01070001090201026e6f'],
   [{ kind: 'forgetArchive' }, '2c'],
 ])('the request $kind of protocol 12 keeps its bytes', (body, hex) => {
   const bytes = bodyOf(wire.encodeClientRequest({ id: 1, deadlineMs: 1, body }));

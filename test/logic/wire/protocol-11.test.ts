@@ -44,7 +44,6 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
   }),
   decidedLogRequest: request({ kind: 'decidedLog', fromIdx: 900 }),
   fileStored: request({ kind: 'backupStored', backup: 'file' }),
-  archiveStored: request({ kind: 'backupStored', backup: 'archive' }),
   decidedLogResponse: reply({
     kind: 'decidedLog',
     compactedIdx: 800,
@@ -61,10 +60,9 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
     decode: (frame) => busyNoticeIn(decodeReply(frame)),
   },
   clockNotice: clock({ kind: 'clockNotice', reading: READING, isServing: true }),
-  clockQuery: clock({ kind: 'clockQuery' }),
-  emptyClockReport: clock({ kind: 'clockReport', reading: undefined }),
   clockReport: clock({
     kind: 'clockReport',
+    queryId: 7,
     reading: {
       ...READING,
       ageMs: 250,

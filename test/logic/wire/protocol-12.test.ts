@@ -41,26 +41,6 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
   slowReceipt: relay(FRAME_KIND.transfer, { kind: 'transfer', form: 'slowReceipt' }),
   piece: relay(FRAME_KIND.transfer, { kind: 'transfer', form: 'piece' }),
   logPage: request({ kind: 'logPage', fromIdx: 900, toIdx: 1_000 }),
-  archiveReport: request({
-    kind: 'archiveReport',
-    report: {
-      keepFromIdx: 900,
-      ageMs: 250,
-      windowStartMs: WALL_MS,
-      gapCount: 2,
-      error: 'the disk is full',
-    },
-  }),
-  emptyArchiveReport: request({
-    kind: 'archiveReport',
-    report: {
-      keepFromIdx: undefined,
-      ageMs: undefined,
-      windowStartMs: undefined,
-      gapCount: 0,
-      error: undefined,
-    },
-  }),
   forgetArchive: request({ kind: 'forgetArchive' }),
   readyGateway: gateway({
     ...FIGURES,

@@ -116,23 +116,6 @@ const PROTOCOL_SAMPLES: Readonly<Record<string, Sample>> = {
     offer: OFFER,
     validForMs: 60_000,
   }),
-  gatewayClients: request({
-    kind: 'gatewayClients',
-    notice: {
-      gateway: 'app.example:6379',
-      clients: [
-        {
-          name: 'worker',
-          user: 'shop',
-          host: '192.0.2.1',
-          connectionCount: 3,
-          commandsPerSecond: 700,
-          inputBytesPerSecond: 8_000,
-          outputBytesPerSecond: 90_000,
-        },
-      ],
-    },
-  }),
   namedArchiveReport: request({
     kind: 'namedArchiveReport',
     name: {

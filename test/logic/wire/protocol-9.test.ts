@@ -44,11 +44,7 @@ function recode(frame: Uint8Array): readonly [kind: string, frame: Uint8Array] {
 }
 
 it('every frame that release 0.2.0 encoded decodes to the same kind, and encodes to the same bytes', () => {
-  const lines = readRoot('test/fixtures/protocol-9.txt')
-    .trim()
-    .split('\n')
-    // The second line accepts a connection of protocol 2, in a form that is no longer supported.
-    .toSpliced(1, 1);
+  const lines = readRoot('test/fixtures/protocol-9.txt').trim().split('\n');
   const recoded = lines.map((line) => {
     const [kind, frame] = recode(Uint8Array.from(Buffer.from(line.split(' ')[1]!, 'hex')));
     return `${kind} ${Buffer.from(frame).toString('hex')}`;

@@ -121,7 +121,6 @@ describe('the command', () => {
   it.each<[ErrorId, string]>([
     ['OMNIKV_NOT_ABANDONED', 'the reason'],
     ['OMNIKV_NOT_ALLOWED', 'the reason'],
-    ['OMNIKV_UPGRADE_PENDING', 'node 4 runs an older omnikv'],
   ])('narrows no survivor if one answers %s', async (code, reason) => {
     const { steps, run, check } = halfCluster((_, node) => {
       if (node === 4) throw new OmnikvError(code, 'the reason');

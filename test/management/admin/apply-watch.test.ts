@@ -6,11 +6,11 @@ import { ApplyWatch } from '../../../src/core/management/admin/members/apply-wat
 
 it('a new node counts as behind until it has applied what was decided at the previous poll', () => {
   const watch = new ApplyWatch();
-  watch.isBehind(4, { appliedIdx: 0, decidedIdx: 0 });
-  expect(watch.isBehind(4, { appliedIdx: 100, decidedIdx: 900 })).toBe(true);
-  expect(watch.isBehind(5, { appliedIdx: 7, decidedIdx: 7 })).toBe(false);
-  expect(watch.isBehind(4, { appliedIdx: 899, decidedIdx: 950 })).toBe(true);
-  expect(watch.isBehind(4, { appliedIdx: 950, decidedIdx: 1_000 })).toBe(false);
+  watch.isBehind(4, { appliedIdx: 0, decidedIdx: 0, isLoading: false });
+  expect(watch.isBehind(4, { appliedIdx: 100, decidedIdx: 900, isLoading: false })).toBe(true);
+  expect(watch.isBehind(5, { appliedIdx: 7, decidedIdx: 7, isLoading: false })).toBe(false);
+  expect(watch.isBehind(4, { appliedIdx: 899, decidedIdx: 950, isLoading: false })).toBe(true);
+  expect(watch.isBehind(4, { appliedIdx: 950, decidedIdx: 1_000, isLoading: false })).toBe(false);
 });
 
 it('a new node counts as behind while it loads its snapshot, even if no log follows it', () => {

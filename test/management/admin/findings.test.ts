@@ -256,14 +256,6 @@ describe('the advice for damaged logs', () => {
 describe('the warnings of a node', () => {
   const known: NodeCondition = { kind: 'snapshotDamaged', reason: 'a checksum' };
 
-  it('are shown as they come if it reports no conditions, as version 0.6.0 does', () => {
-    const text =
-      'shop is locked out: its access was revoked. Stop it, or let it join again with omnikv invite';
-    expect(findingsOf(three({ says: { 2: { warnings: [text] } } }))).toMatchObject([
-      { id: 'nodeWarning', details: [`node 2: ${text}`] },
-    ]);
-  });
-
   it('are shown as they come only for the conditions that this release does not know', () => {
     const conditions = [{ kind: 'later' } as unknown as NodeCondition, known];
     const warnings = ['something new', warningOf(known)];

@@ -119,15 +119,6 @@ describe('a node that reports nothing', () => {
     expect(frozen({ isHeard: true }, 5_000)).toContain('node 2 does not answer');
     expect(frozen({ isHeard: false }, 1_000)).toContain('node 2 does not answer');
   });
-
-  it('has probably stalled if it is an older version that acknowledges nothing', () => {
-    const waiting = (unacknowledgedForMs: number, lab: Partial<Lab> = {}) =>
-      sentenceOn(seenByPeers(labStatus({ ...THREE, ...lab }), { unacknowledgedForMs }));
-    expect(waiting(8_000)).toMatch(/disk of node 2 has probably stalled .* 8.0 s\); may not/);
-    expect(waiting(6_000)).toMatch(/^all well/);
-    expect(waiting(8_000, { says: { 2: { symptoms: [] } } })).toMatch(/^all well/);
-    expect(waiting(8_000, { full: [2] })).not.toContain('stalled');
-  });
 });
 
 describe('the events', () => {

@@ -67,7 +67,7 @@ it('a rollback is not promised without a leader, because the nodes that answer m
 });
 
 it.each<[string, Partial<Lab>, object]>([
-  ['node 2 runs an older omnikv', { says: { 2: { highestLevel: undefined } } }, {}],
+  ['node 2 runs an older omnikv', { says: { 2: { highestLevel: 7 } } }, {}],
   ['node 3 does not answer', { down: [3] }, {}],
   ['the archiver runs an older', {}, { archive: { reportAgeMs: 5, isArchiverOlder: true } }],
   ['the archiver has not reported', {}, { archive: { reportAgeMs: null, isArchiverOlder: true } }],

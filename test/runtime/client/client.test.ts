@@ -78,7 +78,7 @@ describe('the calls', () => {
     expect(failed).toMatchObject({
       code: 'OMNIKV_CONDITION_FAILED',
       exit: 5,
-      actual: { value: { kind: 'u64', value: 5n }, version: 2 },
+      actual: { value: 5n, version: 2 },
     });
     await expect(time.until(client.put('none', 1n, { ifVersion: 3 }))).rejects.toMatchObject({
       code: 'OMNIKV_CONDITION_FAILED',
@@ -128,7 +128,8 @@ describe('the calls', () => {
     const client = cluster.connect();
     expect(await cluster.time.until(client.status(3))).toEqual({ pid: 3 });
     expect(cluster.node(3).received).toEqual([{ kind: 'status' }]);
-    expect(await cluster.time.until(client.ping(2))).toBeGreaterThan(0);
+    await cluster.time.until(client.ping(2));
+    expect(cluster.node(2).connectCount).toBe(1);
     expect(cluster.node(1).connectCount).toBe(0);
   });
 

@@ -100,7 +100,7 @@ it('carries every kind of call and value', async () => {
     count: 2,
   });
   expect(await client.status(1)).toEqual(STATUS);
-  expect(await client.ping(1)).toBeGreaterThanOrEqual(0);
+  await expect(client.ping(1)).resolves.toBeUndefined();
 });
 
 it('runs 256 calls side by side over one connection', async () => {

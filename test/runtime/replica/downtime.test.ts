@@ -308,28 +308,19 @@ describe('a frozen node', () => {
     expectOnTime();
   });
 
-  it.each([true, false])(
-    'counts the time for which the reports of an outage waited for it (named: %s)',
-    (isNamed) => {
-      const { cluster, world, expectOnTime } = started();
-      cluster.outage(HOUR_MS);
-      let resume: (() => void) | undefined;
-      world.postRelay = (from, to, message) => {
-        if (message.kind === 'clockReport' && to === 3) resume ??= cluster.freeze(to);
-        const isOlder = message.kind === 'clockQuery' && !isNamed;
-        ReplicaWorld.prototype.postRelay.call(
-          world,
-          from,
-          to,
-          isOlder ? { kind: message.kind } : message,
-        );
-      };
-      world.until(() => resume !== undefined);
-      world.scheduler.advance(HOUR_MS);
-      resume!();
-      expectOnTime();
-    },
-  );
+  it('counts the time for which the reports of an outage waited for it', () => {
+    const { cluster, world, expectOnTime } = started();
+    cluster.outage(HOUR_MS);
+    let resume: (() => void) | undefined;
+    world.postRelay = (from, to, message) => {
+      if (message.kind === 'clockReport' && to === 3) resume ??= cluster.freeze(to);
+      ReplicaWorld.prototype.postRelay.call(world, from, to, message);
+    };
+    world.until(() => resume !== undefined);
+    world.scheduler.advance(HOUR_MS);
+    resume!();
+    expectOnTime();
+  });
 
   it('ends no key early if it leads on, although all its clocks stood still', () => {
     const { cluster, world } = started();
@@ -403,20 +394,6 @@ describe("a follower whose leader's notices seem late (V17)", () => {
     if (how === 'suspended') cluster.host(1).aheadMs -= HOUR_MS;
     resume();
     world.restart(2);
-    expect(cluster.leftMs('token')).toBeUndefined();
-  });
-
-  it('can confirm an outage if the reports name no query, as before protocol 15', () => {
-    const { cluster, world } = started({ nodeCount: 2 });
-    cluster.run(600);
-    world.postRelay = (from, to, message) => {
-      const older = message.kind === 'clockQuery' ? { kind: message.kind } : message;
-      ReplicaWorld.prototype.postRelay.call(world, from, to, older);
-    };
-    cluster.outage(3_000);
-    cluster.put('token', 60_000);
-    cluster.run(1_100);
-    cluster.outage(HOUR_MS);
     expect(cluster.leftMs('token')).toBeUndefined();
   });
 

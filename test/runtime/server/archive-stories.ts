@@ -45,12 +45,11 @@ class Node {
       path: this.path,
       stateMachine: { stampMs: 1_000, level: 6, store: new KvStateMachine().store },
       kept: { keepFrom, archiveBytes: 0, limitBytes: 0 },
-      compactedIdx: () => 3,
       wallMs: () => this.nowMs,
     }));
   }
 
-  /** Without an id, the archiver is one of 0.5.0. */
+  /** Without an id, the report is like one that 0.5.0 has stored. */
   async report(id: string | undefined, archiver: Archiver = {}): Promise<void> {
     const { path = `/${id}`, histories = [], holder = 'backup', isConnected = false } = archiver;
     const location = { path, host: 'h', isEncrypted: false };
@@ -189,23 +188,21 @@ export const ARCHIVE_STORIES = {
     assert.deepEqual(node.ids, ['a', 'b', 'c']);
   }),
 
-  'the file of 0.5.0 opens, and that release finds the worst archive in ours': story(
-    async (node) => {
-      const old = {
-        file: 1,
-        archive: 990_000,
-        reportedAtMs: 991_000,
-        windowStartMs: 2,
-        gapCount: 1,
-      };
-      writeFileSync(node.path, JSON.stringify(old));
-      assert.deepEqual([node.restart().archive!.ageMs, node.ids], [10_000, ['unnamed']]);
-      await node.report('a');
-      node.nowMs += 120_000;
-      await node.report('b');
-      assert.deepEqual(node.ids, ['a', 'b']);
-      const saved = JSON.parse(readFileSync(node.path, 'utf8')) as typeof old;
-      assert.deepEqual([saved.file, saved.archive], [1, 1_000_000]);
-    },
-  ),
+  'the file of 0.5.0 opens, and its archive gets a name': story(async (node) => {
+    const old = {
+      file: 1,
+      archive: 990_000,
+      reportedAtMs: 991_000,
+      windowStartMs: 2,
+      gapCount: 1,
+    };
+    writeFileSync(node.path, JSON.stringify(old));
+    assert.deepEqual([node.restart().archive!.ageMs, node.ids], [10_000, ['unnamed']]);
+    await node.report('a');
+    node.nowMs += 120_000;
+    await node.report('b');
+    assert.deepEqual(node.ids, ['a', 'b']);
+    const saved = JSON.parse(readFileSync(node.path, 'utf8')) as typeof old;
+    assert.equal(saved.file, 1);
+  }),
 };

@@ -22,7 +22,6 @@ function setUp(stampMs = 1_000, level = 6) {
       path,
       stateMachine: { stampMs, level, store: new KvStateMachine().store },
       kept: { keepFrom: (idx) => void (node.keptFromIdx = idx), archiveBytes: 0, limitBytes: 0 },
-      compactedIdx: () => 3,
       wallMs: () => node.nowMs,
     });
   return { node, path, start, watch: start() };

@@ -223,16 +223,6 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
   snapshotBytes: ['admin', 'data', () => [{ kind: 'snapshotBytes', snapshotIdx: 1, position: 0 }]],
   decidedLog: ['admin', 'data', () => [{ kind: 'decidedLog', fromIdx: 0 }]],
   logPage: ['admin', 'data', () => [{ kind: 'logPage', fromIdx: 0, toIdx: 1 }]],
-  archiveReport: [
-    'admin',
-    'data',
-    () => [
-      {
-        kind: 'archiveReport',
-        report: { keepFromIdx: 0, ageMs: 0, windowStartMs: 0, gapCount: 0, error: undefined },
-      },
-    ],
-  ],
   namedArchiveReport: [
     'admin',
     'data',
@@ -263,11 +253,6 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
     'reader',
     'no data',
     () => [{ kind: 'gatewayAssertions', notice: { host: 'app', place: '1', failureCount: 1 } }],
-  ],
-  gatewayClients: [
-    'reader',
-    'no data',
-    () => [{ kind: 'gatewayClients', notice: { gateway: 'app/1', clients: [] } }],
   ],
   gatewayConnections: [
     'reader',

@@ -313,16 +313,4 @@ describe('a peer', () => {
     node.run(8_000);
     expect(node.events).toEqual([]);
   });
-
-  it('is timed while it lacks entries and acknowledges none', () => {
-    const node = new WatchedNode();
-    node.run(8_000);
-    expect(node.watch.peers.timesOf(2).unacknowledgedForMs).toBeUndefined();
-    node.peer.acceptedIdx = 5;
-    node.run(8_000);
-    expect(node.watch.peers.timesOf(2).unacknowledgedForMs).toBeCloseTo(8_000, -3);
-    node.peer.acceptedIdx = 6;
-    node.run(200);
-    expect(node.watch.peers.timesOf(2).unacknowledgedForMs).toBeUndefined();
-  });
 });

@@ -113,12 +113,9 @@ it('lists at most 50 locks', async () => {
   expect([locks?.length, hasMoreLocks]).toEqual([50, true]);
 });
 
-it('lists the keys of nodes that have no TTLs or locks, but hides no other error', async () => {
+it('hides no error of the request for the locks', async () => {
   const { browser, values, failures } = new FakeCluster();
   values.set('a', ONE);
-  const tooOld = new OmnikvError('OMNIKV_UPGRADE_PENDING', 'node 1 runs an older omnikv');
-  failures.set('getMany', tooOld).set('locks', tooOld).set('redisRead', tooOld);
-  expect(await browser.list(ALL)).toMatchObject({ keys: [{ key: 'a' }], locks: undefined });
   failures.set('locks', new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum'));
   await expect(browser.list(ALL)).rejects.toMatchObject({ code: 'OMNIKV_NO_QUORUM' });
 });

@@ -4,7 +4,6 @@ import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../../src/core/base/errors.js';
 import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
-import { MAX_FLUSHED_NATIVE_KEYS } from '../../../src/core/base/limits.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,
@@ -228,46 +227,6 @@ describe('many keys', () => {
     } while (cursor !== '0');
     cluster.world.start(leader);
     expect([pageCount > 1, seen]).toEqual([true, new Set(keys)]);
-  });
-
-  /** The running nodes have not seen the third, so they cannot raise the level for an atomic flush. */
-  async function startBeforeLevel5() {
-    const own = new SimulatedCluster('flush in parts', { segmentBytes: 4 << 20 });
-    gateway = own.startGateway();
-    redis = gateway.connect();
-    await redis.run('DEL k0');
-    for (const pid of [1, 2, 3]) own.world.kill(pid);
-    for (const pid of [1, 2]) own.world.start(pid);
-  }
-
-  test('are reported as partly deleted if a flush in parts stops halfway', async () => {
-    await startBeforeLevel5();
-    await redis.run([
-      'MSET',
-      ...range(MAX_FLUSHED_NATIVE_KEYS + 1).flatMap((at) => [`k${at}`, '']),
-    ]);
-    let count = 0;
-    gateway.intercept = ({ kind }) =>
-      kind === 'delete' && ++count === 2
-        ? new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum')
-        : undefined;
-    expect(await redis.run('FLUSHDB')).toEqual([
-      '-ERR omnikv deleted 1024 keys and then stopped: no quorum',
-    ]);
-    expect(await redis.run('FLUSHDB', 'DBSIZE')).toEqual(['+OK', 0]);
-  });
-
-  test('are reported as deleted if only the last step of a flush in parts fails', async () => {
-    await startBeforeLevel5();
-    const count = MAX_FLUSHED_NATIVE_KEYS + 1;
-    await redis.run(['MSET', ...range(count).flatMap((at) => [`k${at}`, ''])]);
-    gateway.intercept = ({ kind }) =>
-      kind === 'redis' && gateway.requests.some((earlier) => earlier.kind === 'delete')
-        ? new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum')
-        : undefined;
-    expect(await redis.run('FLUSHDB')).toEqual([
-      `-ERR omnikv deleted ${count} keys and then stopped: no quorum`,
-    ]);
   });
 });
 

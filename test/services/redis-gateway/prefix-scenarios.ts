@@ -1,13 +1,10 @@
 /** What holds for several prefixes. The tests and the mutants share these scenarios. */
 
 import assert from 'node:assert/strict';
-import { createHash } from 'node:crypto';
 
 import { limitedTo } from '../../../src/core/logic/kv/model/access.js';
 import { commonPrefixes } from '../../../src/core/logic/kv/model/prefixes.js';
 import { levelOf } from '../../../src/core/logic/kv/operations/index.js';
-import { lastAnswerOf } from '../../../src/core/logic/redis-commands/batch/answers.js';
-import { commandUnit, GATEWAY } from '../../../src/core/services/redis-gateway/model/units.js';
 import { SimulatedCluster } from './simulated-gateway.js';
 
 export const SHOP = limitedTo(['shop:', 'café:', 'cart:']);
@@ -44,21 +41,6 @@ export async function getsEachEventOfItsPrefixesOnce(): Promise<void> {
     cache.messages.flatMap((message) => message[1]),
     keys,
   );
-}
-
-export async function deniesTheLoginOfAnOlderGateway(): Promise<void> {
-  const cluster = new SimulatedCluster('prefixes');
-  const gateway = cluster.startGateway();
-  const logIn = async (auth: string) => {
-    const [, name, password] = auth.split(' ');
-    const hash = createHash('sha256').update(password!).digest('hex');
-    const unit = commandUnit(['omnikv.login', name!, hash], GATEWAY);
-    return lastAnswerOf((await cluster.until(gateway.gateway.batcher.execute(unit, true))).result);
-  };
-  const several = await gateway.addUser('shop', SHOP);
-  assert.match(((await logIn(several)) as Error).message, /^NOPERM .*0\.6\.0/);
-  assert.equal(await logIn(`${several}-wrong`), null);
-  assert.ok(Array.isArray(await logIn(await gateway.addUser('bank', { prefix: 'bank:' }))));
 }
 
 export function needsLevel7(): void {

@@ -24,7 +24,6 @@ describe('a user with several prefixes', () => {
     'gets each event and invalidation of its keys once, and no other',
     scenarios.getsEachEventOfItsPrefixesOnce,
   );
-  it('cannot log in at an older gateway', scenarios.deniesTheLoginOfAnOlderGateway);
   it('needs feature level 7', scenarios.needsLevel7);
   it('has only the names that its gateway has too', scenarios.hasOnlyWhatItsGatewayHasToo);
 

@@ -51,11 +51,10 @@ describe('a script', () => {
     expect(await there.run(['SCRIPT', 'EXISTS', ...sha1s])).toEqual([[1, 1, 0]]);
   });
 
-  test('above 1 MiB is shared without raising the feature level', async () => {
+  test('above 1 MiB is shared', async () => {
     const body = `return 5 --${'x'.repeat(1_100_000)}`;
     await here.run(load(body));
     expect(await there.run(call(body))).toEqual([5]);
-    expect(cluster.world.node(cluster.leader!).stateMachine.level).toBe(4);
   });
 
   test('is flushed on all gateways, and can be loaded again at once', async () => {
@@ -100,7 +99,7 @@ describe('a script', () => {
   });
 });
 
-test("an application's start raises no feature level, and leaves the log idle after its end", async () => {
+test("an application's start leaves the log idle after its end", async () => {
   const replies = await here.run(
     'HELLO 3 SETNAME worker',
     'CLIENT TRACKING ON OPTIN',
@@ -119,7 +118,7 @@ test("an application's start raises no feature level, and leaves the log idle af
   const { stateMachine } = cluster.world.node(cluster.leader!);
   const { appliedIdx } = stateMachine;
   await cluster.pass(6_000);
-  expect([stateMachine.level, stateMachine.appliedIdx]).toEqual([4, appliedIdx]);
+  expect(stateMachine.appliedIdx).toBe(appliedIdx);
 });
 
 describe('CLIENT LIST', () => {

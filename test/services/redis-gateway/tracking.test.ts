@@ -379,9 +379,9 @@ describe('a gateway that may have missed a change names the keys that were read'
     expect(await invalidated(client, REDIS_TRACKING_LEASE_MS + 500)).toEqual(['k']);
   });
 
-  it('when its node runs an earlier release', async () => {
+  it('when its node rejects the poll for events', async () => {
     gateway.intercept = ({ kind }) =>
-      kind === 'redisEvents' ? new OmnikvError('OMNIKV_UPGRADE_PENDING', 'too old') : undefined;
+      kind === 'redisEvents' ? new OmnikvError('OMNIKV_PROTOCOL', 'a malformed poll') : undefined;
     const client = await tracking();
     await client.run('GET k');
     expect(await invalidated(client)).toEqual(['k']);

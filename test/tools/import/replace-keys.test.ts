@@ -4,7 +4,7 @@ import { sweep } from '../../support/sweep.js';
 import { FAULTS } from './disturbed-cluster.js';
 import { ENDINGS, runAtEachStep } from './interrupted-replacement.js';
 
-const MIN_STEP_COUNT = 25;
+const MIN_STEP_COUNT = 24;
 
 describe.each(FAULTS)('a replacement with the fault %s', (fault) => {
   it.each(ENDINGS)(

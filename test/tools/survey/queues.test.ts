@@ -3,10 +3,8 @@
 import { deflateSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { queuesToJson, renderQueues } from '../../../src/cli/operations/queue-report.js';
-import { RejectionError } from '../../../src/core/logic/redis-commands/batch/answers.js';
 import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';
-import { unknownCommand } from '../../../src/core/logic/redis-commands/model/signature.js';
 import { QueueTrends } from '../../../src/core/services/dashboard/queue-trends.js';
 import { openKey } from '../../../src/core/services/dashboard/redis-keys.js';
 import { ALL_DATABASES, clusterExchange } from '../../../src/core/tools/redis-transfer/index.js';
@@ -343,14 +341,6 @@ it('the overview finds a new queue, follows it down to 0, and forgets it later',
     { waitingCount: 0, change, parts: [{ count: 0, change }] },
   ]);
   expect(await readAt(700_000)).toEqual([]);
-});
-
-it('the overview does not take an older leader for one without queues', async () => {
-  const trends = new QueueTrends(
-    (_db, [args]) => Promise.resolve([new RejectionError(`ERR ${unknownCommand(args!)}`)]),
-    () => 0,
-  );
-  expect(await trends.read()).toBeUndefined();
 });
 
 it('the command shows the change per second, escapes names, and hides bookkeeping', async () => {

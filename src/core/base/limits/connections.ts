@@ -8,7 +8,7 @@ export const MAX_RECORD_BYTES = 16 * MiB;
 /** The largest frame between a client and a node, in either direction (N5). */
 export const MAX_CLIENT_FRAME_BYTES = 2 * MiB;
 /**
- * From protocol 10 on, a frame may be this large for a batch of Redis commands or for its answer,
+ * A frame may be this large for a batch of Redis commands or for its answer,
  * and a connection buffers two such answers besides the usual amount.
  */
 export const MAX_REDIS_FRAME_BYTES = 8 * MiB;

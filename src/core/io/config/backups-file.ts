@@ -14,10 +14,10 @@ import { parseJson } from '../../base/json.js';
 import type { FileSystem } from '../platform/ports/index.js';
 
 export const BACKUPS_FILE = 'backups.json';
-/** The id under which the reports of all archivers before protocol 13 are kept. */
+/** The id of an archive without a valid name, such as the only one in a file of 0.5.0. */
 export const UNNAMED_ARCHIVE = 'unnamed';
 
-/** Release 0.5.0 has these fields at the top of the file, for its only archive. */
+/** A file of 0.5.0 has these fields at its top, as in `test/compat/releases/da5c3d9a/cluster`. */
 const REPORT = {
   /** When the archive last had every write. */
   archive: z.optional(z.int()),
@@ -94,12 +94,6 @@ export function formatLatestFile(reports: BackupReports, superseded: Uint8Array)
   return JSON.stringify({ ...reports, supersedes: crc32(superseded) });
 }
 
-/** The report of `worst` is repeated at the top, where a node finds it after a rollback to 0.5.0. */
-export function formatBackupsFile(
-  reports: BackupReports,
-  worst: StoredArchive | undefined,
-): string {
-  const { archive, reportedAtMs, windowStartMs, gapCount, error }: Partial<StoredArchive> =
-    worst ?? {};
-  return JSON.stringify({ archive, reportedAtMs, windowStartMs, gapCount, error, ...reports });
+export function formatBackupsFile(reports: BackupReports): string {
+  return JSON.stringify(reports);
 }

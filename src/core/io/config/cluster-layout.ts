@@ -71,7 +71,7 @@ export class ClusterLayout {
   readonly redisRunFile: string;
   /** The running gateway rewrites this file with its state and its counters. */
   readonly redisReportFile: string;
-  /** Release 0.6.0 and earlier ones write and read the report here. */
+  /** Release 0.6.0 and earlier ones may have left their report here. It is only removed. */
   readonly legacyRedisReportFile: string;
   readonly redisLogFile: string;
   /** The base name of the gateway's socket, run files and log. */

@@ -97,7 +97,7 @@ export const PORT_SERVICES = {
       rejection: ({ kind }) => (kind === 'invited' ? undefined : kind),
     },
   }),
-  /** Invites a member with damaged data to replace itself (M25). Release 0.5.0 rejects the name. */
+  /** Invites a member with damaged data to replace itself (M25). */
   damage: row({
     name: 'damaged',
     caller: 'token',

@@ -241,7 +241,7 @@ function checkReply(
   if (reply.version < hello.lowestVersion || reply.version > hello.highestVersion) {
     return { kind: 'protocolError', detail: `protocol version ${reply.version} was not offered` };
   }
-  // An older node, or one that joined later, reports no membership and is not checked.
+  // A node that joined later reports no membership and is not checked.
   const theirs = reply.membership ?? membership;
   const difference = membership && theirs && differenceOf(membership, theirs);
   if (difference === undefined) return reply;

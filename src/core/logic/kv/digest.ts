@@ -97,8 +97,8 @@ export class Digest {
       case 'overflow':
         return;
       default:
-        // All other replies are hashed by their encoding. The cases above must hash as they do on
-        // older nodes.
+        // All other replies are hashed by their encoding. The cases above must hash as they did in
+        // 0.1.0, whose digest is in `test/fixtures/log-0.1.0.txt`.
         this.encoded(operationReply, reply);
     }
   }

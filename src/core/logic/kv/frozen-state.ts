@@ -35,8 +35,7 @@ export interface StateHead {
    */
   readonly configuration: Configuration | undefined;
   /**
-   * Absent at feature level 1, the log's original format, whose snapshots must stay readable by
-   * older nodes (O10).
+   * Absent at feature level 1, the log's original format, whose snapshots keep their bytes (O10).
    */
   readonly coordination?: Coordination | undefined;
   /** Absent while the access state is `NO_ACCESS`. */

@@ -3,7 +3,8 @@
  *
  * Only a restore writes the list. It is a stored setting, so nodes that join later know it too. Its
  * value has one `CLUSTER_ID:UNIX_MS` for each cluster, separated by commas, the latest first. A
- * second setting has their contacts, as a JSON object by cluster id. Release 0.6.0 wrote none.
+ * second setting has their contacts, as a JSON object by cluster id. Release 0.6.0 wrote none
+ * (`test/fixtures/level-7/node1`).
  */
 
 import type { RedisData } from './redis/redis-data.js';

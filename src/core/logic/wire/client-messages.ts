@@ -21,7 +21,7 @@ import type { Ticket, TicketState } from '../kv/model/ticket.js';
 
 export type Consistency = 'linearizable' | 'local';
 
-export const BACKUP_KINDS = ['file', 'archive'] as const;
+export const BACKUP_KINDS = ['file'] as const;
 export type BackupKind = (typeof BACKUP_KINDS)[number];
 
 export type { ClientCommand, ScanRange };
@@ -86,8 +86,6 @@ export type ClientRequestBody =
    */
   | { readonly kind: 'logPage'; readonly fromIdx: number; readonly toIdx: number }
   /** Tells the node what the archive can restore, and which entries it still needs (Y2). */
-  | { readonly kind: 'archiveReport'; readonly report: ArchiveReport }
-  /** Like `archiveReport`, for one of several archives (Y38). */
   | {
       readonly kind: 'namedArchiveReport';
       readonly name: ArchiveName;
@@ -104,7 +102,6 @@ export type ClientRequestBody =
   /** Follows a `gatewayReport`, with the number of assertions that have failed in that gateway. */
   | { readonly kind: 'gatewayAssertions'; readonly notice: AssertionNotice }
   /** A gateway's busiest clients. */
-  | { readonly kind: 'gatewayClients'; readonly notice: TrafficNotice }
   | { readonly kind: 'gatewayConnections'; readonly notice: TrafficNotice }
   /** Tells the node that an archiver is stopping because an assertion has failed (Y15). */
   | { readonly kind: 'archiveAssertion' }
@@ -161,7 +158,7 @@ export type ClientRequestBody =
       readonly waitMs: number;
       readonly wantsKeys: boolean;
       readonly wantsMessages: boolean;
-      /** From protocol 11 on: the keys include every change, and the messages include notifications. */
+      /** The keys include every change, and the messages include notifications. */
       readonly isExtended?: true;
     }
   /**

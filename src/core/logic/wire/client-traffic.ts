@@ -1,6 +1,6 @@
-/** The busiest Redis clients, as gateways report them in the requests `gatewayConnections` and `gatewayClients`. */
+/** The busiest Redis clients, as gateways report them in the request `gatewayConnections`. */
 
-import { list, optional, record, text, uint, type Field } from '../../base/codec/fields.js';
+import { list, optional, record, text, uint } from '../../base/codec/fields.js';
 import { REPORTED_BUSY_CLIENTS } from '../../base/limits.js';
 
 /** A longer name of a client is cut off. */
@@ -16,7 +16,6 @@ export interface ClientTraffic {
   readonly commandsPerSecond: number;
   readonly inputBytesPerSecond: number;
   readonly outputBytesPerSecond: number;
-  /** Absent if the gateway or the node is of 0.6.0. */
   readonly busiest?: BusyConnection | undefined;
 }
 
@@ -62,19 +61,13 @@ const busiest = record<BusyConnection>({
   keyPrefix: text(MAX_CLIENT_LABEL_BYTES, 'key prefix'),
 });
 
-function noticeOf(client: Field<ClientTraffic>): Field<TrafficNotice> {
-  return record<TrafficNotice>({
-    gateway: text(300, 'gateway'),
-    clients: list(client, REPORTED_BUSY_CLIENTS),
-  });
-}
-
-/** The body of `gatewayClients`, which omits the busiest connections. */
-export const trafficNotice = noticeOf(record<Omit<ClientTraffic, 'busiest'>>(CLIENT_FIELDS));
-
-export const connectionsNotice = noticeOf(
-  record<ClientTraffic>({ ...CLIENT_FIELDS, busiest: optional(busiest) }),
-);
+export const connectionsNotice = record<TrafficNotice>({
+  gateway: text(300, 'gateway'),
+  clients: list(
+    record<ClientTraffic>({ ...CLIENT_FIELDS, busiest: optional(busiest) }),
+    REPORTED_BUSY_CLIENTS,
+  ),
+});
 
 /**
  * Returns up to `count` clients, those with the most commands first. The client with the most bytes

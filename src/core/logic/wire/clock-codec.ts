@@ -7,8 +7,6 @@
  *     query:  2 | query id
  *     report: 3 | 0, or 1 | ballot | log time | age | is live | cover; then the query id
  *     cover:  decided index | 0, or 1 | log time | Unix time
- *
- * The query id is absent before protocol 15.
  */
 
 import { bool, oneOf, optional, record, uint, type Field } from '../../base/codec/fields.js';
@@ -42,11 +40,11 @@ export type ClockMessage =
   /** `isServing` is false while the log may still lack the time of an outage. */
   | { readonly kind: 'clockNotice'; readonly reading: LeaderReading; readonly isServing: boolean }
   /** The report repeats the id of its query, which only the query's sender can interpret. */
-  | { readonly kind: 'clockQuery'; readonly queryId?: number | undefined }
+  | { readonly kind: 'clockQuery'; readonly queryId: number }
   | {
       readonly kind: 'clockReport';
       readonly reading: AgedReading | undefined;
-      readonly queryId?: number | undefined;
+      readonly queryId: number;
     };
 
 export function isClockMessage(message: { readonly kind: string }): message is ClockMessage {
@@ -74,7 +72,7 @@ export const clockMessageField: Field<ClockMessage> = {
       return;
     }
     if (message.kind === 'clockReport') agedReading.write(writer, message.reading);
-    if (message.queryId !== undefined) writer.uint(message.queryId);
+    writer.uint(message.queryId);
   },
   read: (reader) => {
     const name = kind.read(reader);
@@ -83,6 +81,6 @@ export const clockMessageField: Field<ClockMessage> = {
     }
     const message =
       name === 'clockQuery' ? { kind: name } : { kind: name, reading: agedReading.read(reader) };
-    return reader.remainingBytes === 0 ? message : { ...message, queryId: reader.uint() };
+    return { ...message, queryId: reader.uint() };
   },
 };

@@ -36,19 +36,18 @@ export interface NodeStatus {
   readonly uptimeMs: number;
   /** The version of omnikv that the node runs. */
   readonly version: string;
-  /** The highest feature level that this version supports. Absent before protocol 13. */
-  readonly highestLevel?: number | undefined;
+  /** The highest feature level that this version supports. */
+  readonly highestLevel: number;
   readonly links: Readonly<Record<string, LinkStatus>>;
   /**
    * The digest of the configuration file at startup. If the file's digest differs now, it has been
    * edited since.
    */
   readonly configDigest: string;
-  /** Absent if the node has no zone, and before protocol 13. */
+  /** Absent if the node has no zone. */
   readonly zone?: string | undefined;
-  /** Absent before protocol 13. */
-  readonly leaderPriority?: number | undefined;
-  /** The zone that the node's `--leader-zone` names. Absent up to version 0.6.0. */
+  readonly leaderPriority: number;
+  /** The zone that the node's `--leader-zone` names. */
   readonly leaderZone?: string | undefined;
   /** Present if this node leads although an answering peer has a higher priority. */
   readonly preferredLeader?: PreferredLeader | undefined;
@@ -70,21 +69,19 @@ export interface NodeStatus {
   readonly fetched?: number | null;
   /** Set while the node waits for enough disk space to fetch a snapshot of this size (X13). */
   readonly noRoomForBytes?: number;
-  /**
-   * True while the node loads a snapshot that ends at `appliedIdx`. Older nodes omit this field.
-   */
-  readonly isLoading?: boolean;
+  /** True while the node loads a snapshot that ends at `appliedIdx`. */
+  readonly isLoading: boolean;
   /** What the node recovered from disk at startup, or null if its storage was new. */
   readonly recovered: RecoveredStatus | null;
-  /** Absent while a snapshot loads, and on nodes before protocol version 8. */
+  /** Absent while a snapshot loads. */
   readonly store?: StoreStatus | undefined;
-  /** Null if the cluster has no archive. Absent while a snapshot loads, and before protocol 12. */
+  /** Null if the cluster has no archive. Absent while a snapshot loads. */
   readonly archive?: ArchiveStatus | null | undefined;
   /** The last flush whose earlier state the node has kept. Absent if it may have been undone. */
   readonly undoableFlush?: UndoableFlush | undefined;
-  /** Present while the node has heard no leader with a quorum. Absent before protocol 13. */
+  /** Present while the node has heard no leader with a quorum. */
   readonly withoutQuorum?: WithoutQuorum | undefined;
-  /** The age of the last backup file. Absent if the node knows of none, and before protocol 15. */
+  /** The age of the last backup file. Absent if the node knows of none. */
   readonly backupFileAgeMs?: number | undefined;
   /** True if the disk is nearly full, so that new writes are rejected (D19). */
   readonly isDiskFull: boolean;
@@ -94,51 +91,51 @@ export interface NodeStatus {
   readonly damagedPeers?: readonly number[] | undefined;
   /** Absent if the node's directory neither runs nor configures a gateway. */
   readonly redis?: GatewayStatus | undefined;
-  /** Absent before protocol 12, and for a credential with a prefix. */
+  /** Absent for a credential with a prefix. */
   readonly reportedGateways?: readonly ReportedGateway[] | undefined;
-  /** Absent before protocol 13. A credential with a prefix sees only its own gateways (G90). */
-  readonly clientTraffic?: readonly ReportedTraffic[] | undefined;
-  /** The assertions that have failed since the node started (G76). Older nodes omit this field. */
-  readonly assertionFailureCount?: number;
+  /** A credential with a prefix sees only its own gateways (G90). */
+  readonly clientTraffic: readonly ReportedTraffic[];
+  /** The assertions that have failed since the node started (G76). */
+  readonly assertionFailureCount: number;
   /** Absent if there is nothing to say about the certificate authority. */
   readonly authority?: AuthorityStatus | undefined;
   /** The ids of the clusters that a restore has replaced by this one. Absent if there are none. */
   readonly predecessors?: readonly string[] | undefined;
-  /** The predecessors whose nodes retire when they reach this node (N63). Absent in 0.6.0. */
+  /** The predecessors whose nodes retire when they reach this node (N63). */
   readonly retires?: readonly string[] | undefined;
-  /** What an operator should know about. Absent up to version 0.6.0. */
-  readonly conditions?: readonly NodeCondition[];
-  /** One sentence for each of `conditions`, in the same order. Absent in the earliest versions. */
-  readonly warnings?: readonly string[];
+  /** What an operator should know about. */
+  readonly conditions: readonly NodeCondition[];
+  /** One sentence for each of `conditions`, in the same order. */
+  readonly warnings: readonly string[];
   /**
    * The last measurement of the data disk. It counts as full when free space is below the reserve.
    */
   readonly disk?: DiskSpace;
-  /** @internal How long ago the last finished check of the data files began. Release 0.8.0 omits it. */
+  /** @internal How long ago the last finished check of the data files began. */
   readonly fileCheckAgeMs?: number | undefined;
   /** @internal Grows while the thorough check before a stop makes progress. */
   readonly rereadSegmentCount?: number | undefined;
   /** @internal Set while the node reads a data file that another program has changed. */
   readonly isVerifyingChange?: true | undefined;
-  /** The resident memory of the process. Older nodes omit this field. */
-  readonly memoryBytes?: number;
+  /** The resident memory of the process. */
+  readonly memoryBytes: number;
   /** The memory that the data takes and may take, of the heap or in all, whichever is fuller (R12). */
   readonly memory?: { readonly usedBytes: number; readonly budgetBytes: number } | undefined;
   /** The fault that is injected into this node's disk. */
   readonly diskFault?: DiskFault | undefined;
   /** The event loop delay during the last minute (R8). */
   readonly loopDelay?: { readonly p99Ms: number; readonly maxMs: number };
-  /** What is wrong with the node's disk or CPU. Older nodes omit this field. */
-  readonly symptoms?: readonly Symptom[];
+  /** What is wrong with the node's disk or CPU. */
+  readonly symptoms: readonly Symptom[];
   /**
    * A hash of the state at `appliedIdx`, reported only for small states, and not always by a busy
    * node. It is equal on all nodes with the same applied index, whatever their version.
    */
   readonly digest?: string;
-  /** The digests of recent snapshots. Older nodes omit this field. */
+  /** The digests of recent snapshots. Absent for a credential with a prefix. */
   readonly snapshotDigests?: SnapshotDigestsStatus;
-  /** The snapshot covers all entries below this index; 0 if there is none. Older nodes omit it. */
-  readonly snapshotIdx?: number;
+  /** The snapshot covers all entries below this index; 0 if there is none. */
+  readonly snapshotIdx: number;
 }
 
 /** Why a peer with a higher priority does not lead yet. */
@@ -200,20 +197,18 @@ export interface LinkStatus {
   readonly acceptedIdx?: number;
   /** True if the peer answered the last complete heartbeat round, so both directions work. */
   readonly isHeard?: boolean;
-  /** How long the peer has answered no heartbeat. Absent below a second, and on older nodes. */
+  /** How long the peer has answered no heartbeat. Absent below a second. */
   readonly silentForMs?: number;
-  /** The same for a follower that answers heartbeats, but acknowledges no entry of this leader. */
-  readonly unacknowledgedForMs?: number;
   /**
    * How long no omnikv node, trusted or not, has answered at the peer's address. It is at most the
-   * node's uptime. Absent before protocol 13.
+   * node's uptime.
    */
   readonly absentForMs?: number;
   /** The peer's reply in the last complete heartbeat round. Absent if it sent none. */
   readonly heartbeat?: HeartbeatStatus;
   /** The fault that is injected into the frames that this node sends to the peer. */
   readonly fault?: LinkFault;
-  /** Present while the node dials the peer over TCP without success. Older nodes omit it. */
+  /** Present while the node dials the peer over TCP without success. */
   readonly dial?: DialStatus;
   /** Absent unless the peer is heard. Over a Unix socket it is rounded down to whole ticks. */
   readonly roundTripMs?: number | undefined;
@@ -260,7 +255,7 @@ export interface StoreStatus {
   readonly longPollCount: number;
   readonly usedBytes: number;
   readonly quotaBytes: number | null;
-  /** The policy of each database that evicts, by its number. Absent before version 0.4.0. */
+  /** The policy of each database that evicts, by its number. */
   readonly eviction?: Readonly<Record<string, string>> | undefined;
   /** The part of `usedBytes` that these policies may evict. */
   readonly evictableBytes?: number | undefined;
@@ -284,7 +279,6 @@ export interface UndoableFlush {
 export interface GatewayReport {
   /** `waiting` means that the listen address does not exist yet. */
   readonly state: 'ready' | 'noQuorum' | 'waiting';
-  /** Older gateways omit this field. */
   readonly version?: string | undefined;
   readonly osPid: number;
   readonly atEpochMs: number;
@@ -294,10 +288,10 @@ export interface GatewayReport {
   readonly maxClientCount: number;
   readonly blockedCount: number;
   readonly commandCount: number;
-  /** The rate since the previous report. Older gateways omit this field. */
+  /** The rate since the previous report. */
   readonly commandsPerSecond?: number | undefined;
   readonly errorCount: number;
-  /** Older gateways omit this field. Over the network it travels in an `AssertionNotice`. */
+  /** Over the network it travels in an `AssertionNotice`. */
   readonly assertionFailureCount?: number | undefined;
   readonly failedLoginCount: number;
   readonly rejectedConnectionCount: number;
@@ -341,7 +335,7 @@ export interface GatewayNotice {
   readonly report: GatewayReport | undefined;
 }
 
-/** Completes the `GatewayNotice` of the same host and place, whose fields protocol 12 has fixed. */
+/** Completes the `GatewayNotice` of the same host and place. */
 export interface AssertionNotice extends Pick<GatewayNotice, 'host' | 'place'> {
   readonly failureCount: number;
 }
@@ -356,7 +350,7 @@ export interface ReportedGateway extends GatewayStatus {
 
 /** The last `ArchiveReport` of one archive, as of now. What the node was never told is null. */
 export interface ReportedArchive {
-  /** `unnamed` for the reports of archivers before protocol 13, which have no location. */
+  /** `unnamed` for a report that 0.5.0 or an earlier release stored, which has no location. */
   readonly id: string;
   readonly ageMs: number | null;
   readonly reportAgeMs: number;
@@ -370,9 +364,9 @@ export interface ReportedArchive {
   readonly outdatedPlaces?: readonly string[] | undefined;
   /** Whether it is on the same file system as a node. Absent for a bucket, and if the archiver cannot tell. */
   readonly sharesDisk?: boolean | undefined;
-  /** The archive has the entry at this index. Nodes before release 0.8.0 omit it. */
+  /** The archive has the entry at this index. */
   readonly keepFromIdx?: number | undefined;
-  /** The ids of its latest histories, which identify a copy. Omitted like `keepFromIdx`. */
+  /** The ids of its latest histories, which identify a copy. */
   readonly histories?: readonly string[] | undefined;
 }
 
@@ -385,17 +379,17 @@ export interface ArchiveStatus {
   readonly windowStartMs: number | null;
   readonly gapCount: number | null;
   readonly error: string | null;
-  /** Whether an archiver of a release before the node's own reports. Absent before protocol 13. */
+  /** Whether an archiver of a release before the node's own reports. */
   readonly isArchiverOlder?: boolean | undefined;
-  /** The archivers that have stopped at a failed assertion since the node started. Older nodes omit it. */
+  /** The archivers that have stopped at a failed assertion since the node started. */
   readonly assertionFailureCount?: number;
   /** The compacted log that the node keeps for the archive. */
   readonly keptBytes: number;
   /** Set by a command, if the reports come only from nodes without a quorum and may be old (Y18). */
   readonly isStale?: true;
-  /** Absent before protocol 13, until an archiver has reported it, and for a credential with a prefix. */
+  /** Absent until an archiver has reported it, and for a credential with a prefix. */
   readonly location?: ArchiveLocation | undefined;
-  /** Every archive, the worst one first. Absent before protocol 13. */
+  /** Every archive, the worst one first. */
   readonly archives?: readonly ReportedArchive[] | undefined;
 }
 

@@ -76,7 +76,11 @@ const ticket = record<Ticket>({
   expiry: { write: writeExpiry, read: readExpiry },
 });
 const MAGIC = Uint8Array.from('OMNIKVSN', (letter) => letter.charCodeAt(0));
-/** A state of feature level 1 is still written as version 1, which older nodes read (O10). */
+/**
+ * A state is written in the version of its feature level, so that its digest equals that of a node of
+ * any release (O10). `test/compat/releases/220eb36/state.backup` has version 1, and the folders
+ * `test/fixtures/level-2` and following have the later ones.
+ */
 const BASE_VERSION = 1;
 const COORDINATION_VERSION = 2;
 /** Only a cluster that uses the network has access state, and so needs this version. */
@@ -429,7 +433,7 @@ function readHead(reader: ByteReader): SnapshotHead {
     evictedIdx: reader.uint() - 1,
     rowCount: reader.uint(),
     firstFreeRow: reader.uint() - 1,
-    // Snapshots from older versions end before this field.
+    // The earliest snapshots end before this field.
     configuration: reader.remainingBytes === 0 ? undefined : optionalConfiguration.read(reader),
     ...(version >= COORDINATION_VERSION && { coordination: coordination.read(reader) }),
     ...(version >= RECOVERY_VERSION && { replayWork: reader.uint() || undefined }),

@@ -76,7 +76,7 @@ export async function enrolOnce(enrolment: Enrolment, signal: AbortSignal): Prom
       if (!(error instanceof OmnikvError) || FINAL.has(error.code)) throw error;
       reasons.push(
         error.code === 'OMNIKV_CERTIFICATE'
-          ? `${formatEndpoint(endpoint)} has another token, has no data yet, runs without --members, or is older than 0.6.0`
+          ? `${formatEndpoint(endpoint)} has another token, has no data yet, or runs without --members`
           : error.message,
       );
     }

@@ -236,7 +236,6 @@ async function poll(client: Client): Promise<Contact> {
   } catch (error) {
     return { kind: isLockout(error) ? 'lockedOut' : 'noQuorum' };
   }
-  // An older cluster rejects this request, and never rotates.
   const status = await client.send({ kind: 'renewalStatus' }).catch(() => undefined);
   return { kind: 'quorum', phaseIdx: status?.phaseIdx ?? 0, isAwaited: status?.isAwaited === true };
 }

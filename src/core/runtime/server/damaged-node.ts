@@ -138,7 +138,7 @@ export class DamagedNode implements LiveNode {
   }
 }
 
-function lacksFiles({ conditions = [] }: NodeStatus): boolean {
+function lacksFiles({ conditions }: NodeStatus): boolean {
   return conditions.some((condition) => {
     const isStuck = condition.kind === 'filesDeleted' && condition.obstacle !== undefined;
     return isStuck || condition.kind === 'filesDamaged';

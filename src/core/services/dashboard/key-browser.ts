@@ -93,16 +93,15 @@ export class KeyBrowser {
       : { items: [], hasMore: false };
     const [keys, tickets, redis] = await Promise.all([
       this.#withTtls(items),
-      ifSupported(client.send({ kind: 'locks', prefix, consistency }, SEND_OPTIONS)),
+      client.send({ kind: 'locks', prefix, consistency }, SEND_OPTIONS),
       this.#redisKeys(query),
     ]);
-    const locks =
-      tickets && locksOf(tickets).filter(({ name }) => glob?.matches(bytesOfText(name)) ?? true);
+    const locks = locksOf(tickets).filter(({ name }) => glob?.matches(bytesOfText(name)) ?? true);
     return {
       keys,
       next: hasMore ? items.at(-1)?.key : undefined,
-      locks: locks?.slice(0, MAX_LOCKS),
-      hasMoreLocks: tickets?.hasMore === true || (locks?.length ?? 0) > MAX_LOCKS,
+      locks: locks.slice(0, MAX_LOCKS),
+      hasMoreLocks: tickets.hasMore || locks.length > MAX_LOCKS,
       redis,
     };
   }
@@ -111,7 +110,7 @@ export class KeyBrowser {
     if (query.only === 'native') return { keys: [], next: undefined };
     try {
       const exchange = clusterExchange(this.#options.client, SEND_OPTIONS);
-      return await ifSupported(listRedisKeys(exchange, query, this.#costlyKeys));
+      return await listRedisKeys(exchange, query, this.#costlyKeys);
     } catch (error) {
       if (!(error instanceof RejectionError)) throw error;
       if (error.code === 'NOPERM') return undefined;
@@ -134,22 +133,12 @@ export class KeyBrowser {
     if (items.length === 0) return [];
     const keys = items.map(({ key }) => key);
     const request = { kind: 'getMany', keys, consistency, omitsValues: true } as const;
-    const current = await ifSupported(this.#options.client.send(request, SEND_OPTIONS));
+    const current = await this.#options.client.send(request, SEND_OPTIONS);
     return items.flatMap(({ key, value, version }, index) => {
-      const found = current?.found[index];
-      if (current !== undefined && found === undefined) return [];
-      return [{ key, value: previewOf(value), version, ttlMs: found?.ttlMs }];
+      const found = current.found[index];
+      if (found === undefined) return [];
+      return [{ key, value: previewOf(value), version, ttlMs: found.ttlMs }];
     });
-  }
-}
-
-/** Resolves with undefined if the node is too old to know the request. */
-async function ifSupported<Response>(response: Promise<Response>): Promise<Response | undefined> {
-  try {
-    return await response;
-  } catch (error) {
-    if (error instanceof OmnikvError && error.code === 'OMNIKV_UPGRADE_PENDING') return undefined;
-    throw error;
   }
 }
 

@@ -1,6 +1,5 @@
 /** Repeats the search for queues while a page asks for them, and records how the first ones change. */
 
-import { errorIdOf } from '../../base/errors.js';
 import { ALL_DATABASES, type Exchange } from '../../tools/redis-transfer/index.js';
 import { backlogOf, QueueFinder, type Queue } from '../../tools/survey/index.js';
 import type { Point, QueueListing, QueueRow } from './key-listing.js';
@@ -32,20 +31,15 @@ export class QueueTrends {
     this.#nowMs = nowMs;
   }
 
-  /** Returns undefined if the leader is too old to find queues. Calls must not overlap. */
-  async read(): Promise<QueueListing | undefined> {
-    try {
-      await this.#search();
-      const { queues, ...counts } = await this.#finder.read(SHOWN_QUEUES);
-      return {
-        ...counts,
-        isSearching: this.#dueMs === undefined,
-        rows: this.#record(queues),
-      };
-    } catch (error) {
-      if (errorIdOf(error) === 'OMNIKV_UPGRADE_PENDING') return undefined;
-      throw error;
-    }
+  /** Calls must not overlap. */
+  async read(): Promise<QueueListing> {
+    await this.#search();
+    const { queues, ...counts } = await this.#finder.read(SHOWN_QUEUES);
+    return {
+      ...counts,
+      isSearching: this.#dueMs === undefined,
+      rows: this.#record(queues),
+    };
   }
 
   async #search(): Promise<void> {

@@ -56,7 +56,7 @@ async function knownArchives(client: Sender, pids: readonly number[]): Promise<R
   return [...new Map(all.map((archive) => [archive.id, archive])).values()];
 }
 
-/** Returns the nodes that could not be told. A node before protocol 13 has nothing to forget. */
+/** Returns the nodes that could not be told. */
 async function drop(client: Sender, pids: readonly number[], id: string | undefined) {
   const tell = async (node: number): Promise<number[]> => {
     try {
@@ -64,7 +64,7 @@ async function drop(client: Sender, pids: readonly number[], id: string | undefi
       return [];
     } catch (error) {
       if (id !== undefined && errorIdOf(error) === 'OMNIKV_NOT_ALLOWED') throw error;
-      return errorIdOf(error) === 'OMNIKV_UPGRADE_PENDING' ? [] : [node];
+      return [node];
     }
   };
   return (await Promise.all(pids.map(tell))).flat();

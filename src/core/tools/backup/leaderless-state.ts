@@ -101,6 +101,6 @@ async function askMembers(client: Client, { deadlineMs, signal }: StateOptions):
   return { statuses, memberCount: answers.length };
 }
 
-function lacksFiles({ conditions = [] }: NodeStatus): boolean {
+function lacksFiles({ conditions }: NodeStatus): boolean {
   return conditions.some(({ kind }) => kind === 'filesDamaged' || kind === 'filesDeleted');
 }

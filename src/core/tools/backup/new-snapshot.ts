@@ -92,7 +92,7 @@ async function openUnlessBlocked(
   }
 }
 
-/** Resolves to undefined if the leader cannot send its state, as in release 0.8.0. */
+/** Resolves to undefined if the leader cannot send its state. */
 async function downloadMemory(
   client: Client,
   options: CallOptions,

@@ -4,7 +4,7 @@
  *
  * A recorder writes the beginning of each operation before it sends anything, so a file that ends
  * after any whole line is still a valid history. The form with one line per operation is easier to
- * write by hand.
+ * write by hand. `test/fixtures/history-1.ndjson` has the first version.
  */
 
 import { parseJson } from '../../base/json.js';

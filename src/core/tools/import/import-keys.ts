@@ -8,7 +8,6 @@ import type { Client } from '../../runtime/client/index.js';
 import {
   clusterExchange,
   errorOfRejection,
-  lacksRedisReads,
   RejectionError,
   type Exchange,
 } from '../redis-transfer/index.js';
@@ -158,7 +157,7 @@ async function compare(
   const { clock = Date.now, step } = options;
   const attempt = (keys: 'existing' | 'extra', search: () => Promise<KeyTally>) =>
     step('comparing', search).catch((error: unknown) => {
-      if (!(error instanceof RejectionError || lacksRedisReads(error))) throw error;
+      if (!(error instanceof RejectionError)) throw error;
       options.report({ kind: 'notCompared', keys, reason: reasonOf(error) });
       return undefined;
     });

@@ -1,6 +1,5 @@
 /** Runs Redis commands at a cluster's leader, without a gateway. */
 
-import { errorIdOf } from '../../base/errors.js';
 import { answerOf } from '../../logic/redis-commands/batch/answers.js';
 import { Client } from '../../runtime/client/client.js';
 import type { SendOptions } from '../../runtime/client/index.js';
@@ -36,11 +35,6 @@ export function clusterExchange(client: Sender, options: SendOptions): Exchange 
 export async function readAppliedIdx(client: Sender, options: SendOptions): Promise<number> {
   const batch = encodeBatch([unitOf(0, [['DBSIZE']], true)]);
   return decodeResults(await readWhole(client, batch, options)).sinceIdx;
-}
-
-/** Whether an exchange failed because the leader is older than Redis's data types, and so has none. */
-export function lacksRedisReads(error: unknown): boolean {
-  return errorIdOf(error) === 'OMNIKV_UPGRADE_PENDING';
 }
 
 /** Runs the units in order, each exactly once. A unit that fails does not stop the later ones. */

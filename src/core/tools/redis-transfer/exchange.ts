@@ -34,7 +34,7 @@ export function accepted<Value>(
   feature: string,
 ): Value {
   try {
-    return command.decode(answer, feature);
+    return command.decode(answer);
   } catch (error) {
     if (!(error instanceof RejectionError)) throw error;
     throw errorOfRejection(`the leader has rejected ${feature}`, error);

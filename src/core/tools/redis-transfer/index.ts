@@ -3,7 +3,6 @@
 export {
   clusterExchange,
   firstRedisCursor,
-  lacksRedisReads,
   readAppliedIdx,
   runWrites,
   unitOf,

@@ -1,7 +1,7 @@
 /** The leader turns absolute deadlines into TTLs by its own clock, so a copy of keys must use that clock too. */
 
 import type { Client, SendOptions } from '../../runtime/client/index.js';
-import { clusterExchange, lacksRedisReads } from './cluster-exchange.js';
+import { clusterExchange } from './cluster-exchange.js';
 import { readTime, RejectionError } from './exchange.js';
 
 /** Returns a Unix time in whole milliseconds. */
@@ -9,7 +9,7 @@ export type WallClock = () => number;
 
 /**
  * The result lags by the time that the reply took, so it calls no key expired too early. It is this
- * host's clock if the leader is too old to report its time, or rejects the command.
+ * host's clock if the leader rejects the command.
  */
 export async function readLeaderClock(
   client: Pick<Client, 'send'>,
@@ -20,7 +20,7 @@ export async function readLeaderClock(
     const readAtMs = performance.now();
     return () => leaderMs + Math.floor(performance.now() - readAtMs);
   } catch (error) {
-    if (lacksRedisReads(error) || (error as Error).cause instanceof RejectionError) return Date.now;
+    if ((error as Error).cause instanceof RejectionError) return Date.now;
     throw error;
   }
 }

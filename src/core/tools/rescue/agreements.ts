@@ -44,12 +44,6 @@ export async function collectAgreements(
 function explain(error: unknown, name: string): unknown {
   const code = errorIdOf(error);
   if (code === undefined) return error;
-  if (code === 'OMNIKV_UPGRADE_PENDING') {
-    return notRescued(
-      `${name} has survived too, and runs an older omnikv`,
-      'Stop that node for good, or restart it with this version. Then repeat the command.',
-    );
-  }
   if (code !== 'OMNIKV_NOT_RESCUED')
     return notRescued(`${name} has not agreed to the rescue: ${reasonOf(error)}`, again());
   return notRescued(

@@ -24,7 +24,7 @@ const KEYS_PER_STEP = 1_000;
 /** Removes as many names from the front of `keys` as the leader measures in one step. */
 async function measureFirst(reader: DatabaseReader, keys: ByteString[]): Promise<MeasuredKey[]> {
   const [answer] = await reader.callAll([HIDDEN.measureKeys.encode(keys)]);
-  const rows = HIDDEN.measureKeys.decode(answer, 'measuring keys');
+  const rows = HIDDEN.measureKeys.decode(answer);
   const found: MeasuredKey[] = [];
   for (const [at, key] of keys.splice(0, rows.length).entries()) {
     const row = rows[at];

@@ -45,7 +45,6 @@ interface Ranked {
   readonly queue?: JobQueue;
 }
 
-const FEATURE = 'finding queues';
 const MAX_KNOWN_KEYS = 5_000;
 const MAX_MEASURED_PARTS = 40;
 /** An empty list has no key. A queue that has drained stays listed for this long. */
@@ -95,7 +94,7 @@ export class QueueFinder {
     const db = this.#databases[search.at]!;
     const command = HIDDEN.findQueues.encode([search.cursor, this.#prefix]);
     const [answer] = await this.#exchange(db, [command]);
-    const { cursor, skippedKeyCount, keys } = HIDDEN.findQueues.decode(answer, FEATURE);
+    const { cursor, skippedKeyCount, keys } = HIDDEN.findQueues.decode(answer);
     for (const found of keys) this.#remember(db, found, search.number);
     search.cursor = cursor;
     search.skippedKeyCount += skippedKeyCount + this.#limit();
@@ -190,7 +189,7 @@ export class QueueFinder {
   async #measure(db: number, keys: readonly ByteString[]): Promise<void> {
     const [answer] = await this.#exchange(db, [HIDDEN.measureQueues.encode([...keys])]);
     const searchNumber = this.#search.number;
-    const existing = HIDDEN.measureQueues.decode(answer, FEATURE);
+    const existing = HIDDEN.measureQueues.decode(answer);
     const byKey = new Map(existing.map((found) => [found.key, found]));
     for (const key of keys) {
       const id = idOf(db, key);

@@ -23,7 +23,7 @@ const PROGRESS = z.object({
 
 export type Progress = z.infer<typeof PROGRESS>;
 
-/** Returns the stored record, which is empty at first. Throws OMNIKV_UPGRADE_PENDING if the leader is too old. */
+/** Returns the stored record, which is empty at first. */
 export async function readProgress(client: Client, id: string): Promise<string> {
   const [answer] = await clusterExchange(client, {})(0, [HIDDEN.readProgress.encode([id])]);
   return accepted(HIDDEN.readProgress, answer, '--keep-jobs');
@@ -37,7 +37,7 @@ export function parseProgress(
     const firstIds = counters.map(() => UNRESERVED);
     return { digest, firstIds, pending: [[0, jobs.length]], blocked: [] };
   }
-  // Release 0.7.0 stores only the first pending position, and refuses a record that lacks it.
+  // Release 0.7.0 stores only the first pending position, as in `test/tools/undo/carrying-steps.test.ts`.
   const stored = JSON.parse(record) as { readonly position?: unknown };
   const progress = PROGRESS.safeParse({
     pending: [[stored.position, jobs.length]],

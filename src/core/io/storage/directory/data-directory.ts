@@ -337,7 +337,7 @@ export function doesRequireSnapshots(
   return true;
 }
 
-/** Durably sets the snapshot flag in an IDENTITY file that an older version wrote. */
+/** Durably sets the snapshot flag in an old IDENTITY file, as in `test/compat/releases/35b0596/cluster`. */
 export function requireSnapshots(
   fileSystem: FileSystem,
   path: string,

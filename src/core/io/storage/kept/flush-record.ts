@@ -43,7 +43,7 @@ interface Stored extends Omit<Coverage, 'spared'> {
   readonly rows: readonly RecordRow[];
 }
 
-/** 0.8.0 deletes a record of any other version, and with it the kept files. */
+/** A release deletes a record of any other version, and with it the kept files. See `test/fixtures/flushes-1.txt`. */
 const VERSION = 1;
 const CHECKSUM_BYTES = 4;
 

@@ -46,7 +46,7 @@ export function executeStatement(
       return {
         kind: 'found',
         actual: keys.get(statement.key),
-        // Clients of earlier releases cannot decode a longer TTL in a reply.
+        // The encoding of this reply, which is stored and hashed, holds no longer TTL.
         expiry: Math.max(keys.expiryOf(statement.key), -MAX_TTL_MS),
       };
     case 'guard':

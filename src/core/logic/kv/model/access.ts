@@ -43,7 +43,7 @@ import { usage, type Violation } from './validate.js';
 
 /** The names that a client may use. `limitedTo` creates this, and `prefixesOf` reads it. */
 export interface PrefixLimit {
-  /** The first prefix, which is all that an older release knows. Empty for no restriction. */
+  /** The first prefix, which is all that the formats below level 7 hold. Empty for no restriction. */
   readonly prefix: string;
   /** All prefixes, if there are several. They need feature level 7 (N58). */
   readonly prefixes?: Prefixes | undefined;

@@ -27,7 +27,7 @@ export interface Declaration<O extends { readonly kind: string }> {
   readonly encodings: readonly Encoding<O>[];
   /**
    * The oldest encoding that can express the operation, so that equal operations have equal bytes
-   * and a plain put stays readable by older nodes (O2). A declaration with one encoding omits it.
+   * and a plain put keeps the bytes that old logs have (O2). A declaration with one encoding omits it.
    */
   encodingOf?(operation: O): Encoding<O>;
   /** The least role that may send the operation. */

@@ -1,8 +1,8 @@
 /**
  * Executes the statements into which the Redis gateway of release 0.2.0 translated its commands.
  *
- * No current client or gateway creates them. A node meets them in old logs, and from such a gateway
- * during an upgrade. Their results must never change, or an old log would replay to another state.
+ * A node meets them only in old logs, such as `test/fixtures/statements-3.txt`. Their results must
+ * never change, or an old log would replay to another state.
  */
 
 import { timeLeftMs } from '../model/expiry.js';

@@ -2,7 +2,7 @@
  * guard tests a key, and makes its transaction skip the next statements if the key fails the test.
  * Unlike a check, it sees the effects of earlier statements and leaves the rest of the transaction
  * running, so that unrelated conditional writes can share one log entry. Valid only in a
- * transaction. Only the Redis gateway of release 0.2.0 sends it.
+ * transaction. Only the Redis gateway of release 0.2.0 wrote it.
  */
 
 import type { ByteReader } from '../../../base/codec/byte-reader.js';

@@ -1,5 +1,5 @@
 /**
- * The writes that the Redis gateway of release 0.2.0 sends beyond omnikv's own. They are valid only
+ * The writes that the Redis gateway of release 0.2.0 sent beyond omnikv's own. They are valid only
  * in a transaction. A read and a conditional write could do the same, but would starve on a busy key.
  */
 

@@ -58,7 +58,7 @@ const plainRead: Encoding<Read> = {
   read: (reader) => ({ kind: 'read', key: readKey(reader) }),
 };
 
-/** Only the Redis gateway of release 0.2.0 sends this, with the statements in kv/old-logs/. */
+/** Only the Redis gateway of release 0.2.0 sent this, with the statements in kv/old-logs/. */
 const requiredRead: Encoding<Read> = {
   code: 47,
   level: NETWORK_LEVEL,

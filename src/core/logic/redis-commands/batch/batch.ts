@@ -30,10 +30,10 @@ export interface Unit {
   readonly hadBodies?: boolean;
   /**
    * The result should name the keys that the unit's scripts read. This is encoded as an empty list of
-   * watches, which older nodes ignore, so a unit with watches cannot ask for it.
+   * watches, so a unit with watches cannot ask for it.
    */
   readonly wantsScriptReads?: boolean;
-  /** The result should list what the unit's scripts call. Nodes before protocol 12 reject this. */
+  /** The result should list what the unit's scripts call. */
   readonly wantsScriptCalls?: boolean;
   /** Whether the unit's batch has passed `allowHeldReply`. Only the decoder sets this. */
   readonly takesHeldReply?: boolean;
@@ -54,7 +54,7 @@ export interface Watch {
   readonly existed: boolean;
 }
 
-/** Nodes before protocol 11 ignore the last two, which affect only statistics. */
+/** The last two affect only statistics. */
 const FLAGS = {
   isTransaction: 1,
   isRetry: 2,
@@ -63,7 +63,7 @@ const FLAGS = {
   isUnlisted: 16,
   hadBodies: 32,
 } as const;
-/** These flags of a batch's first byte apply to the whole batch. Older nodes ignore the first. */
+/** These flags of a batch's first byte apply to the whole batch. */
 const TAKES_HELD_REPLY = 64;
 const IS_UPLOADED = 128;
 /** This flag is in the byte of a unit's database. */

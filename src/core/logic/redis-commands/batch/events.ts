@@ -20,7 +20,7 @@ export interface Notification {
 
 /**
  * A `database` event with this number says that the rest of the response stands for changes that the
- * node cannot list, and not for a flush. Gateways before protocol 12 ignore it.
+ * node cannot list, and not for a flush.
  */
 export const UNLISTED_CHANGES = 255;
 
@@ -43,7 +43,6 @@ export type RedisEvent = { readonly index: number } & (
 /**
  * Ends a response in the middle of an entry's messages, which go on at byte `offset` of message
  * `number`. If `offset` is not 0, the next response begins with more of this one's last message.
- * A gateway of protocol 10 cannot decode this, and disconnects its subscribers (G16).
  */
 export interface MoreMessages {
   readonly kind: 'more';

@@ -5,9 +5,6 @@ import { OmnikvError } from '../../../base/errors.js';
 import type { Arguments } from '../model/command.js';
 import { RejectionError, type Answer } from './answers.js';
 
-/** The first release whose leader executes a command. */
-type Release = `0.${number}.0`;
-
 /** The number of words as in `CommandSignature.arity`. `Args` exists only for the compiler. */
 interface Signature<Args> {
   readonly arity: number;
@@ -24,7 +21,7 @@ export const NO_ARGUMENTS = takes<[]>(1);
 
 /** The beginning of the error with which a leader rejects what the feature level does not allow. */
 const UPGRADE_PENDING = 'ERR OMNIKV_UPGRADE_PENDING ';
-export const OLDER_LEADER =
+const OLDER_LEADER =
   'the leader runs an older omnikv. Install this version on every node; for the next step, run: omnikv status';
 
 export class HiddenCommand<Args extends Words = never, Value = unknown> {
@@ -34,7 +31,6 @@ export class HiddenCommand<Args extends Words = never, Value = unknown> {
   constructor(
     readonly access: 'read' | 'write',
     readonly name: string,
-    readonly since: Release,
     signature: Signature<Args>,
     valueOf: (answer: Answer) => Value,
   ) {
@@ -48,24 +44,16 @@ export class HiddenCommand<Args extends Words = never, Value = unknown> {
 
   /**
    * Throws `OMNIKV_UPGRADE_PENDING` if the leader or the feature level is too old, and any other
-   * rejection as it is. `feature` names what the user has asked for.
+   * rejection as it is.
    */
-  decode(answer: Answer | undefined, feature?: string): Value {
+  decode(answer: Answer | undefined): Value {
     if (!(answer instanceof RejectionError)) return this.#valueOf(answer ?? null);
     const { message, isUnknownCommand } = answer;
     if (!isUnknownCommand && !message.startsWith(UPGRADE_PENDING)) throw answer;
     const obstacle = isUnknownCommand
       ? undefined
       : textOfBytes(message.slice(UPGRADE_PENDING.length));
-    const need = feature && `${feature} needs omnikv ${this.since} or later on every node`;
-    const reason = [need, obstacle].filter((part) => part !== undefined).join(': ');
-    throw new OmnikvError('OMNIKV_UPGRADE_PENDING', reason || OLDER_LEADER);
-  }
-
-  /** Like `decode`, but returns undefined if the leader is older than the command. */
-  decodeIfKnown(answer: Answer): Value | undefined {
-    const isUnknown = answer instanceof RejectionError && answer.isUnknownCommand;
-    return isUnknown ? undefined : this.decode(answer);
+    throw new OmnikvError('OMNIKV_UPGRADE_PENDING', obstacle ?? OLDER_LEADER);
   }
 
   /** Returns undefined for any rejection. */
@@ -78,10 +66,9 @@ export class HiddenCommand<Args extends Words = never, Value = unknown> {
 function declaring(access: 'read' | 'write') {
   return <Args extends Words, Value>(
     name: string,
-    since: Release,
     signature: Signature<Args>,
     valueOf: (answer: Answer) => Value,
-  ) => new HiddenCommand(access, name, since, signature, valueOf);
+  ) => new HiddenCommand(access, name, signature, valueOf);
 }
 
 export const read = declaring('read');

@@ -1,6 +1,6 @@
 /**
  * The commands that only omnikv's own programs send to the leader. Clients and scripts find them
- * unknown. A released row never changes, because programs and leaders of all releases meet.
+ * unknown. A released row never changes, because programs and leaders of several releases meet.
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
@@ -76,116 +76,116 @@ export const HIDDEN = {
   // Gateways and their users
 
   /** Returns null if the name or the password is wrong. */
-  logIn: read('omnikv.login', '0.3.0', takes<[name: Bytes, passwordHash: Bytes]>(3), orNull(login)),
-  /** Acts like `logIn`, which rejects a user with several prefixes. */
-  logInWithPrefixes: read('omnikv.loginprefixes', '0.6.0', takes<[name: Bytes, passwordHash: Bytes]>(3), orNull(login)),
+  logIn: read('omnikv.loginprefixes', takes<[name: Bytes, passwordHash: Bytes]>(3), orNull(login)),
+  /** The name under which the command line of 0.10.0 sends `logIn` for a user with one prefix. */
+  shortLogIn: read('omnikv.login', takes<[name: Bytes, passwordHash: Bytes]>(3), orNull(login)),
   /** Returns the addresses of the group's gateways, oldest first. */
-  listGateways: read('omnikv.gateways', '0.3.0', takes<[group: Bytes]>(2), addresses),
+  listGateways: read('omnikv.gateways', takes<[group: Bytes]>(2), addresses),
   /** Adds or renews a gateway, and then lists the group. A TTL of 0 removes the gateway. */
-  announceGateway: write('omnikv.announce', '0.3.0', takes<[group: Bytes, address: Bytes, ttlMs: number]>(4), addresses),
+  announceGateway: write('omnikv.announce', takes<[group: Bytes, address: Bytes, ttlMs: number]>(4), addresses),
   /**
    * Records clients, each as `USER ID AGE_MS LINE`, and renews the TTL. An empty line removes a client.
    * Returns the number of the gateway's clients before the change.
    */
-  recordClients: write('omnikv.recordclients', '0.4.0', takes<RecordArgs>(-4), integer),
+  recordClients: write('omnikv.recordclients', takes<RecordArgs>(-4), integer),
   /** Returns the visible clients of the other gateways. */
-  listClients: read('omnikv.clients', '0.4.0', takes<[ownGateway: Bytes]>(2), clientLines),
+  listClients: read('omnikv.clients', takes<[ownGateway: Bytes]>(2), clientLines),
 
   // Pub/sub
 
   /** Sets counts, each as `KIND NAME COUNT`, and renews the TTL. Returns the gateway's numbers of topics. */
-  recordSubscribers: write('omnikv.subscribers', '0.3.0', takes<RecordArgs>(-4), fieldsOf({ before: integer, after: integer })),
-  /** Fails unless the user may subscribe to all names. Returns the user's joined prefixes, or null if the leader is of 0.3.0. */
-  checkTopics: read('omnikv.topics', '0.3.0', takes<[kind: Bytes, ...names: Bytes[]]>(-2), orNull(text)),
+  recordSubscribers: write('omnikv.subscribers', takes<RecordArgs>(-4), fieldsOf({ before: integer, after: integer })),
+  /** Fails unless the user may subscribe to all names. Returns the user's joined prefixes. */
+  checkTopics: read('omnikv.topics', takes<[kind: Bytes, ...names: Bytes[]]>(-2), text),
 
   // Keys and replies
 
   /** Acts like KEYS, but returns null if the database is too large for one short step (R8). */
-  fewKeys: read('omnikv.keys', '0.3.0', takes<[pattern: Bytes]>(2), orNull(listOf(text))),
+  fewKeys: read('omnikv.keys', takes<[pattern: Bytes]>(2), orNull(listOf(text))),
   /**
    * Returns the type, the size under the quota and the length of each key, or null for a missing one.
    * Finding a value can copy it, so the reply covers only the first keys if they are large.
    */
-  measureKeys: read('omnikv.measure', '0.5.0', takes<Bytes[]>(-2), listOf(orNull(measuredKey))),
+  measureKeys: read('omnikv.measure', takes<Bytes[]>(-2), listOf(orNull(measuredKey))),
   /** One step of a search for the keys of queues, among those that the caller may read. It ends with the cursor 0. */
-  findQueues: read('omnikv.findqueues', '0.6.0', takes<[cursor: number, prefix: Bytes]>(3), fieldsOf({ cursor: integer, skippedKeyCount: integer, keys: queueKeys })),
+  findQueues: read('omnikv.findqueues', takes<[cursor: number, prefix: Bytes]>(3), fieldsOf({ cursor: integer, skippedKeyCount: integer, keys: queueKeys })),
   /** Omits the keys that are missing or of another type. */
-  measureQueues: read('omnikv.measurequeues', '0.6.0', takes<Bytes[]>(-2), queueKeys),
+  measureQueues: read('omnikv.measurequeues', takes<Bytes[]>(-2), queueKeys),
   /** Takes pairs `DB KEY`, and deletes the keys that are overdue. A node sends it to itself (G14). */
-  sweep: write('omnikv.sweep', '0.4.0', takes<Rest>(-3), done),
+  sweep: write('omnikv.sweep', takes<Rest>(-3), done),
   /** Returns a piece of a held reply, or null if the reply is gone (G23). */
-  fetchReply: read('omnikv.reply', '0.4.0', takes<[name: Bytes, piece: number]>(3), orNull(text)),
-  releaseReply: write('omnikv.release', '0.4.0', takes<[name: Bytes]>(2), done),
+  fetchReply: read('omnikv.reply', takes<[name: Bytes, piece: number]>(3), orNull(text)),
+  releaseReply: write('omnikv.release', takes<[name: Bytes]>(2), done),
 
   // Shared scripts. The first three return how often the caller's scripts were flushed.
 
-  shareScript: write('omnikv.sharescript', '0.4.0', takes<[pool: 'loaded' | 'evaluated', body: Bytes]>(3), integer),
-  flushScripts: write('omnikv.flushscripts', '0.4.0', NO_ARGUMENTS, integer),
-  countScriptFlushes: read('omnikv.scriptflushes', '0.4.0', NO_ARGUMENTS, integer),
-  hasScripts: read('omnikv.hasscripts', '0.4.0', takes<Bytes[]>(-2), digits),
-  fetchScript: read('omnikv.script', '0.4.0', takes<[sha1: Bytes]>(2), orNull(text)),
+  shareScript: write('omnikv.sharescript', takes<[pool: 'loaded' | 'evaluated', body: Bytes]>(3), integer),
+  flushScripts: write('omnikv.flushscripts', NO_ARGUMENTS, integer),
+  countScriptFlushes: read('omnikv.scriptflushes', NO_ARGUMENTS, integer),
+  hasScripts: read('omnikv.hasscripts', takes<Bytes[]>(-2), digits),
+  fetchScript: read('omnikv.script', takes<[sha1: Bytes]>(2), orNull(text)),
 
   // Figures for INFO and SLOWLOG
 
   /** The quota is 0 if there is none. */
-  usage: read('omnikv.usage', '0.3.0', NO_ARGUMENTS, fieldsOf({ usedBytes: integer, quotaBytes: integer })),
+  usage: read('omnikv.usage', NO_ARGUMENTS, fieldsOf({ usedBytes: integer, quotaBytes: integer })),
   /** Returns, for each database, the number of its keys and of those with a TTL. */
-  keyCounts: read('omnikv.keycounts', '0.3.0', NO_ARGUMENTS, listOf(integer)),
-  eviction: read('omnikv.eviction', '0.4.0', NO_ARGUMENTS, evictionFigures),
-  lookupCounts: read('omnikv.lookups', '0.4.0', NO_ARGUMENTS, lookupCounts),
+  keyCounts: read('omnikv.keycounts', NO_ARGUMENTS, listOf(integer)),
+  eviction: read('omnikv.eviction', NO_ARGUMENTS, evictionFigures),
+  lookupCounts: read('omnikv.lookups', NO_ARGUMENTS, lookupCounts),
   /** Returns, for each database, the number of its hashes that have a field with a TTL. */
-  expiringHashCounts: read('omnikv.expiringhashes', '0.6.0', NO_ARGUMENTS, listOf(integer)),
-  expiredFieldCount: read('omnikv.expiredfields', '0.6.0', NO_ARGUMENTS, integer),
-  callCounts: read('omnikv.calls', '0.4.0', NO_ARGUMENTS, callLines),
-  resetCounts: read('omnikv.resetcounts', '0.4.0', NO_ARGUMENTS, done),
+  expiringHashCounts: read('omnikv.expiringhashes', NO_ARGUMENTS, listOf(integer)),
+  expiredFieldCount: read('omnikv.expiredfields', NO_ARGUMENTS, integer),
+  callCounts: read('omnikv.calls', NO_ARGUMENTS, callLines),
+  resetCounts: read('omnikv.resetcounts', NO_ARGUMENTS, done),
   /** Logs a gateway's command if it is slow. Returns the stored threshold, or null for the default. */
-  logSlow: read('omnikv.logslow', '0.5.0', takes<[micros: number, ...words: Bytes[]]>(-3), orNull(text)),
+  logSlow: read('omnikv.logslow', takes<[micros: number, ...words: Bytes[]]>(-3), orNull(text)),
 
   // Stored settings. The names of the first two date from when only the slow log had any.
 
-  getSetting: read('omnikv.getslowlog', '0.4.0', takes<[name: string]>(2), text),
-  setSetting: write('omnikv.setslowlog', '0.4.0', takes<[name: string, value: Bytes]>(3), done),
-  getNotifyFlags: read('omnikv.getnotify', '0.4.0', NO_ARGUMENTS, text),
+  getSetting: read('omnikv.getslowlog', takes<[name: string]>(2), text),
+  setSetting: write('omnikv.setslowlog', takes<[name: string, value: Bytes]>(3), done),
+  getNotifyFlags: read('omnikv.getnotify', NO_ARGUMENTS, text),
   /** Turns classes of events on. `replace` also turns all others off. */
-  setNotifyFlags: write('omnikv.setnotify', '0.4.0', takes<[mode: 'add' | 'replace', letters: Bytes]>(3), done),
+  setNotifyFlags: write('omnikv.setnotify', takes<[mode: 'add' | 'replace', letters: Bytes]>(3), done),
 
-  // Feature levels
+  // Feature levels. Only the gateways and the command line of 0.10.0 send these.
 
-  /** Raises the feature level as far as a request can without an admin, and returns the level. */
-  raiseLevel: write('omnikv.raiselevel', '0.4.0', NO_ARGUMENTS, integer),
+  /** Returns the level that every cluster reaches without an admin. */
+  raiseLevel: write('omnikv.raiselevel', NO_ARGUMENTS, integer),
   /** Whether the cluster can execute the commands of Redis 7.4. */
-  isUpgraded: read('omnikv.isupgraded', '0.5.0', NO_ARGUMENTS, flag),
+  isUpgraded: read('omnikv.isupgraded', NO_ARGUMENTS, flag),
+  /** Whether the cluster can execute `load`. */
+  canLoad: read('omnikv.canload', NO_ARGUMENTS, flag),
 
   // Import
 
   /** Acts like HSET or RPUSH with the items of a packed leaf, after DEL if the mode is `new`. */
-  load: write('omnikv.load', '0.5.0', takes<[key: Bytes, type: string, mode: 'new' | 'more', leaf: Bytes]>(5), done),
-  /** Whether `load` works without raising the feature level, which an import must not do (O8). */
-  canLoad: read('omnikv.canload', '0.5.0', NO_ARGUMENTS, flag),
+  load: write('omnikv.load', takes<[key: Bytes, type: string, mode: 'new' | 'more', leaf: Bytes]>(5), done),
   /** Returns the code of each library. */
-  readLibraries: read('omnikv.libraries', '0.5.0', takes<[owner: Bytes]>(2), listOf(text)),
+  readLibraries: read('omnikv.libraries', takes<[owner: Bytes]>(2), listOf(text)),
   /** Stores libraries, or stages them if the notes of a replacement are selected. */
-  storeLibraries: write('omnikv.storelibraries', '0.5.0', takes<[owner: Bytes, ...codes: Bytes[]]>(-2), done),
+  storeLibraries: write('omnikv.storelibraries', takes<[owner: Bytes, ...codes: Bytes[]]>(-2), done),
 
   // `import --replace`
 
   /** Returns the replacement in progress, or null. */
-  showReplacement: read('omnikv.replacement', '0.5.0', NO_ARGUMENTS, replacement),
+  showReplacement: read('omnikv.replacement', NO_ARGUMENTS, replacement),
   /** Returns the new replacement, or another one that goes on. */
-  beginReplacement: write('omnikv.beginreplacement', '0.5.0', takes<[id: Bytes, plan: Bytes]>(3), replacement),
+  beginReplacement: write('omnikv.beginreplacement', takes<[id: Bytes, plan: Bytes]>(3), replacement),
   /** Renews the lease. The rest of the transaction writes to the database's staging area, or the notes. */
-  stage: write('omnikv.stage', '0.5.0', takes<[id: Bytes] | [id: Bytes, area: 'notes']>(-2), done),
-  exchange: write('omnikv.exchange', '0.5.0', takes<[id: Bytes, prefix: Bytes, keys: 'native' | 'all', ...databases: number[]]>(-5), done),
+  stage: write('omnikv.stage', takes<[id: Bytes] | [id: Bytes, area: 'notes']>(-2), done),
+  exchange: write('omnikv.exchange', takes<[id: Bytes, prefix: Bytes, keys: 'native' | 'all', ...databases: number[]]>(-5), done),
   /** Drops the staging area if the id and the phase match. Returns the replacement that remains. */
-  endReplacement: write('omnikv.endreplacement', '0.5.0', takes<[id: Bytes, phase: Phase]>(3), replacement),
+  endReplacement: write('omnikv.endreplacement', takes<[id: Bytes, phase: Phase]>(3), replacement),
 
   // `undo --keep-jobs`
 
   /** Returns the record of the work that follows a replacement, which is empty at first. */
-  readProgress: read('omnikv.progress', '0.7.0', takes<[id: Bytes]>(2), text),
+  readProgress: read('omnikv.progress', takes<[id: Bytes]>(2), text),
   /**
    * Replaces that record. Discards its transaction unless the record is `expected`, and each guarded key is
    * missing or has its type. The guards are pairs of a key and a type, which may be `none`.
    */
-  advanceProgress: write('omnikv.advance', '0.7.0', takes<[id: Bytes, expected: Bytes, next: Bytes, ...guards: Bytes[]]>(-4), done),
+  advanceProgress: write('omnikv.advance', takes<[id: Bytes, expected: Bytes, next: Bytes, ...guards: Bytes[]]>(-4), done),
 };

@@ -10,7 +10,7 @@ import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { oneOf } from '../../../base/codec/fields.js';
-import { saysTooManyNativeKeys, saysWouldWrite } from '../../../base/error-texts.js';
+import { saysWouldWrite } from '../../../base/error-texts.js';
 import type { Arguments, Wait } from '../model/command.js';
 
 export type UnitResult = {
@@ -27,11 +27,8 @@ export type UnitResult = {
     /** A blocking command found nothing. `reply` is for its timeout. */
     | { readonly kind: 'blocked'; readonly reply: ByteString; readonly wait: Wait }
     /** The unit changed nothing. `error` is the text of its error reply, which begins with a code. */
-    | { readonly kind: 'discarded'; readonly error: ByteString; readonly cause?: DiscardCause }
+    | { readonly kind: 'discarded'; readonly error: ByteString }
   );
-
-/** `tooManyNativeKeys`: a flush fits one entry only after its sender has deleted the native keys. */
-export type DiscardCause = 'tooManyNativeKeys';
 
 export function wouldWrite(result: UnitResult): boolean {
   return result.kind === 'discarded' && saysWouldWrite(result.error);
@@ -71,7 +68,7 @@ const code = oneOf(
   'result kind',
 );
 
-/** These codes take the place of all results. Only senders of protocol 11 get them. */
+/** These codes take the place of all results. */
 const HELD = 32;
 const NEEDS_UPLOAD = 33;
 const MAX_INDEX_BYTES = 8;
@@ -138,7 +135,7 @@ export function decodeResults(bytes: Uint8Array): BatchResult {
     const kind = code.read(reader);
     if (kind === 'reply') add({ kind, reply: string() });
     else if (kind === 'transaction') add({ kind, replies: strings() });
-    else if (kind === 'discarded') add(discardOf(string()));
+    else if (kind === 'discarded') add({ kind: 'discarded', error: string() });
     else if (kind === 'scriptReads') (notes ??= {}).scriptReads = strings();
     else if (kind === 'scriptCall') ((notes ??= {}).scriptCalls ??= []).push(strings());
     else if (kind === 'blocked') {
@@ -150,13 +147,6 @@ export function decodeResults(bytes: Uint8Array): BatchResult {
       return { results, stop: 'none', sinceIdx };
     } else return { results, stop: kind, sinceIdx };
   }
-}
-
-function discardOf(error: ByteString): UnitResult {
-  const kind = 'discarded';
-  return saysTooManyNativeKeys(error)
-    ? { kind, error, cause: 'tooManyNativeKeys' }
-    : { kind, error };
 }
 
 /** The encoded results without their index. */

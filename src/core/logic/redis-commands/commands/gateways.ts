@@ -16,18 +16,12 @@ import type { Reply } from '../model/reply.js';
 import { checkWriter, commonRights } from '../model/rights.js';
 import { hiddenKeys } from './pubsub.js';
 
-const OLDER_GATEWAY =
-  'NOPERM this user has several prefixes, which need a gateway of omnikv 0.6.0 or later';
-
-/** An older gateway filters events by one prefix, so it would lose those of the others (N59). */
-function logIn(args: ArgumentCursor, context: Context, knowsSeveralPrefixes: boolean): Reply {
+function logIn(args: ArgumentCursor, context: Context): Reply {
   const login = context.logIn(args.next(), args.next());
   if (login === undefined) return null;
   const rights = commonRights(login.rights, context.rights);
   if (rights === undefined)
     throw new DiscardError("NOPERM this user's prefix is outside that of the gateway's credential");
-  if (login.rights.prefixes.length > 1 && !knowsSeveralPrefixes)
-    throw new DiscardError(OLDER_GATEWAY);
   return [login.serial, rights.db ?? -1, rights.prefixes[0]!.length];
 }
 
@@ -62,8 +56,8 @@ function announce(args: ArgumentCursor, context: Context): Reply {
 }
 
 export const GATEWAY_SERVICES: readonly Command[] = [
-  hiddenCommand(HIDDEN.logIn, (args, context) => logIn(args, context, false)),
-  hiddenCommand(HIDDEN.logInWithPrefixes, (args, context) => logIn(args, context, true)),
+  hiddenCommand(HIDDEN.logIn, logIn),
+  hiddenCommand(HIDDEN.shortLogIn, logIn),
   hiddenCommand(HIDDEN.listGateways, (args, context) => list(args.next(), context)),
   hiddenCommand(HIDDEN.announceGateway, announce),
 ];

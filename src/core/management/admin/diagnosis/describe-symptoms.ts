@@ -17,8 +17,6 @@ export function describeSymptom(sick: SickNode): string {
       return `${node} has been blocked for ${time}, probably in a write to a stalled disk`;
     case 'busy':
       return `${node} has not answered for ${time}, and is busy or starved of CPU`;
-    case 'unacknowledged':
-      return `the disk of ${node} has probably stalled (no entry acknowledged for ${time})`;
   }
 }
 
@@ -27,7 +25,6 @@ export function describeRecovery({ pid, kind }: Pick<SickNode, 'pid' | 'kind'>):
     case 'slowDisk':
       return `the disk of node ${pid} is no longer slow`;
     case 'stalledDisk':
-    case 'unacknowledged':
       return `the disk of node ${pid} syncs again`;
     case 'starved':
       return `node ${pid} is no longer starved of CPU`;
@@ -43,7 +40,6 @@ export function adviceOn({ pid, kind }: SickNode): string {
       return `check what else uses the disk of node ${pid}, or move its data to a faster one`;
     case 'stalledDisk':
     case 'blocked':
-    case 'unacknowledged':
       return `check the disk of node ${pid}, and replace the node if it does not recover`;
     case 'starved':
     case 'busy':

@@ -6,11 +6,8 @@
 import { epochMs } from '../../../io/platform/node/real-time.js';
 import type { DiskFault, NodeDiskFault } from '../../../logic/wire/disk-fault.js';
 import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
-import { NodeContact } from '../nodes/node-contact.js';
 import { withoutExpired } from './link-changes.js';
 import { changeLinksFile, tellNodes, type LinksReport, type UnreachedNode } from './link-faults.js';
-
-const STATUS_TIMEOUT_MS = 1_000;
 
 export interface BreakDisksOptions {
   readonly pids: readonly number[];
@@ -54,27 +51,9 @@ export async function breakDisks(
     const disks = [...withoutNodes(file.disks, pids), ...added].sort((a, b) => a.pid - b.pid);
     return { ...file, disks };
   });
-  const untold = await tellNodes(cluster, pids);
-  const told = pids.filter((pid) => !untold.some((node) => node.pid === pid));
-  const unreached = [...untold, ...(await findEarlierVersions(cluster, told))];
+  const unreached = await tellNodes(cluster, pids);
   const faults = ofNodes(after.disks, cluster.pids);
   return { changed: ofNodes(after.disks, pids), faults, unreached };
-}
-
-/** A node of 0.2.0 or earlier ignores disk faults. Its status has no list of symptoms either. */
-async function findEarlierVersions(
-  cluster: ManagedCluster,
-  pids: readonly number[],
-): Promise<readonly UnreachedNode[]> {
-  const contact = new NodeContact(cluster);
-  try {
-    const answers = await Promise.all(pids.map((pid) => contact.askOne(pid, STATUS_TIMEOUT_MS)));
-    return answers
-      .filter(({ status }) => status !== undefined && status.symptoms === undefined)
-      .map(({ pid }) => ({ pid, problem: 'it runs an earlier version' }));
-  } finally {
-    contact.close();
-  }
 }
 
 /** Healing is idempotent (U7). The nodes are always notified, as they may have missed a change. */

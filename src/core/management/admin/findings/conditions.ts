@@ -59,7 +59,7 @@ export const CONDITIONS = {
 
   writesRefused:         { severity: 'critical', impact: 'noWrites', read: resources.writesRefused, alerts: ['OmnikvDiskAlmostFull'] },
   diskFull:              { severity: 'critical', impact: 'sickness', read: resources.diskFull,      alerts: ['OmnikvDiskAlmostFull'] },
-  diskStalled:           { severity: 'critical', impact: 'sickness', read: resources.symptoms('stalledDisk', 'unacknowledged'), alerts: ['OmnikvDiskStalled'] },
+  diskStalled:           { severity: 'critical', impact: 'sickness', read: resources.symptoms('stalledDisk'), alerts: ['OmnikvDiskStalled'] },
   nodeFrozen:            { severity: 'warning',  impact: 'sickness', read: resources.symptoms('blocked', 'busy'), alerts: ['OmnikvNodeFrozen'] },
   diskSlow:              { severity: 'warning',  impact: 'sickness', read: resources.symptoms('slowDisk'), alerts: ['OmnikvSlowDisk'] },
   cpuStarved:            { severity: 'warning',  impact: 'sickness', read: resources.symptoms('starved'), alerts: ['OmnikvCpuStarved'] },

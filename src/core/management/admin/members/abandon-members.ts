@@ -198,12 +198,6 @@ async function askSurvivors(
   for (const [at, result] of results.entries()) {
     if (result.status === 'fulfilled') continue;
     const code = errorIdOf(result.reason);
-    // The client's own advice is a rolling restart, which needs a quorum.
-    if (code === 'OMNIKV_UPGRADE_PENDING') {
-      throw new OmnikvError(code, `node ${survivors[at]} runs an older omnikv`, {
-        suggestions: ['Install this version on the hosts of all survivors, and restart them.'],
-      });
-    }
     if (code !== 'OMNIKV_UNKNOWN_OUTCOME') throw result.reason;
     throw new OmnikvError('OMNIKV_TIMEOUT', `node ${survivors[at]} did not answer`);
   }

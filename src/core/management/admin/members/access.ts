@@ -13,7 +13,6 @@ import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import {
   checkOffer,
   checkUser,
-  hasSeveralPrefixes,
   INVITATION_ID_BYTES,
   invitationOf,
   SALT_BYTES,
@@ -112,12 +111,11 @@ async function logsIn(
   digest: string,
   timeoutMs: number,
 ): Promise<boolean> {
-  const command = hasSeveralPrefixes(user) ? HIDDEN.logInWithPrefixes : HIDDEN.logIn;
-  const batch = encodeBatch([ownUnit([command.encode([user.name, digest])])]);
+  const batch = encodeBatch([ownUnit([HIDDEN.logIn.encode([user.name, digest])])]);
   const deadlineMs = nowMs() + timeoutMs;
   do {
     const [result] = decodeResults(await readWhole(client, batch, {})).results;
-    if (result?.kind === 'reply') return command.decode(lastAnswerOf(result)) !== null;
+    if (result?.kind === 'reply') return HIDDEN.logIn.decode(lastAnswerOf(result)) !== null;
     await sleep(LOGIN_POLL_MS);
   } while (nowMs() < deadlineMs);
   throw new OmnikvError('OMNIKV_TIMEOUT', 'the leader has not compared the two passwords in time');
@@ -164,14 +162,8 @@ function sha256Of(password: string): string {
   return createHash('sha256').update(password).digest('hex');
 }
 
-/** A cluster with a node that is too old for this request cannot have users. */
 export async function listUsers(client: Client): Promise<readonly User[]> {
-  try {
-    return (await client.send({ kind: 'users' })).users;
-  } catch (error) {
-    if (errorIdOf(error) === 'OMNIKV_UPGRADE_PENDING') return [];
-    throw error;
-  }
+  return (await client.send({ kind: 'users' })).users;
 }
 
 export function stateOfInvitation(invitation: Invitation, nowMs: number): InvitationState {
@@ -232,7 +224,7 @@ export async function abandonJoiningNodes(client: Client, pids: readonly number[
 
 /**
  * Starts the log's counter of ids, which the leader of a cluster with a port would do a moment later.
- * Returns false if a member is too old for it.
+ * Returns false if a leader of 0.10.0 cannot raise an old feature level for it.
  */
 export async function recordRoster(client: Client, members: readonly number[]): Promise<boolean> {
   try {

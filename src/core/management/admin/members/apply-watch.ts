@@ -22,7 +22,7 @@ export class ApplyWatch {
   ): boolean {
     const before = this.#decidedIdxs.get(pid) ?? 0;
     this.#decidedIdxs.set(pid, status.decidedIdx);
-    if (status.isLoading === true) return true;
+    if (status.isLoading) return true;
     return status.appliedIdx < (before === 0 ? status.decidedIdx : before);
   }
 }

@@ -43,7 +43,6 @@ export function retiringEndsFor(
   reports: RetiringReports,
   leaving: readonly number[],
 ): readonly string[] {
-  // A node of 0.6.0 does not say whether it retires a cluster.
   const isUnknown = (pid: number) => reports.get(pid)?.retires === undefined;
   const mayStay = [...reports].some(
     ([pid, report]) => !leaving.includes(pid) && report !== undefined && isUnknown(pid),

@@ -180,7 +180,7 @@ export function lacksDiskSpace(status: NodeStatus | undefined): boolean {
 }
 
 export function hasDamagedLog(status: NodeStatus | undefined): boolean {
-  return status?.conditions?.some(({ kind }) => kind === 'filesDamaged') === true;
+  return status?.conditions.some(({ kind }) => kind === 'filesDamaged') === true;
 }
 
 function areAllHealthy(members: readonly NodeView[]): boolean {

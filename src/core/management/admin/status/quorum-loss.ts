@@ -65,7 +65,7 @@ function whyUnfit(
   if (status === undefined) return ['notReady', 'does not answer'];
   if (lacksDiskSpace(status)) return ['failed', 'lacks disk space'];
   if (hasDamagedLog(status)) return ['failed', 'has a damaged log'];
-  const isBehind = status.isLoading === true || status.appliedIdx < decidedIdx;
+  const isBehind = status.isLoading || status.appliedIdx < decidedIdx;
   return isBehind ? ['notReady', 'is still catching up'] : undefined;
 }
 

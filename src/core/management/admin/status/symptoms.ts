@@ -1,8 +1,8 @@
 /**
  * Finds what is wrong with a node's disk or CPU. This module is pure.
  *
- * A node reports its own symptoms. If it cannot, because its event loop is blocked or its version
- * is older, they are inferred from its process and from the reports of its peers.
+ * A node reports its own symptoms. If it cannot, because its event loop is blocked, they are
+ * inferred from its process and from the reports of its peers.
  */
 
 import { HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.js';
@@ -12,9 +12,7 @@ import type { NodeState, Unresponsiveness } from '../nodes/managed-cluster.js';
 export type NodeSymptom =
   | Symptom
   /** The process runs and has not responded for `durationMs`. If `busy`, it wants the CPU. */
-  | { readonly kind: 'blocked' | 'busy'; readonly durationMs: number }
-  /** A node of an older version answers heartbeats, but has acknowledged no entry. */
-  | { readonly kind: 'unacknowledged'; readonly durationMs: number };
+  | { readonly kind: 'blocked' | 'busy'; readonly durationMs: number };
 
 export type SickNode = NodeSymptom & { readonly pid: number };
 
@@ -30,18 +28,15 @@ const OWN_KINDS: readonly string[] = ['slowDisk', 'stalledDisk', 'starved'];
 /** A command waits this long for a handshake, which is all the evidence if every node is frozen. */
 const BLOCKED_MS = HANDSHAKE_TIMEOUT_MS;
 const BUSY_MS = 3_000;
-/** An entry can wait for two syncs, each of which may take 3 s on a disk that still works. */
-const UNACKNOWLEDGED_MS = 7_000;
 
 export function symptomsOf(node: Examined, all: readonly Examined[]): readonly NodeSymptom[] {
   const { status, unresponsive } = node;
   // A later version may report further kinds.
-  if (status?.symptoms !== undefined) {
+  if (status !== undefined) {
     return status.symptoms.filter(({ kind }) => OWN_KINDS.includes(kind));
   }
   if (node.state !== 'running') return [];
   const links = all.flatMap((peer) => peer.status?.links[String(node.pid)] ?? []);
-  if (status !== undefined) return inferStall(status, all);
   if (unresponsive === undefined) return [];
   if (unresponsive.isStarved === true) return [{ kind: 'busy', durationMs: unresponsive.forMs }];
   if (links.some(({ isHeard }) => isHeard === true)) return [];
@@ -53,23 +48,7 @@ export function symptomsOf(node: Examined, all: readonly Examined[]): readonly N
   return [{ kind: isBusy ? 'busy' : 'blocked', durationMs }];
 }
 
-function inferStall(status: NodeStatus, all: readonly Examined[]): readonly NodeSymptom[] {
-  const { pid, isDiskFull, isLoading, fetched, noRoomForBytes } = status;
-  // A former leader that has not noticed its successor also waits in vain for acknowledgements.
-  const link = all.find((peer) => peer.status?.isServing === true)?.status?.links[String(pid)];
-  const durationMs = link?.unacknowledgedForMs ?? 0;
-  const hasOtherCause =
-    isDiskFull ||
-    isLoading === true ||
-    typeof fetched === 'number' ||
-    noRoomForBytes !== undefined ||
-    [link, ...Object.values(status.links)].some((each) => each?.fault !== undefined);
-  return hasOtherCause || durationMs < UNACKNOWLEDGED_MS
-    ? []
-    : [{ kind: 'unacknowledged', durationMs }];
-}
-
 /** Whether the node stores no entries, so that it counts as failed. */
 export function isStalled(symptoms: readonly NodeSymptom[] = []): boolean {
-  return symptoms.some(({ kind }) => ['stalledDisk', 'blocked', 'unacknowledged'].includes(kind));
+  return symptoms.some(({ kind }) => ['stalledDisk', 'blocked'].includes(kind));
 }

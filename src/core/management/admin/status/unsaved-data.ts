@@ -32,7 +32,7 @@ const FILES: Readonly<Record<NodeCondition['kind'], 'complete' | 'healing' | 'lo
   assertionFailed: 'complete',
 };
 
-export function unsavedDataOf({ pid, conditions = [] }: NodeStatus): UnsavedData[] {
+export function unsavedDataOf({ pid, conditions }: NodeStatus): UnsavedData[] {
   return conditions
     .filter((each) => isKnownCondition(each) && FILES[each.kind] !== 'complete')
     .map((each) => ({

@@ -48,7 +48,7 @@ export function firstReleaseOf(level: number): string | undefined {
 export function upgradeOf(status: ClusterStatus, release: string): UpgradeOverview {
   const nodes = status.nodes.filter(({ standing }) => standing !== 'removed');
   const leader = nodes.find(({ pid }) => pid === status.leader)?.status;
-  const isKnown = leader !== undefined && leader.isLoading !== true;
+  const isKnown = leader !== undefined && !leader.isLoading;
   const level = isKnown ? storeOf(status)?.level : undefined;
   const isEarlier = (version = release) =>
     version.localeCompare(release, 'en', { numeric: true }) < 0;
@@ -57,7 +57,7 @@ export function upgradeOf(status: ClusterStatus, release: string): UpgradeOvervi
     highestLevel: HIGHEST_LEVEL,
     canRollBack: level === undefined ? undefined : isEarlier(firstReleaseOf(level)),
     nodes: nodes.map(({ pid, status: node }) => {
-      const lacksLevel = node && (node.highestLevel ?? 0) < HIGHEST_LEVEL;
+      const lacksLevel = node && node.highestLevel < HIGHEST_LEVEL;
       const isOlder = node && (lacksLevel === true || isEarlier(node.version));
       return { pid, version: node?.version, isOlder, lacksLevel };
     }),

@@ -97,7 +97,8 @@ export function completeSwap(place: Place): string | undefined {
 
 /**
  * Moves the copied settings to `planned`, or into `data/` if that is a mount. Releases up to 0.9.0
- * planned a place beside a bind mount, which no rename can reach.
+ * planned a place beside a bind mount, which no rename can reach. The marker of such a release is in
+ * `test/compat/releases/0a76e47e/hosts/interrupted`.
  */
 function createAside(place: Place, planned: string): string {
   const copies = dirname(copiesIn(place.layout));

@@ -56,7 +56,7 @@ export async function findUnsaved(
       found = [
         { pid, text: 'a data file has changed, and is still being verified', canHeal: true },
       ];
-    const isRepairing = (status.conditions ?? []).some(
+    const isRepairing = status.conditions.some(
       (each) => each.kind === 'filesDeleted' && each.obstacle === undefined,
     );
     const isWorking = (isVerifying || isRepairing) && waitedMs < WORK_MS;

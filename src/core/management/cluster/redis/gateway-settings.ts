@@ -193,7 +193,7 @@ function checked(password: string | undefined, source: string, isExposed: boolea
     const message = `${source} must hold the password: one line of 1 to ${MAX_PASSWORD_BYTES} bytes of UTF-8`;
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions: [GOOD_PASSWORD] });
   }
-  // Other hosts can guess in parallel. A loopback port has no minimum, as in release 0.2.0.
+  // Other hosts can guess in parallel. A loopback port has no minimum.
   if (isExposed && Array.from(password).length < MIN_CHOSEN_PASSWORD_LENGTH) {
     const message = `the password in ${source} needs at least ${MIN_CHOSEN_PASSWORD_LENGTH} characters, because other hosts can reach the gateway`;
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions: [GOOD_PASSWORD] });

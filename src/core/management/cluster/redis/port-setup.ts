@@ -51,7 +51,7 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
   const before = stored ?? readTemplate(fileSystem, 'redis.toml');
   let text = withSetting(before, 'port', config.port);
   text = withSetting(text, 'no_password', config.noPassword);
-  // Release 0.5.0 rejects this key, so it becomes a comment when the mode is off.
+  // The key becomes a comment when the mode is off.
   text = withSetting(text, 'cluster_mode', config.clusterMode === true ? true : undefined);
   if (wanted.listen !== undefined) text = withSetting(text, 'listen', wanted.listen);
   const passwordFile =

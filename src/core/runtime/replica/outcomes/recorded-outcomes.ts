@@ -6,7 +6,7 @@
  * if they run different code.
  *
  * A record follows the commands that it covers. A snapshot therefore needs no records: those for
- * later commands are in the log after it.
+ * later commands are in the log after it. `test/fixtures/machine-1` has a log without records.
  */
 
 import { assertRule } from '../../../base/assert.js';

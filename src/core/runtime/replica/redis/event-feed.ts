@@ -60,7 +60,7 @@ interface Poll extends LongPoll {
 
 type MessageEvent = Extract<RedisEvent, { kind: 'message' | 'notification' }>;
 
-/** The messages of any entry of feature level 4 fit one response, which older gateways need. */
+/** The messages of a unit that fits one entry also fit one response. */
 const MAX_RESPONSE_BYTES = MAX_REDIS_UNIT_BYTES + 3 * WATCH_RESPONSE_BYTES;
 const MAX_POLLS = 4_096;
 /** A gateway counts as a reader for this long after its latest request. */

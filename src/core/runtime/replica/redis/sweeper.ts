@@ -5,7 +5,7 @@
  * The next clock entry usually removes the keys. But one entry removes only a few (V5), so if many
  * keys expire together, the sweeper deletes those of the waiting reads ahead of the others. For this
  * it acts as a client of its own node: it sends commands in a session, and a round executes them.
- * That needs no right of the reader, and nothing that an older gateway or node lacks.
+ * That needs no right of the reader.
  */
 
 import { encodeBatch, ownUnit, type Unit } from '../../../logic/redis-commands/batch/batch.js';

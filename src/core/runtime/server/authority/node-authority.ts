@@ -302,7 +302,5 @@ function whyGatewayLags(
   const isIssuedHere =
     report?.url?.startsWith('rediss:') === true && report.certificateExpiresAtEpochMs === undefined;
   if (!isIssuedHere || report.issuer === presented.name) return undefined;
-  return report.issuer === undefined
-    ? 'the Redis gateway runs an older omnikv, and must be restarted'
-    : 'the Redis gateway has not replaced its certificate yet';
+  return 'the Redis gateway has not replaced its certificate yet';
 }

@@ -50,8 +50,7 @@ export class GatewayWatch {
   }
 
   #read(): GatewayReport | undefined {
-    const { redisReportFile, legacyRedisReportFile } = this.#layout;
-    return this.#readFile(redisReportFile) ?? this.#readFile(legacyRedisReportFile);
+    return this.#readFile(this.#layout.redisReportFile);
   }
 
   #readFile(path: string): GatewayReport | undefined {

@@ -1,9 +1,4 @@
-/**
- * Times how long each peer has been silent, and how long a follower has acknowledged nothing.
- *
- * This is the only evidence about a node whose event loop is blocked in a write, and about a node
- * of a version that does not watch its own disk.
- */
+/** Times how long each peer has been silent: the only evidence about a node whose event loop is blocked. */
 
 import type { PeerLinks } from '../../../io/transport/peer-links.js';
 import type { OmniPaxosStatus } from '../../../logic/omnipaxos/omnipaxos.js';
@@ -12,16 +7,14 @@ import type { LinkStatus } from '../../../logic/wire/node-status.js';
 /** Shorter times are not reported, because a single late heartbeat round is no fault. */
 const MIN_REPORTED_MS = 1_000;
 
-export type PeerTimes = Pick<LinkStatus, 'silentForMs' | 'unacknowledgedForMs'>;
+export type PeerTimes = Pick<LinkStatus, 'silentForMs'>;
 
-export type WatchedProtocol = Pick<OmniPaxosStatus, 'role' | 'acceptedIdx' | 'peers'>;
+export type WatchedProtocol = Pick<OmniPaxosStatus, 'peers'>;
 
 interface Peer {
   readonly silentMs: number;
   /** The part of the silence since the connection was last closed. */
   readonly connectedSilentMs: number;
-  readonly unacknowledgedMs: number;
-  readonly acceptedIdx: number | undefined;
 }
 
 export class PeerWatch {
@@ -38,10 +31,7 @@ export class PeerWatch {
 
   timesOf(pid: number): PeerTimes {
     const peer = this.#peers.get(pid);
-    return {
-      silentForMs: reported(peer?.silentMs),
-      unacknowledgedForMs: reported(peer?.unacknowledgedMs),
-    };
+    return { silentForMs: reported(peer?.silentMs) };
   }
 
   /** How long the peer has been silent although its connection is open, as a frozen process is. */
@@ -51,23 +41,15 @@ export class PeerWatch {
 
   /** `elapsedMs` is the time since the last call in which this node was able to listen. */
   evaluate(protocol: WatchedProtocol, elapsedMs: number): void {
-    const peers = protocol.peers.map(
-      ({ pid, isConnected, lastReply, acceptedIdx }): [number, Peer] => {
-        const before = this.#peers.get(pid);
-        const isHeard = lastReply !== undefined;
-        const isAwaited =
-          protocol.role === 'leader' &&
-          isHeard &&
-          acceptedIdx === before?.acceptedIdx &&
-          (acceptedIdx ?? 0) < protocol.acceptedIdx;
-        const silentMs = isHeard ? 0 : (before?.silentMs ?? 0) + elapsedMs;
-        const unacknowledgedMs = isAwaited ? (before?.unacknowledgedMs ?? 0) + elapsedMs : 0;
-        const isOpen = isConnected || this.#isFrozen(pid);
-        const connectedSilentMs =
-          isHeard || !isOpen ? 0 : (before?.connectedSilentMs ?? 0) + elapsedMs;
-        return [pid, { silentMs, connectedSilentMs, unacknowledgedMs, acceptedIdx }];
-      },
-    );
+    const peers = protocol.peers.map(({ pid, isConnected, lastReply }): [number, Peer] => {
+      const before = this.#peers.get(pid);
+      const isHeard = lastReply !== undefined;
+      const silentMs = isHeard ? 0 : (before?.silentMs ?? 0) + elapsedMs;
+      const isOpen = isConnected || this.#isFrozen(pid);
+      const connectedSilentMs =
+        isHeard || !isOpen ? 0 : (before?.connectedSilentMs ?? 0) + elapsedMs;
+      return [pid, { silentMs, connectedSilentMs }];
+    });
     this.#peers = new Map(peers);
   }
 }

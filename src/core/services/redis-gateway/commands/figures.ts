@@ -16,7 +16,7 @@ export interface Figures {
   readonly usage?: { readonly usedBytes: number; readonly quotaBytes: number } | undefined;
   /** For each database, the number of its keys and of those with a TTL. */
   readonly keyCounts?: readonly number[] | undefined;
-  /** For each database, the number of hashes with an expiring field. A leader of 0.5.0 has none. */
+  /** For each database, the number of hashes with an expiring field. */
   readonly expiringHashCounts?: readonly number[] | undefined;
   /** While no leader answers, this is the last answer that the gateway has got. */
   readonly eviction?: EvictionFigures | undefined;

@@ -22,15 +22,12 @@ import { policyOf, readFigures } from './figures.js';
 
 const { eventFlags, policies, slowerThanMs } = STORED_SETTINGS;
 
-/** A leader that is older than a setting acts as if it had the default. */
 export async function getStored(setting: StoredSetting, client: ClientState): Promise<ByteString> {
   const { db } = client;
   if (setting === policies) return policyOf(await readFigures(client), db);
-  const stored =
-    setting === eventFlags
-      ? await read(HIDDEN.getNotifyFlags, [], client)
-      : await read(HIDDEN.getSetting, [setting.name], client);
-  return stored ?? setting.preset;
+  return setting === eventFlags
+    ? await read(HIDDEN.getNotifyFlags, [], client)
+    : await read(HIDDEN.getSetting, [setting.name], client);
 }
 
 /** The text has been checked. Throws a `CommandError`, or the error of a failed read. */
@@ -71,10 +68,10 @@ async function read<Args extends Words>(
   command: HiddenCommand<Args, ByteString>,
   args: Args,
   client: ClientState,
-): Promise<ByteString | undefined> {
+): Promise<ByteString> {
   const unit = commandUnit(command.encode(args), client);
   const { result } = await client.gateway.batcher.readFor(unit, client);
-  return command.decodeIfKnown(lastAnswerOf(result));
+  return command.decode(lastAnswerOf(result));
 }
 
 async function write<Args extends Words>(

@@ -4,7 +4,7 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import { ArgumentCursor } from '../../../logic/redis-commands/model/argument-cursor.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { asCString, CommandError } from '../../../logic/redis-commands/model/errors.js';
-import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
+import { OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
 import { MAX_REDIS_NAME_BYTES, MAX_REDIS_TRACKED_PREFIXES } from '../../../base/limits.js';
 import { checkCaching, mayRedirect, Tracker, type TrackingMode } from '../tracking/tracker.js';
 import type { ClientState } from './client-state.js';
@@ -115,11 +115,7 @@ export async function setTracking(args: Arguments, client: ClientState): Promise
   const mode = modeOf(request, client.tracker?.mode);
   const old = [...(client.tracker?.prefixes ?? [])];
   const prefixes = mode === 'bcast' ? newPrefixesOf(request, old) : [];
-  if (client.login !== undefined && (await users.readPrefixes(client)) === undefined) {
-    return errorReply(
-      'ERR OMNIKV_UPGRADE_PENDING client tracking needs this version on every node',
-    );
-  }
+  if (client.login !== undefined) await users.readPrefixes(client);
   await tracking.start();
   if (client.isClosing) return OK;
   const { scheduler } = cluster.ports;

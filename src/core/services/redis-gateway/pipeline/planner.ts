@@ -62,8 +62,6 @@ const REPLY_TOO_LARGE = encodeError(
 const TOO_LARGE_FOR_GATEWAY = `ERR omnikv allows at most ${MAX_GATEWAY_ARGUMENTS} arguments and ${MAX_GATEWAY_COMMAND_BYTES} bytes in this command`;
 const SUBSCRIBER_COMMANDS = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
 const SHA1_LENGTH = 40;
-/** Other clients can add native keys while a flush deletes them. */
-const MAX_NATIVE_FLUSHES = 10;
 
 export class Planner<C extends Connection> {
   readonly #context: PlannerContext<C>;
@@ -196,7 +194,8 @@ export class Planner<C extends Connection> {
     }
     const plan = new UnitPlan(commandUnit(args, this.#connection), onlyReads(command, args));
     plan.isLast = plan.mayBlock = mayBlock(command, args);
-    if (isFlush(command)) allowNativeFlush(plan);
+    // A flush ends its run, so the connection's later writes are in later log entries.
+    if (isFlush(command)) plan.isLast = true;
     return plan;
   }
 
@@ -303,7 +302,7 @@ export class Planner<C extends Connection> {
       plan.finish = (replies) => this.#splice(queued, parts, replies);
     }
     if (queued.length === 1 && watches.length === 0 && isFlush(queued[0]!.command)) {
-      allowNativeFlush(plan);
+      plan.isLast = true;
     }
     return plan;
   }
@@ -394,11 +393,6 @@ function takesBody<C>(command: Command<C>): boolean {
 
 function isFlush<C>(command: Command<C>): boolean {
   return command.kind === 'data' && command.isFlush === true;
-}
-
-function allowNativeFlush(plan: UnitPlan): void {
-  plan.isLast = true;
-  plan.nativeFlushesLeft = MAX_NATIVE_FLUSHES;
 }
 
 /** Redis checks the number of keys before it looks for the script. */

@@ -47,7 +47,7 @@ export async function serveDirectory(options: DirectoryGatewayOptions): Promise<
   let reporting: Promise<void> | undefined;
   try {
     options.onReady(await publish(options));
-    reporting = server.report(ending.signal, cluster.pids.length > 0 ? cluster : undefined);
+    reporting = server.report(ending.signal, cluster.pids.length > 0 ? cluster.layout : undefined);
     await watchFiles(options);
   } finally {
     ending.abort();

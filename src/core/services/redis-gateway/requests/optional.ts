@@ -1,4 +1,4 @@
-/** Requests whose results a client can do without, if the leader is away or of an older release. */
+/** Requests whose results a client can do without, if the leader is away. */
 
 import { OmnikvError } from '../../../base/errors.js';
 import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';

@@ -41,7 +41,7 @@ interface FirstRecord<T> {
   readonly magic: string;
   readonly version: number;
   readonly fields: Field<T>;
-  /** The earlier versions that are still read. */
+  /** The earlier versions that are still read, as in `test/fixtures/archive-1` and `test/fixtures/archive-2`. */
   readonly earlier?: Readonly<Record<number, Field<T>>>;
 }
 

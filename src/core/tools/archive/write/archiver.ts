@@ -143,7 +143,7 @@ export class Archiver {
     while (!host.isStopping()) {
       const earlierBytes = this.#copier.fetchedBytes;
       while (!host.isStopping() && (yield* this.#copy()));
-      // A node of 0.4.0 keeps only a few MiB of old entries, so a busy one is asked more often.
+      // A busy node is asked more often, so that the archive stays close behind it.
       const isBusy = this.#copier.fetchedBytes - earlierBytes > LOG_PAGE_BYTES;
       if (this.#problems.has('store')) yield* host.sleep(5 * pace.pollMs);
       else yield* host.sleep(isBusy ? pollMs / 10 : pollMs);

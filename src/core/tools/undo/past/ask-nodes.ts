@@ -47,7 +47,6 @@ export async function askNodes(
       if (options.signal.aborted) return;
       const code = errorIdOf(error);
       if (code === undefined || code === 'OMNIKV_NOT_ALLOWED') throw error;
-      if (code === 'OMNIKV_UPGRADE_PENDING') answers.set(node, 'older');
     }
   };
   try {
@@ -69,6 +68,6 @@ export async function forgetFlushes(
   await client.send({ kind: 'forgetFlushes', beforeIdx }, { deadlineMs, signal });
   const { answers } = await askNodes(access, () => false);
   const isPending = (answer: NodeAnswer): boolean =>
-    typeof answer === 'string' ? answer === 'silent' : answer.forgottenIdx < beforeIdx;
+    answer === 'silent' || answer.forgottenIdx < beforeIdx;
   return [...answers].flatMap(([node, answer]) => (isPending(answer) ? node : []));
 }

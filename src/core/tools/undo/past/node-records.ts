@@ -11,7 +11,7 @@ import { flushesOf, type DatabaseChange, type Flush } from '../../archive/index.
 import { LIVE_HISTORY } from './past.js';
 
 /** `older` is a release that keeps nothing, and `silent` a node that has not answered. */
-export type NodeAnswer = KeptFlushes | 'older' | 'silent';
+export type NodeAnswer = KeptFlushes | 'silent';
 
 const LOSSES: Readonly<Record<FlushDropReason, string>> = {
   disk: 'the nodes have dropped its keys for lack of disk space',
@@ -112,7 +112,6 @@ export class NodeRecords {
       this.#forgottenIdx > 0 && 'an admin has made them forget earlier flushes',
       this.#all.some(({ omittedIdx }) => omittedIdx > this.#forgottenIdx) &&
         'they have dropped some of many flushes',
-      [...this.answers.values()].includes('older') && 'nodes before 0.8.0 keep none',
     ];
     return [...bounds.filter((each) => each !== false), ...this.describeSilence()];
   }

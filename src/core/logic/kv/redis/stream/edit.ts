@@ -77,7 +77,7 @@ export function mayWakeReaders({ kind }: { readonly kind: string }): boolean {
   );
 }
 
-/** Returns the edit that stores a consumer. Older nodes can read it if both times are equal. */
+/** Returns the edit that stores a consumer. It has the form of feature level 4 if both times are equal. */
 export function consumerEdit({ group, consumer, seenMs, activeMs }: Consumer): GroupEdit {
   return activeMs === seenMs
     ? { kind: 'consumerPut', group, consumer, seenMs }
