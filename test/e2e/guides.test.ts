@@ -27,6 +27,7 @@ const PROGRAM_PAGES = [
   'docs/node/client.md',
   'docs/node/testing.md',
   'docs/embed/state-machines.md',
+  'docs/embed/operating-machines.md',
 ];
 
 const HAS_REDIS_CLI = spawnSync('redis-cli', ['--version']).status === 0;

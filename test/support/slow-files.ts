@@ -70,6 +70,8 @@ export const SLOW_SYSTEM = [
   'test/io/platform/directory-guard.system.test.ts',
   'test/io/transport/tls.system.test.ts',
   'test/logic/machine/replicate.system.test.ts',
+  'test/runtime/embedded/operating.system.test.ts',
+  'test/runtime/embedded/restore.system.test.ts',
   'test/management/cluster/cli-lock.system.test.ts',
   'test/management/cluster/nodes.system.test.ts',
   'test/management/cluster/other-places.system.test.ts',

@@ -145,6 +145,11 @@ const registry = {
       'The node is no longer part of its cluster, so the members reject it. Its id is never used again.',
     next: advice`To use the host again, ${{ kind: 'rejoin' }}.`,
   },
+  OMNIKV_NOT_A_MEMBER: {
+    exit: EXIT.invalidConfig,
+    meaning: 'A node of replicate() follows the log, but has no vote yet, so it serves no call.',
+    next: 'Call reconfigure() with the ids of all members, including this node. Listing it in peers is not enough.',
+  },
   OMNIKV_CLUSTER_REPLACED: {
     exit: EXIT.invalidConfig,
     meaning:

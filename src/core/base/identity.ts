@@ -45,6 +45,11 @@ export type Caller = CertifiedIdentity & { readonly isLocal: boolean };
 /** A private key with its certificate, and the authorities that the holder trusts. */
 export interface Credentials {
   readonly identity: Identity;
+  /**
+   * Set for a restored cluster of `replicate`, which keeps the old certificates. They then name
+   * another cluster id than its handshakes do (F13).
+   */
+  readonly isInherited?: true;
   /** Returns the PEM strings. This is a method so that printing the object cannot show the key. */
   pem(): { readonly key: string; readonly cert: string; readonly ca: readonly string[] };
 }

@@ -182,6 +182,25 @@ describe('a node with a new directory (F3)', () => {
     );
   });
 
+  it('founds a restored cluster only with one source, and only on the lowest id (F13)', () => {
+    const [x, y] = [{ sourceId: 'x' }, { sourceId: 'y' }];
+    const verdict = (pid: number, first: Answer, second: Answer) => {
+      const [a, b] = [1, 2, 3].filter((each) => each !== pid);
+      const answers = new Map([
+        [a!, first],
+        [b!, second],
+      ]);
+      return decideAdmission(pid, status('abc'[pid - 1]!, x), answers);
+    };
+    expect(verdict(1, status('b', x), status('c', x)).kind).toBe('founder');
+    expect(verdict(3, status('a', x), status('b', x)).kind).toBe('wait');
+    for (const other of [y, {}])
+      expect(verdict(1, status('b', x), status('c', other)).kind).toBe('wait');
+    const origin = { ...x, atMs: 5, countsDowntime: true };
+    expect(verdict(3, status('a', { founders, origin }), down)).toMatchObject({ origin });
+    expect(() => verdict(3, status('a', { founders }), down)).toThrow('was not restored');
+  });
+
   it('rejects a peer that runs something else', () => {
     expect(() => decide(3, 'c', status('a', { machineName: undefined }), down)).toThrow(
       'node 1 belongs to the key-value store',

@@ -176,7 +176,7 @@ function connectToNode(
     next: (socket: TLSSocket, pid: number) => void,
   ): TlsConnectHandlers => ({
     onSecure(socket) {
-      const found = authenticate(socket, hexOf(hello.clusterId));
+      const found = authenticate(socket, certifiedClusterOf(options));
       const isOmnikv = !('problem' in found) || !['missing', 'unnamed'].includes(found.problem);
       if (isOmnikv) options.onCertificate?.();
       if (!('problem' in found) && found.role === 'node' && [0, found.pid].includes(pid)) {
@@ -214,6 +214,11 @@ function connectToNode(
     }),
   );
   return () => cancel();
+}
+
+/** The cluster id that the server's certificate must name. */
+function certifiedClusterOf({ credentials, hello }: DialOptions): string {
+  return credentials?.isInherited ? credentials.identity.clusterId : hexOf(hello.clusterId);
 }
 
 /** Validates the server's reply to our hello. */

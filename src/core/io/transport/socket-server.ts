@@ -16,7 +16,7 @@
 import type { Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
 
-import { hexOf } from '../../base/bytes.js';
+import { hasEqualBytes, hexOf } from '../../base/bytes.js';
 import { LOCAL } from '../../base/audit.js';
 import type { Caller, CertifiedIdentity } from '../../base/identity.js';
 import {
@@ -52,10 +52,17 @@ import { UnreadAnswers } from './unread-answers.js';
 
 export type OnOutdatedClient = (caller: Caller, address: string, version: number) => void;
 
+export interface Guests {
+  readonly clusterId: Uint8Array;
+  readonly onClient: (connection: AcceptedClient) => void;
+}
+
 export interface SocketServerOptions {
   readonly path: string;
   readonly pid: Pid;
   readonly clusterId: Uint8Array;
+  /** Serves the clients that name this other cluster id, which would otherwise be rejected. */
+  readonly guests?: Guests | undefined;
   /** The node's initial membership, or undefined if it joined a running cluster. */
   readonly membership: Membership | undefined;
   readonly socketFiles: SocketFiles;
@@ -283,7 +290,8 @@ export class SocketServer {
       socket.close({ kind: 'protocolError', detail: hello.error.reason });
       return;
     }
-    const { pid, clusterId, links } = this.#options;
+    const { pid, links } = this.#options;
+    const { clusterId } = this.#guestsFor(hello.value) ?? this.#options;
     const caller = callerOf(hello.value, clusterId, origin);
     const denial = this.#askGate(caller);
     // A caller that the gate rejects must not evict an idle client.
@@ -335,19 +343,27 @@ export class SocketServer {
   #acceptHello(socket: FrameSocket, hello: Hello, handshake: ClientHandshake): void {
     const { version, caller, address } = handshake;
     this.#callers.set(socket, caller);
-    const { links, pid, clusterId } = this.#options;
+    const { links, pid } = this.#options;
+    const guests = this.#guestsFor(hello);
+    const { clusterId } = hello;
     const membership = hello.role === 'peer' ? this.#options.membership : undefined;
-    const { appliedIdx, leader } = this.#options.describe();
+    const { appliedIdx = 0, leader = 0 } = guests === undefined ? this.#options.describe() : {};
     const said = { version, clusterId, pid, appliedIdx, leader, membership };
     socket.send(encodeHelloReply({ kind: 'accepted', ...said }));
     // Flush now, so that no message triggered by this connection overtakes the reply.
     socket.flush();
     if (hello.role === 'peer')
       links.acceptInbound(hello.from, socket, caller.isLocal ? undefined : address);
-    else this.#acceptClient(socket, handshake);
+    else (guests ?? this.#options).onClient(this.#acceptClient(socket, handshake));
   }
 
-  #acceptClient(socket: FrameSocket, handshake: ClientHandshake): void {
+  #guestsFor({ role, clusterId }: Hello): Guests | undefined {
+    const { guests } = this.#options;
+    if (guests === undefined || role !== 'client') return undefined;
+    return hasEqualBytes(clusterId, guests.clusterId) ? guests : undefined;
+  }
+
+  #acceptClient(socket: FrameSocket, handshake: ClientHandshake): AcceptedClient {
     const connection = new AcceptedClient(this.#nextClientId++, handshake, socket, {
       clock: this.#options.clock,
       scheduler: this.#options.scheduler,
@@ -366,7 +382,7 @@ export class SocketServer {
         connection.ended();
       },
     });
-    this.#options.onClient(connection);
+    return connection;
   }
 
   #noteEnd(source: 'handshake' | 'client', reason: CloseReason): void {

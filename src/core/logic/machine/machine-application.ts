@@ -87,6 +87,11 @@ export class MachineApplication implements DryRunApplication {
     return this.#joined.get(pid)?.address;
   }
 
+  /** A restored cluster has other nodes, which may use the same ids. */
+  forgetJoinedNodes(): void {
+    this.#joined.clear();
+  }
+
   execute(operation: Operation, index: number, recorded?: RecordedOutcome): OperationReply {
     if (operation.kind === 'enroll')
       return { kind: 'enrolled', isAccepted: this.#enroll(operation) };

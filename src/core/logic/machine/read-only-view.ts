@@ -3,8 +3,8 @@
  * stray `sort()` or `delete()` in it would make that replica differ from the others for good.
  *
  * Objects are wrapped when the query reaches them, so the cost does not depend on the state's size.
- * Instances of the user's classes and frozen objects are not wrapped, and neither is what they
- * contain: a proxy cannot reach private fields, or replace the properties of a frozen object.
+ * Frozen objects and instances with private data are not wrapped, and neither is what they contain:
+ * a proxy cannot replace the properties of a frozen object, or reach private fields.
  * Dates and byte arrays are copied, so changing them neither throws nor affects the state.
  */
 
@@ -34,6 +34,29 @@ const WRITING_METHODS: ReadonlySet<PropertyKey> = new Set([
   'getOrInsert',
   'getOrInsertComputed',
 ]);
+
+/**
+ * Source code that needs the instance itself: a built-in, a `#field`, or `this` as an argument,
+ * which is how a WeakMap of private data is used, also by compilers that translate `#field`.
+ */
+const NEEDS_INSTANCE = /\[native code\]|\.#|[(,]\s*this\s*[,)]/;
+const privacyByPrototype = new WeakMap<object, boolean>();
+
+function hasPrivateData(prototype: object | null): boolean {
+  // The end of the chain is `Object.prototype`, possibly that of a test runner's realm.
+  if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;
+  let result = privacyByPrototype.get(prototype);
+  if (result === undefined) {
+    const members = Reflect.ownKeys(prototype).flatMap((key): unknown[] => {
+      return Object.values(Reflect.getOwnPropertyDescriptor(prototype, key)!);
+    });
+    const needsInstance = (member: unknown): boolean =>
+      typeof member === 'function' && NEEDS_INSTANCE.test(Function.prototype.toString.call(member));
+    result = members.some(needsInstance) || hasPrivateData(Reflect.getPrototypeOf(prototype));
+    privacyByPrototype.set(prototype, result);
+  }
+  return result;
+}
 
 export function readOnlyView<State>(state: State): State {
   return new Views().of(state) as State;
@@ -78,8 +101,20 @@ class Views {
       case 'Uint8Array':
         return new Uint8Array(value as Uint8Array);
       default:
-        return value;
+        if (Object.isFrozen(value) || hasPrivateData(Reflect.getPrototypeOf(value))) return value;
+        return new Proxy(value, {
+          ...NO_WRITES,
+          get: (_, key, view) => this.#fieldOf(value, key, view),
+        });
     }
+  }
+
+  /** A getter runs on the view, and a proxy must return a fixed property unchanged. */
+  #fieldOf(instance: object, key: PropertyKey, view: unknown): unknown {
+    const field: unknown = Reflect.get(instance, key, view);
+    if (typeof field !== 'object' || this.#originals.has(field)) return field;
+    const { writable, configurable } = Reflect.getOwnPropertyDescriptor(instance, key) ?? {};
+    return writable === false && configurable === false ? field : this.of(field);
   }
 
   #memberOf(collection: Collection, key: PropertyKey): unknown {

@@ -7,15 +7,22 @@
  * Each of them records the ids of all their directories before it votes, and a node is an initial
  * member only if that record names its present directory (F3). A majority would not do: a wiped
  * node and one that never started could found a second cluster while the third is away.
+ *
+ * The founders of a restored cluster must also have the same source. The one with the lowest id
+ * founds it, and the others adopt the time that it has chosen for the restore (F13).
  */
 
 import { OmnikvError } from '../../base/errors.js';
 import { wrongMachine } from '../../logic/kv/application.js';
 import type { MachineStatus } from './node-contact.js';
-import { idsOf, lostData, type TextByNode } from './node-directory.js';
+import { idsOf, lostData, type Origin, type TextByNode } from './node-directory.js';
 
 export type Verdict =
-  | { readonly kind: 'founder' | 'joiner'; readonly founders: TextByNode }
+  | {
+      readonly kind: 'founder' | 'joiner';
+      readonly founders: TextByNode;
+      /** Set if a peer has founded a restored cluster. */ readonly origin?: Origin | undefined;
+    }
   | { readonly kind: 'wait'; readonly reason: string };
 
 /** The status of each other node in `peers`, or why it gave none. */
@@ -31,12 +38,22 @@ export function decideAdmission(pid: number, own: MachineStatus, answers: Answer
     } else if (answer.machineName !== own.machineName) {
       throw wrongMachine(`node ${peer}`, answer.machineName, own.machineName);
     } else if (answer.founders !== undefined) {
-      return roleAmong(answer.founders, { pid, dirId: own.dirId, peer });
+      if (own.sourceId !== undefined && own.sourceId !== answer.origin?.sourceId)
+        throw notRestored(peer);
+      const kind = roleAmong(answer.founders, { pid, dirId: own.dirId, peer });
+      // A starting peer may yet find that it has the directory of another cluster (F12).
+      if (kind === 'joiner' && answer.isStarting) obstacles.push(`node ${peer} (it is starting)`);
+      else return { kind, founders: answer.founders, origin: answer.origin };
     } else if (answer.pids.join() !== own.pids.join()) {
       obstacles.push(`node ${peer} (its peers are ${answer.pids.join(', ')})`);
+    } else if (answer.sourceId !== own.sourceId) {
+      obstacles.push(`node ${peer} (the two nodes need the same content in restoreFrom)`);
     } else dirIds[peer] = answer.dirId;
   }
   rejectStrangers(answers);
+  const firstPid = Math.min(...own.pids);
+  if (obstacles.length === 0 && own.sourceId !== undefined && pid !== firstPid)
+    obstacles.push(`node ${firstPid} (it begins the restore)`);
   if (obstacles.length === 0) return { kind: 'founder', founders: dirIds };
   const reason = `a new cluster needs all of its nodes once, and node ${pid} waits for ${obstacles.join(', ')}`;
   return { kind: 'wait', reason };
@@ -45,13 +62,23 @@ export function decideAdmission(pid: number, own: MachineStatus, answers: Answer
 function roleAmong(
   founders: TextByNode,
   { pid, dirId, peer }: { readonly pid: number; readonly dirId: string; readonly peer: number },
-): Verdict {
-  if (founders[pid] === dirId) return { kind: 'founder', founders };
+): 'founder' | 'joiner' {
+  if (founders[pid] === dirId) return 'founder';
   if (pid in founders) throw lostData(pid, `node ${peer} knows it with another directory`);
   const lastPid = Math.max(...idsOf(founders));
-  if (pid > lastPid) return { kind: 'joiner', founders };
+  if (pid > lastPid) return 'joiner';
   const message = `node ${pid} cannot join: the id of a new node must be above ${lastPid}`;
   throw new OmnikvError('OMNIKV_MEMBER_ID_USED', message);
+}
+
+function notRestored(peer: number): OmnikvError {
+  const message = `node ${peer} runs in a cluster that was not restored from this source`;
+  return new OmnikvError('OMNIKV_WRONG_CLUSTER', message, {
+    suggestions: [
+      'To restore, stop the old nodes, and start every node with an empty dir and the same restoreFrom.',
+      'To join the running cluster, omit restoreFrom.',
+    ],
+  });
 }
 
 /** Waiting does not help if an address or a certificate is wrong. */

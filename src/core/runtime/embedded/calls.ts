@@ -20,6 +20,8 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
   OMNIKV_UNREACHABLE: WAIT_FOR_MAJORITY,
   OMNIKV_TIMEOUT: 'Call again, with a longer deadlineMs if the cluster is busy.',
   OMNIKV_OVERLOADED: 'Await earlier calls before you make more, then call again.',
+  OMNIKV_NOT_HANDED_OVER: 'Call again once status() shows that node without a lag.',
+  OMNIKV_UNKNOWN_NODE: 'Name one of node.members.',
   OMNIKV_SHUTTING_DOWN: 'Use a node that is running.',
   OMNIKV_UPGRADE_PENDING:
     'Start that node with this version of omnikv, or remove it with reconfigure(), and call again.',

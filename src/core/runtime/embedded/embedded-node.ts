@@ -6,6 +6,8 @@
  */
 
 import { setMaxListeners } from 'node:events';
+import { resolve } from 'node:path';
+import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { READ_INDEX } from '../client/coordination/read-index.js';
@@ -16,14 +18,20 @@ import { wrongCall } from '../client/kv/program-error.js';
 import type { CallOptions } from '../client/options.js';
 import { OmniPaxosConfig } from '../../io/config/omnipaxos-config.js';
 import { formatEndpoint, type Endpoint } from '../../base/endpoint.js';
-import { OmnikvError, reasonOf } from '../../base/errors.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import { KvStateMachine } from '../../logic/kv/index.js';
 import { HIGHEST_LEVEL } from '../../logic/kv/model/format-constants.js';
-import { MAX_MACHINE_STATE_BYTES, TICK_MS } from '../../base/limits.js';
+import {
+  HAND_OVER_TIMEOUT_MS,
+  MAX_MACHINE_STATE_BYTES,
+  SNAPSHOT_PIECE_BYTES,
+  TICK_MS,
+} from '../../base/limits.js';
 import { decodeData } from '../../logic/machine/data-codec.js';
 import type { MachineApplication } from '../../logic/machine/machine-application.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
+import type { MemorySnapshot } from '../replica/snapshot/memory-snapshot.js';
 import type { ClientServiceOptions } from '../server/client-service.js';
 import { RequestMeter } from '../server/monitor/request-meter.js';
 import { NodeHost } from '../server/node-host.js';
@@ -31,21 +39,27 @@ import { SnapshotDownload } from '../server/snapshot-download.js';
 import type { PersistentStorage } from '../../io/storage/index.js';
 import { commandFailure, encodeCommand, forCaller, runQuery } from './calls.js';
 import { changeMembers } from './change-members.js';
+import { askProgress, statusOf } from './cluster-status.js';
+import { confirmCluster } from './confirm-cluster.js';
 import { LocalConnection } from './local-connection.js';
 import {
   acceptNodes,
   clientOf,
   connectorOf,
   endpointOf,
+  handshakeOf,
   Listener,
   socketPathOf,
+  type Handshake,
   type MachineStatus,
 } from './node-contact.js';
 import { dataPathOf, idsOf, type Admission, type TextByNode } from './node-directory.js';
-import type { ReplicatedNode } from './replicated-node.js';
+import type { BackupReport, NodeStatus, ReplicatedNode, Truthy } from './replicated-node.js';
+import type { BackupTools } from './restore.js';
 import { isNodeId, type EmbeddedSettings } from './settings.js';
 import { Conditions, withDeadline } from './waiting.js';
 import type { Startup } from './startup.js';
+import { statusService } from './status-server.js';
 
 export interface EmbeddedNodeParts {
   readonly settings: EmbeddedSettings;
@@ -53,9 +67,12 @@ export interface EmbeddedNodeParts {
   /** The node closes the storage when it stops. */
   readonly storage: PersistentStorage<Uint8Array>;
   readonly admission: Admission;
+  readonly writeFile: BackupTools['writeFile'];
 }
 
 const RECONFIGURE_DEADLINE_MS = 60_000;
+const STATUS_DEADLINE_MS = 1_000;
+const HAND_OVER_RETRY_MS = 100;
 
 export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
   State,
@@ -66,6 +83,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
   readonly stopped: Promise<OmnikvError | undefined>;
   readonly #parts: EmbeddedNodeParts;
   readonly #stateMachine: KvStateMachine;
+  readonly #handshake: Handshake;
   readonly #host: NodeHost;
   readonly #listener: Listener;
   readonly #sockets: Connector;
@@ -87,9 +105,10 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     // Every waiting call listens to this signal.
     setMaxListeners(0, this.#ending.signal);
     this.#stateMachine = new KvStateMachine(undefined, application);
+    this.#handshake = handshakeOf(settings, parts.admission);
     this.#host = this.#buildHost();
     this.#listener = new Listener(settings, this.#host.socketServer);
-    this.#sockets = connectorOf(settings, (pid) => this.#endpointOf(pid));
+    this.#sockets = connectorOf(settings, (pid) => this.#endpointOf(pid), this.#handshake);
     const connector: Connector = (pid, handlers) =>
       pid === this.id
         ? new LocalConnection(this.#host.replica, handlers)
@@ -111,14 +130,19 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
   }
 
   /** Resolves when the node has caught up with a leader. After a rejection, the node is closed. */
-  async start(startup: Startup): Promise<void> {
+  async start(startup: Startup, { isRestart }: { readonly isRestart: boolean }): Promise<void> {
     try {
-      await this.#listener.listen(startup);
+      // The replica starts without links, because its log may hold the only address of a member.
       this.#host.replica.start();
+      if (isRestart) await this.#confirmCluster(startup);
+      await this.#listener.listen(startup);
+      this.#requireRunning();
       this.#host.connect();
       await startup.retry((signal) => this.#catchUp({ signal }));
     } catch (error) {
       await this.close().catch(() => undefined);
+      // A node that has failed meanwhile may have closed the listener before it began to listen.
+      await this.#listener.close();
       throw this.#failure ?? error;
     }
   }
@@ -128,7 +152,8 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     const operation = { kind: 'apply', command: encodeCommand(command) } as const;
     try {
       this.#requireRunning();
-      const reply = await this.#client.send(operation, options);
+      const limits = this.#host.replica.isMember ? options : await this.#becomeMember(options);
+      const reply = await this.#client.send(operation, limits);
       if (reply.kind === 'threw') throw commandFailure(reply.message);
       return decodeData(reply.result) as Result;
     } catch (error) {
@@ -137,15 +162,105 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
   }
 
   async read<Value>(query: (state: State) => Value, options?: CallOptions): Promise<Value> {
-    if (typeof query !== 'function')
-      throw wrongCall(`read takes a function of the state, not ${nameOf(query)}`);
-    checkOptions('read', options);
+    checkQuery('read', query, options);
+    await this.#serveRead(options);
+    return runQuery(query, this.#parts.application.state.current as State);
+  }
+
+  async waitFor<Value>(
+    query: (state: State) => Value,
+    options?: CallOptions,
+  ): Promise<Truthy<Value>> {
+    checkQuery('waitFor', query, options);
+    const { deadlineMs = Infinity, signal } = options ?? {};
+    const untilMs = nodeClock.nowMs() + deadlineMs;
+    const { replica } = this.#host;
+    // Even a wait without a deadline must tell a node that it is not a member.
+    if (!replica.isMember) await this.#serveRead(options);
+    await this.#serveRead({ deadlineMs: Math.max(untilMs - nodeClock.nowMs(), 1), signal });
+    const limits = { deadlineMs: untilMs - nodeClock.nowMs(), signal };
+    return await withDeadline({ ...limits, closing: this.#ending.signal }, async (ending) => {
+      for (;;) {
+        // The query runs between the replica's turns, so an error in it cannot stop the node.
+        const seenIdx = this.#stateMachine.appliedIdx;
+        const value = runQuery(query, this.#parts.application.state.current as State);
+        if (value) return value as Truthy<Value>;
+        const hasChanged = () => this.#stateMachine.appliedIdx > seenIdx || !replica.isMember;
+        await this.#conditions.until(hasChanged, ending);
+        try {
+          ending.throwIfAborted();
+          this.#requireRunning();
+        } catch (error) {
+          throw forCaller(error, this.#failure);
+        }
+      }
+    });
+  }
+
+  async backup(file: string, options?: CallOptions): Promise<BackupReport> {
+    if (typeof file !== 'string' || file === '')
+      throw wrongCall(`backup takes the path of a new file, not ${nameOf(file)}`);
+    checkOptions('backup', options);
+    const path = resolve(file);
+    let snapshot;
+    // A node that loads a peer's snapshot has no state to save.
+    while (snapshot === undefined) {
+      await this.#serveRead(options);
+      snapshot = this.#host.replica.snapshots?.fromMemory();
+    }
+    const { appliedIdx } = this.#stateMachine;
+    const pieces = piecesOf(snapshot);
+    const limits = { deadlineMs: Infinity, signal: options?.signal, closing: this.#ending.signal };
+    await withDeadline(limits, async (ending) => {
+      await this.#parts.writeFile(path, Readable.from(pieces), ending).catch((error: unknown) => {
+        throw forCaller(ending.aborted ? ending.reason : error, undefined);
+      });
+    });
+    return { appliedIdx, sizeBytes: pieces.reduce((sum, piece) => sum + piece.length, 0) };
+  }
+
+  async status(options?: CallOptions): Promise<NodeStatus> {
+    checkOptions('status', options);
+    const { deadlineMs = STATUS_DEADLINE_MS, signal } = options ?? {};
+    const { members, id: pid } = this;
+    const others = members.filter((member) => member !== pid);
+    return await withDeadline(
+      { deadlineMs, signal, closing: this.#ending.signal },
+      async (ending) => {
+        const answers = await Promise.all(
+          others.map((peer) => askProgress(this.#sockets, peer, ending)),
+        );
+        if (this.#ending.signal.aborted || signal?.aborted === true)
+          throw forCaller(this.#ending.signal.reason ?? ending.reason, this.#failure);
+        const { replica } = this.#host;
+        const own = { pid, appliedIdx: replica.appliedIdx, isServing: replica.status().isServing };
+        return statusOf(own, members, answers);
+      },
+    );
+  }
+
+  async handOver(to: number, options?: CallOptions): Promise<void> {
+    if (!isNodeId(to)) throw wrongCall(`handOver takes the id of a member, not ${nameOf(to)}`);
+    checkOptions('handOver', options);
+    const remaining = this.#countDown(options);
     try {
-      await this.#catchUp(options ?? {});
+      for (let isDone = false; !isDone;) {
+        this.#requireRunning();
+        try {
+          await this.#client.send({ kind: 'handOver', to }, remaining());
+          isDone = true;
+        } catch (error) {
+          // The leader gives up after a second, and the member may still be starting or catching up.
+          const hasTime = remaining().deadlineMs > HAND_OVER_TIMEOUT_MS;
+          if (errorIdOf(error) !== 'OMNIKV_NOT_HANDED_OVER' || !hasTime) throw error;
+          await sleep(HAND_OVER_RETRY_MS);
+        }
+      }
+      // The old leader answers as soon as it has promised, and only a leader that serves answers a read.
+      await this.#client.send(READ_INDEX, remaining());
     } catch (error) {
       throw forCaller(error, this.#failure);
     }
-    return runQuery(query, this.#parts.application.state.current as State);
   }
 
   async reconfigure(members: readonly number[], options?: CallOptions): Promise<void> {
@@ -258,6 +373,60 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     );
   }
 
+  async #confirmCluster(startup: Startup): Promise<void> {
+    const { settings } = this.#parts;
+    const findPeers = (): readonly number[] => {
+      this.#requireRunning();
+      const pids = new Set([...this.#knownNodes(), ...settings.endpoints.keys()]);
+      return [...pids].filter((pid) => pid !== this.id);
+    };
+    const connector = connectorOf(settings, (pid) => this.#endpointOf(pid));
+    const isAlone = this.members.join() === String(this.id);
+    const restart = { connector, findPeers, isAlone, status: () => this.#status() };
+    await confirmCluster(settings, restart, startup);
+  }
+
+  /** Returns a function that gives the options with the part of their deadline that is left. */
+  #countDown(
+    options: CallOptions | undefined,
+  ): () => CallOptions & { readonly deadlineMs: number } {
+    const untilMs = nodeClock.nowMs() + (options?.deadlineMs ?? this.#parts.settings.deadlineMs);
+    return () => ({
+      deadlineMs: Math.max(untilMs - nodeClock.nowMs(), 1),
+      signal: options?.signal,
+    });
+  }
+
+  /**
+   * Waits until this node has a vote, because a node that served without one would make its cluster
+   * look safer than it is (F14). Returns the options for the rest of the call.
+   */
+  async #becomeMember(options: CallOptions | undefined): Promise<CallOptions> {
+    const { replica } = this.#host;
+    const remaining = this.#countDown(options);
+    const { deadlineMs = this.#parts.settings.deadlineMs, signal } = options ?? {};
+    await withDeadline({ deadlineMs, signal, closing: this.#ending.signal }, async (ending) => {
+      await this.#conditions.until(() => this.id <= (replica.configuration?.lastPid ?? 0), ending);
+      this.#requireRunning();
+      if (replica.isMember) return;
+      if (signal?.aborted === true) throw ending.reason as OmnikvError;
+      const next = new Set([...this.members, ...this.#parts.settings.endpoints.keys()]);
+      const message = `node ${this.id} is not among the members ${this.members.join(', ')}. To add it, name all next members, as in reconfigure([${[...next].join(', ')}])`;
+      throw new OmnikvError('OMNIKV_NOT_A_MEMBER', message);
+    });
+    return remaining();
+  }
+
+  async #serveRead(options: CallOptions | undefined): Promise<void> {
+    try {
+      this.#requireRunning();
+      const limits = this.#host.replica.isMember ? options : await this.#becomeMember(options);
+      await this.#catchUp(limits ?? {});
+    } catch (error) {
+      throw forCaller(error, this.#failure);
+    }
+  }
+
   /** Waits until this node has applied everything that was decided before the call (F5). */
   async #catchUp(options: CallOptions): Promise<void> {
     this.#requireRunning();
@@ -295,9 +464,16 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
 
   #buildHost(): NodeHost {
     const { settings, storage, admission } = this.#parts;
-    const { pid, clusterId, credentials, electionTickTimeout, logger } = settings;
+    const { pid, clusterId, electionTickTimeout, logger } = settings;
+    const { clusterId: handshakeId, credentials } = this.#handshake;
+    // A joining node learns from this status that the cluster was restored. It names no leader,
+    // which a node of the old cluster would take for its own.
+    const guestStatus = (): MachineStatus => ({ ...this.#status(), leads: undefined });
+    const reason = `node ${pid} belongs to a restored cluster`;
     return new NodeHost({
       clusterId,
+      handshakeId,
+      guests: admission.origin && statusService(settings, guestStatus, reason),
       protocol: new OmniPaxosConfig({
         configurationId: 1,
         pid,
@@ -363,6 +539,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       dirId: storage.identity.dirId,
       pids: [...settings.endpoints.keys()],
       founders: admission.founders,
+      origin: admission.origin,
       addresses: this.#addresses(),
       leads: replica.status().isServing ? replica.configuration : undefined,
     };
@@ -383,6 +560,21 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       `the state of machine ${settings.machineName} has ${size} MiB, and should stay below ${bound} MiB: saving it blocks the event loop`,
     );
   }
+}
+
+/** Reads the whole snapshot at once, because the node may replace its state while a file is written. */
+function piecesOf(snapshot: MemorySnapshot): readonly Uint8Array[] {
+  const pieces: Uint8Array[] = [];
+  while (snapshot.hasMore)
+    pieces.push(snapshot.read(pieces.length * SNAPSHOT_PIECE_BYTES, SNAPSHOT_PIECE_BYTES)!);
+  snapshot.close();
+  return pieces;
+}
+
+function checkQuery(call: string, query: unknown, options: CallOptions | undefined): void {
+  if (typeof query !== 'function')
+    throw wrongCall(`${call} takes a function of the state, not ${nameOf(query)}`);
+  checkOptions(call, options);
 }
 
 function asFailure(error: unknown): OmnikvError {

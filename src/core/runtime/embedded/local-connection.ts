@@ -3,6 +3,7 @@
 import type { ConnectionHandlers, NodeConnection } from '../client/dispatch/connector.js';
 import type { Replica } from '../replica/replica.js';
 import type { ReplySink } from '../replica/requests/request.js';
+import { serveHandOver } from '../server/client-service.js';
 import type { ClientRequest, ServerReply } from '../../logic/wire/client-messages.js';
 import { isReplicaRequest } from '../../logic/wire/client-request-codec.js';
 
@@ -19,10 +20,11 @@ export class LocalConnection implements NodeConnection, ReplySink {
     });
   }
 
-  /** Besides the replica's requests, the client sends only pings. */
+  /** Besides the replica's requests, the client sends only hand-overs and pings. */
   send({ id, deadlineMs, body, isRelayable = false }: ClientRequest): boolean {
     const request = { id, deadlineMs, body, isRelayable, commandBytes: undefined };
     if (isReplicaRequest(request)) this.#replica.submit(this, request);
+    else if (body.kind === 'handOver') serveHandOver(this.#replica, this, { id, body, deadlineMs });
     else this.reply(id, { kind: 'pong' });
     return true;
   }

@@ -1,5 +1,6 @@
 /** How a node reaches the other nodes as their client, and how it listens for them. */
 
+import { createHash } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 
@@ -22,7 +23,7 @@ import { tlsHandshakeLimit } from '../../io/transport/connection-limits.js';
 import type { SocketServer } from '../../io/transport/socket-server.js';
 import { TlsListener } from '../../io/transport/port/tls-listener.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.js';
-import type { TextByNode } from './node-directory.js';
+import type { Admission, Origin, TextByNode } from './node-directory.js';
 import type { EmbeddedSettings } from './settings.js';
 import type { Startup } from './startup.js';
 
@@ -37,6 +38,11 @@ export interface MachineStatus {
   readonly founders?: TextByNode;
   /** The addresses of the members, once the node has been admitted. */
   readonly addresses?: TextByNode;
+  /** Present if the node has `restoreFrom`, until it has been admitted. */
+  readonly sourceId?: string | undefined;
+  readonly origin?: Origin | undefined;
+  /** Present while a restarted node has not yet let any peer in (F12). */
+  readonly isStarting?: true;
   /** Present if the node leads, and serves requests. */
   readonly leads?: Configuration | undefined;
 }
@@ -52,11 +58,33 @@ export function endpointOf(
   );
 }
 
+/** How a node identifies its cluster in a handshake. */
+export type Handshake = Pick<EmbeddedSettings, 'clusterId' | 'credentials'>;
+
+/**
+ * A restored cluster has a handshake id of its own, because nodes of the old cluster may still dial
+ * its addresses with valid certificates (F13). This derivation must never change.
+ */
+export function handshakeOf(settings: Handshake, { origin, founders }: Admission): Handshake {
+  if (origin === undefined) return settings;
+  const { credentials } = settings;
+  const text = `omnikv restored ${Object.values(founders).join()}`;
+  return {
+    clusterId: createHash('sha256').update(text).digest('hex').slice(0, 32),
+    credentials: credentials && {
+      identity: credentials.identity,
+      isInherited: true,
+      pem: () => credentials.pem(),
+    },
+  };
+}
+
+/** With the default `handshake`, the nodes of a restored cluster answer only `status`. */
 export function connectorOf(
   settings: EmbeddedSettings,
   find: (pid: number) => Endpoint | undefined,
+  { clusterId, credentials }: Handshake = settings,
 ): Connector {
-  const { clusterId, credentials } = settings;
   const resolve = (pid: number): Endpoint => {
     const endpoint = find(pid);
     if (endpoint !== undefined) return endpoint;

@@ -30,6 +30,15 @@ import { isNodeId, type EmbeddedSettings } from './settings.js';
 
 export type TextByNode = Readonly<Record<number, string>>;
 
+/** What the founders of a restored cluster have agreed on, so that all write the same snapshot (F13). */
+export interface Origin {
+  /** The id of the backup, or of the survivor's log. */
+  readonly sourceId: string;
+  /** The Unix time of the restore, which determines the first index and the log's clock. */
+  readonly atMs: number;
+  readonly countsDowntime: boolean;
+}
+
 export interface Admission {
   /** The id of each initial member's data directory. */
   readonly founders: TextByNode;
@@ -40,6 +49,8 @@ export interface Admission {
   readonly peers: readonly number[];
   /** For a node that joined later, the addresses that the members had then. */
   readonly addresses?: TextByNode | undefined;
+  /** Set if the cluster was restored. */
+  readonly origin?: Origin | undefined;
 }
 
 interface MachineFile extends Admission {
@@ -54,6 +65,8 @@ export interface NodeDirectory {
 }
 
 const FORMAT = 1;
+/** Only a restored cluster has this format, so all others can return to a release that lacks it. */
+const RESTORED_FORMAT = 2;
 
 /** Opens the directory or creates it, and holds its lock until the storage is closed. */
 export async function openNodeDirectory(settings: EmbeddedSettings): Promise<NodeDirectory> {
@@ -92,7 +105,8 @@ export function saveAdmission(
   { directory, machineName }: EmbeddedSettings,
   admission: Admission,
 ): void {
-  const file: MachineFile = { format: FORMAT, machine: machineName, ...admission };
+  const format = admission.origin === undefined ? FORMAT : RESTORED_FORMAT;
+  const file: MachineFile = { format, machine: machineName, ...admission };
   replaceFile(nodeFileSystem, machineFileOf(directory), Buffer.from(`${JSON.stringify(file)}\n`));
 }
 
@@ -103,6 +117,7 @@ export function lostData(pid: number, evidence: string): OmnikvError {
     suggestions: [
       'If the directory was moved or is not mounted, put it back, but never an older copy.',
       `Otherwise start a node with a new, higher id and an empty directory, and call reconfigure() with that id instead of ${pid}.`,
+      'If a majority is lost, start new nodes with the option restoreFrom.',
     ],
   });
 }
@@ -135,18 +150,21 @@ const TEXT_BY_NODE = z
   .check(z.refine((texts) => Object.keys(texts).length > 0));
 
 const MACHINE_FILE = z.object({
-  format: z.literal(FORMAT),
+  format: z.literal([FORMAT, RESTORED_FORMAT]),
   machine: z.string(),
   founders: TEXT_BY_NODE,
   peers: z.array(z.custom<number>(isNodeId)),
   addresses: z.optional(TEXT_BY_NODE),
+  origin: z.optional(
+    z.object({ sourceId: z.string(), atMs: z.int(), countsDowntime: z.boolean() }),
+  ),
 });
 
 function readMachineFile(directory: string): MachineFile | undefined {
   const path = machineFileOf(directory);
   if (!existsSync(path)) return undefined;
   const json = parseJson(withIo(path, 'reading', () => readFileSync(path, 'utf8')));
-  if (isObject(json) && typeof json.format === 'number' && json.format > FORMAT) {
+  if (isObject(json) && typeof json.format === 'number' && json.format > RESTORED_FORMAT) {
     throw new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', `${path} was written by a later omnikv`);
   }
   const file = MACHINE_FILE.safeParse(json);

@@ -2,6 +2,7 @@
 
 import type { CallOptions } from '../client/options.js';
 import type { OmnikvError } from '../../base/errors.js';
+import type { CommandOf, ResultOf } from '../../logic/machine/command-machine.js';
 
 /** Receives a node's events, such as elections and lost connections. `console` is one. */
 export interface NodeLogger {
@@ -28,6 +29,11 @@ export interface ReplicateOptions {
   readonly credentials?: string | undefined;
   /** The `HOST:PORT` to listen on, if it differs from this node's address in `peers`. */
   readonly listen?: string | undefined;
+  /**
+   * Starts a new cluster with the state of a file from `backup`, or of a stopped node's `dir`. Each
+   * initial node needs an empty `dir`, and its own or a shared copy of this source.
+   */
+  readonly restoreFrom?: string | undefined;
   /** How long a leader may be silent before it is replaced. Default: 300. */
   readonly electionTimeoutMs?: number | undefined;
   /** Whether `nowMs` includes the time in which no node served. Default: true. */
@@ -38,6 +44,35 @@ export interface ReplicateOptions {
   readonly signal?: AbortSignal | undefined;
   /** Without a logger, the few problems that need attention become process warnings. */
   readonly logger?: NodeLogger | undefined;
+}
+
+/** The values of a type that are not falsy. */
+export type Truthy<Value> = Exclude<Value, false | 0 | 0n | '' | null | undefined>;
+
+/** The result of `backup`. */
+export interface BackupReport {
+  /** The backup reflects all log entries below this index. */
+  readonly appliedIdx: number;
+  readonly sizeBytes: number;
+}
+
+/** One member in a `NodeStatus`. */
+export interface MemberStatus {
+  readonly id: number;
+  /** The number of log entries that the member has applied, or undefined if it has not answered. */
+  readonly appliedIdx: number | undefined;
+  /** How many entries fewer that is than on the most advanced node that has answered. */
+  readonly lag: number | undefined;
+}
+
+/** The result of `status`. The nodes answer one after another, so a small lag under load is normal. */
+export interface NodeStatus extends MemberStatus {
+  readonly appliedIdx: number;
+  readonly lag: number;
+  /** The member that has answered as a leader with a quorum, if one has. */
+  readonly leader: number | undefined;
+  /** The voting members, as far as this node knows. */
+  readonly members: readonly MemberStatus[];
 }
 
 /** A running node of a replicated state machine. It keeps the process alive until it is closed. */
@@ -65,6 +100,28 @@ export interface ReplicatedNode<State, Command, Result> extends AsyncDisposable 
   read<Value>(query: (state: State) => Value, options?: CallOptions): Promise<Value>;
 
   /**
+   * Like `read`, but calls `query` again whenever the state may have changed, and resolves to its
+   * first truthy value. Waiting adds nothing to the log. A state that lasts only between two
+   * commands can be missed. There is no deadline unless you pass one.
+   */
+  waitFor<Value>(query: (state: State) => Value, options?: CallOptions): Promise<Truthy<Value>>;
+
+  /**
+   * Writes a new file for the option `restoreFrom`, with every command that finished before this
+   * call. The deadline limits the wait for the cluster, and not the writing.
+   */
+  backup(file: string, options?: CallOptions): Promise<BackupReport>;
+
+  /**
+   * Asks the members for their progress. It needs no quorum, and reports a member as silent after
+   * the deadline, which is one second by default.
+   */
+  status(options?: CallOptions): Promise<NodeStatus>;
+
+  /** Makes this member the leader, and resolves when it serves. A later election may choose another. */
+  handOver(to: number, options?: CallOptions): Promise<void>;
+
+  /**
    * Makes these nodes the members. New ones must be running. When the promise resolves, the removed
    * nodes are no longer needed. The default deadline is 60 seconds.
    */
@@ -88,4 +145,18 @@ export interface ReplicatedNode<State, Command, Result> extends AsyncDisposable 
 
   /** Hands over the leadership, and releases the sockets and the directory. */
   close(): Promise<void>;
+}
+
+/** A running node of a machine from `defineCommandMachine`. */
+export interface CommandNode<State, Commands> extends ReplicatedNode<
+  State,
+  CommandOf<Commands>,
+  ResultOf<Commands>
+> {
+  /** Runs a command on all nodes, and resolves to the result of the function that its `type` names. */
+  submit<Type extends keyof Commands>(
+    command: { readonly type: Type } & CommandOf<Commands, Type>,
+    options?: CallOptions,
+  ): Promise<ResultOf<Commands, Type>>;
+  submit(command: CommandOf<Commands>, options?: CallOptions): Promise<ResultOf<Commands>>;
 }

@@ -31,6 +31,8 @@ export interface EmbeddedSettings {
   /** 32 hexadecimal digits: from the certificate, or else derived from the machine's name. */
   readonly clusterId: string;
   readonly directory: string;
+  /** The absolute path of the backup or directory with which a new cluster starts. */
+  readonly restoreFrom: string | undefined;
   readonly pid: number;
   /** Includes this node. */
   readonly endpoints: ReadonlyMap<number, Endpoint>;
@@ -50,6 +52,7 @@ const OPTION_NAMES: readonly string[] = Object.keys({
   peers: 0,
   credentials: 0,
   listen: 0,
+  restoreFrom: 0,
   electionTimeoutMs: 0,
   countDowntime: 0,
   deadlineMs: 0,
@@ -75,6 +78,7 @@ export function settingsOf(machineName: string, options: ReplicateOptions): Embe
     machineName,
     clusterId: credentials?.identity.clusterId ?? clusterIdOf(machineName),
     directory: resolve(dir),
+    restoreFrom: options.restoreFrom === undefined ? undefined : resolve(options.restoreFrom),
     countsDowntime: options.countDowntime ?? true,
     pid,
     endpoints,
@@ -109,11 +113,12 @@ function checkShape(options: ReplicateOptions): void {
   for (const name of ['deadlineMs', 'signal'] as const) {
     if (options[name] !== undefined) checkArgument(name, options[name]);
   }
-  for (const name of ['credentials', 'listen'] as const) {
+  for (const name of ['credentials', 'listen', 'restoreFrom'] as const) {
     const value: unknown = options[name];
     if (value === undefined || typeof value === 'string') continue;
     throw wrongCall(`${name} is a string, not ${nameOf(value)}`);
   }
+  if (options.restoreFrom === '') throw wrongCall('restoreFrom is a path, not ""');
   const { logger, countDowntime = true } = options;
   if (typeof countDowntime !== 'boolean') {
     throw wrongCall(`countDowntime is true or false, not ${nameOf(countDowntime)}`);

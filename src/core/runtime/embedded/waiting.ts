@@ -38,10 +38,10 @@ export interface CallLimits {
 }
 
 /** Gives `run` a signal that aborts with an `OmnikvError` when any of the limits is reached. */
-export async function withDeadline(
+export async function withDeadline<Result>(
   { deadlineMs, signal, closing }: CallLimits,
-  run: (ending: AbortSignal) => Promise<void>,
-): Promise<void> {
+  run: (ending: AbortSignal) => Promise<Result>,
+): Promise<Result> {
   const ending = new AbortController();
   const onDeadline = (): void =>
     ending.abort(new OmnikvError('OMNIKV_TIMEOUT', 'the deadline has passed'));
@@ -53,11 +53,14 @@ export async function withDeadline(
       );
     }
   };
-  const timer = setTimeout(onDeadline, Math.min(Math.max(deadlineMs, 0), MAX_TIMER_MS));
+  const timer =
+    deadlineMs === Infinity
+      ? undefined
+      : setTimeout(onDeadline, Math.min(Math.max(deadlineMs, 0), MAX_TIMER_MS));
   for (const each of [signal, closing]) each?.addEventListener('abort', onAbort);
   try {
     onAbort();
-    await run(ending.signal);
+    return await run(ending.signal);
   } finally {
     clearTimeout(timer);
     for (const each of [signal, closing]) each?.removeEventListener('abort', onAbort);

@@ -1,5 +1,6 @@
 /** A source of the complete state from which a cluster is restored. */
 
+import { OmnikvError } from '../../base/errors.js';
 import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
 import type { Grant, StoredUser } from '../../logic/kv/model/access.js';
 import { FragmentJoiner } from '../../logic/kv/redis/snapshot-fragments.js';
@@ -71,6 +72,8 @@ export async function sourceOfBackup({ file, name }: OpenBackup): Promise<StateS
   try {
     for (const read of readOpenSnapshot(file, name)) {
       ({ snapshotIdx } = read);
+      if (read.part.kind === 'head' && read.part.machineName !== undefined)
+        throw backupOfMachine(name, read.part.machineName);
       await nextTurn();
     }
   } catch (error) {
@@ -84,4 +87,11 @@ export async function sourceOfBackup({ file, name }: OpenBackup): Promise<StateS
     },
     close: () => file.close(),
   };
+}
+
+function backupOfMachine(name: string, machineName: string): OmnikvError {
+  const message = `${name} is a backup of machine ${JSON.stringify(machineName)}, not of the key-value store`;
+  return new OmnikvError('OMNIKV_WRONG_MACHINE', message, {
+    suggestions: ['Pass the file to replicate() as its option restoreFrom.'],
+  });
 }

@@ -71,6 +71,19 @@ export async function writeOutput(
   }
 }
 
+/** Like `writeOutput`, but always creates a regular file, and never compresses. */
+export async function writeRegularFile(
+  path: string,
+  chunks: Chunks,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  try {
+    await writeNewFile(path, chunks, { isBinary: true, signal });
+  } catch (cause) {
+    throw writeError(path, cause);
+  }
+}
+
 /** Throws unless `writeOutput` can create a regular file at this path. */
 export async function checkNewPath(path: string): Promise<void> {
   if (isStandardOutput(path)) {

@@ -1,0 +1,74 @@
+/** Answers `status` for nodes that must not take part in this node's cluster, or not yet. */
+
+import { MAX_INIT_NODES } from '../../base/limits.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeClock } from '../../io/platform/node/node-clock.js';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
+import { nodeSocketFiles } from '../../io/platform/node/socket-file.js';
+import { connectionLimits } from '../../io/transport/connection-limits.js';
+import { SocketServer, type Guests } from '../../io/transport/socket-server.js';
+import type { ServerReplyBody } from '../../logic/wire/client-messages.js';
+import { PROTOCOL_VERSIONS } from '../../logic/wire/index.js';
+import { acceptNodes, Listener, socketPathOf, type MachineStatus } from './node-contact.js';
+import type { EmbeddedSettings } from './settings.js';
+import type { Startup } from './startup.js';
+
+/** Rejects every request but `status` with `reason`, after which a client tries another node. */
+export function statusService(
+  { clusterId }: EmbeddedSettings,
+  status: () => MachineStatus,
+  reason: string,
+): Guests {
+  const refusal: ServerReplyBody = {
+    kind: 'refused',
+    code: 'OMNIKV_NOT_LEADER',
+    message: reason,
+    leader: 0,
+  };
+  return {
+    clusterId: Buffer.from(clusterId, 'hex'),
+    onClient: (connection) => {
+      connection.setHandlers({
+        onRequest: ({ id, body }) => {
+          if (body.kind !== 'status') connection.reply({ id, body: refusal });
+          else connection.reply({ id, body: { kind: 'status', json: JSON.stringify(status()) } });
+        },
+        onClose: () => undefined,
+      });
+    },
+  };
+}
+
+/** Listens at the node's address during `run`, and lets no peer in, because the node must not vote. */
+export async function whileTellingStatus<Result>(
+  settings: EmbeddedSettings,
+  { status, startup }: { readonly status: () => MachineStatus; readonly startup: Startup },
+  run: () => Promise<Result>,
+): Promise<Result> {
+  const { pid, logger } = settings;
+  const server = new SocketServer({
+    ...statusService(settings, status, `node ${pid} is still starting`),
+    path: socketPathOf(settings),
+    pid,
+    membership: undefined,
+    socketFiles: nodeSocketFiles,
+    clock: nodeClock,
+    scheduler: nodeScheduler,
+    logger,
+    links: {
+      lowestVersion: PROTOCOL_VERSIONS.lowest,
+      acceptInbound: (_from, socket) => socket.close({ kind: 'closedHere' }),
+      close: () => undefined,
+    },
+    limits: connectionLimits(machine.openFileLimit(), MAX_INIT_NODES),
+    gate: acceptNodes,
+    describe: () => ({ appliedIdx: 0, leader: 0 }),
+  });
+  const listener = new Listener(settings, server);
+  try {
+    await listener.listen(startup);
+    return await run();
+  } finally {
+    await listener.close();
+  }
+}

@@ -1,0 +1,47 @@
+/** Nodes of `replicate` beside those of the last release, in this process. */
+
+import { join } from 'node:path';
+import { beforeAll, expect, it } from 'vitest';
+
+import type { replicate } from '../../src/core/index.js';
+import { all, closeAll, testNodes, withCode } from '../runtime/embedded/nodes.js';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
+
+let released: { readonly run: typeof replicate };
+beforeAll(async () => {
+  const library = await import(join(await releasedBuild(SUPPORTED_COMMIT), 'dist/esm/index.js'));
+  released = { run: library.replicate };
+}, 600_000);
+
+it('three nodes upgrade one by one and roll back, and the new calls work meanwhile', async () => {
+  const { path, start, startThree } = testNodes();
+  const nodes = await startThree('a', released);
+  const items: string[] = [];
+  for (const isUpgrade of [true, false]) {
+    for (const at of [0, 1, 2]) {
+      await nodes[at]!.close();
+      items.push(`while ${at} is down`);
+      await nodes[(at + 1) % 3]!.submit(items.at(-1)!);
+      nodes[at] = await start('a', at + 1, isUpgrade ? {} : released);
+      for (const node of nodes) expect(await node.read(all)).toEqual(items);
+      if (!isUpgrade || at > 0) continue;
+      await nodes[0].handOver(2);
+      const { members } = await nodes[0].status({ deadlineMs: 60_000 });
+      expect(members.map(({ appliedIdx = 0 }) => appliedIdx > 0)).toEqual([true, true, true]);
+      await nodes[0].backup(path('backup'));
+    }
+  }
+  await closeAll(nodes);
+
+  for (const [source, count] of [
+    ['backup', 1],
+    ['a/3', items.length],
+  ] as const) {
+    const node = await start(`from-${count}`, 1, { ids: [1], restoreFrom: path(source) });
+    expect(await node.read(all)).toEqual(items.slice(0, count));
+    await node.close();
+  }
+  await expect(start('from-1', 1, { ids: [1], ...released })).rejects.toMatchObject(
+    withCode('OMNIKV_UNSUPPORTED_FORMAT'),
+  );
+});
