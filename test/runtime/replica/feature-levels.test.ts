@@ -56,6 +56,27 @@ describe('the leader of an old log', () => {
     expect(world.node(3).stateMachine.digest()).toBe(leader.stateMachine.digest());
   });
 
+  it('raises it only once, although all nodes restart and replay the old entries', () => {
+    const world = oldCluster(4);
+    for (let start = 0; start < 3; start++) {
+      world.mend();
+      world.elect();
+      world.ticks(5);
+      for (const { pid } of world.nodes) world.crash(pid);
+    }
+    expect(entriesOf(world.node(1))).toEqual([4, 'write', LOWEST_SERVED_LEVEL]);
+  });
+
+  it('raises it on nearly full disks, so that a delete can free space', () => {
+    const world = oldCluster(1);
+    for (const { pid } of world.nodes) world.restart(pid);
+    for (const node of world.nodes) node.diskRoom = 'forDeletes';
+    const leader = world.elect();
+    const id = leader.write({ kind: 'delete', keys: ['n'] });
+    world.until(() => leader.replies.has(id));
+    expect(leader.replies.get(id)).toMatchObject({ reply: { reply: { count: 1 } } });
+  });
+
   it('is followed by one that raises the level, if its own entry was lost', () => {
     const world = oldCluster(4);
     const crashed: number[] = [];

@@ -117,10 +117,9 @@ export async function placesTheFlushOrDoubts(): Promise<void> {
 export async function saysWhatIsGone(): Promise<void> {
   const { index, flush, whole, pastOf, objectionOf } = flushedCluster();
   const dropped: Node = { kept: [], changes: [{ ...flush, dropped: 'disk' }] };
-  const older = new OmnikvError('OMNIKV_UPGRADE_PENDING', 'too old');
+  const silent = new OmnikvError('OMNIKV_TIMEOUT', 'no answer');
   assert.match(await objectionOf(dropped), /lack of disk space/);
-  assert.equal(await objectionOf(older, {}, dropped), '');
-  await assert.rejects(objectionOf(older), /before 0.8.0/);
+  assert.equal(await objectionOf(silent, {}, dropped), '');
   await assert.rejects(objectionOf({}, { forgottenIdx: index + 1 }), /forget/);
   const short = { kept: [{ ...whole.kept[0]!, hasLaterLog: false }] };
   assert.match((await pastOf(short)).records.gapAfter(index, [0])!, /dropped some of the writes/);
