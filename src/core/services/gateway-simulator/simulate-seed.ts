@@ -91,7 +91,7 @@ async function runClients(run: StartedRun, application: Application): Promise<vo
   checkErrors(application.connections, plan, world.marks);
   const log = replayLog(world.invariants.decided, plan.db, [...ACCOUNTS, VERSION_KEY]);
   for (const each of checks) each.check(log);
-  if (plan.cache !== undefined) checkEvictions(log, plan.cache, world.marks);
+  checkEvictions(log, plan, world.marks);
 }
 
 /** Each kind of client is absent from some runs, so that the others meet an idle gateway too. */

@@ -140,6 +140,7 @@ export class World {
       openCopy: copiesOf(plan.cluster),
       nowUs: () => this.queue.nowUs,
       mark: (mark) => this.marks.hit(mark),
+      hasMemoryLimit: plan.gateways?.cache?.limit === 'memory',
     });
     const { configurations } = this.invariants;
     this.needed = new NeededMembers(configurations, (pid) => !this.node(pid).isDamaged);

@@ -1,13 +1,22 @@
 /** A part of invariant 40: a Redis command evicts a key only while the cache is beyond its limit. */
 
 import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
-import type { CachePlan } from '../../../tools/simulator/base/plan.js';
+import type { GatewayPlan } from '../../../tools/simulator/base/plan.js';
 import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
 import type { DecidedLog } from './decided-log.js';
 
+/**
+ * The leader also counts the unapplied entries before a command as the quota does. The small values of
+ * other clients take less memory than that, unlike the cache's own.
+ */
+const OVERCOUNTED_BYTES = 2_048;
+
 /** The leader counts a command's growth as the quota does, and a victim as what it really frees (G37). */
-export function checkEvictions(log: DecidedLog, plan: CachePlan, marks: MarkCounter): void {
-  const memoryBytes = plan.limit === 'memory' ? plan.limitBytes : Infinity;
+export function checkEvictions(log: DecidedLog, plan: GatewayPlan, marks: MarkCounter): void {
+  const { cache, mayBeFull } = plan;
+  if (cache === undefined) return;
+  const allowanceBytes = mayBeFull ? OVERCOUNTED_BYTES : 0;
+  const memoryBytes = cache.limit === 'memory' ? cache.limitBytes - allowanceBytes : Infinity;
   for (const { index, useBefore, quotaBytes, steps } of log.entries) {
     let before = useBefore;
     let { quota, memory } = before;

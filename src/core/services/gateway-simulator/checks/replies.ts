@@ -4,6 +4,7 @@ import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
 import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
 import { MAX_CLOCK_DRIFT, type GatewayPlan } from '../../../tools/simulator/base/plan.js';
 import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
+import { LACKS_MEMORY } from '../../../tools/simulator/invariants/redis.js';
 import { describeCall, type Call, type Connection } from '../process/connection.js';
 import { isErrorReply, isNullReply } from '../process/resp.js';
 
@@ -17,13 +18,14 @@ const WAITS_FOR_QUORUM = /^(?:B[LRZ]|FCALL|[PS]?SUBSCRIBE)/;
 
 export function checkErrors(
   connections: readonly Connection[],
-  { mayBeFull }: GatewayPlan,
+  { mayBeFull, cache }: GatewayPlan,
   marks: MarkCounter,
 ): void {
   for (const call of connections.flatMap(({ calls }) => calls)) {
     const error = [call.reply].flat().find(isErrorReply);
     if (error === undefined || FULL_DISK.test(error) || PROVOKED.test(error)) continue;
-    if (mayBeFull && FULL_STORE.test(error)) continue;
+    const lacksMemory = cache?.limit === 'memory' && error.includes(LACKS_MEMORY);
+    if (mayBeFull && (lacksMemory || FULL_STORE.test(error))) continue;
     const waitedMs = (call.answeredUs - call.arrivedUs) / 1_000;
     const isLate = waitedMs * (1 + MAX_CLOCK_DRIFT) >= DEFAULT_COMMAND_TIMEOUT_MS / 2;
     if (!NO_QUORUM.test(error) || mustWait(call) || !isLate) {

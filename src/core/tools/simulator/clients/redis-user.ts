@@ -91,7 +91,11 @@ export class RedisUser implements Actor {
     const batch = encodeBatch([unitOf([['EVAL', GREEDY_SCRIPT, '1', counter]])]);
     const check = (answer: { readonly results: Uint8Array }): void => {
       const [result] = decodeResults(answer.results).results;
-      if (result?.kind !== 'discarded' || !result.error.includes('work_limit')) {
+      const { redis } = this.#options.invariants;
+      const isDiscarded =
+        result?.kind === 'discarded' &&
+        (result.error.includes('work_limit') || redis.lacksMemory(result));
+      if (!isDiscarded) {
         throw new InvariantViolation(
           32,
           `a script beyond its budget got ${JSON.stringify(result)}`,

@@ -68,6 +68,8 @@ interface KnownTicket {
 export interface CoordinationOptions {
   readonly nowUs: () => number;
   readonly mark: (mark: Mark) => void;
+  /** Whether the nodes have so little memory that they may reject a Redis command for it. */
+  readonly hasMemoryLimit?: boolean | undefined;
 }
 
 interface KeyListener {

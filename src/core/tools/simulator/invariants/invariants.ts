@@ -75,7 +75,11 @@ export class Invariants {
     this.#options = options;
     this.#agreement = new Agreement(options);
     const { nowUs = () => 0, mark = () => undefined, newStateMachine = newStore } = options;
-    this.#application = new Application(this.#agreement.decided, { nowUs, mark }, newStateMachine);
+    this.#application = new Application(
+      this.#agreement.decided,
+      { ...options, nowUs, mark },
+      newStateMachine,
+    );
     this.#membership = new MembershipCheck(this.configurations, this.#agreement.decided);
     this.#snapshots = new SnapshotFold(this.#agreement.decided, newStateMachine);
     const { openCopy, auditInterval: interval = AUDIT_INTERVAL } = options;

@@ -52,6 +52,9 @@ export const REDIS_KEYS = {
 /** Keys of the other simulated clients, which Redis commands only read and watch. */
 export const FOREIGN_KEYS = ['k0', 'c/0'];
 
+/** A part of the error for a command that allocates more than the leader can spare. */
+export const LACKS_MEMORY = 'memory can spare';
+
 const MODELLED_KEYS: ReadonlySet<string> = new Set([...Object.values(REDIS_KEYS), ...FOREIGN_KEYS]);
 const ABORTED = NULL_ARRAY;
 /** A full store or disk must still accept these commands (G12). */
@@ -169,6 +172,12 @@ export class RedisCheck {
     return batch;
   }
 
+  /** Whether a unit was discarded for a lack of memory that the run has caused on purpose. */
+  lacksMemory(result: UnitResult): boolean {
+    if (this.#options.hasMemoryLimit !== true || result.kind !== 'discarded') return false;
+    return result.error.includes(LACKS_MEMORY);
+  }
+
   onAcknowledged(id: number, results: Uint8Array): void {
     if (areBytesEqual(results, this.#batches[id]!.results)) return;
     throw new InvariantViolation(33, `batch ${id} was answered with results that no entry holds`);
@@ -192,6 +201,7 @@ export class RedisCheck {
     }
     const model = new RedisModel(keys, readOnly);
     results.forEach((result, at) => {
+      if (this.lacksMemory(result)) return;
       if (isOfReplacement(units[at]!)) {
         this.#replacement.onRead(units[at]!, sinceIdx, textOf(result));
         return;
@@ -397,8 +407,9 @@ export class RedisCheck {
   /** Runs the unit, unless it must or may have no effect. Returns the reply that it must have. */
   #expectedOf(model: RedisModel, unit: Unit, result: UnitResult): string {
     const { commands, watches } = unit;
-    const { mark } = this.#options;
+    const { mark, hasMemoryLimit = false } = this.#options;
     const text = textOf(result);
+    if (this.lacksMemory(result)) return text;
     if (isOfReplacement(unit)) {
       this.#replacement.onWrite(unit, text);
       return text;
@@ -411,9 +422,9 @@ export class RedisCheck {
     }
     // A history that is too short aborts an EXEC too (G15).
     if (watches.length > 0 && text === ABORTED) return ABORTED;
-    const hasQuota = this.#machine.store.quotaBytes !== undefined;
+    const hasLimit = hasMemoryLimit || this.#machine.store.quotaBytes !== undefined;
     const isFull =
-      text.startsWith('discarded: MISCONF') || (hasQuota && text.startsWith('discarded: OOM'));
+      text.startsWith('discarded: MISCONF') || (hasLimit && text.startsWith('discarded: OOM'));
     if (isFull && commands.some(([name]) => !NEVER_GROWING.has(name!))) {
       mark('Redis command rejected by a full store');
       return text;
