@@ -95,6 +95,19 @@ export class SqliteStorage {
     }
   }
 
+  get logId() {
+    return this.#state.logId;
+  }
+
+  /** The identity must be durable at once. Committing the waiting batches with it does no harm. */
+  setLogId(logId) {
+    this.#state.logId = logId;
+    this.#write(() => {
+      this.#sql('UPDATE state SET json = ?').run(JSON.stringify(this.#state));
+      this.#db.exec('COMMIT');
+    });
+  }
+
   sizeOf(entry) {
     return Buffer.byteLength(JSON.stringify(entry));
   }

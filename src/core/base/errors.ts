@@ -38,6 +38,12 @@ export function adviceOf(error: OmnikvError): readonly Advice[] {
   return ADVICE.get(error) ?? error.suggestions;
 }
 
+/** Gives an error other suggestions, for a reader to whom its own do not apply. */
+export function replaceAdvice(error: OmnikvError, advice: readonly Advice[]): void {
+  Object.assign(error, { suggestions: renderAll(advice) });
+  ADVICE.set(error, advice);
+}
+
 /**
  * The base class of the errors that omnikv reports to callers. `AssertionError` does not extend it.
  * Distinguish errors by `code`, which is stable.

@@ -313,14 +313,14 @@ describe('entries in memory', () => {
     expect(copy.self).toBe(copy);
   });
 
-  it('keep their identity if they are deeply frozen or have methods', () => {
+  it('keep their identity if they are deeply frozen, even with methods', () => {
     const frozen = Object.freeze({ inner: Object.freeze([1]) });
     expect(stored(frozen)()).toBe(frozen);
     const flat = Object.freeze({ n: 1 });
     expect(stored(flat)()).toBe(flat);
     const shallow = Object.freeze({ inner: [1] });
     expect(stored(shallow)().inner).not.toBe(shallow.inner);
-    expect(stored(new Counter())().next()).toBe(1);
+    expect(stored(Object.freeze(new Counter()))().next()).toBe(1);
   });
 
   it('are copied by copyEntry if the program has one', () => {
@@ -332,7 +332,7 @@ describe('entries in memory', () => {
 
   it('agree between servers that compare them by identity', () => {
     const options = { configurationId: 1, pid: 2, peers: [1, 3], isEqualEntry: Object.is };
-    const server = new OmniPaxos(options, new MemoryStorage());
+    const server = new OmniPaxos({ ...options, trustsEmptyStorage: true }, new MemoryStorage());
     const entries = [object(1), object(2)];
     for (const decidedIdx of [1, 2]) {
       const slice = { firstIdx: 0, entries: entries.slice(0, decidedIdx) };

@@ -14,8 +14,10 @@ describe('a server without a name warns once', () => {
   it.each<[string, Settings, number, string]>([
     ['other members', { config: { peers: [2] } }, 1, 'server 3 acts as a member'],
     ['a later configuration', { config: { configurationId: 2 } }, 2, 'has not entered'],
-  ])('of a peer with %s', async (_, settings, pid, text) => {
-    const cluster = await Programs.three(UNNAMED, (each) => (each === 1 ? settings : {}));
+  ])('of a peer with %s, even without headers', async (_, settings, pid, text) => {
+    const cluster = new Programs({ ...UNNAMED, trustsEmptyStorage: true });
+    cluster.serialise = (message) => ({ ...message, header: undefined });
+    for (const each of [1, 2, 3]) cluster.start(each, each === 1 ? settings : {});
     await cluster.run(50 * TIMEOUT);
     expect(warningsOf(pid)).toEqual(once(text));
   });
@@ -56,7 +58,10 @@ it.each<[string, Settings]>([
     { config: { flexibleQuorum: { readQuorumSize: 3, writeQuorumSize: 2 } } },
   ],
 ])('a server with %s gets no vote and no entry, until it is corrected', async (text, settings) => {
-  const cluster = await Programs.three({}, (pid) => (pid === 1 ? settings : {}));
+  const cluster = await Programs.three();
+  await cluster.settle(0);
+  const { storage } = cluster.at(1);
+  cluster.restart(1, settings);
   cluster.at(1).server.tryBecomeLeader();
   await cluster.settle(3);
   cluster.route = ({ from, to }) => (from === 1 || to === 1 ? [] : [0]);
@@ -66,7 +71,7 @@ it.each<[string, Settings]>([
   expect([1, 2].map((pid) => cluster.at(pid).server.getAcceptedIdx())).toEqual([0, 6]);
   expect(warningsOf(2)).toEqual(once(`ignores server 1, which has ${text}`));
   cluster.kill(1);
-  cluster.start(1);
+  cluster.start(1, { storage });
   await cluster.caughtUp(1);
 });
 
@@ -75,9 +80,10 @@ it.each([
   [{ at: new Date(0) }, true],
   [{ bytes: Uint8Array.of(1) }, true],
   [{ name: 'ada', note: undefined, list: [1, { b: null }] }, false],
-])('servers notice whether JSON alters the entry %o', async (entry, isAltered) => {
+])('servers notice whether their network alters the entry %o', async (entry, isAltered) => {
   const cluster = await Programs.three();
-  cluster.serialise = (message) => JSON.parse(JSON.stringify(message));
+  // The clone has lost the body's toJSON.
+  cluster.serialise = (message) => JSON.parse(JSON.stringify(structuredClone(message)));
   cluster.leader!.server.append(entry);
   await cluster.settle(0);
   expect(warnings.some((text) => text.includes('entry differs'))).toBe(isAltered);
@@ -97,14 +103,7 @@ it('a network may turn undefined into null, as MessagePack does, and entries kee
 });
 
 describe('a fromIdx beyond the log', () => {
-  it.each(['shop', undefined])('causes one warning (clusterName: %s)', async (clusterName) => {
-    const cluster = await Programs.three({ clusterName });
-    for (const { server } of cluster.running) Array.from(server.takeDecided({ fromIdx: 100 }));
-    await cluster.write(5 * TIMEOUT);
-    for (const pid of [1, 2, 3]) expect(warningsOf(pid)).toEqual(once('fromIdx 100 is beyond'));
-  });
-
-  it('causes none while the server is cut off or catches up', async () => {
+  it('causes no error while the server is cut off or catches up', async () => {
     const cluster = await Programs.three();
     cluster.kill(1);
     await cluster.settle(20);
@@ -118,7 +117,7 @@ describe('a fromIdx beyond the log', () => {
     expect(warnings).toEqual([]);
   });
 
-  it("causes none if it follows a state that the leader's program writes", async () => {
+  it("causes no error if it follows a state that the leader's program writes", async () => {
     const cluster = await Programs.three();
     const leader = cluster.leader!;
     const follower = cluster.at((leader.pid % 3) + 1);
@@ -195,17 +194,17 @@ describe('lost data and twins (Z14)', () => {
 
   it('twins that start together both warn', async () => {
     const cluster = await Programs.three();
-    cluster.start(1);
+    cluster.start(1, { storage: cluster.at(1).disk.afterCrash() });
     await cluster.settle(0);
     await cluster.settle(3);
     expect(warningsOf(1)).toEqual([...once('two servers'), ...once('two servers')]);
   });
 
   it('a removed server cannot stop a member', async () => {
-    const { cluster } = await withOldCopy();
+    const { cluster, copy } = await withOldCopy();
     await cluster.reconfigure([1, 3]);
     cluster.kill(3);
-    cluster.restart(1, { storage: new CrashingStorage() });
+    cluster.restart(1, { storage: copy });
     await cluster.run(5 * TIMEOUT);
     expect(warnings).toEqual(once('has lost data'));
   });
@@ -223,7 +222,7 @@ describe('lost data and twins (Z14)', () => {
 it('servers work, but warn, if their network drops the control messages', async () => {
   const cluster = new Programs();
   cluster.route = ({ body }) => (body.kind === 'hello' ? [] : [0]);
-  for (const pid of [1, 2]) cluster.start(pid);
+  for (const pid of [1, 2]) cluster.start(pid, { config: { peers: [3 - pid] } });
   await cluster.write(1);
   await cluster.run(300 * TIMEOUT);
   expect([cluster.at(1).state.idx, warningsOf(1)]).toEqual([1, once('every kind of message')]);

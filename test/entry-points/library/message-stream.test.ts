@@ -108,6 +108,8 @@ describe('a log over bytes', () => {
   it('catches up a server that missed more than one message can carry (R2)', () => {
     const cluster = new ByteCluster<{ readonly text: string; readonly count: bigint }>();
     const [first, second, third] = [1, 2, 3].map((pid) => cluster.servers.get(pid)!.omniPaxos);
+    cluster.runUntil(() => [first, second, third].every((server) => server!.isSynchronised));
+    first!.tryBecomeLeader();
     cluster.cutOff = 3;
     cluster.runUntil(
       () => first!.getCurrentLeader()?.isReady === true || second!.status().isServing,

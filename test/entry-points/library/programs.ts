@@ -24,6 +24,7 @@ export interface Settings {
   readonly paddingBytes?: number;
   readonly config?: Partial<OmniPaxosConfigOptions>;
   readonly isJoining?: boolean;
+  readonly trustsEmptyStorage?: boolean;
   readonly storage?: Storage<unknown>;
 }
 
@@ -78,6 +79,7 @@ export class Program {
       clusterName: clusterName!,
       snapshots: everyEntries === undefined ? undefined : snapshots,
       isJoining,
+      trustsEmptyStorage: settings.trustsEmptyStorage,
       logger: { info: log, warn: log, error: log },
     });
   }

@@ -11,7 +11,9 @@ it('servers agree, catch up and raise no false alarm under random faults (Z11 to
   for (let seed = 1; seed <= sweep({ part: 12, whole: 1_000 }); seed++) {
     const run = new RandomRun(seed);
     await expect(run.run(), `seed ${seed}`).resolves.toBeUndefined();
-    expect(warnings, `seed ${seed}`).toEqual([]);
+    // A first member may really be down for a while before the cluster is founded.
+    const alarms = warnings.filter((text) => !text.includes('waits for all first members'));
+    expect(alarms, `seed ${seed}`).toEqual([]);
     for (const [name, count] of Object.entries(run.counts)) if (count > 0) seen.add(name);
   }
   expect([...seen].sort()).toEqual(['changes', 'crashes', 'installations', 'trims']);

@@ -20,14 +20,14 @@ const FILES: Readonly<Record<string, string>> = {
   'roles/follower.ts':
     'constructor phase isBehind noteDecided startRecovery handleDecidedHint noteSlowFrame handleTransferEnd reconnected isAnswerUnderWay heardLeader askAboutGap',
   'roles/participant.ts':
-    'isSynchronised currentLeader handOver handleHandOver quietTicks endRound noteQuorum',
+    'isSynchronised currentLeader handOver handleHandOver quietTicks endRound noteQuorum failStalledReads',
   'roles/heartbeats.ts': '',
   'roles/reads.ts': '',
   'roles/leader-reads.ts': 'refusal isQuorum',
   'roles/catch-up.ts': '',
   'roles/decided-transfer.ts': 'compactLog requestDecided',
   'log/log-sync.ts': '',
-  'log/replicated-log.ts': 'measure chunk assertDecidedAgree',
+  'log/replicated-log.ts': 'measure chunk assertDecidedAgree noteFetch',
   'model/members.ts': '',
   'model/ballot.ts': 'parseBallot',
 };

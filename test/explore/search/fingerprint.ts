@@ -14,6 +14,8 @@ const NOT_STATE = new Set(
   [
     // Constants, and what is derived from other fields.
     '_storage _options _stopSigns _events _undecided _incoming _lastChunk _minAfter',
+    // Only the library's wrapper reads this.
+    '_isFounder',
     // Only `isSynchronised` reads this.
     '_reportedIdx',
     // Timers, and what decides only when a request is repeated.
@@ -24,7 +26,7 @@ const NOT_STATE = new Set(
     'transferPace inflight inflightBytes windowBytes _fetchedBytes _fetchedPosition',
     // What only the real election and M6 read.
     'roundTrips _roundTrips backlogs _flushTime _acceptTimes _hurriedTicks _isRoundRestarted _sampledAtTick',
-    '_decidedIdxs _connected _awaited _isHappy _answeredRounds',
+    '_decidedIdxs _unreadyRounds _connected _awaited _isHappy _answeredRounds',
   ].flatMap((names) => names.split(' ')),
 );
 

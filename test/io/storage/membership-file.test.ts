@@ -231,3 +231,20 @@ describe("the cluster's name (Z16)", () => {
     expect([...found]).toEqual([unnamed, FIXTURE]);
   });
 });
+
+it('the identity of a log is stored in the recorded format, and outlasts a first name (Z20)', async () => {
+  const fixture = readFileSync(
+    new URL('../../fixtures/identified-members.json', import.meta.url),
+    'utf8',
+  );
+  const { logId } = JSON.parse(fixture);
+  const bench = await usedData();
+  const storage = await bench.open();
+  storage.setLogId(logId);
+  await storage.close();
+  expect(textOf(bench)).toBe(fixture);
+  await live(bench, { clusterName: 'shop' });
+  const reopened = await bench.open();
+  expect(reopened.logId).toBe(logId);
+  await reopened.close();
+});

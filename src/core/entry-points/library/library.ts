@@ -15,6 +15,8 @@ import {
   type PersistentStorageSettings,
   type StoragePorts,
 } from '../../io/storage/index.js';
+import { rejectUnknownSettings } from '../../io/storage/format/persistent-storage-config.js';
+import { adviseProgram, throwAdvised } from './library-advice.js';
 
 const sharedPorts: StoragePorts = {
   fileSystem: nodeFileSystem,
@@ -33,23 +35,24 @@ export const PersistentStorage = Object.freeze({
    * Creates a new log. Throws OMNIKV_STORAGE_EXISTS if one exists already. The path may be a mount
    * point. Files in its `lost+found` prevent a new log, but only if your process can read that folder.
    */
-  create<T>(config: PersistentStorageSettings<T>): Promise<PersistentStorage<T>> {
-    return PortableStorage.create(withPorts(config));
+  async create<T>(config: PersistentStorageSettings<T>): Promise<PersistentStorage<T>> {
+    return await PortableStorage.create(withPorts(config)).catch(throwAdvised);
   },
 
   /** Opens an existing log. Throws OMNIKV_DATA_MISSING if there is none. */
-  open<T>(config: PersistentStorageSettings<T>): Promise<PersistentStorage<T>> {
-    return PortableStorage.open(withPorts(config));
+  async open<T>(config: PersistentStorageSettings<T>): Promise<PersistentStorage<T>> {
+    return await PortableStorage.open(withPorts(config)).catch(throwAdvised);
   },
 
   /** Opens the log, or creates it if there is none. The result tells which of the two happened. */
-  openOrCreate<T>(config: PersistentStorageSettings<T>): Promise<OpenedStorage<T>> {
-    return PortableStorage.openOrCreate(withPorts(config));
+  async openOrCreate<T>(config: PersistentStorageSettings<T>): Promise<OpenedStorage<T>> {
+    return await PortableStorage.openOrCreate(withPorts(config)).catch(throwAdvised);
   },
 });
 
 /** Reads each field by name, because spreading would miss getters on a config's prototype. */
 function withPorts<T>(config: PersistentStorageSettings<T>): PersistentStorageOptions<T> {
+  rejectUnknownSettings(config);
   const { path, logOptions, codec, identity, tailCacheBytes, lockText } = config;
   return {
     path,
@@ -58,6 +61,7 @@ function withPorts<T>(config: PersistentStorageSettings<T>): PersistentStorageOp
     codec,
     identity: identity && { clusterId: identity.clusterId, pid: identity.pid },
     isCopying: true,
+    advise: adviseProgram,
     tailCacheBytes,
     lockText,
     ports: { ...sharedPorts, directFiles: machine.newDirectFiles() },

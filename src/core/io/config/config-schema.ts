@@ -45,6 +45,8 @@ const protocolFields = z.strictObject({
   loggerFilePath: z.optional(z.string().check(z.minLength(1), z.regex(/^[^\0]*$/))),
 });
 
+export const PROTOCOL_OPTIONS = Object.keys(protocolFields.shape);
+
 const optionsSchema = protocolFields.check(z.superRefine(checkTogether));
 
 const serverFields = z.strictObject({

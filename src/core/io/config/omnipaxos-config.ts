@@ -114,7 +114,7 @@ export class OmniPaxosConfig {
   }
 }
 
-function requireValidOptions(options: OmniPaxosConfigOptions): void {
+export function requireValidOptions(options: OmniPaxosConfigOptions): void {
   // A JavaScript caller may omit the options altogether.
   if (typeof (options as unknown) !== 'object') {
     const message = 'options are required: configurationId, pid, peers';

@@ -11,7 +11,8 @@ import type {
   StoredState,
 } from '../../logic/omnipaxos/model/storage-port.js';
 import { utf8ByteLength } from '../../base/text.js';
-import { copyEntryValue, copyValue } from './format/copy-value.js';
+import { rejectUnknownOptions } from '../../base/unknown-options.js';
+import { copyEntryValue, copyUnshared, copyValue } from './format/copy-value.js';
 import { applyBatch, EMPTY_STATE, isUsedState } from './format/stored-state.js';
 
 /** How entries are measured and copied. */
@@ -20,8 +21,8 @@ export interface MemoryStorageOptions<T> {
   readonly sizeOf?: (entry: T) => number;
   /**
    * Returns a deep copy of an entry. The default copies plain objects, arrays, bytes, dates, maps,
-   * sets and instances of classes without methods. It stores any other instance by reference,
-   * because a copy would lose private fields.
+   * sets and instances of classes without methods. A copy of any other instance would lose its private
+   * fields, so the default rejects one with OMNIKV_INVALID_ENTRY, unless it is deeply frozen.
    */
   readonly copyEntry?: (entry: T) => T;
 }
@@ -37,6 +38,10 @@ const FIELD_OVERHEAD_BYTES = 8;
 function defaultSizeOf(entry: unknown): number {
   if (entry instanceof Uint8Array) return entry.byteLength;
   return ENTRY_OVERHEAD_BYTES + contentBytes(entry);
+}
+
+function defaultCopyEntry<T>(entry: T): T {
+  return copyEntryValue(entry, copyUnshared);
 }
 
 function contentBytes(value: unknown, outer?: Set<unknown>): number {
@@ -64,8 +69,8 @@ function contentBytes(value: unknown, outer?: Set<unknown>): number {
 /**
  * A log in memory, for tests and for programs that can afford to lose it.
  *
- * A server that crashed must not rejoin under its old pid with an empty storage, because it has
- * forgotten its promises (P10). Use `PersistentStorage` for servers that restart.
+ * A server that returns under its old pid with an empty storage has forgotten its promises, so it stops
+ * with OMNIKV_DATA_MISSING. Use `PersistentStorage` for servers that restart.
  */
 export class MemoryStorage<T> implements Storage<T> {
   /** Always undefined, because there is no disk that could fail. */
@@ -76,11 +81,13 @@ export class MemoryStorage<T> implements Storage<T> {
   #entries: T[] = [];
   #state: StoredState = EMPTY_STATE;
   #position = 0;
+  #logId: string | undefined;
 
   /** Creates an empty log. */
   constructor(options: MemoryStorageOptions<T> = {}) {
+    rejectUnknownOptions('MemoryStorage', options, ['sizeOf', 'copyEntry']);
     this.#sizeOf = options.sizeOf ?? defaultSizeOf;
-    this.#copyEntry = options.copyEntry ?? copyEntryValue;
+    this.#copyEntry = options.copyEntry ?? defaultCopyEntry;
   }
 
   get isUsed(): boolean {
@@ -89,6 +96,14 @@ export class MemoryStorage<T> implements Storage<T> {
 
   get durablePosition(): number {
     return this.#position;
+  }
+
+  get logId(): string | undefined {
+    return this.#logId;
+  }
+
+  setLogId(logId: string): void {
+    this.#logId = logId;
   }
 
   state(): ReportedState {

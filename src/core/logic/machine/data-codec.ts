@@ -37,8 +37,12 @@ import { NotData, stepOf } from './not-data.js';
  * | `copy`    | kept     | copied or left out                          | thawed         |
  * | `initial` | kept     | rejected                                    | thawed         |
  * | `state`   | kept     | rejected                                    | kept           |
+ * | `sent`    | kept     | copied or left out                          | thawed         |
+ *
+ * `sent` is for the messages of the log library, and is never stored. It also takes an `ArrayBuffer` and
+ * its views, as the tag `binary` with the class and base64, and the fields of any other instance.
  */
-export type Purpose = 'logged' | 'copy' | 'initial' | 'state';
+export type Purpose = 'logged' | 'copy' | 'initial' | 'state' | 'sent';
 
 const DIGIT_0 = 0x30;
 const DIGIT_9 = 0x39;
@@ -152,8 +156,24 @@ function encodeContent(value: object, name: string, encoding: Encoding, depth: n
     case 'Buffer':
       return tagged(name, `"${Buffer.from(value as Uint8Array).toString('base64')}"`);
     default:
-      throw new NotData(`an instance of ${name}`);
+      if (encoding.purpose !== 'sent') throw new NotData(`an instance of ${name}`);
+      return encodeBinary(value) ?? encodeContent(value, 'Object', encoding, depth);
   }
+}
+
+function encodeBinary(value: object): string | undefined {
+  const name = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  const view = name === 'ArrayBuffer' ? new DataView(value as ArrayBuffer) : value;
+  if (!ArrayBuffer.isView(view)) return undefined;
+  const bytes = Buffer.from(view.buffer, view.byteOffset, view.byteLength);
+  return tagged('binary', `["${name}","${bytes.toString('base64')}"]`);
+}
+
+function reviveBinary([name, base64]: readonly [string, string]): object {
+  const { buffer } = new Uint8Array(Buffer.from(base64, 'base64'));
+  if (name === 'ArrayBuffer') return buffer;
+  if (!/^(DataView|\w+\d+(Clamped)?Array)$/.test(name)) throw new SyntaxError(`${name} is no view`);
+  return new (Reflect.get(globalThis, name) as new (buffer: ArrayBuffer) => object)(buffer);
 }
 
 function hasHoles(array: readonly unknown[]): boolean {
@@ -236,6 +256,8 @@ function reviveTag(tag: unknown, content: unknown, objects: object[]): unknown {
       return numbered(Buffer.from(content as string, 'base64'));
     case 'Uint8Array':
       return numbered(new Uint8Array(Buffer.from(content as string, 'base64')));
+    case 'binary':
+      return numbered(reviveBinary(content as [string, string]));
     case 'frozen':
       return Object.freeze(revive(content, objects));
     case 'sealed':

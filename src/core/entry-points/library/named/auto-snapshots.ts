@@ -17,8 +17,13 @@ import { isTrim } from './trim-record.js';
 
 /** How your state becomes bytes, and back. Only `takeDecided` calls these synchronous functions. */
 export interface SnapshotOptions {
-  /** Returns your state after all items that you have taken. The library copies the bytes. */
+  /** Returns your state at `appliedIdx`. The library copies the bytes. */
   readonly save: () => Uint8Array;
+  /**
+   * Returns the `nextIdx` of the last item that you have applied, or 0. You need it if items wait in a
+   * queue of yours. By default, your state must cover all items that you have taken.
+   */
+  readonly appliedIdx?: (() => number) | undefined;
   /** Replaces your whole state with one that any server has saved. You may keep the bytes. */
   readonly restore: (bytes: Uint8Array) => void;
   /**
@@ -62,6 +67,15 @@ export class AutoSnapshots<T> {
   isAheadOf(appliedIdx: LogIndex): boolean {
     const { info, isOpen } = this.#parts.stored;
     return !isOpen || (info !== undefined && info.snapshotIdx > appliedIdx && !isTrim(info));
+  }
+
+  /** Returns the index that the program's state covers, once it has taken the items below `takenIdx`. */
+  appliedIdx(takenIdx: LogIndex): LogIndex {
+    if (this.#options.appliedIdx === undefined) return takenIdx;
+    const idx = this.#options.appliedIdx();
+    if (Number.isSafeInteger(idx) && idx >= 0 && idx <= takenIdx) return idx;
+    const message = `snapshots.appliedIdx returned ${idx}, but must return an integer from 0 to ${takenIdx}, the nextIdx of the last item`;
+    throw new OmnikvError('OMNIKV_INVALID_INPUT', message);
   }
 
   /** Returns the index of the restored state, or undefined while the snapshot is being loaded. */

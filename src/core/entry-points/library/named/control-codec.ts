@@ -73,7 +73,9 @@ export function encodeControlMessage({
   configurationId,
   body,
 }: ControlMessage): Uint8Array {
-  const writer = beginFrame(FIELDS_BYTES + (body.kind === 'snapshotChunk' ? CHUNK_BYTES : 0));
+  const writer = beginFrame(
+    FIELDS_BYTES + (body.kind === 'snapshotChunk' ? body.base64.length : 0),
+  );
   writer.uint(from);
   kind.write(writer, body.kind);
   writer.uint(to);

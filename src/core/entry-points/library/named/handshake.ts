@@ -9,9 +9,9 @@
  */
 
 import { OmnikvError } from '../../../base/errors.js';
-import { differenceOf } from '../../../base/membership.js';
-import { nodeRandom } from '../../../io/platform/node/node-random.js';
+import { differenceOf, type Configuration } from '../../../base/membership.js';
 import type { LogIndex, Pid } from '../../../logic/omnipaxos/model/ballot.js';
+import { EMPTY_STORAGE_ADVICE } from '../../../logic/omnipaxos/roles/founding.js';
 import type { Hello, HelloReply, ServerReport } from './control-messages.js';
 import { entryDigest } from './entry-digest.js';
 import { Peer } from './peer.js';
@@ -26,11 +26,32 @@ const RECENT_ROUNDS = 10;
 /** A server's start ends this many rounds after the first answer of a member. */
 const START_ROUNDS = 10;
 
+const OLDER_STORAGE_ADVICE = [
+  'Run only one server with this pid, on its own latest storage.',
+  'If that storage is lost, start a server with a new pid and isJoining, and replace this one with reconfigure.',
+];
+
+/** Describes how the members or quorums of a peer differ, or returns undefined if they may be right. */
+export function memberDifference(
+  ours: Configuration | undefined,
+  theirs: Configuration | undefined,
+): string | undefined {
+  if (ours === undefined || theirs === undefined) return undefined;
+  // After a change of members, one of the two servers may simply be behind.
+  const areFirst = ours.sinceIdx === 0 && theirs.sinceIdx === 0;
+  if (!areFirst && ours.configurationId !== theirs.configurationId) return undefined;
+  const found = differenceOf(ours, theirs);
+  return found && `${found.key} ${found.theirs} instead of ${found.ours}`;
+}
+
+export function ignoringWarning(pid: Pid, difference: string): string {
+  return `it ignores server ${pid}, which has ${difference}. Check the settings, storages and addresses of both; a server that joins later needs isJoining`;
+}
+
 export class Handshake<T> {
   readonly #context: ServerContext<T>;
   readonly #clusterName: string;
   readonly #isComparable: (entry: T) => boolean;
-  readonly #runId = Buffer.from(nodeRandom.bytes(6)).readUIntLE(0, 6);
   readonly #peers = new Map<Pid, Peer>();
   /** The decided index that this run found in its storage. */
   readonly #startIdx: LogIndex;
@@ -110,9 +131,7 @@ export class Handshake<T> {
     if (difference !== undefined) {
       peer.isAdmitted = false;
       peer.differedAtTick = nowTicks();
-      warn(
-        `it ignores server ${from}, which has ${difference}. Check the settings and addresses of both; a server that joins later needs isJoining`,
-      );
+      warn(ignoringWarning(from, difference));
       return;
     }
     peer.record(body);
@@ -121,7 +140,7 @@ export class Handshake<T> {
     if (server.getConfiguration() === undefined)
       server.addLearnerSources(body.configuration?.members ?? []);
     if (body.kind === 'hello') this.#compareEntry(from, body);
-    else if (body.toRunId === this.#runId) {
+    else if (body.toRunId === this.#context.runId) {
       this.#checkOwnData(peer, body);
       peer.hasAnswered = true;
       this.#admit(peer);
@@ -161,14 +180,12 @@ export class Handshake<T> {
     if (isFirstOfMember && this.#startEndsAtTick === Infinity)
       this.#startEndsAtTick = nowTicks() + START_ROUNDS * timeoutTicks;
     if (otherRunIdx <= this.#startIdx) return;
+    if (this.#startIdx === 0 && this.#context.trustsEmptyStorage) return;
     if (isFirstOfMember && nowTicks() < this.#startEndsAtTick) {
       const message =
         `server ${pid} started with ${this.#startIdx} decided entries, but server ${peer.pid} knows that it had stored ${otherRunIdx}: ` +
         'its storage was emptied, is an older copy or has lost writes, or two servers have this pid';
-      const suggestions = [
-        'Run only one server with this pid, on its own latest storage.',
-        'If that storage is lost, start a server with a new pid and isJoining, and replace this one with reconfigure.',
-      ];
+      const suggestions = server.isBlank ? EMPTY_STORAGE_ADVICE : OLDER_STORAGE_ADVICE;
       server.haltWith(new OmnikvError('OMNIKV_DATA_MISSING', message, { suggestions }));
     }
     warn(
@@ -180,20 +197,14 @@ export class Handshake<T> {
   #differenceTo({ clusterName, configuration: theirs }: ServerReport): string | undefined {
     if (clusterName !== this.#clusterName)
       return `the clusterName ${JSON.stringify(clusterName)} instead of ${JSON.stringify(this.#clusterName)}`;
-    const ours = this.#context.server.getConfiguration();
-    if (ours === undefined || theirs === undefined) return undefined;
-    // After a change of members, one of the two servers may simply be behind.
-    const areFirst = ours.sinceIdx === 0 && theirs.sinceIdx === 0;
-    if (!areFirst && ours.configurationId !== theirs.configurationId) return undefined;
-    const found = differenceOf(ours, theirs);
-    return found && `${found.key} ${found.theirs} instead of ${found.ours}`;
+    return memberDifference(this.#context.server.getConfiguration(), theirs);
   }
 
   #compareEntry(from: Pid, { decidedIdx, entryDigest: theirs }: Hello): void {
     if (theirs === undefined || theirs === (this.#digestAt(decidedIdx - 1) ?? theirs)) return;
     this.#context.warn(
       `a decided entry differs on server ${from}. Your network, codec or storage may alter entries, ` +
-        'as JSON.stringify does with a Date, bytes or Infinity. Use encodeMessage with a lossless codec',
+        'as JSON.stringify does with an instance of a class. Use encodeMessage with a lossless codec',
     );
   }
 
@@ -216,7 +227,7 @@ export class Handshake<T> {
     const { server } = this.#context;
     return {
       clusterName: this.#clusterName,
-      runId: this.#runId,
+      runId: this.#context.runId,
       configuration: server.getConfiguration(),
       decidedIdx: server.getDecidedIdx(),
       durableIdx: this.#readDurableIdx(),

@@ -7,6 +7,9 @@ import type { ControlBody } from './control-messages.js';
 /** What the parts of a library server share. */
 export interface ServerContext<T> {
   readonly pid: Pid;
+  /** A random number that identifies this server from its start until it exits. */
+  readonly runId: number;
+  readonly trustsEmptyStorage: boolean;
   readonly server: OmniPaxos<T>;
   readonly storage: Storage<T>;
   readonly stopSigns: StopSigns<T>;

@@ -200,6 +200,19 @@ export const LOG_CHECKS: Checks = {
     await (log.options.crash === undefined ? log.restart() : log.crash());
     await expectName(log);
   },
+
+  'setLogId(), if present, makes logId durable at once': async (log) => {
+    if (log.storage.setLogId === undefined) return;
+    const logId = '0123456789abcdef'.repeat(2);
+    startAs(log, undefined);
+    log.submit({ kind: 'setPromise', ballot: ballot(1) });
+    await log.flush();
+    log.expect('the logId of a new storage', log.storage.logId, undefined);
+    log.storage.setLogId(logId);
+    await (log.options.crash === undefined ? log.restart() : log.crash());
+    startAs(log, CLUSTER_NAME);
+    log.expect('logId', log.storage.logId, logId);
+  },
 };
 
 /** Makes the calls with which a server begins to use its storage. */

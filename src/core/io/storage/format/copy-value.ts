@@ -5,10 +5,13 @@
  * functions, and copies the whole pool behind a small Buffer.
  */
 
+import { OmnikvError } from '../../../base/errors.js';
 import { isObject } from '../../../base/json.js';
 
 /** Maps each object to its copy, so that shared and circular references are preserved. */
 type Copies = Map<object, unknown>;
+
+const BUILT_INS: ReadonlySet<unknown> = new Set(['Date', 'ArrayBuffer', 'DataView', 'Set', 'Map']);
 
 /**
  * Copies plain objects, arrays, bytes, dates, maps, sets and instances of classes without methods.
@@ -24,13 +27,70 @@ export function copyValue<Value>(value: Value): Value {
  * Like `copyValue`, with a fast path for a flat object. Only log entries pass through here, so V8
  * can specialise this function for the few shapes that a program's entries have.
  */
-export function copyEntryValue<Entry>(entry: Entry): Entry {
+export function copyEntryValue<Entry>(entry: Entry, copyNested = copyValue): Entry {
   if (!isObject(entry)) return entry;
   if (entry.constructor !== Object || Reflect.getPrototypeOf(entry) !== Object.prototype)
-    return copyValue(entry);
+    return copyNested(entry);
   const copy = { ...entry };
-  for (const field in copy) if (isObject(copy[field])) return copyValue(entry);
+  for (const field in copy) if (isObject(copy[field])) return copyNested(entry);
   return Object.isFrozen(entry) ? entry : copy;
+}
+
+/** Like `copyValue`, but throws OMNIKV_INVALID_ENTRY for an instance that the caller can still change (Z22). */
+export function copyUnshared<Entry>(entry: Entry): Entry {
+  const shared = findUncopied(entry, new Set(), isChangeable);
+  if (shared === undefined) return copyValue(entry);
+  const name = (shared as object).constructor.name;
+  throw new OmnikvError(
+    'OMNIKV_INVALID_ENTRY',
+    `MemoryStorage cannot copy an instance of ${name}, so a change to it would alter the log`,
+    {
+      suggestions: [
+        'Append plain data, freeze the instance deeply, or give MemoryStorage the option copyEntry.',
+      ],
+    },
+  );
+}
+
+/** Whether the value holds only what `copyValue` can copy, and no function or symbol. */
+export function isCopyable(value: unknown): boolean {
+  return findUncopied(value, new Set(), () => true) === undefined;
+}
+
+function isChangeable(value: unknown, seen = new Set<object>()): boolean {
+  if (!isObject(value) || seen.has(value)) return false;
+  seen.add(value);
+  // Freezing does not protect the contents of a built-in, such as a Date or a subclass of Map.
+  const isOrdinary =
+    Array.isArray(value) || Object.prototype.toString.call(value) === '[object Object]';
+  if (!isOrdinary || !Object.isFrozen(value)) return true;
+  return Object.values(value).some((field) => isChangeable(field, seen));
+}
+
+/** Returns the first function, symbol or instance in `value` that a copy would share, and that `matches`. */
+function findUncopied(
+  value: unknown,
+  seen: Set<object>,
+  matches: (found: unknown) => boolean,
+): unknown {
+  if (typeof value === 'function' || typeof value === 'symbol')
+    return matches(value) ? value : undefined;
+  if (!isObject(value) || seen.has(value) || ArrayBuffer.isView(value)) return undefined;
+  seen.add(value);
+  const hasFields = Array.isArray(value) || isPlainData(value);
+  if (!hasFields && !isBuiltIn(value)) return matches(value) ? value : undefined;
+  const isCollection = !hasFields && Symbol.iterator in value;
+  for (const inner of isCollection ? (value as Iterable<unknown>) : Object.values(value)) {
+    const found = findUncopied(inner, seen, matches);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/** The tag excludes a user's class with a built-in's name, and the name excludes subclasses of a built-in. */
+function isBuiltIn(value: object): boolean {
+  const { name } = value.constructor;
+  return BUILT_INS.has(name) && Object.prototype.toString.call(value) === `[object ${name}]`;
 }
 
 /**
@@ -92,9 +152,7 @@ function copyFields(value: object, copy: object, known: Copies | undefined): obj
 
 function copyBuiltIn(value: object, known: Copies | undefined): unknown {
   const Class = value.constructor as new (...parameters: unknown[]) => unknown;
-  // The tag excludes a user's class with a built-in's name, and the name excludes subclasses of a
-  // built-in.
-  if (Object.prototype.toString.call(value) !== `[object ${Class.name}]`) return value;
+  if (!isBuiltIn(value)) return value;
   const copies = known ?? new Map<object, unknown>();
   switch (Class.name) {
     case 'Date':

@@ -10,6 +10,7 @@ import {
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
 } from '../../../base/limits.js';
+import { rejectUnknownOptions } from '../../../base/unknown-options.js';
 import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type {
   DirectFiles,
@@ -42,6 +43,7 @@ export class LogOptions implements LogOptionFields {
    */
   constructor(fieldsOrPath: LogOptionFields | string = {}) {
     const fields = typeof fieldsOrPath === 'string' ? {} : fieldsOrPath;
+    rejectUnknownOptions('logOptions', fields, ['segmentBytes', 'sync']);
     this.segmentBytes = fields.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
     // A JavaScript program may pass any value, such as `true`. Only `never` gives up durability.
     this.sync = fields.sync === 'never' ? 'never' : 'always';
@@ -109,6 +111,14 @@ export interface PersistentStorageOptions<T> extends PersistentStorageSettings<T
    * never modify them.
    */
   readonly isCopying?: boolean | undefined;
+  /** Adapts the advice of an open log's errors for a reader who has no cluster. */
+  readonly advise?: (<Thrown>(error: Thrown) => Thrown) | undefined;
+}
+
+/** Throws OMNIKV_INVALID_CONFIG for a field that `PersistentStorageSettings` lacks. */
+export function rejectUnknownSettings(settings: object): void {
+  const known = ['path', 'logOptions', 'codec', 'identity', 'tailCacheBytes', 'lockText'];
+  rejectUnknownOptions('PersistentStorage', settings, known);
 }
 
 /** A builder for the settings of a log. A plain object with the same fields works too. */
@@ -122,6 +132,7 @@ export class PersistentStorageConfig<T> implements PersistentStorageSettings<T> 
 
   /** The path may be omitted here and set later with `setPath`. */
   constructor(settings: Partial<PersistentStorageSettings<T>> = {}) {
+    rejectUnknownSettings(settings);
     this.#path = settings.path;
     this.logOptions = settings.logOptions;
     this.codec = settings.codec;

@@ -26,7 +26,7 @@ interface Scope {
 }
 
 /** Returns the path of the first invalid field, '' if the value itself is invalid, or undefined. */
-type Check = (value: unknown, scope: Scope) => string | undefined;
+export type Check = (value: unknown, scope: Scope) => string | undefined;
 export type Shape<Value> = { readonly [Field in keyof Required<Omit<Value, 'kind'>>]: Check };
 type Shapes = {
   readonly [Kind in MessageBody<unknown>['kind']]: Shape<
@@ -122,7 +122,7 @@ export function messageCheck(
       inside<Readonly<Record<string, unknown>>>(shape),
     ]),
   );
-  const checkMessage = inside<Message<unknown>>({
+  const checkMessage = inside<Omit<Message<unknown>, 'header'>>({
     configurationId: count,
     from: pid,
     to: pid,

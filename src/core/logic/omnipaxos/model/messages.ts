@@ -230,4 +230,9 @@ export interface Message<T> {
   readonly from: Pid;
   readonly to: Pid;
   readonly body: MessageBody<T>;
+  /**
+   * Plain JSON data with which servers recognise each other's storage and number forwarded entries.
+   * A serialiser of your own must carry it, or those checks are off.
+   */
+  readonly header?: object | undefined;
 }

@@ -1,0 +1,62 @@
+/**
+ * Lets a message survive `JSON.stringify` and `JSON.parse` (Z22).
+ *
+ * A body with entries gets a hidden `toJSON`. If JSON would alter an entry, that method returns the whole
+ * body as one string, which a program's own replacer and reviver leave alone. Its kind is unknown to
+ * omnikv 0.10, which therefore rejects the message.
+ */
+
+import { reasonOf } from '../../base/errors.js';
+import { isObject } from '../../base/json.js';
+import { isCopyable } from '../../io/storage/format/copy-value.js';
+import { decodeData, encodeData } from '../../logic/machine/data-codec.js';
+import type { MessageBody } from '../../logic/omnipaxos/model/messages.js';
+import { mistake } from './argument-checks.js';
+
+const ENCODED = 'encoded';
+
+const TO_JSON: PropertyDescriptor = {
+  value(this: MessageBody<unknown>): object {
+    const entries =
+      this.kind === 'promise' ? this.suffix.entries : 'entries' in this && this.entries;
+    // Only the program's own replacer or toJSON can carry an instance of its classes.
+    if (survivesJson(entries, 0) || !isCopyable(entries)) return this;
+    return { kind: ENCODED, text: encodeData({ ...this }, 'sent') };
+  },
+  writable: true,
+  configurable: true,
+};
+
+export function hasEntries<T>(body: MessageBody<T>): boolean {
+  return 'entries' in body || body.kind === 'promise';
+}
+
+export function addJsonForm<T>(body: MessageBody<T>): void {
+  Object.defineProperty(body, 'toJSON', TO_JSON);
+}
+
+/** Returns any message but one in the form of `toJSON` unchanged. The message may be malformed. */
+export function fromJsonForm<Message>(message: Message): Message {
+  const body = (message as { body?: { kind?: unknown; text?: unknown } } | undefined)?.body;
+  if (body?.kind !== ENCODED) return message;
+  try {
+    return { ...message, body: decodeData(body.text as string) };
+  } catch (error) {
+    throw mistake(`malformed message: body.text: ${reasonOf(error)}`);
+  }
+}
+
+/** This ends the walk through a cyclic entry, which JSON cannot hold. */
+const MAX_DEPTH = 64;
+
+function survivesJson(value: unknown, depth: number): boolean {
+  if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0);
+  if (!isObject(value))
+    return typeof value === 'string' || typeof value === 'boolean' || value === null;
+  if (depth === MAX_DEPTH) return false;
+  const isList = Array.isArray(value);
+  if (!isList && Object.prototype.toString.call(value) !== '[object Object]') return false;
+  for (const field of isList ? value : Object.values(value))
+    if (!survivesJson(field, depth + 1)) return false;
+  return true;
+}

@@ -1,0 +1,72 @@
+/**
+ * The header that a server adds to its messages. omnikv 0.10 ignores it and sends none, and the checks
+ * that need it are off towards such a peer. The kinds of message that every entry or read causes have
+ * no header, so they cost nothing more.
+ */
+
+import type { Configuration } from '../../base/membership.js';
+import { count, inside, optional, satisfying } from '../../logic/omnipaxos/model/message-check.js';
+import { configurationCheck, type ClusterMessage } from './named/control-messages.js';
+
+export interface Header {
+  /** A random number that identifies the sender from its start until it exits. */
+  readonly runId: number;
+  /** The run of the receiver for which the message is meant, if the sender knows one. */
+  readonly toRunId?: number | undefined;
+  /** The identity of the sender's log, if its storage holds one (Z20). */
+  readonly logId?: string | undefined;
+  readonly configuration?: Configuration | undefined;
+  readonly forward?: Forward | undefined;
+  readonly receipt?: Receipt | undefined;
+}
+
+/** Numbers the entries of a ProposalForward. A run numbers all its forwarded entries from 0 (Z21). */
+export interface Forward {
+  readonly firstNumber: number;
+  /** The sender has given up on the entries below this number, or knows that they have arrived. */
+  readonly oldestNumber: number;
+  /** How often the sender has gone back to its oldest entry. */
+  readonly attempt: number;
+}
+
+/** Answers a `Forward`, in a ProposalForward without entries. */
+export interface Receipt {
+  /** The leader has proposed all entries below this number. */
+  readonly nextNumber: number;
+  /** Set if the leader lacks entries that were sent in this attempt. */
+  readonly failedAttempt?: number | undefined;
+}
+
+const checkHeader = optional(
+  inside<Header>({
+    runId: count,
+    toRunId: optional(count),
+    logId: optional(
+      satisfying((value) => typeof value === 'string' && /^[0-9a-f]{32}$/.test(value)),
+    ),
+    configuration: configurationCheck,
+    forward: optional(inside<Forward>({ firstNumber: count, oldestNumber: count, attempt: count })),
+    receipt: optional(inside<Receipt>({ nextNumber: count, failedAttempt: optional(count) })),
+  }),
+);
+
+/** Returns the path of the header's first invalid field, or undefined if there is none. */
+export function malformedHeaderField({ header }: ClusterMessage<unknown>): string | undefined {
+  const path = checkHeader(header, { configurationId: 0, checkEntries: () => undefined });
+  return path === undefined ? undefined : `header${path && '.'}${path}`;
+}
+
+/** The message must have passed `malformedHeaderField`. */
+export function headerOf({ header }: ClusterMessage<unknown>): Header | undefined {
+  return header as Header | undefined;
+}
+
+export function isFrequent(kind: unknown): boolean {
+  return (
+    kind === 'acceptDecide' ||
+    kind === 'accepted' ||
+    kind === 'decide' ||
+    kind === 'readRequest' ||
+    kind === 'readConfirmation'
+  );
+}

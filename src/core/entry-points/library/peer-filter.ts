@@ -1,0 +1,87 @@
+/** Writes the headers of messages, and keeps the messages of strangers from a server (Z19, Z20). */
+
+import { nodeRandom } from '../../io/platform/node/node-random.js';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
+import { headerOf, isFrequent, type Header } from './message-header.js';
+import type { ClusterMessage } from './named/control-messages.js';
+import { ignoringWarning, memberDifference } from './named/handshake.js';
+import type { ServerContext } from './named/server-context.js';
+
+/** The kinds of message after which a server is no longer blank. */
+const FILLING: ReadonlySet<string> = new Set(['acceptSync', 'decidedEntries', 'snapshotOffer']);
+
+export class PeerFilter<T> {
+  readonly #context: ServerContext<T>;
+  /** The servers whose latest message of an infrequent kind has passed. */
+  readonly #admitted = new Set<Pid>();
+  /** The run of each server that has been heard, or undefined if it sends no headers. */
+  readonly #runIds = new Map<Pid, number | undefined>();
+  #logId: string | undefined;
+  /** The identity that this server adopts once it is no longer blank. */
+  #heardLogId: string | undefined;
+
+  constructor(context: ServerContext<T>) {
+    this.#context = context;
+    this.#logId = context.storage.logId;
+  }
+
+  /** Whether a message without a header may be handled. */
+  isAdmitted(pid: Pid): boolean {
+    return this.#admitted.has(pid);
+  }
+
+  /** Whether the server is known to send no headers, as omnikv 0.10 does. */
+  lacksHeaders(pid: Pid): boolean {
+    return this.#runIds.get(pid) === undefined && this.#runIds.has(pid);
+  }
+
+  headerFor(to: Pid): Header {
+    const { runId, server } = this.#context;
+    const toRunId = this.#runIds.get(to);
+    return { runId, toRunId, logId: this.#logId, configuration: server.getConfiguration() };
+  }
+
+  /** Returns whether a valid message for this server may be handled. */
+  admits(message: ClusterMessage<T>): boolean {
+    const { from, body } = message;
+    if (isFrequent(body.kind) || body.kind === 'proposalForward') return this.isAdmitted(from);
+    const header = headerOf(message);
+    const difference = header && this.#differenceTo(header);
+    if (difference !== undefined) {
+      this.#admitted.delete(from);
+      this.#context.warn(ignoringWarning(from, difference));
+      return false;
+    }
+    this.#admitted.add(from);
+    this.#runIds.set(from, header?.runId);
+    this.#heardLogId = header?.logId ?? this.#heardLogId;
+    return header === undefined || !FILLING.has(body.kind) || !this.#couldHideLoss(header);
+  }
+
+  /**
+   * Gives the storage the identity of the log, before any message shows that this server has accepted a
+   * round. A founder that has heard none draws it: every member has promised, so none has one.
+   */
+  storeLogId(): void {
+    const { server, storage } = this.#context;
+    if (this.#logId !== undefined || storage.setLogId === undefined) return;
+    if ((this.#heardLogId === undefined && !server.isFounder) || server.isBlank) return;
+    const logId = this.#heardLogId ?? Buffer.from(nodeRandom.bytes(16)).toString('hex');
+    storage.setLogId(logId);
+    this.#logId = logId;
+  }
+
+  #differenceTo({ logId, configuration }: Header): string | undefined {
+    if (logId !== undefined && logId !== (this.#logId ?? logId))
+      return "another cluster's log, or a log that was created anew";
+    return memberDifference(this.#context.server.getConfiguration(), configuration);
+  }
+
+  /** A message that was meant for an earlier run must not fill a blank storage (Z19). */
+  #couldHideLoss({ toRunId, configuration }: Header): boolean {
+    const { pid, runId, server, trustsEmptyStorage } = this.#context;
+    if (trustsEmptyStorage || !server.isBlank) return false;
+    const isJoining = server.getConfiguration() === undefined;
+    return toRunId !== runId || (isJoining && pid <= (configuration?.lastPid ?? 0));
+  }
+}

@@ -1,0 +1,112 @@
+/** Servers of the log library beside those of 0.10.0, which neither send nor read headers. */
+
+import { join } from 'node:path';
+import { beforeAll, expect, it } from 'vitest';
+
+import * as current from '../../src/core/index.js';
+import { sweepRuns, type Library } from '../entry-points/library/emptying-run.js';
+import { asJson, Network, THREE } from '../entry-points/library/network.js';
+import { collectWarnings, type Sent } from '../entry-points/library/programs.js';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
+
+const warnings = collectWarnings();
+const codec = current.jsonCodec();
+let old: Library;
+
+beforeAll(async () => {
+  old = await import(join(await releasedBuild(SUPPORTED_COMMIT), 'dist/esm/index.js'));
+}, 600_000);
+
+type Carrier = (message: Sent, from: Library, to: Library) => Sent[];
+
+const asBytes: Carrier = (message, from, to) =>
+  new to.MessageReader(codec).push(from.encodeMessage(message, codec));
+const asFirstOfBytes: Carrier = (...parameters) => asBytes(...parameters).slice(0, 1);
+const withReplacer: Carrier = (message) => {
+  const text = JSON.stringify(message, (_, value) =>
+    typeof value === 'bigint' ? `${value}n` : value,
+  );
+  return [JSON.parse(text, (key, value) => (key === 'value' ? BigInt(value.slice(0, -1)) : value))];
+};
+
+it.each<[string, Carrier, string | undefined, 'old' | 'new']>([
+  ['bytes', asBytes, undefined, 'old'],
+  ['bytes', asBytes, 'shop', 'new'],
+  ['datagrams', asFirstOfBytes, undefined, 'new'],
+  ['JSON with a replacer', withReplacer, undefined, 'old'],
+  ['JSON with a replacer', withReplacer, 'shop', 'new'],
+])('every mix and leader decides, over %s (case %#)', (_, carrier, clusterName, founder) => {
+  const libraries = new Map<number, Library>();
+  const network = new Network();
+  const start = (pid: number, library: Library) => {
+    libraries.set(pid, library);
+    network.start(pid, { library, clusterName, isJoining: pid > 3 });
+  };
+  network.carry = (message) =>
+    carrier(message, libraries.get(message.from)!, libraries.get(message.to)!);
+  for (const pid of THREE) start(pid, founder === 'old' ? old : current);
+  const entries: unknown[] = [];
+  const writeAtAll = (pids: number[]) => {
+    for (const pid of pids) {
+      entries.push({ value: BigInt(entries.length) });
+      network.at(pid).append(entries.at(-1));
+      network.run(5);
+    }
+  };
+  network.run();
+  writeAtAll(THREE);
+  for (const mix of [1, 3, 2, 6, 7, 5, 4, 0, 1]) {
+    for (const pid of THREE) {
+      const library = mix & (1 << (pid - 1)) ? current : old;
+      if (library !== libraries.get(pid)) start(pid, library);
+      network.run(50);
+    }
+    for (const leader of [1, 2]) {
+      network.at(leader).tryBecomeLeader();
+      network.run(50);
+      writeAtAll(THREE);
+    }
+  }
+  start(4, current);
+  start(5, old);
+  network
+    .run()
+    .at(network.leader)
+    .reconfigure({ members: [1, 2, 4, 5] });
+  network.run();
+  writeAtAll([1, 4, 5]);
+  expect([[...network.errors.values()], warnings]).toEqual([[], []]);
+  for (const pid of [1, 2, 4, 5]) expect(network.logOf(pid)).toEqual(entries);
+});
+
+it('0.10.0 rejects a message with encoded entries, and decides none of them', () => {
+  const network = Network.of(THREE);
+  const { leader, follower } = network;
+  network.carry = asJson;
+  network.start(follower, { library: old });
+  // The leader sends this entry before it has heard of the other version.
+  network.at(leader).append({ at: new Date(0) });
+  const sent = network
+    .at(leader)
+    .takeOutgoingMessages()
+    .filter(({ to, body }) => to === follower && body.kind === 'acceptDecide');
+  const server = network.at(follower);
+  expect(() => server.handleIncoming(asJson(sent[0]!)[0]!)).toThrow('malformed message: body.kind');
+  expect(server.getAcceptedIdx()).toBe(0);
+});
+
+it('trustsEmptyStorage lets a member go on that never started under 0.10.0, after another has died', () => {
+  const network = new Network();
+  for (const pid of [1, 2]) network.start(pid, { library: old });
+  network.run().write(1, 'a').running.delete(2);
+  for (const pid of [1, 3]) network.start(pid);
+  expect(network.run().errors.get(3)?.suggestions.join()).toContain('trustsEmptyStorage');
+  for (const pid of [1, 3]) network.start(pid, { trustsEmptyStorage: true });
+  expect(network.run().write(3, 'b').logOf(3)).toEqual(['a', 'b']);
+});
+
+it('0.10.0 fails the random runs, even on a network that keeps every entry', () => {
+  expect(sweepRuns(old, [1, 5]).failures).not.toEqual([]);
+  const { failures } = sweepRuns(old, [30, 33], { isNetworkPlain: true });
+  expect(failures.join()).toContain('forks');
+});

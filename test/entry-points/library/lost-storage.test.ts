@@ -1,0 +1,286 @@
+import { describe, expect, it } from 'vitest';
+
+import * as library from '../../../src/core/index.js';
+import { sweep } from '../../support/sweep.js';
+import { CrashingStorage } from './crashing-storage.js';
+import { sweepRuns } from './emptying-run.js';
+import { Network, THREE } from './network.js';
+import { collectWarnings, TIMEOUT, type Sent } from './programs.js';
+
+const warnings = collectWarnings();
+const TRUSTING = { trustsEmptyStorage: true };
+const LOST = { code: 'OMNIKV_DATA_MISSING' };
+const withoutHeader = (message: Sent) => [{ ...message, header: undefined }];
+
+describe('a first member that has lost its storage (Z17)', () => {
+  /** Server 3 misses an entry. Then server 2 is emptied, and server 1 is cut off. */
+  function afterLoss(options = {}) {
+    const network = Network.of(THREE, options).write(1, 'a').cut(3).run().write(1, 'paid');
+    network.startEmpty(2, options).tryBecomeLeader();
+    network.cut(1).run().at(3).append('cancelled');
+    return network.run();
+  }
+
+  it.each([undefined, 'shop'])('stops before it votes (clusterName: %s)', (clusterName) => {
+    const network = afterLoss({ clusterName });
+    expect(network.errors.get(2)).toMatchObject(LOST);
+    expect(network.errors.get(2)!.suggestions.join()).toMatch(/trustsEmptyStorage.*replaced/);
+    expect(network.cut().run().logOf(3).slice(0, 2)).toEqual(['a', 'paid']);
+  });
+
+  it('replaces a decided entry if it is trusted, which is the control', () => {
+    expect(afterLoss(TRUSTING).logOf(3)).toEqual(['a', 'cancelled']);
+  });
+
+  it('stops in an idle cluster, even one without entries', () => {
+    const network = Network.of(THREE);
+    const { follower } = network;
+    network.startEmpty(follower, { config: { leaderPriority: 9 } });
+    expect([...network.run().errors.keys()]).toEqual([follower]);
+  });
+
+  it('founds no second cluster with other emptied servers', () => {
+    const network = Network.of(THREE).write(1, 'paid').cut(1);
+    for (const pid of [2, 3]) network.startEmpty(pid).append('cancelled');
+    expect(network.run().logOf(2)).toEqual([]);
+    expect([...network.cut().run().running.keys()]).toEqual([1]);
+  });
+
+  it('is not filled by the messages of the founding that arrive again (Z19)', () => {
+    const network = new Network();
+    const seen: Sent[] = [];
+    network.carry = (message) => (seen.push(message), [message]);
+    for (const pid of THREE) network.start(pid);
+    const { follower } = network.run();
+    network.write(1, 'paid');
+    const replayed = seen.filter(
+      ({ body }) => body.kind === 'prepare' || body.kind === 'acceptSync',
+    );
+    const acceptedRoundAfter = (messages: Sent[]) => {
+      const server = network.startEmpty(follower);
+      for (const message of messages) server.handleIncoming(message);
+      return server.status().acceptedRound.n;
+    };
+    expect(acceptedRoundAfter(replayed)).toBe(0);
+    expect(acceptedRoundAfter(replayed.flatMap(withoutHeader))).toBeGreaterThan(0);
+  });
+});
+
+describe('a new cluster', () => {
+  it('names the first member that is missing, and decides the waiting entries once it starts', () => {
+    const network = new Network();
+    for (const pid of [1, 2]) network.start(pid);
+    expect(network.write(1, 'a').run().logOf(1)).toEqual([]);
+    const warning = expect.stringMatching(
+      /no answer from server 3\..*trustsEmptyStorage.*replaced/,
+    );
+    expect(warnings).toEqual([warning, warning]);
+    network.start(3);
+    expect(network.run().logOf(3)).toEqual(['a']);
+  });
+
+  it('goes on with a quorum as soon as its first leader was ready', () => {
+    const network = new Network();
+    for (const pid of THREE) network.start(pid);
+    while (
+      ![...network.running.values()].some(
+        (server) => server.isSynchronised && server.status().isServing,
+      )
+    )
+      network.run(1);
+    network.running.delete(network.run(1).leader);
+    const { leader } = network.run();
+    expect(network.write(leader, 'a').logOf(leader)).toEqual(['a']);
+  });
+
+  it.each([
+    ['members', { members: [1, 2, 3] }],
+    ['quorums', { config: { flexibleQuorum: { readQuorumSize: 4, writeQuorumSize: 2 } } }],
+  ])('is not founded while one server has other %s (Z19)', (_, mistake) => {
+    const members = [1, 2, 3, 4, 5];
+    const network = new Network();
+    for (const pid of members) network.start(pid, { members, ...(pid === 1 && mistake) });
+    network.at(3).tryBecomeLeader();
+    network.write(3, 'a').cut(1, 2).write(1, 'b');
+    expect(members.flatMap((pid) => network.logOf(pid))).toEqual([]);
+    expect(warnings).toContainEqual(expect.stringContaining('it ignores server 1'));
+  });
+
+  it('is not founded beside a single server that its members list', () => {
+    const network = Network.of([1]).write(1, 'ann');
+    for (const pid of [2, 3]) network.start(pid).append('bob');
+    network.run();
+    expect(THREE.map((pid) => network.logOf(pid))).toEqual([['ann'], [], []]);
+  });
+});
+
+describe('trustsEmptyStorage is a way on', () => {
+  it.each([undefined, 'shop'])(
+    'if one of two members is emptied (clusterName: %s)',
+    (clusterName) => {
+      const start = { members: [1, 2], clusterName };
+      const network = Network.of([1, 2], start).write(1, 'a');
+      network.startEmpty(2, start);
+      expect(network.run().errors.get(2)).toMatchObject(LOST);
+      for (const pid of [1, 2]) network.start(pid, { ...start, ...TRUSTING });
+      network.run().write(2, 'b');
+      for (const pid of [1, 2]) network.start(pid, start);
+      expect(network.run().write(1, 'c').logOf(2)).toEqual(['a', 'b', 'c']);
+    },
+  );
+
+  it('if the emptied one of two members had joined later', () => {
+    const network = Network.of([1]).write(1, 'a');
+    const start = { members: [1], isJoining: true };
+    network.start(2, start);
+    network
+      .run()
+      .at(1)
+      .reconfigure({ members: [1, 2] });
+    network.run().startEmpty(2, start);
+    expect(network.run().errors.get(2)).toMatchObject(LOST);
+    network.start(2, { ...start, ...TRUSTING });
+    expect(network.run().write(2, 'b').logOf(2)).toEqual(['a', 'b']);
+  });
+
+  it('if two of three have founded the cluster, one of them dies, and the third starts', () => {
+    const network = new Network();
+    for (const pid of [1, 2]) network.start(pid, TRUSTING);
+    network.run().write(1, 'a').running.delete(2);
+    for (const pid of [1, 3]) network.start(pid);
+    expect(network.run().errors.get(3)).toMatchObject(LOST);
+    for (const pid of [1, 3]) network.start(pid, TRUSTING);
+    expect(network.run().write(3, 'b').logOf(3)).toEqual(['a', 'b']);
+  });
+
+  it('if a founded cluster without entries restarts with two of three', () => {
+    const network = Network.of(THREE);
+    network.running.delete(3);
+    for (const pid of [1, 2]) network.start(pid);
+    expect(network.run().write(1, 'a').logOf(1)).toEqual([]);
+    for (const pid of [1, 2]) network.start(pid, TRUSTING);
+    network.run().write(1, 'b').start(3);
+    expect(network.run().logOf(3)).toEqual(['b']);
+  });
+});
+
+describe('a server that has joined, and then lost its storage (Z18)', () => {
+  const JOINING = { members: [1, 2], isJoining: true };
+
+  /** Server 2 accepts the stop sign, but never learns that it was decided. */
+  function afterLoss(options = {}, carry = (message: Sent) => [message]) {
+    const network = Network.of([1, 2], options);
+    network.carry = carry;
+    network.at(1).tryBecomeLeader();
+    network
+      .run()
+      .write(1, 'a')
+      .start(3, { ...JOINING, ...options });
+    network.run().at(1).reconfigure({ members: THREE });
+    network.run(1).cut(2).run().write(1, 'paid');
+    expect(network.at(2).getConfiguration()!.members).toEqual([1, 2]);
+    network.startEmpty(3, { ...JOINING, ...options });
+    return network.cut(1).run(50 * TIMEOUT);
+  }
+
+  it.each([
+    ['without a name', {}, undefined],
+    ['with a name', { clusterName: 'shop' }, undefined],
+    ['without headers', {}, withoutHeader],
+  ])(
+    'gets nothing from a member that has missed the change, and then stops (%s)',
+    (_, options, carry) => {
+      const network = afterLoss(options, carry);
+      expect(network.at(3).getAcceptedIdx()).toBe(0);
+      expect(network.cut().run().errors.get(3)).toMatchObject(LOST);
+      expect(network.logOf(2)).toEqual(['a', 'paid']);
+    },
+  );
+
+  it('fetches the log again if it is trusted, which is the control', () => {
+    expect(afterLoss(TRUSTING).logOf(3)).toEqual(['a']);
+  });
+
+  it('stops even if it has been removed since', () => {
+    const network = Network.of(THREE).write(1, 'a');
+    network.at(1).tryBecomeLeader();
+    network
+      .run()
+      .at(1)
+      .reconfigure({ members: [1, 2] });
+    network.run().startEmpty(3, JOINING);
+    expect(network.run().errors.get(3)).toMatchObject(LOST);
+  });
+
+  it('is not mistaken for a joiner whose first entries are not durable yet', () => {
+    const network = Network.of([1]).write(1, 'a');
+    const storage = new CrashingStorage();
+    network.start(2, { members: [1], isJoining: true, storage });
+    const change = () =>
+      network
+        .run()
+        .at(1)
+        .reconfigure({ members: [1, 2] });
+    expect(change).toThrow('have not caught up: 2');
+    network.at(2).durable(storage.sync());
+    change();
+  });
+
+  it('does not keep a new server from joining a leader that has only an accept quorum', () => {
+    const config = { flexibleQuorum: { readQuorumSize: 4, writeQuorumSize: 2 } };
+    const members = [1, 2, 3, 4, 5];
+    const network = Network.of(members, { config }).write(1, 'a');
+    network.cut(network.leader, network.follower, 6).start(6, { members, isJoining: true });
+    expect(network.run(40 * TIMEOUT).logOf(6)).toEqual(['a']);
+  });
+});
+
+describe("a server on another cluster's storage (Z20)", () => {
+  function withStray(carry: Network['carry']) {
+    const [bank, shop] = [Network.of(THREE), Network.of(THREE)];
+    for (let count = 0; count < 3; count++) bank.write(1, 'bank');
+    const { follower, leader } = shop.write(1, 'shop');
+    const own = shop.storages.get(follower)!;
+    shop.carry = carry;
+    shop.start(follower, { storage: bank.storages.get(follower)! });
+    shop.at(leader).append('more');
+    return { shop: shop.run(), follower, leader, own };
+  }
+
+  it('is ignored, with a warning, until it has its own storage again', () => {
+    const { shop, follower, leader, own } = withStray((message) => [message]);
+    expect([shop.errors.size, shop.logOf(leader)]).toEqual([0, ['shop', 'more']]);
+    expect(new Set(shop.logOf(follower))).toEqual(new Set(['bank']));
+    expect(warnings).toContainEqual(
+      expect.stringContaining(`ignores server ${follower}, which has another cluster's log`),
+    );
+    shop.start(follower, { storage: own });
+    expect(shop.run().logOf(follower)).toEqual(['shop', 'more']);
+  });
+
+  it('stops a healthy server if the network drops the headers, which is the control', () => {
+    expect(withStray(withoutHeader).shop.errors.size).toBeGreaterThan(0);
+  });
+
+  it('can be told because all servers store one identity, also joiners, and keep it when they get a name', () => {
+    const network = Network.of(THREE).write(1, 'a');
+    network.start(4, { isJoining: true });
+    network.run();
+    for (const pid of THREE) network.start(pid, { clusterName: 'shop' });
+    expect(network.run().write(1, 'b').logOf(3)).toEqual(['a', 'b']);
+    const logIds = new Set([...network.storages.values()].map(({ logId }) => logId));
+    expect([...logIds]).toEqual([expect.stringMatching(/^[0-9a-f]{32}$/)]);
+  });
+});
+
+describe('random runs with an emptied server, a JSON network and changes of members', () => {
+  it('have no fork, no stall and no refusal of a healthy server', () => {
+    const { failures, counts } = sweepRuns(library, [1, sweep({ part: 40, whole: 10_000 })]);
+    expect(failures).toEqual([]);
+    expect(Math.min(...Object.values(counts))).toBeGreaterThan(0);
+  }, 1_800_000);
+
+  it('fork if the servers trust an empty storage, which is the control', () => {
+    expect(sweepRuns(library, [40, 41], TRUSTING).failures.join()).toContain('forks');
+  });
+});
