@@ -1,9 +1,9 @@
-/** A program and the built package in one CommonJS file, as `esbuild --bundle --platform=node` writes it. */
+/** A program and the built package in one bundle for Node.js. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { execaNode } from 'execa';
+import { execa, execaNode } from 'execa';
 import { build } from 'rolldown';
 import { expect, it, onTestFinished } from 'vitest';
 
@@ -34,21 +34,53 @@ async function main() {
 main();
 `;
 
-it('a bundle runs a log and a machine, and says what a call that needs the package lacks', async () => {
-  const cwd = mkdtempSync(join(tmpdir(), 'omnikv-bundle-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
-  writeFileSync(join(cwd, 'program.mjs'), PROGRAM);
-  writeFileSync(join(cwd, 'server.toml'), 'configuration_id = 1\npid = 1\npeers = []\n');
+const LIBRARY = join(ROOT, 'dist/esm/index.js');
+
+/** Writes one CommonJS file, as `esbuild --bundle --platform=node` does. */
+async function likeEsbuild(cwd: string) {
   await build({
     cwd,
     input: 'program.mjs',
     platform: 'node',
-    resolve: { alias: { omnikv: join(ROOT, 'dist/esm/index.js') } },
+    resolve: { alias: { omnikv: LIBRARY } },
     // Unlike Rolldown, esbuild has no substitute for this value in CommonJS.
     transform: { define: { 'import.meta.url': 'undefined' } },
     logLevel: 'silent',
-    output: { format: 'cjs', file: 'bundle.cjs', codeSplitting: false },
+    output: { format: 'cjs', file: 'dist/main.js', codeSplitting: false },
   });
-  const { stdout } = await execaNode('bundle.cjs', { cwd, lines: true });
-  expect(stdout).toEqual(['lamp', '5', expect.stringContaining('--external:omnikv')]);
-});
+}
+
+async function webpack(cwd: string) {
+  cpSync(join(ROOT, 'test/support/webpack'), cwd, { recursive: true });
+  const env = { NODE_EXTRA_CA_CERTS: process.env.NPM_EXTRA_CA_CERTS };
+  await execa({ cwd, env })`npm ci --ignore-scripts --no-audit --no-fund --prefer-offline`;
+  const config = {
+    mode: 'production',
+    optimization: { minimize: false },
+    target: 'node',
+    entry: './program.mjs',
+    resolve: { alias: { omnikv: LIBRARY } },
+  };
+  const script = `require('webpack')(${JSON.stringify(config)}, (error, stats) => {
+    if (error || stats.hasErrors()) throw error ?? new Error(stats.toString());
+  })`;
+  await execa(process.execPath, ['-e', script], { cwd });
+}
+
+it.each([
+  ['esbuild', likeEsbuild, [expect.stringContaining('--external:omnikv')]],
+  // A bundle of webpack remembers where the package was, and finds it there.
+  ['webpack', webpack, []],
+])(
+  'a bundle of %s runs a log and a machine, and says what a call that needs the package lacks',
+  async (_, bundle, advice) => {
+    const cwd = mkdtempSync(join(tmpdir(), 'omnikv-bundle-'));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
+    writeFileSync(join(cwd, 'program.mjs'), PROGRAM);
+    writeFileSync(join(cwd, 'server.toml'), 'configuration_id = 1\npid = 1\npeers = []\n');
+    await bundle(cwd);
+    const { stdout } = await execaNode('dist/main.js', { cwd, lines: true });
+    expect(stdout).toEqual(['lamp', '5', ...advice]);
+  },
+  600_000,
+);
