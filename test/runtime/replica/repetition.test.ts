@@ -115,6 +115,25 @@ it.each(Object.entries(CORRECT_MACHINES))(
   },
 );
 
+it('each run gets its own copy of a command, which apply may keep and change', () => {
+  const { submit, failures } = machineCluster({
+    name: 'keeps/1',
+    initial: () => [],
+    apply(kept: unknown[], command: { readonly items: { count: number }[] }) {
+      kept.push(command);
+      return [++command.items[0]!.count, Object.keys(command)];
+    },
+  });
+  const plain: unknown = JSON.parse('{"items":[{"count":1}],"__proto__":{"a":null}}');
+  const tagged = { items: [{ count: 1 }], at: new Date(0) };
+  expect([plain, plain, tagged].map(submit)).toEqual([
+    [2, ['items', '__proto__']],
+    [2, ['items', '__proto__']],
+    [2, ['items', 'at']],
+  ]);
+  expect(failures()).toEqual([]);
+});
+
 it('the later clock is gone after the repetition, and its dates are ordinary ones', () => {
   const RealDate = Date;
   const { submit } = machineCluster({

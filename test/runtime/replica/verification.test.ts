@@ -158,6 +158,37 @@ describe('a snapshot', () => {
     world.until(() => world.nodes.every(({ disk }) => disk.state().snapshotIdx > 0));
   });
 
+  it.each([{ isChecked: false }, { revision: 1 }])(
+    'does not wait for a leader with %o',
+    (other) => {
+      const bank = bankWith(1, MAX_COMPARED_STATE_BYTES);
+      const { world, leader, followers, submit, deploy } = machineCluster(
+        { ...bank, ...other },
+        { snapshotBytes: 2_048 },
+      );
+      const [{ pid }] = followers;
+      deploy(bank, [pid]);
+      submit({ amount: 1, padding: 'x'.repeat(2_048) });
+      expect(world.serving()).toBe(leader);
+      world.until(() => world.node(pid).disk.state().snapshotIdx > 0);
+    },
+  );
+
+  it('can be fetched although the peers have written different bytes', () => {
+    const bank = bankWith(1, 600_000);
+    const cluster = machineCluster(bank, { snapshotBytes: 2_048 });
+    const { world, leader, followers, submit, deploy } = cluster;
+    const [other, late] = followers;
+    deploy({ ...bank, initial: () => ({ ...bank.initial(), refunds: 0 }) }, [other.pid]);
+    world.crash(late.pid);
+    let count = 0;
+    for (; leader.disk.state().compactedIdx <= late.disk.state().acceptedIdx; count++)
+      submit({ amount: 1, padding: 'x'.repeat(1_024) });
+    world.mend();
+    world.ticks(300);
+    expect([balancesIn(cluster), cluster.failures()]).toEqual([thrice(1_000 - 2 * count), []]);
+  });
+
   it('of a large state is compared under a busy notice (G27)', () => {
     const bank = bankWith(1, MAX_COMPARED_STATE_BYTES);
     const { world, submit } = machineCluster(bank, { snapshotBytes: 2_048 });

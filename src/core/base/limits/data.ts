@@ -17,7 +17,7 @@ export const MAX_COMPARED_STATE_BYTES = 1 * MiB;
 /** A leader compares the states after at least this many first commands of each kind. */
 export const FIRST_COMPARED_COMMANDS = 4;
 /** Later comparisons cover this much state for each second of log time. */
-export const COMPARED_STATE_BYTES_PER_SECOND = 128 * KiB;
+export const COMPARED_STATE_BYTES_PER_SECOND = 32 * KiB;
 export const MAX_KEYS_PER_DELETE = 1_024;
 export const MAX_SCAN_LIMIT = 10_000;
 /**

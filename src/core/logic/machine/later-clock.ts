@@ -9,22 +9,22 @@ let cached: { readonly real: DateConstructor; readonly later: DateConstructor } 
 export function withLaterClock<Value>(byMs: number, run: () => Value): Value {
   const real = globalThis.Date;
   if (cached?.real !== real) cached = { real, later: laterThan(real) };
-  install(cached.later);
+  install(real, cached.later);
   shiftMs = byMs;
   try {
     return run();
   } finally {
     // Code that has kept the replacement gets the real time from now on.
     shiftMs = 0;
-    install(real);
+    install(real, real);
   }
 }
 
 /** Leaves `Date` as it is if the program has frozen the built-in objects. */
-function install(Class: DateConstructor): void {
+function install(real: DateConstructor, Class: DateConstructor): void {
   try {
     // `date.constructor === Date` must stay true.
-    (Class.prototype as object).constructor = Class;
+    (real.prototype as object).constructor = Class;
     globalThis.Date = Class;
   } catch {
     // The function then runs with the real clock.

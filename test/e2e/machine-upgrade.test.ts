@@ -1,0 +1,77 @@
+/** Nodes of `replicate` upgrade from the previous release one by one, go back, and upgrade again. */
+
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
+
+import * as current from '../../src/core/index.js';
+import { silentLogger as logger } from '../../src/core/io/platform/node/file-logger.js';
+import type { AnyMachine } from '../../src/core/logic/machine/machine.js';
+import { bankWith } from '../runtime/replica/verification-scenarios.js';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
+import { until } from '../support/until.js';
+
+type Library = typeof current;
+type Node = current.ReplicatedNode<object, unknown, unknown>;
+
+const IDS = [1, 2, 3];
+let released: Library;
+
+beforeAll(async () => {
+  released = await import(join(await releasedBuild(SUPPORTED_COMMIT), 'dist/esm/index.js'));
+}, 600_000);
+
+it('no check stops a correct machine, and other code stops once the upgrade is finished', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'omnikv-machine-upgrade-'));
+  const nodes = new Map<number, Node>();
+  onTestFinished(async () => {
+    await Promise.all([...nodes.values()].map((node) => node.close()));
+    rmSync(root, { recursive: true });
+  });
+  const peers = Object.fromEntries(IDS.map((id) => [id, join(root, `${id}.sock`)]));
+  const start = async (id: number, library: Library, machine: AnyMachine = bankWith(1)) => {
+    await nodes.get(id)?.close();
+    const options = { dir: join(root, String(id)), node: id, peers, deadlineMs: 60_000, logger };
+    nodes.set(id, await library.replicate(machine, options));
+  };
+  let balance = 1_000;
+  const withdraw = async (id: number, padding = ''): Promise<void> => {
+    expect(await nodes.get(id)!.submit({ amount: 1, padding })).toBe((balance -= 2));
+  };
+  const roll = async (library: Library): Promise<void> => {
+    for (const id of IDS) {
+      await start(id, library);
+      for (const each of IDS) await withdraw(each);
+    }
+  };
+  const snapshotsOf = (id: number): string[] =>
+    readdirSync(join(root, String(id), 'data/snap')).filter((name) => name.endsWith('.snap'));
+  const passSnapshot = async (): Promise<void> => {
+    const before = new Set(IDS.flatMap(snapshotsOf));
+    for (let count = 0; count < 10; count++) await withdraw(1, 'x'.repeat(1_000_000));
+    const hasNew = (id: number): boolean => snapshotsOf(id).some((name) => !before.has(name));
+    await until(() => IDS.every(hasNew), 'all nodes have a new snapshot');
+  };
+
+  await Promise.all(IDS.map((id) => start(id, released)));
+  await passSnapshot();
+  await roll(current);
+  // The previous release then loads a snapshot that this one wrote.
+  await passSnapshot();
+  await roll(released);
+  await start(1, current);
+  await expect(nodes.get(1)!.finishUpgrade()).rejects.toMatchObject({
+    code: 'OMNIKV_UPGRADE_PENDING',
+  });
+  await roll(current);
+  await nodes.get(1)!.finishUpgrade();
+  await roll(current);
+
+  await expect(start(3, current, bankWith(5))).rejects.toMatchObject({
+    code: 'OMNIKV_COMMAND_DIVERGED',
+  });
+  await start(3, current);
+  for (const node of nodes.values())
+    expect(await node.read((state) => state)).toMatchObject({ balance });
+});
