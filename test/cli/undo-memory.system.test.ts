@@ -37,6 +37,22 @@ describe('the free memory of a control group', () => {
     expect(allowed).toEqual([300, 200]);
   });
 
+  it('excludes the swap space that the group has used, in both versions', () => {
+    const swap = { '/proc/meminfo': 'SwapFree:   102400 kB' };
+    const used = {
+      '/pod/node/memory.swap.max': 64 * MiB,
+      '/pod/node/memory.swap.current': 60 * MiB,
+    };
+    expect(freeMiB({ ...POD, ...swap, ...used })).toBe(204);
+    const first = {
+      '/proc/self/cgroup': '4:memory:/',
+      '/memory/memory.stat': `total_rss ${500 * MiB}\ntotal_swap ${60 * MiB}`,
+      '/memory/memory.limit_in_bytes': 512 * MiB,
+      '/memory/memory.memsw.limit_in_bytes': 576 * MiB,
+    };
+    expect(freeMiB({ ...first, ...swap })).toBe(16);
+  });
+
   it('is read in version 1 too, and is unknown without a limit', () => {
     const files = {
       '/proc/self/cgroup': '4:memory:/',

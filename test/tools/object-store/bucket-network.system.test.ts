@@ -124,6 +124,18 @@ it.each([undefined, TLS])(
   },
 );
 
+it("a proxy's redirect is a rejection, and no outage", async () => {
+  await useBucket(TLS);
+  const server = createServer().on('connect', (_: IncomingMessage, socket: Socket) =>
+    socket.on('error', () => undefined).end('HTTP/1.1 302 Found\r\nLocation: /login\r\n\r\n'),
+  );
+  vi.stubEnv('HTTPS_PROXY', `http://127.0.0.1:${await listen(server)}`);
+  await expect(storeAndRead()).rejects.toMatchObject({
+    failure: 'rejected',
+    message: expect.stringContaining('answers 302'),
+  });
+});
+
 it.each([undefined, TLS])("a proxy's password may have a bare percent sign (%#)", async (tls) => {
   await useBucket(tls);
   const ports = await useProxy('user:hush%401%zz');

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { S3Client } from '@aws-sdk/client-s3';
+import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 
 import { backoff } from '../../base/backoff.js';
 import { MIN_LINK_BYTES_PER_SECOND } from '../../base/limits.js';
@@ -43,24 +43,24 @@ export interface Call extends Pick<Attempt, 'what' | 'deniedHint' | 'isListing'>
   readonly uploadBytes?: number;
 }
 
+/** Without `credentials`, the new client looks for them again. */
+type NewClient = (graceMs: number, credentials?: S3ClientConfig['credentials']) => S3Client;
+
 export class Connection {
-  /** Each new client looks for credentials again. */
-  readonly #newClient: (graceMs: number) => S3Client;
+  readonly #newClient: NewClient;
   readonly #settings: BucketSettings;
   readonly #retryMs: number | undefined;
   #client: S3Client;
   #renewal: Promise<void> | undefined;
   #renewedAtMs = -Infinity;
-  /** What is added to the time for which the server may be silent. */
+  /** What is added to the time for which the server may be silent during a large upload. */
   #graceMs = 0;
+  /** Has that longer timeout, and the credentials of `#client`. */
+  #uploadClient: S3Client | undefined;
   #hasAnswered = false;
   #hasSucceeded = false;
 
-  private constructor(
-    newClient: (graceMs: number) => S3Client,
-    settings: BucketSettings,
-    { retryMs }: BucketOptions,
-  ) {
+  private constructor(newClient: NewClient, settings: BucketSettings, { retryMs }: BucketOptions) {
     this.#newClient = newClient;
     this.#client = newClient(0);
     this.#settings = settings;
@@ -79,7 +79,7 @@ export class Connection {
     const server = endpoint ?? `https://${bucket}.s3.${region}.amazonaws.com`;
     const proxy = URL.canParse(server) ? proxyFor(new URL(server), process.env)?.origin : undefined;
     const requestHandler = networkOptions();
-    const newClient = (graceMs: number): S3Client =>
+    const newClient: NewClient = (graceMs, credentials = credentialsProvider(requestHandler)) =>
       new S3Client({
         region,
         followRegionRedirects: configuredRegion === undefined,
@@ -95,7 +95,7 @@ export class Connection {
         },
         // The agent for plain requests through a proxy would send such a request's head twice.
         ...(requestHandler.httpAgent && { expectContinueHeader: false }),
-        credentials: credentialsProvider(requestHandler),
+        credentials,
       });
     const isBucketInEndpoint = url !== undefined && namesBucket(url, bucket);
     const settings = { bucket, region, endpoint, isBucketInEndpoint, proxy };
@@ -113,7 +113,7 @@ export class Connection {
     for (let failureCount = 0; ; failureCount += 1) {
       const client = this.#client;
       try {
-        const result = await request(client, signal ? { abortSignal: signal } : {});
+        const result = await request(this.#clientFor(call), signal ? { abortSignal: signal } : {});
         this.#hasAnswered = this.#hasSucceeded = true;
         return result;
       } catch (error) {
@@ -126,7 +126,7 @@ export class Connection {
           isRenewed = client !== this.#client;
           if (isRenewed) continue;
         }
-        if ((error as Error).name === 'TimeoutError') this.#allowFor(call.uploadBytes ?? 0);
+        if (isSilence(error)) this.#allowFor(call);
         failingSinceMs ??= performance.now();
         const retryMs = this.#retryMs ?? (this.#hasAnswered ? RETRY_MS : FIRST_CONTACT_RETRY_MS);
         // The service that renews a role's credentials can have an outage too.
@@ -141,13 +141,18 @@ export class Connection {
 
   /**
    * A proxy or a tunnel accepts megabytes at once, and then shows no progress while a narrow link
-   * carries them (R14). Once an upload has timed out, the next ones get the time that such a link needs.
+   * carries them (R14). Once an upload has timed out, the next large ones get the time that such a link needs.
    */
-  #allowFor(uploadBytes: number): void {
-    const graceMs = Math.ceil((1_000 * uploadBytes) / MIN_LINK_BYTES_PER_SECOND);
+  #allowFor(call: Call): void {
+    const graceMs = transferMsOf(call);
     if (graceMs < this.#graceMs + MIN_GRACE_MS) return;
     this.#graceMs = graceMs;
-    this.#client = this.#newClient(graceMs);
+    this.#uploadClient = undefined;
+  }
+
+  #clientFor(call: Call): S3Client {
+    if (this.#graceMs === 0 || transferMsOf(call) < MIN_GRACE_MS) return this.#client;
+    return (this.#uploadClient ??= this.#newClient(this.#graceMs, this.#client.config.credentials));
   }
 
   /** Replaces the client if other credentials can be found now, as after an agent renewed a file. */
@@ -156,10 +161,11 @@ export class Connection {
     const isRole = old?.expiration !== undefined;
     if (isRole && performance.now() - this.#renewedAtMs < ROLE_RENEWAL_MS) return;
     this.#renewedAtMs = performance.now();
-    const client = this.#newClient(this.#graceMs);
+    const client = this.#newClient(0);
     const keys = await keysOf(client);
-    if (keys !== undefined && secretsOf(keys).join() !== secretsOf(old).join())
-      this.#client = client;
+    if (keys === undefined || secretsOf(keys).join() === secretsOf(old).join()) return;
+    this.#client = client;
+    this.#uploadClient = undefined;
   }
 
   async #explain(error: unknown, call: Call, client: S3Client): Promise<StoreError> {
@@ -173,6 +179,17 @@ export class Connection {
       this.#settings,
     );
   }
+}
+
+/** How long the narrowest link needs for the upload. */
+function transferMsOf({ uploadBytes = 0 }: Call): number {
+  return Math.ceil((1_000 * uploadBytes) / MIN_LINK_BYTES_PER_SECOND);
+}
+
+/** AWS's client also gives this name to a reset connection, which keeps the code of the system's error. */
+function isSilence(error: unknown): boolean {
+  const { name, code } = error as NodeJS.ErrnoException;
+  return name === 'TimeoutError' && code === undefined;
 }
 
 async function keysOf(client: S3Client) {

@@ -116,12 +116,14 @@ class RoutingAgent extends Agent {
     const socket = await agent
       .connect(request, { ...options, ...tls })
       .catch((error: unknown) => {
+        // The agent throws for a response that is neither a success nor an error, such as a redirect.
+        if (status !== 0 && status !== 200) return undefined;
         throw (error as NodeJS.ErrnoException).code === undefined || stalled.signal.aborted
           ? outage('has not answered')
           : error;
       })
       .finally(() => clearTimeout(timer));
-    if (status === 200) return socket;
+    if (status === 200) return socket!;
     // The agent would present the proxy's response as the bucket's.
     if (status >= 500 || status === 429) throw outage(`answers ${status}`);
     const target = `${options.host}:${options.port}`;

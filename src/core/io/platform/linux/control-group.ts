@@ -38,13 +38,12 @@ export interface GroupMemory {
 /**
  * Returns a function that measures the group with the least free memory, or undefined if none has a
  * limit. Cached files count as free, because the kernel drops them first. So does the swap space that
- * the group may use.
+ * the group may still use.
  */
 export function newGroupMemoryGauge(
   read: (path: string) => string = readIfPossible,
   listProcesses: () => readonly string[] = () => readdirSync('/proc'),
 ): () => GroupMemory | undefined {
-  const swapFreeBytes = 1_024 * (fieldOf(read('/proc/meminfo'), 'SwapFree:') ?? 0);
   const groups = groupsOf('memory', read).flatMap(({ path, isUnified }) => {
     const numberIn = (name: string): number => Number.parseInt(read(`${path}/memory.${name}`), 10);
     const limitBytes = numberIn(isUnified ? 'max' : 'limit_in_bytes');
@@ -53,8 +52,9 @@ export function newGroupMemoryGauge(
     const allowed = isUnified
       ? numberIn('swap.max')
       : numberIn('memsw.limit_in_bytes') - limitBytes;
-    const swapBytes = Number.isNaN(allowed) ? swapFreeBytes : Math.min(allowed, swapFreeBytes);
-    return [{ path, isUnified, limitBytes, swapBytes }];
+    return [
+      { path, isUnified, limitBytes, maxSwapBytes: Number.isNaN(allowed) ? Infinity : allowed },
+    ];
   });
   let neighbours: readonly string[] | undefined;
   // Some sandboxes show a limit but no statistics. The group's processes are then summed.
@@ -67,8 +67,14 @@ export function newGroupMemoryGauge(
     return 1_024 * sizes.reduce((sum, each) => sum + each, 0);
   };
   return () => {
-    const measured = groups.map(({ path, isUnified, limitBytes, swapBytes }) => {
+    const swapFreeBytes = 1_024 * (fieldOf(read('/proc/meminfo'), 'SwapFree:') ?? 0);
+    const measured = groups.map(({ path, isUnified, limitBytes, maxSwapBytes }) => {
       const stat = read(`${path}/memory.stat`);
+      // The other statistics count only resident pages.
+      const swappedBytes = isUnified
+        ? Number(read(`${path}/memory.swap.current`))
+        : (fieldOf(stat, 'total_swap') ?? 0);
+      const swapBytes = Math.min(maxSwapBytes - swappedBytes, swapFreeBytes);
       const [own, shared = 0] = (isUnified ? ['anon', 'shmem'] : ['total_rss', 'total_shmem']).map(
         (name) => fieldOf(stat, name),
       );
