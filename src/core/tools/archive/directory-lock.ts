@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { withIo } from '../../io/storage/format/storage-errors.js';
-import { namesIn } from '../object-store/directory-names.js';
 import { storeError } from '../object-store/directory-store.js';
 import { isArchiveName } from './model/names.js';
 import type { Lease } from './model/ports.js';
@@ -79,12 +78,7 @@ async function lock(directory: string, onCompromised: () => void): Promise<() =>
     const release = await lockfile.lock(directory, options).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code !== 'ELOCKED') throw error;
     });
-    if (release !== undefined) {
-      // A killed writer of format 1 leaves the snapshot that it was downloading.
-      for (const name of await namesIn(directory, (each) => each.startsWith('incoming.tmp')))
-        rmSync(join(directory, name), { force: true });
-      return release;
-    }
+    if (release !== undefined) return release;
     const renewedMs = statSync(lockfilePath, { throwIfNoEntry: false })?.mtimeMs;
     firstMs ??= renewedMs;
     if (renewedMs !== undefined && renewedMs !== firstMs) throw inUse(directory);
