@@ -34,7 +34,7 @@ export default class Undo extends StoreCommand {
     'one, the command asks which to undo. With an archive, --at and --before can choose any moment. All databases ' +
     'then go back, unless --before names a flush, or --db or --only narrows the selection. The ' +
     'selected keys lose every later write, so the command says what would happen to keys and jobs, ' +
-    'and asks first. Jobs that arrived after a flush leave their queues, unless you pass --keep-jobs. ' +
+    'and asks first. Jobs that arrived after a flush join the restored queues. ' +
     'The command changes all keys in one step, and saves the previous ones in a file. A script must ' +
     'pass --yes, with --at or --before. If the command is interrupted, run it again.';
   static override examples = [
@@ -53,7 +53,11 @@ export default class Undo extends StoreCommand {
     ...momentFlags(),
     ...replacementFlags(),
     'keep-jobs': boolean({
-      description: 'add the jobs that arrived after the flush to the restored queues',
+      description: 'insist on carrying the jobs that arrived after the flush, or finish that',
+    }),
+    'no-keep-jobs': boolean({
+      description: 'let the jobs that arrived after the flush leave their queues',
+      exclusive: ['keep-jobs'],
     }),
     forget: boolean({
       description: 'undo nothing, and make the nodes delete what they keep of all flushes so far',
@@ -96,7 +100,7 @@ export default class Undo extends StoreCommand {
     const context = {
       archive,
       argv,
-      flags,
+      flags: { ...flags, 'keep-jobs': flags['no-keep-jobs'] ? false : flags['keep-jobs'] },
       key,
       moment,
       cluster,
@@ -129,7 +133,13 @@ export default class Undo extends StoreCommand {
 /** A flag that seems to select some flushes must not let the nodes forget all of them. */
 function checkForgetting(archive: string | undefined, flags: object): void {
   if (archive !== undefined) throw usageError('undo', '--forget changes no archive, so name none');
-  const others = { ...momentFlags(), ...replacementFlags(), ...stateFlags(), 'keep-jobs': true };
+  const others = {
+    ...momentFlags(),
+    ...replacementFlags(),
+    ...stateFlags(),
+    'keep-jobs': true,
+    'no-keep-jobs': true,
+  };
   const other = givenFlags(flags, others).find(([name]) => name !== 'yes');
   if (other !== undefined)
     throw usageError(

@@ -202,7 +202,7 @@ describe('with only an archive, the advice restores only the selection', () => {
     await one.sadd('queues', 'mail');
     const job = JSON.stringify({ class: 'Mail', args: [], queue: 'mail', jid: 'a'.repeat(24) });
     await one.lpush('queue:mail', job);
-    await cluster.ok(...(await proposal('undo', '--db', '1')));
+    await cluster.ok(...(await proposal('undo', '--db', '1', '--no-keep-jobs')));
     expect(await one.llen('queue:mail')).toBe(0);
     const carry = printedIn(await refused('undo', '--db', '1'), /--keep-jobs/);
     await confirm((await proposal(...carry)).filter((word) => word !== '--yes'));

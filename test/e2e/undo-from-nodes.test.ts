@@ -7,7 +7,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { ArchiverProcess } from '../support/archiver-process.js';
-import { killedAt } from '../support/held-command.js';
+import { holdAt, killedAt } from '../support/held-command.js';
 import { printedIn } from '../support/printed-command.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import {
@@ -298,4 +298,59 @@ describe('beside a cache', () => {
       expect(await redis.ttl('session')).toSatisfy((ttl: number) => ttl > 0 && ttl <= 1_800);
     },
   );
+});
+
+describe('with --yes', () => {
+  useCluster(1);
+  const waiting = () => redis.lrange('queue:mail', 0, -1);
+  const unique = JSON.stringify({ ...JSON.parse(jobOf('unique')), lock_digest: 'uniquejobs:1' });
+
+  /** Returns the command that undoes the flush. */
+  async function flushBefore(...newer: string[]): Promise<string[]> {
+    await redis.flushall();
+    await redis.lpush('queue:mail', jobOf('old'));
+    await cluster.ok('undo', '--forget', '--yes');
+    await redis.flushall();
+    await redis.lpush('queue:mail', ...newer);
+    return await proposal();
+  }
+
+  it('carries the newer jobs, names and saves the rest, and changes nothing if it is repeated', async () => {
+    const words = await flushBefore(jobOf('new'), unique);
+    const { jobs } = await cluster.json(...words);
+    expect(jobs).toMatchObject({ carried: [{ id: 'new' }], left: [{ id: 'unique' }] });
+    expect(await cluster.ok('export', (jobs as { files: string[] }).files[0]!)).toContain('unique');
+    expect(await redis.rpop('queue:mail')).toBe(jobOf('old'));
+    expect(await cluster.json(...words)).toMatchObject({ ok: true, resumed: true });
+    expect(await waiting()).toEqual([jobOf('new')]);
+
+    await cluster.ok(...printedIn(await cluster.run(words), /--no-keep-jobs/));
+    expect(await waiting()).toEqual([jobOf('old')]);
+  });
+
+  it.each(['replaced all keys', 'carried '])(
+    'carries them when it is repeated after a kill at "%s"',
+    async (line) => {
+      const words = await flushBefore(jobOf('new'));
+      await (await holdAt(cluster, line, words)).kill();
+      await cluster.ok(...words);
+      expect(await waiting()).toEqual([jobOf('new'), jobOf('old')]);
+    },
+  );
+
+  it('changes nothing if it can carry no newer job, until it is told what to do with them', async () => {
+    const words = await flushBefore(unique);
+    expect((await cluster.run([...words, '--dry-run'])).stderr).toContain('the undo would fail');
+    const refused = await cluster.run(words);
+    expect([refused.status, await waiting()]).toEqual([64, [unique]]);
+    expect(await cluster.ok(...printedIn(refused, / --keep-jobs/))).toContain('saved the jobs');
+
+    const swapped = await flushBefore(jobOf('new'));
+    await redis.pipeline().swapdb(0, 1).swapdb(0, 1).exec();
+    const obstacle = await cluster.run(swapped);
+    expect(obstacle.stderr).toMatch(/1 newer job would leave .* was swapped/s);
+    expect(await waiting()).toEqual([jobOf('new')]);
+    await cluster.ok(...printedIn(obstacle, /--no-keep-jobs/));
+    expect(await waiting()).toEqual([jobOf('old')]);
+  });
 });

@@ -82,8 +82,8 @@ it("keeps BullMQ's order, priorities and delays, and saves what it cannot carry"
   const dueScore = await redis.zscore('bull:mail:delayed', delayed.id);
   const counter = Number(await redis.get('bull:mail:id'));
 
-  // Without the flag, the newer jobs leave, and the output says how they come back.
-  const undo = await proposedUndo(1);
+  // With this flag, the newer jobs leave, and the output says how they come back.
+  const undo = [...(await proposedUndo(1)), '--no-keep-jobs'];
   const { stderr } = await cluster.run(undo);
   expect(stderr).toContain(
     '"bull:mail" (database 1): 3 jobs return, 10 leave without running, 0 may',

@@ -1,4 +1,4 @@
-/** The part of `omnikv undo --keep-jobs` that follows the exchange. Any run of the command can do or finish it. */
+/** Carries the newer jobs after the exchange of `omnikv undo`. Any run of the command can do or finish it. */
 
 import { advice, again, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
 import { adviceOf, OmnikvError, reasonOf } from '../../core/base/errors.js';
@@ -18,7 +18,6 @@ import {
   type Entry,
   type Past,
   type Rest,
-  type Undo,
 } from '../../core/tools/undo/index.js';
 import { applyBucketFlags } from '../base/bucket-flags.js';
 import { warnIfPublishable } from '../base/publish-guard.js';
@@ -43,7 +42,7 @@ export function keepJobsCommand({ history, index }: Entry): Advice {
     before: index,
     history: history > 1 ? history : undefined,
   };
-  return again({ ...moment, 'keep-jobs': true });
+  return again({ ...moment, 'keep-jobs': true, 'no-keep-jobs': false });
 }
 
 /** Follows the replacement of this run, or that of an interrupted one. Returns fields of the JSON result. */
@@ -55,19 +54,37 @@ export async function carryAfterExchange(
   if (before === undefined) throw cannotCarry('an older omnikv has replaced the keys', '');
   return await reportingFailure(before, context, async () => {
     const past = await openPastAfter(before, context);
-    return await carry(await prepare(past, { id, before }, context), context);
+    return await carry(await findNewerJobs(past, { id, before }, context), context);
   });
 }
 
-/** For a flush that an earlier command has undone. Returns fields of the JSON result. */
-export async function finishCarrying(
-  past: Past,
-  undo: Undo,
+/**
+ * Finds the work that an earlier run may have left, although the user has not asked for any. Resolves to
+ * undefined if the store has no queues.
+ */
+export async function findUnaskedCarrying(
+  undo: Carrying['undo'],
+  past: Past | undefined,
   context: UndoContext,
-): Promise<JsonObject> {
+): Promise<Carrying | 'impossible' | undefined> {
+  try {
+    const work = await findNewerJobs(
+      past ?? (await openPastAfter(undo.before, context)),
+      undo,
+      context,
+    );
+    return work.hasQueues ? work : undefined;
+  } catch (error) {
+    if (!(error instanceof OmnikvError) || context.interruption.isInterrupted) throw error;
+    return 'impossible';
+  }
+}
+
+/** For a flush that an earlier command has undone. Returns fields of the JSON result. */
+export async function finishCarrying(work: Carrying, context: UndoContext): Promise<JsonObject> {
+  const { undo } = work;
   const { flags, output, interruption } = context;
   applyBucketFlags(flags, flags.save);
-  const work = await prepare(past, undo, context);
   const record = await readProgress(patientClient(context), undo.id);
   const pending = jobsToCarry(work.plan, record);
   noteCarrying(output, pending);
@@ -117,7 +134,11 @@ async function reportingFailure(
   }
 }
 
-function prepare(past: Past, undo: Carrying['undo'], context: UndoContext): Promise<Carrying> {
+export function findNewerJobs(
+  past: Past,
+  undo: Carrying['undo'],
+  context: UndoContext,
+): Promise<Carrying> {
   return runStep(context.output, 'finding the newer jobs', () =>
     prepareCarrying(past, undo, context.interruption.signal),
   );

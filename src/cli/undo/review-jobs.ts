@@ -1,5 +1,6 @@
-/** Says what an undo would do to the jobs, and offers a terminal to keep the newer ones. */
+/** Says what an undo would do to the jobs, and decides whether it keeps the newer ones. */
 
+import { advice, again } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { RejectionError } from '../../core/tools/redis-transfer/index.js';
 import {
@@ -7,8 +8,10 @@ import {
   intervalOf,
   obstacleToCarrying,
   previewJobs,
+  type JobPreview,
 } from '../../core/tools/undo/index.js';
 import { askForLine, canAsk } from '../terminal/ask.js';
+import { counted } from '../terminal/counted.js';
 import type { JsonObject } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
 import { forecastToJson, noteForecast } from './render-jobs.js';
@@ -43,6 +46,7 @@ export async function reviewJobs(
 ): Promise<JobReview> {
   const { flags, output, interruption } = context;
   const isAsked = flags['keep-jobs'] === true;
+  const isDefault = flags['keep-jobs'] === undefined;
   const target = isAsked ? await checkAgain(chosen, context) : chosen;
   const { past, flush, databases, changes } = target;
   const interval = flush && changes && intervalOf(flush, databases, changes);
@@ -57,7 +61,7 @@ export async function reviewJobs(
       scope,
       interval,
       keepsJobs: isAsked,
-      offersJobs: hasPerson,
+      offersJobs: isDefault,
     }),
   ).catch((error: unknown) => {
     const isExpected = error instanceof OmnikvError || error instanceof RejectionError;
@@ -68,13 +72,39 @@ export async function reviewJobs(
   if (preview === undefined)
     return { mayKeepJobs: false, keepsJobs: false, answer: { hasUnknownJobs: true } };
   const { mayKeepJobs, hasNoneToKeep } = preview;
-  const isOpen = mayKeepJobs && !isAsked && hasPerson;
+  const isOpen = mayKeepJobs && isDefault;
+  const isOffered = isOpen && hasPerson && !hasNoneToKeep;
+  if (isOpen && !hasPerson && !hasNoneToKeep) await checkAgain(target, context);
   // A question about no job would be puzzling, but jobs can still arrive until the exchange.
-  const isKept = isAsked || (isOpen && hasNoneToKeep && (await canStillCarry(target, context)));
-  const isOffered = isOpen && !hasNoneToKeep;
+  const isKept =
+    isAsked || (isOpen && (hasNoneToKeep ? await canStillCarry(target, context) : !hasPerson));
   noteForecast(output, preview, isKept ? 'kept' : isOffered ? 'offered' : 'leave');
+  if (isDefault && !hasPerson && flush !== undefined && flags.only === undefined) {
+    const refusal = objectionToLoss(preview, target, isKept);
+    if (refusal !== undefined && flags.yes === true && flags['dry-run'] !== true) throw refusal;
+    if (refusal !== undefined) output.warn(`with --yes, the undo would fail: ${refusal.message}`);
+  }
   const keepsJobs = isKept || (isOffered && (await offer(target, context)));
   return { mayKeepJobs, keepsJobs, answer: forecastToJson(preview) };
+}
+
+/** A script reads no preview, so it must say that it gives up all newer jobs. */
+function objectionToLoss(
+  { queues, mayKeepJobs }: JobPreview,
+  { past, flush, databases, changes }: UndoTarget,
+  isKept: boolean,
+): OmnikvError | undefined {
+  const newer = queues.flatMap((queue) => queue.newer).filter(({ fate }) => fate !== 'running');
+  if (newer.length === 0 || (isKept && newer.some(({ fate }) => fate === 'carried')))
+    return undefined;
+  const obstacle = mayKeepJobs
+    ? undefined
+    : changes && obstacleToCarrying(intervalOf(flush!, databases, changes), past);
+  const reason = obstacle === undefined ? '' : `, because ${obstacle}`;
+  const message = `${counted(newer.length, 'newer job')} would leave without running, and none can be kept${reason}; nothing was replaced`;
+  const save = advice`To undo the flush, and save those jobs in a file from which a worker can run them: ${again({ 'keep-jobs': true })}`;
+  const drop = advice`To undo it without those jobs, which stay only in the file of the replaced keys: ${again({ 'no-keep-jobs': true })}`;
+  return new OmnikvError('OMNIKV_USAGE', message, { suggestions: isKept ? [save, drop] : [drop] });
 }
 
 /** Another undo may have ended since this one began. None can now, because this one has the staging area. */

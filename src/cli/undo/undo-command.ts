@@ -9,7 +9,9 @@ import {
   describeFlush,
   earlierUndoOf,
   findLaterFlush,
-  type Undo,
+  standingUndoOf,
+  type Carrying,
+  type Entry,
 } from '../../core/tools/undo/index.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import type { JsonObject } from '../terminal/output.js';
@@ -18,7 +20,13 @@ import { flushToJson } from './render-flushes.js';
 import { archiveLocations } from './undo-archive.js';
 import { needOf } from './undo-context.js';
 import { undoWording } from './undo-wording.js';
-import { carryAfterExchange, finishCarrying, keepJobsCommand } from './carry-command.js';
+import {
+  carryAfterExchange,
+  findNewerJobs,
+  findUnaskedCarrying,
+  finishCarrying,
+  keepJobsCommand,
+} from './carry-command.js';
 import { rehearseReplacement, runReplacement } from '../operations/replace-command.js';
 import { checkCarrying, reviewJobs, type JobReview } from './review-jobs.js';
 import {
@@ -36,15 +44,15 @@ export function runUndo(context: UndoContext): Promise<JsonObject> {
 }
 
 async function undoKeys(context: UndoContext, onReplaced: () => void): Promise<JsonObject> {
-  const { flags, client, output } = context;
+  const { flags, client } = context;
   const isDryRun = flags['dry-run'] === true;
-  let target = flags['keep-jobs'] === true ? await chooseForCarrying(context) : undefined;
-  const earlier = target && earlierUndoOf(target);
-  if (earlier !== undefined) {
-    onReplaced();
-    return await resumeCarrying(target!, earlier, context);
-  }
-  if (target !== undefined) checkCarrying(target, '; nothing was replaced');
+  const isAsked = flags['keep-jobs'] === true;
+  // Only a named flush can be one that an earlier run has undone.
+  const mayBeRepeat = mayCarry(context) && context.moment.kind === 'before';
+  let target = isAsked || mayBeRepeat ? await chooseUnlessExchanged(context) : undefined;
+  const unfinished = target && (await findEarlierCarrying(target, context, onReplaced));
+  if (unfinished !== undefined) return await resumeCarrying(target!, unfinished, context);
+  if (isAsked && target !== undefined) checkCarrying(target, '; nothing was replaced');
   let source: UndoSource | undefined;
   let jobs: JobReview | undefined;
   let finishedId: string | undefined;
@@ -58,16 +66,7 @@ async function undoKeys(context: UndoContext, onReplaced: () => void): Promise<J
   };
   const followUp: Parameters<typeof runReplacement>[0]['followUp'] = async ({ id, undo }) => {
     finishedId = id;
-    if (flags['keep-jobs'] === true || jobs?.keepsJobs === true)
-      return await carryAfterExchange(id, undo, context);
-    // A resumed run has not seen the jobs, nor what the first run was told to do with them.
-    const mayKeep = jobs?.mayKeepJobs ?? (context.moment.kind !== 'at' && flags.only === undefined);
-    if (mayKeep && undo !== undefined)
-      output.note(
-        advice`to bring the newer jobs back into their queues: ${keepJobsCommand(undo)}`,
-        { isCommand: true },
-      );
-    return {};
+    return await settleJobs(id, undo, jobs, context);
   };
   const wording = undoWording(() => target?.flush !== undefined);
   const steps = { open, review, followUp, formerSources: () => archiveLocations(context) };
@@ -82,25 +81,83 @@ async function undoKeys(context: UndoContext, onReplaced: () => void): Promise<J
   return answer;
 }
 
+function mayCarry({ flags, moment }: UndoContext): boolean {
+  return flags['keep-jobs'] !== false && moment.kind !== 'at' && flags.only === undefined;
+}
+
 /** Returns undefined if the keys that an interrupted run has replaced must be saved first. */
-async function chooseForCarrying(context: UndoContext): Promise<UndoTarget | undefined> {
+async function chooseUnlessExchanged(context: UndoContext): Promise<UndoTarget | undefined> {
   const { flags, client } = context;
-  const current = await new ReplacementClient(client, flags.timeout).current();
-  if (current?.phase === 'exchanged' && flags['dry-run'] !== true) return undefined;
-  return await chooseTarget(context);
+  const current =
+    flags['dry-run'] === true
+      ? undefined
+      : await new ReplacementClient(client, flags.timeout).current();
+  return current?.phase === 'exchanged' ? undefined : await chooseTarget(context);
+}
+
+/**
+ * A second replacement would take the carried jobs out of their queues, and bring back those that have
+ * run. In a store with queues, a repeated command therefore only finishes the carrying.
+ */
+async function findEarlierCarrying(
+  target: UndoTarget,
+  context: UndoContext,
+  onReplaced: () => void,
+): Promise<Carrying | undefined> {
+  if (context.flags['keep-jobs'] === true) {
+    const undo = earlierUndoOf(target);
+    if (undo === undefined) return undefined;
+    onReplaced();
+    return await findNewerJobs(target.past, undo, context);
+  }
+  const earlier = standingUndoOf(target);
+  if (earlier === undefined) return undefined;
+  const work = await findUnaskedCarrying(earlier, target.past, context);
+  if (typeof work !== 'object') return undefined;
+  onReplaced();
+  return work;
 }
 
 async function resumeCarrying(
-  { flush, past }: UndoTarget,
-  undo: Undo,
+  target: UndoTarget,
+  work: Carrying,
   context: UndoContext,
 ): Promise<JsonObject> {
-  context.output.note(
-    `${describeFlush(flush!)} was undone at ${formatTime(undo.exchange.timeMs)}, so no key is replaced`,
+  const { flags, output } = context;
+  const { flush, past } = target;
+  output.note(
+    `${describeFlush(flush!)} was undone at ${formatTime(earlierUndoOf(target)!.exchange.timeMs)}, so no key is replaced`,
   );
-  const dryRun = context.flags['dry-run'] === true;
+  if (flags['keep-jobs'] === undefined)
+    output.note(
+      advice`to go back once more, and lose every write since that undo: ${again({ 'no-keep-jobs': true })}`,
+    );
+  const dryRun = flags['dry-run'] === true;
   const answer = { flush: flushToJson(flush!, past), resumed: true, dryRun };
-  return { ...answer, ...(await finishCarrying(past, undo, context)) };
+  return { ...answer, ...(await finishCarrying(work, context)) };
+}
+
+/** Follows the exchange. `jobs` is undefined in a run that finishes an interrupted one. */
+async function settleJobs(
+  id: string,
+  before: Entry | undefined,
+  jobs: JobReview | undefined,
+  context: UndoContext,
+): Promise<JsonObject> {
+  if (context.flags['keep-jobs'] === true || jobs?.keepsJobs === true)
+    return await carryAfterExchange(id, before, context);
+  if (before === undefined) return {};
+  const work =
+    jobs === undefined && mayCarry(context)
+      ? await findUnaskedCarrying({ id, before }, undefined, context)
+      : undefined;
+  if (typeof work === 'object') return await finishCarrying(work, context);
+  if (jobs?.mayKeepJobs ?? work === 'impossible')
+    context.output.note(
+      advice`to bring the newer jobs back into their queues: ${keepJobsCommand(before)}`,
+      { isCommand: true },
+    );
+  return {};
 }
 
 /**

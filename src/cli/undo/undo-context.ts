@@ -15,7 +15,11 @@ export interface UndoContext extends SaveContext, Pick<NodeAccess, 'nodeClient'>
   readonly argv: readonly string[];
   readonly flags: SaveContext['flags'] &
     SourceFlags &
-    ReplacementFlags & { readonly wait: number; readonly 'keep-jobs'?: boolean | undefined };
+    ReplacementFlags & {
+      readonly wait: number;
+      /** False stands for --no-keep-jobs. Without either flag, the undo keeps the jobs if it can. */
+      readonly 'keep-jobs'?: boolean | undefined;
+    };
   /** `latest` stands for the state before the last flush. */
   readonly moment: Moment;
   readonly cluster: ReachedCluster;

@@ -46,7 +46,8 @@ async function review(latest: Partial<Past>, flags = {}) {
 
 it('keeps the jobs that may still arrive, without a question', async () => {
   expect(await review({})).toEqual({ keepsJobs: true, warnings: [] });
-  expect(await review({}, { yes: true })).toEqual({ keepsJobs: false, warnings: [] });
+  expect(await review({}, { yes: true })).toEqual({ keepsJobs: true, warnings: [] });
+  expect(await review({}, { 'keep-jobs': false })).toEqual({ keepsJobs: false, warnings: [] });
 });
 
 it.for<[string, Partial<Past>]>([

@@ -113,7 +113,13 @@ export async function findChangesAfter(
 
 /** Advises the `import --replace` that has the selection and the moment of the running undo. */
 export function importInstead(location: string, changes: FlagChanges = {}): Advice {
-  const flags = { wait: false, 'keep-jobs': false, replace: true, ...changes };
+  const flags = {
+    wait: false,
+    'keep-jobs': false,
+    'no-keep-jobs': false,
+    replace: true,
+    ...changes,
+  };
   return again(flags, { name: 'import', args: [location] });
 }
 

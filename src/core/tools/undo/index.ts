@@ -14,6 +14,7 @@ export { forgetFlushes, type NodeAccess } from './past/ask-nodes.js';
 export {
   describeFlush,
   earlierUndoOf,
+  standingUndoOf,
   nameDatabases,
   objectionTo,
   objectionToList,

@@ -20,6 +20,8 @@ export interface Carrying {
   readonly repeating: readonly Job[];
   /** False if the log does not show every job, so that other restored jobs may have run too. */
   readonly hasAllRepeats: boolean;
+  /** Whether the databases had a job queue, before the flush or after it. */
+  readonly hasQueues: boolean;
 }
 
 /** A source that may hold jobs which were not carried. */
@@ -68,7 +70,10 @@ export async function prepareCarrying(
       });
   const repeating = restored.jobs.filter(repeatsAfterFlush(used, plan.sources, plan.jobs));
   const hasAllRepeats = restored.jobs.every((job) => used.hasAllUses(job));
-  return { past, undo, plan, repeating, hasAllRepeats };
+  const hasQueues = [restored, ...plan.sources].some(
+    ({ queues, hasRegistry }) => queues.length > 0 || hasRegistry,
+  );
+  return { past, undo, plan, repeating, hasAllRepeats, hasQueues };
 }
 
 export function restsOf({ past, undo, plan }: Carrying, settled: readonly SettledJob[]): Rest[] {

@@ -27,7 +27,7 @@ export interface PreviewRequest {
   readonly interval: Interval | undefined;
   /** Whether the user has already chosen to keep the newer jobs. */
   readonly keepsJobs: boolean;
-  /** Whether the user can still choose that. */
+  /** Whether they may be kept although the user has not asked for it. */
   readonly offersJobs: boolean;
 }
 

@@ -13,7 +13,7 @@ import {
 import type { Need } from './archive-past.js';
 import { cannotCarry } from './interval.js';
 import type { Past } from './past.js';
-import { markFlush, type MarkedFlush, type Undo } from './undone-flushes.js';
+import { isBefore, markFlush, type MarkedFlush, type Undo } from './undone-flushes.js';
 
 /** What the user has chosen to undo. */
 export interface UndoTarget {
@@ -96,9 +96,9 @@ export function objectionTo(
   if (!isOpen(flush, db) && !keepsJobs) {
     const { exchange } = flush.undone.get(selectedOf(flush, db)[0]!)!;
     const message = `${describeFlush(flush)} was undone at ${formatTime(exchange.timeMs)}; nothing was replaced`;
-    const carry = advice`If that undo has taken newer jobs out of their queues, this puts them back: ${again({ 'keep-jobs': true })}`;
+    const carry = advice`If that undo has taken newer jobs out of their queues, this puts them back: ${again({ 'keep-jobs': true, 'no-keep-jobs': false })}`;
     const once =
-      'To go back once more, and lose every write since that undo, name the moment with --before.';
+      'To go back once more, and lose every write since that undo, name the moment with --before, and add --no-keep-jobs.';
     const suggestions = past.gapAfter(flush, exchange) === undefined ? [carry, once] : [once];
     return new OmnikvError('OMNIKV_USAGE', message, { suggestions });
   }
@@ -160,6 +160,16 @@ export function earlierUndoOf({ flush, databases }: UndoTarget): Undo | undefine
   throw new OmnikvError('OMNIKV_USAGE', message, {
     suggestions: databases.map((db) => advice`For database ${db}: ${again({ db })}`),
   });
+}
+
+/** Returns the undo that went back to just this moment, unless the databases were flushed or replaced since. */
+export function standingUndoOf({ flush, databases, changes = [] }: UndoTarget): Undo | undefined {
+  const [undo, ...others] = databases.map((db) => flush?.undone.get(db));
+  if (undo === undefined || undo.before.index !== flush!.index) return undefined;
+  const isChanged = changes.some(
+    (change) => databases.includes(change.db) && isBefore(undo.exchange, change),
+  );
+  return isChanged || others.some((other) => other?.id !== undo.id) ? undefined : undo;
 }
 
 /** The selected databases in which the flush has not been undone. */

@@ -1,5 +1,6 @@
 /** Finds the past states that hold the jobs after a flush. */
 
+import { advice, again } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { flushesOf, formatTime, type DatabaseChange, type Flush } from '../../archive/index.js';
 import type { Entry, Past } from './past.js';
@@ -55,7 +56,7 @@ export function cannotCarry(obstacle: string, outcome: string): OmnikvError {
     `the newer jobs cannot be kept, because ${obstacle}${outcome}`,
     {
       suggestions: [
-        'Omit --keep-jobs. An undo saves the keys that it replaces, and with them their jobs.',
+        advice`To go without them, which leaves them only in the file of the replaced keys: ${again({ 'keep-jobs': false, 'no-keep-jobs': true })}`,
       ],
     },
   );
