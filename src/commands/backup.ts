@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { string } from '@oclif/core/args';
 import { boolean, custom, string as stringFlag } from '@oclif/core/flags';
 import { advice, omnikv } from '../core/base/advice/index.js';
+import { backupSettingsOf, reachOwnBucket, writingKey } from '../cli/backup/directory-access.js';
 import {
   checkDirectoryFlag,
   ClusterCommand,
@@ -12,13 +13,14 @@ import { counted } from '../cli/terminal/counted.js';
 import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.js';
 import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.js';
 import { warnIfPublishable } from '../cli/base/publish-guard.js';
-import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.js';
+import { keyFileFlag, keyOf, noEncryptFlag, type KeyFileFlags } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { parseRetention, parseSize } from '../cli/base/units.js';
 import { readToken } from '../cli/operations/read-token.js';
 import { renderArchiveEvent } from '../cli/views/render-archive.js';
-import { turnBackupOff } from '../cli/backup/backup-settings.js';
-import { DEFAULT_KEEP } from '../core/io/config/backup-config.js';
+import { isOwnArchive, turnBackupOff } from '../cli/backup/backup-settings.js';
+import { DEFAULT_KEEP, retentionOf } from '../core/io/config/backup-config.js';
+import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
 import { detectSupervision } from '../core/io/platform/supervisor.js';
 import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
@@ -67,6 +69,7 @@ export default class Backup extends ClusterCommand {
   static override description =
     'The file holds one consistent state, with every write that was acknowledged before the command ' +
     'began. It is verified before it gets its final name, and never replaces another file. A name that ends in .gz is compressed. ' +
+    'If config/backup.toml has a key, the file is encrypted with it. ' +
     'With --follow, the command runs until it is stopped, and keeps snapshots and the log in a directory or bucket, ' +
     'from which restore and export read the state of any second. To keep such an archive in the background, give --backup to init, start or run.';
   static override examples = [
@@ -84,7 +87,7 @@ export default class Backup extends ClusterCommand {
   static override flags = {
     follow: boolean({ description: 'keep an archive up to date in a directory or bucket' }),
     keep: retentionFlag({
-      description: `with --follow, how far back the archive reaches (${DEFAULT_KEEP})`,
+      description: `with --follow, how far back the archive reaches (as so far, or ${DEFAULT_KEEP})`,
     }),
     interval: durationFlag({
       description: 'with --follow, how often new writes are stored (1s; 5s for a bucket)',
@@ -115,6 +118,7 @@ export default class Backup extends ClusterCommand {
       exclusive: ['follow', 'no-archive', ...FOLLOW_FLAGS],
     }),
     ...keyFileFlag(),
+    ...noEncryptFlag(),
     ...bucketFlags(),
     timeout: snapshotTimeoutFlag(),
   };
@@ -135,6 +139,7 @@ export default class Backup extends ClusterCommand {
       this.#acceptDisk(resolveLocation(args.file), flags);
       return;
     }
+    if (flags.follow) await reachOwnBucket(this.output, flags, args.file);
     applyBucketFlags(flags, args.file);
     const isPiped = isStandardOutput(args.file);
     if (flags.follow && isPiped) throw usageError('backup', '--follow needs a directory');
@@ -149,7 +154,7 @@ export default class Backup extends ClusterCommand {
     }
     const cluster = this.reachCluster(flags);
     const file = isPiped ? args.file : resolveLocation(args.file);
-    const key = await keyOf(flags);
+    const key = await writingKey(await keyOf(flags), flags, cluster.layout, file);
     const { interruption } = this;
     interruption.begin();
     const report = await this.step('taking a backup', async () => {
@@ -218,13 +223,18 @@ export default class Backup extends ClusterCommand {
               name: archiverNameOf(directory),
             },
           };
+    const layout = source.location?.layout;
+    const isOwn = layout !== undefined && (await isOwnArchive({ layout, fileSystem }, directory));
+    const stored = retentionOf((isOwn ? await backupSettingsOf(layout) : undefined) ?? {});
+    const maxSize = flags['max-size'] ?? (flags['append-only'] ? 'none' : stored.maxBytes);
+    const maxBytes = maxSize === 'none' ? Infinity : maxSize;
     const options: Parameters<typeof continueArchive>[1] = {
       location: directory,
-      key: await keyOf(flags),
-      intervalMs: flags.interval,
-      maxBytes: typeof flags['max-size'] === 'number' ? flags['max-size'] : Infinity,
-      keepMs: flags.keep ?? parseRetention(DEFAULT_KEEP),
-      isAppendOnly: flags['append-only'],
+      key: await writingKey(await keyOf(flags), flags, layout, directory),
+      intervalMs: flags.interval ?? stored.intervalMs,
+      maxBytes,
+      keepMs: flags.keep ?? stored.keepMs,
+      isAppendOnly: flags['append-only'] ?? (maxBytes === Infinity && stored.isAppendOnly),
       isSupervised: detectSupervision(false).supervisor !== 'other',
       timeoutMs: flags.timeout,
       signal: this.interruption.signal,

@@ -1,7 +1,8 @@
 import { boolean, string } from '@oclif/core/flags';
 import { locateDamage } from '../core/base/advice/index.js';
+import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.js';
 import { counted } from '../cli/terminal/counted.js';
-import { nodesArgument } from '../cli/base/cluster-command.js';
+import { nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.js';
 import { clusterFlag, historyFlag } from '../cli/base/moment-flags.js';
@@ -21,7 +22,7 @@ const SELECTOR = /^(?:[\d,]+|all|leader|followers|random|minority|down)$/;
 
 const ARCHIVE_FLAGS = ['key', 'flushes', 'check', 'history', 'cluster', 'key-file'] as const;
 
-interface ArchiveQuery extends KeyFileFlags {
+interface ArchiveQuery extends KeyFileFlags, DirectoryFlags {
   readonly history?: number | undefined;
   readonly cluster?: string | undefined;
   readonly flushes: boolean;
@@ -66,6 +67,7 @@ export default class Entries extends LogCommand {
     const range = { fromIdx: flags.from ?? 0, toIdx: flags.to ?? Number.MAX_SAFE_INTEGER };
     if (range.fromIdx > range.toIdx) throw usageError('entries', '--from is greater than --to');
     const [path, ...others] = args.nodes ?? [];
+    await reachOwnBucket(this.output, flags, path);
     // A selector such as `1` or `all` may also be the name of an unrelated directory.
     const isPath = path !== undefined && !SELECTOR.test(path);
     if (
@@ -117,7 +119,7 @@ export default class Entries extends LogCommand {
       throw usageError('entries', 'use only one of --key, --flushes and --check');
     if (history !== undefined && !isSearch)
       throw usageError('entries', '--history goes with --key or --flushes');
-    const catalog = await openCatalog(path, await keyOf(query), query.cluster);
+    const catalog = await openCatalog(path, readingKey(await keyOf(query), query), query.cluster);
     if (isSearch) this.output.success(await renderChanges(this.output, catalog, { ...query, key }));
     else {
       const { answer, error } = await renderRanges(this.output, catalog, check);

@@ -3,6 +3,12 @@ import { setImmediate } from 'node:timers/promises';
 
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
+import {
+  nearbyDirectories,
+  reachOwnBucket,
+  readingKey,
+  writingKey,
+} from '../cli/backup/directory-access.js';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
 import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.js';
@@ -24,7 +30,13 @@ import { errorIdOf, OmnikvError } from '../core/base/errors.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../core/base/limits.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
-import { isBucketUrl, writeFileAt, type EncryptionKey } from '../core/tools/object-store/index.js';
+import {
+  isBucketUrl,
+  isEncryptedName,
+  writeFileAt,
+  type EncryptionKey,
+  type ReadingKey,
+} from '../core/tools/object-store/index.js';
 import { EXPORT_FORMATS, writeExport, writeRdb } from '../core/tools/formats/index.js';
 import { LISTPACK_FORMS, type ListpackForm } from '../core/logic/rdb/index.js';
 import { printable } from '../core/base/text.js';
@@ -73,7 +85,7 @@ export default class Export extends ClusterCommand {
       description: 'the format (jsonl, unless --output ends in .csv or .rdb)',
     }),
     output: string({
-      description: 'a new file; .gz compresses it, and .age encrypts it with --key-file',
+      description: 'a new file; .gz compresses it, and .age encrypts it',
       helpValue: 'FILE',
     }),
     from: string({
@@ -94,7 +106,8 @@ export default class Export extends ClusterCommand {
     timeout: snapshotTimeoutFlag(),
   };
 
-  #key: EncryptionKey | undefined;
+  #key: ReadingKey | undefined;
+  #outputKey: EncryptionKey | undefined;
   #keyCount = 0;
 
   async run(): Promise<void> {
@@ -112,8 +125,14 @@ export default class Export extends ClusterCommand {
       );
     }
     applyBucketFlags(flags, path);
-    this.#key = await keyOf(flags, this.output);
-    if (this.#key !== undefined && path?.endsWith('.age') !== true) {
+    await reachOwnBucket(this.output, flags, args.file);
+    const given = await keyOf(flags, this.output);
+    this.#key = readingKey(given, flags);
+    if (isEncryptedName(path ?? '')) {
+      const isLive = (args.file ?? flags.from) === undefined;
+      const layout = isLive ? this.reachCluster(flags).layout : nearbyDirectories(flags)[0];
+      this.#outputKey = await writingKey(given, {}, layout, path);
+    } else if (given !== undefined) {
       const rule = 'an export is encrypted only if --output ends in .age';
       if (args.file === undefined) throw usageError('export', `--key-file has no effect: ${rule}`);
       if (isBucketUrl(path ?? '')) this.output.warn(`the bucket gets plain data: ${rule}`);
@@ -146,7 +165,7 @@ export default class Export extends ClusterCommand {
     interruption.begin();
     try {
       await writeFileAt(path, bytes(), {
-        key: path.endsWith('.age') ? this.#key : undefined,
+        key: this.#outputKey,
         isBinary,
         signal: interruption.signal,
         note: (text) => this.output.note(text),

@@ -9,6 +9,7 @@ import { string as stringArgument } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { advice, again } from '../core/base/advice/index.js';
+import { reachOwnBucket, readingKey, writingKey } from '../cli/backup/directory-access.js';
 import {
   contentFlags,
   dryRunFlag,
@@ -108,9 +109,10 @@ export default class Import extends BatchCommand {
     const { args, flags } = await this.parse(Import);
     checkModeFlags(flags);
     const path = args.file ?? '-';
+    await reachOwnBucket(this.output, flags, path);
     const context: SourceContext = {
       flags,
-      key: await keyOf(flags, this.output),
+      key: readingKey(await keyOf(flags, this.output), flags),
       output: this.output,
       signal: this.interruption.signal,
       mayStream: NEED_ALL_KEYS.every((name) => !flags[name]),
@@ -171,8 +173,10 @@ export default class Import extends BatchCommand {
     if (flags['dry-run'])
       return await rehearseReplacement(await open(), { flags, output }, connect);
     const cluster = this.reachCluster(flags);
+    const given = typeof context.key === 'object' ? context.key : undefined;
+    const key = await writingKey(given, flags, cluster.layout, flags.save);
     const client = await connect();
-    const command = { name: 'import', argv, source, flags, key: context.key } as const;
+    const command = { name: 'import', argv, source, flags, key } as const;
     return await runReplacement({
       ...command,
       cluster,

@@ -2,6 +2,7 @@
 
 import { boolean } from '@oclif/core/flags';
 import { omnikv } from '../core/base/advice/index.js';
+import { writingKey } from '../cli/backup/directory-access.js';
 import { applyBucketFlags } from '../cli/base/bucket-flags.js';
 import { longTimeoutFlag } from '../cli/base/flags.js';
 import { saveFlags } from '../cli/base/import-flags.js';
@@ -40,7 +41,7 @@ export default class Replaced extends StoreCommand {
     if (flags.discard && !flags.yes)
       throw usageError('replaced', '--discard loses the replaced keys for good; say --yes');
     applyBucketFlags(flags, flags.save);
-    const key = await keyOf(flags);
+    const given = await keyOf(flags);
     const client = await this.openClient(flags);
     const { output, interruption } = this;
     try {
@@ -49,6 +50,7 @@ export default class Replaced extends StoreCommand {
       if (flags.save !== undefined) {
         if (current?.phase !== 'exchanged') throw nothingToSave(current);
         const cluster = this.reachCluster(flags);
+        const key = await writingKey(given, flags, cluster.layout, flags.save);
         const context = { flags, key, cluster, output, interruption };
         const saved = await saveAndDrop(replacements, current.id, saveOptionsOf(context));
         noteTakingBack(context, saved.file, 'replacement');

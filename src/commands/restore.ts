@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.js';
+import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.js';
 import { warnOfOldArchive } from '../cli/backup/old-archive.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { warnIfPublishable } from '../cli/base/publish-guard.js';
@@ -101,7 +102,8 @@ export default class Restore extends BaseCommand {
       keepsClients: flags['keep-clients'],
       keepsAuthority: authority !== undefined,
     };
-    const key = await keyOf(flags, this.output);
+    const key = readingKey(await keyOf(flags, this.output), flags);
+    await reachOwnBucket(this.output, flags, args.file);
     const moment = await momentOf('restore', args.file, flags);
     const layout = new ClusterLayout({
       directory: pathOf(flags.dir ?? ''),

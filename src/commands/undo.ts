@@ -3,6 +3,7 @@
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import { advice } from '../core/base/advice/index.js';
+import { readingKey, writingKey } from '../cli/backup/directory-access.js';
 import {
   borrowBackupAccess,
   isOwnArchive,
@@ -86,11 +87,12 @@ export default class Undo extends StoreCommand {
     const { archive } = args;
     if (flags.forget) checkForgetting(archive, flags);
     const stored = flags.forget ? undefined : await this.#borrowAccess(archive, flags);
-    flags['key-file'] ??= stored?.key?.path;
-    const key = await keyOf(flags);
+    const given = await keyOf(flags);
     if (archive !== undefined && !(await isArchiveLocation(archive))) throw noArchive(archive);
     const moment = selectedMoment('undo', flags);
     const cluster = this.reachCluster(flags);
+    const savesKeys = !flags.forget && !flags['dry-run'];
+    const key = savesKeys ? await writingKey(given, flags, cluster.layout, flags.save) : undefined;
     // No node relays a request for another node's files.
     addressBookOf(cluster).allowForwarders('anyNode');
     const client = await this.openClient(flags);
@@ -102,6 +104,7 @@ export default class Undo extends StoreCommand {
       argv,
       flags: { ...flags, 'keep-jobs': flags['no-keep-jobs'] ? false : flags['keep-jobs'] },
       key,
+      archiveKey: readingKey(given ?? stored?.key, flags),
       moment,
       cluster,
       client,

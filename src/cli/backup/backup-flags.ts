@@ -16,7 +16,7 @@ export function backupFlags() {
     }),
     'backup-key-file': further('FILE', 'encrypt the archive with this key; see omnikv keygen'),
     'backup-credentials-file': further('FILE', "read the bucket's AWS_ variables from this file"),
-    'backup-keep': further('TIME', 'how far back the archive reaches (7d)'),
+    'backup-keep': further('TIME', 'how far back the archive reaches (as so far, or 7d)'),
   };
 }
 

@@ -143,11 +143,14 @@ export async function borrowBackupAccess(
   output: Output,
   cluster: PlacedCluster,
   name: string | undefined,
+  omitted: readonly ('keyFile' | 'credentialsFile')[] = [],
 ): Promise<BorrowedAccess | undefined> {
   if (name !== undefined && isBucketUrl(name) && !(await isOwnArchive(cluster, name)))
     return undefined;
   try {
     const config = readBackupConfig(cluster);
+    if (config !== undefined)
+      for (const setting of omitted) Reflect.deleteProperty(config, setting);
     const files = [config?.keyFile, config?.credentialsFile].flatMap((path) => path ?? []);
     await Promise.all(files.map(requireAnswer));
     const access = config && (await readBackupAccess(config));

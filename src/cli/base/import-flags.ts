@@ -8,6 +8,7 @@ import type { FlagInput, InferredFlags } from '@oclif/core/interfaces';
 import { IMPORT_FORMATS, QUOTINGS } from '../../core/tools/formats/index.js';
 import { bucketFlags } from './bucket-flags.js';
 import { databaseFlag } from './flags.js';
+import { noEncryptFlag } from './key-file-flag.js';
 import { momentFlags } from './moment-flags.js';
 
 /** The parsed values of a group. oclif leaves a switch undefined if it is not given. */
@@ -87,7 +88,11 @@ export function selectionFlags() {
 /** The flags for the file of the replaced keys. `preset` names the default place in the help. */
 export function saveFlags(preset = '') {
   const description = `a new file for the replaced keys, or a directory or bucket for one${preset}`;
-  return { save: string({ description, helpValue: 'PLACE' }), ...bucketFlags() };
+  return {
+    save: string({ description, helpValue: 'PLACE' }),
+    ...noEncryptFlag(),
+    ...bucketFlags(),
+  };
 }
 
 /** The flags that only a replacement has. */

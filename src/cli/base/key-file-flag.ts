@@ -1,17 +1,23 @@
 /** The flag that encrypts and decrypts backups and archives. */
 
-import { string } from '@oclif/core/flags';
+import { boolean, string } from '@oclif/core/flags';
 import { OmnikvError } from '../../core/base/errors.js';
 import { readKeyFile, type EncryptionKey } from '../../core/tools/object-store/index.js';
 import type { Output } from '../terminal/output.js';
 
 export interface KeyFileFlags {
   readonly 'key-file'?: string | undefined;
+  readonly 'no-encrypt'?: boolean | undefined;
 }
 
 export function keyFileFlag() {
-  const description = 'the key of an encrypted backup or archive; see omnikv keygen';
+  const description = 'the key of a backup or archive, from omnikv keygen (that of --backup)';
   return { 'key-file': string({ description, helpValue: 'FILE' }) };
+}
+
+export function noEncryptFlag() {
+  const description = 'write plain data, although config/backup.toml has a key';
+  return { 'no-encrypt': boolean({ description, exclusive: ['key-file'] }) };
 }
 
 /**

@@ -25,7 +25,7 @@ import {
   type Flushed,
   type ImportData,
 } from '../../core/tools/import/index.js';
-import { isBucketUrl, openInput, type EncryptionKey } from '../../core/tools/object-store/index.js';
+import { isBucketUrl, openInput, type ReadingKey } from '../../core/tools/object-store/index.js';
 import {
   isUrl,
   RdbSource,
@@ -53,7 +53,7 @@ import { isSocketFile, openServerSource } from './redis-server-source.js';
 
 export interface SourceContext {
   readonly flags: SourceFlags;
-  readonly key: EncryptionKey | undefined;
+  readonly key: ReadingKey | undefined;
   readonly output: Output;
   readonly signal: AbortSignal;
   /** Whether a list of operations may run line by line, without validation. */

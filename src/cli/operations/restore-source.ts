@@ -29,7 +29,7 @@ import {
   type StateSource,
 } from '../../core/tools/backup/index.js';
 import { nodeDataIn } from '../../core/tools/files/index.js';
-import type { EncryptionKey } from '../../core/tools/object-store/index.js';
+import type { ReadingKey } from '../../core/tools/object-store/index.js';
 import { usageError } from '../base/to-omnikv-error.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
@@ -39,7 +39,7 @@ export interface RestoreSources {
   readonly from: readonly string[] | undefined;
   /** Set if `file` is an archive. */
   readonly moment: Moment | undefined;
-  readonly key: EncryptionKey | undefined;
+  readonly key: ReadingKey | undefined;
   /** Selects one of the archives at `file`. */
   readonly clusterId?: string | undefined;
   readonly keepsUsers: boolean;

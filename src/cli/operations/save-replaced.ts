@@ -30,6 +30,7 @@ export interface SaveContext {
   /** The command that has replaced the keys, if it is the running one. */
   readonly name?: 'import' | 'undo';
   readonly flags: KeyFileFlags & SaveFlags & { readonly timeout: number };
+  /** Encrypts the saved keys. */
   readonly key: EncryptionKey | undefined;
   readonly cluster: ClusterLocation;
   readonly output: Output;
@@ -64,14 +65,18 @@ export function saveOptionsOf(context: SaveContext): SaveOptions<Saved> {
     // The advice keeps the encryption that the user has asked for.
     saveAdvice: (saved) => {
       const file = saved?.file ?? 'FILE';
-      const encryption = [...keyFlagOf(context.flags), ...bucketFlagWords(context.flags)];
+      const encryption = [...encryptionFlagsOf(context), ...bucketFlagWords(context.flags)];
       return omnikv`replaced --save ${file} ${encryption}`;
     },
   };
 }
 
-export function keyFlagOf(flags: KeyFileFlags): string[] {
-  return flags['key-file'] === undefined ? [] : ['--key-file', flags['key-file']];
+export function keyFlagOf(path: string | undefined): string[] {
+  return path === undefined ? [] : ['--key-file', path];
+}
+
+function encryptionFlagsOf({ key, flags }: SaveContext): string[] {
+  return flags['no-encrypt'] === true ? ['--no-encrypt'] : keyFlagOf(key?.path);
 }
 
 /** Resolves when the file is durable and verified. */
@@ -80,8 +85,6 @@ async function saveReplaced(id: string, context: SaveContext): Promise<Saved> {
   context.interruption.begin();
   const file = fileFor(id, flags.save);
   const saved = await runStep(output, 'saving the replaced keys', () => write(file, id, context));
-  if (context.key === undefined && file.endsWith('.age'))
-    output.warn(`${printable(file)} is not encrypted, despite its name: that needs --key-file`);
   if (saved > 0) output.line(`saved the ${counted(saved, 'previous key')} in ${printable(file)}`);
   // An empty file is the usual result of an undo, whose last line names the file anyway.
   else if (context.name !== 'undo')
@@ -92,14 +95,17 @@ async function saveReplaced(id: string, context: SaveContext): Promise<Saved> {
 
 /** The last line of a replacement, which must not read like a remedy for some of the replaced keys. */
 export function noteTakingBack(
-  { flags, output }: SaveContext,
+  context: SaveContext,
   file: string,
   name: 'undo' | 'import' | 'replacement',
 ): void {
-  const command = omnikv`import ${file} --replace ${keyFlagOf(flags)}`;
-  output.note(advice`to take the whole ${name} back, and lose all writes since: ${command}`, {
-    isCommand: true,
-  });
+  const command = omnikv`import ${file} --replace ${encryptionFlagsOf(context)}`;
+  context.output.note(
+    advice`to take the whole ${name} back, and lose all writes since: ${command}`,
+    {
+      isCommand: true,
+    },
+  );
 }
 
 async function write(

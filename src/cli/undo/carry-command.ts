@@ -202,7 +202,7 @@ async function saveRest(
   for (const command of [
     omnikv`init --nodes 1 --redis --dir ${directory}`,
     omnikv`start --dir ${directory}`,
-    omnikv`import ${file} ${keyFlagOf(flags)} --dir ${directory}`,
+    omnikv`import ${file} ${keyFlagOf(key?.path)} --dir ${directory}`,
   ])
     output.note(advice`  ${elsewhere(command)}`, { isCommand: true });
   return file;

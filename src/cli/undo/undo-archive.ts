@@ -25,7 +25,7 @@ export async function openOwnArchive(
   context: UndoContext,
   isOptional: boolean,
 ): Promise<FoundArchive | undefined> {
-  const { archive: named, cluster, flags, key, output } = context;
+  const { archive: named, cluster, flags, archiveKey: key, output } = context;
   const timeoutMs = isOptional || named !== undefined ? BRIEF_TIMEOUT_MS : undefined;
   const { archive } = await runStep(output, 'asking the nodes', () =>
     explainCluster(cluster, { timeoutMs }),
@@ -63,7 +63,7 @@ export function entriesCommand(
   words: readonly string[],
 ): Advice {
   const cluster = flags.cluster === undefined ? [] : ['--cluster', flags.cluster];
-  return omnikv`entries ${location} ${cluster} ${words} ${keyFlagOf(flags)}`;
+  return omnikv`entries ${location} ${cluster} ${words} ${keyFlagOf(flags['key-file'])}`;
 }
 
 async function locationOf(

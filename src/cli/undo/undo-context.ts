@@ -4,6 +4,7 @@ import { errorIdOf } from '../../core/base/errors.js';
 import type { ReachedCluster } from '../../core/management/cluster/index.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import type { Moment } from '../../core/tools/archive/index.js';
+import type { ReadingKey } from '../../core/tools/object-store/index.js';
 import { clusterExchange, readTime } from '../../core/tools/redis-transfer/index.js';
 import type { Need, NodeAccess } from '../../core/tools/undo/index.js';
 import type { ReplacementFlags, SourceFlags } from '../base/import-flags.js';
@@ -12,6 +13,7 @@ import type { SaveContext } from '../operations/save-replaced.js';
 export interface UndoContext extends SaveContext, Pick<NodeAccess, 'nodeClient'> {
   /** The archive that the user has named. */
   readonly archive: string | undefined;
+  readonly archiveKey: ReadingKey;
   readonly argv: readonly string[];
   readonly flags: SaveContext['flags'] &
     SourceFlags &

@@ -119,9 +119,9 @@ export function renderBackupFile({ layout, fileSystem }: Place, config: BackupCo
   return text;
 }
 
-export function retentionOf({ keep = DEFAULT_KEEP, interval, maxSize, appendOnly }: BackupConfig) {
+export function retentionOf({ keep, interval, maxSize, appendOnly }: Partial<BackupConfig>) {
   return {
-    keepMs: quantityOf(keep, UNIT_MS),
+    keepMs: keep === undefined ? undefined : quantityOf(keep, UNIT_MS),
     intervalMs: interval === undefined ? undefined : quantityOf(interval, UNIT_MS),
     maxBytes: maxSize === undefined ? Infinity : quantityOf(maxSize, UNIT_BYTES),
     isAppendOnly: appendOnly,

@@ -9,6 +9,7 @@ import { connectToCluster } from '../../management/cluster/directory/connect-to-
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { failureOf } from '../object-store/store.js';
 import { followCluster } from './follow-cluster.js';
+import { keepOf } from './keep-record.js';
 import type { Pointer } from './model/names.js';
 import { mountGuardFor } from './mount-guard.js';
 import { OutdatedPlaces } from './outdated-places.js';
@@ -30,6 +31,7 @@ export async function continueArchive(cluster: ClusterLocation, given: Options):
   const isContinued = await hasOwnPlace(cluster, options);
   if (isContinued === undefined) return;
   let earlier: readonly string[] = [];
+  let inheritedKeepMs: number | undefined;
   if (!isContinued) {
     const foreign = await followCluster(cluster, options).catch((error: unknown) => {
       if (error instanceof ForeignArchiveError) return error;
@@ -39,6 +41,7 @@ export async function continueArchive(cluster: ClusterLocation, given: Options):
     const predecessors = await persist(() => readPredecessors(cluster, options), options);
     if (predecessors === undefined) return;
     if (![own.clusterId, ...predecessors].includes(foreign.owner)) throw foreign;
+    inheritedKeepMs = keepOf(foreign.catalog);
     earlier = foreign.pointers.flatMap(({ clusterId, isBeside }) =>
       !isBeside && predecessors.includes(clusterId) ? clusterId : [],
     );
@@ -54,7 +57,7 @@ export async function continueArchive(cluster: ClusterLocation, given: Options):
   const ended = new AbortController();
   const outdated = new OutdatedPlaces(location, own.clusterId);
   const beside = { ...options, signal: ended.signal };
-  const loops = [keepPointer(own, beside), watchOutdated(outdated, beside)];
+  const loops = [keepPointer(own, beside)];
   const outdatedPlaces = (): readonly string[] => outdated.locations;
   let renewing: Promise<void> | undefined;
   const onOwnEvent: Options['onEvent'] = (event) => {
@@ -65,8 +68,13 @@ export async function continueArchive(cluster: ClusterLocation, given: Options):
   await followCluster(cluster, {
     ...options,
     location: place,
+    inheritedKeepMs,
     outdatedPlaces,
     onEvent: onOwnEvent,
+    onOpen: (keepMs) => {
+      loops.push(watchOutdated(outdated, keepMs, beside));
+      options.onOpen?.(keepMs);
+    },
   }).finally(() => ended.abort());
   await Promise.all([...loops, renewing]);
 }
@@ -115,8 +123,12 @@ async function renewPointer(pointer: Pointer, options: Options): Promise<void> {
 }
 
 /** In an append-only archive, a lifecycle rule ends the predecessors' objects too. */
-async function watchOutdated(outdated: OutdatedPlaces, options: Options): Promise<void> {
-  const { signal, keepMs, isAppendOnly = false, pace = PACE } = options;
+async function watchOutdated(
+  outdated: OutdatedPlaces,
+  keepMs: number,
+  options: Options,
+): Promise<void> {
+  const { signal, isAppendOnly = false, pace = PACE } = options;
   if (isAppendOnly) return;
   do {
     // The archiver reports a store that fails, and a policy may allow the listing of its place alone.

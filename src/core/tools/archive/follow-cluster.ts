@@ -12,6 +12,7 @@ import { openStore, withKey, type EncryptionKey } from '../object-store/index.js
 import { anchorNewMembers } from './anchor-members.js';
 import { archiveIdOf } from './archive-id.js';
 import { directoryLock } from './directory-lock.js';
+import { DEFAULT_KEEP_MS, keepOf, maintainKeepRecord } from './keep-record.js';
 import type { ArchivedCluster, Host } from './model/ports.js';
 import type { MountGuard } from './mount-guard.js';
 import { Catalog } from './read/catalog.js';
@@ -21,8 +22,12 @@ import { Archiver } from './write/archiver.js';
 import { BucketLease } from './write/bucket-lease.js';
 import { PACE, type ArchiverSettings } from './write/context.js';
 
-export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
+export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs' | 'keepMs'> {
   readonly location: string;
+  /** Default: the retention that the archive has had so far. */
+  readonly keepMs?: number | undefined;
+  /** The retention of a new archive that continues another one. */
+  readonly inheritedKeepMs?: number | undefined;
   readonly key?: EncryptionKey | undefined;
   readonly intervalMs?: number | undefined;
   readonly signal: AbortSignal;
@@ -30,7 +35,7 @@ export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
   readonly onClusterError?: RealClusterOptions['onError'];
   readonly outdatedPlaces?: RealClusterOptions['outdatedPlaces'];
   /** Called once the archiver is the archive's writer. */
-  readonly onOpen?: () => void;
+  readonly onOpen?: (keepMs: number) => void;
   /**
    * Called at a stop, if the store can be listed. `isComplete` says whether every write that was
    * acknowledged before the stop can be restored (Y65).
@@ -101,6 +106,7 @@ export async function runArchiver(
   ];
   const context = {
     ...options,
+    keepMs: options.keepMs ?? DEFAULT_KEEP_MS,
     intervalMs: options.intervalMs ?? DEFAULT_INTERVAL_MS[store.kind],
     pace: options.pace ?? DEFAULT_PACE[store.kind],
     cluster: connect(clusterCalls.signal, store.location),
@@ -122,8 +128,12 @@ export async function runArchiver(
       lastReport ??= runTask(archiver.reportAssertion(assertions.last));
   };
   await runTask(archiver.open()).catch(fail);
-  if (!stopping.aborted) options.onOpen?.();
-  const others = archiver.otherLoops().map((loop) => runTask(loop).catch(fail));
+  // Nothing is deleted before the other loops begin.
+  context.keepMs =
+    options.keepMs ?? keepOf(context.catalog) ?? options.inheritedKeepMs ?? context.keepMs;
+  if (!stopping.aborted) options.onOpen?.(context.keepMs);
+  const loops = [...archiver.otherLoops(), maintainKeepRecord(context)];
+  const others = loops.map((loop) => runTask(loop).catch(fail));
   await runTask(archiver.followLog()).catch(fail);
   const stoppedAtMs = context.host.nowMs();
   if (!failed.signal.aborted) await runTask(archiver.finish()).catch(fail);

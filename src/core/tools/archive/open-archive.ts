@@ -11,7 +11,7 @@ import { nextTurn } from '../backup/ended.js';
 import type { OpenBackup } from '../backup/open-backup.js';
 import { memorySource, type StateSource } from '../backup/state-source.js';
 import { adviceForDirectory, TemporaryFile } from '../files/index.js';
-import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
+import { openStore, withKey, type ReadingKey } from '../object-store/index.js';
 import { explainCold } from './explain-cold.js';
 import { formatTime, isAfter, lossesOf, type Contents } from './model/contents.js';
 import { isArchiveName, numberOf } from './model/names.js';
@@ -50,7 +50,7 @@ export function isArchive(path: string): boolean {
  */
 export async function openCatalog(
   location: string,
-  key?: EncryptionKey,
+  key?: ReadingKey,
   clusterId?: string,
 ): Promise<Catalog> {
   // The predecessor's objects may need a retired identity, or may have expired with the pointer.
@@ -61,7 +61,7 @@ export async function openCatalog(
   return place === undefined ? catalog : await openPlace(place, key);
 }
 
-async function openPlace(location: string, key: EncryptionKey | undefined): Promise<Catalog> {
+async function openPlace(location: string, key: ReadingKey | undefined): Promise<Catalog> {
   const store = withKey(await openStore(location), key);
   const catalog = new Catalog(archiveStoreOf(store));
   await runTask(catalog.open());

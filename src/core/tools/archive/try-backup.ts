@@ -86,7 +86,7 @@ async function tryReading(
   const owner = catalog.clusterId ?? pointers[0]?.clusterId;
   if (owner === undefined || owner === cluster.clusterId) return owner;
   if ((await readPredecessors(cluster, {})).includes(owner)) return owner;
-  throw new ForeignArchiveError(store.location, { owner, pointers }, cluster.clusterId);
+  throw new ForeignArchiveError(catalog, owner, cluster.clusterId);
 }
 
 function withProgress(store: ArchiveStore, onProgress: () => void): ArchiveStore {

@@ -7,7 +7,7 @@ import { kindOfInput, rejectOtherKind, TemporaryFile, type Input } from '../file
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import type { FileHandle } from '../../io/platform/ports/index.js';
 import { withIo } from '../../io/storage/format/storage-errors.js';
-import { openInput, resolveLocation, type EncryptionKey } from '../object-store/index.js';
+import { openInput, resolveLocation, type ReadingKey } from '../object-store/index.js';
 
 export interface OpenBackup {
   /** The name of the file in messages. */
@@ -20,7 +20,7 @@ export interface OpenBackup {
  * `path` may be an s3:// URL, or `-` for standard input. Throws OMNIKV_IO, OMNIKV_KEY_FILE, and
  * OMNIKV_CORRUPT_DATA for another kind of file.
  */
-export async function openBackup(path: string, key?: EncryptionKey): Promise<OpenBackup> {
+export async function openBackup(path: string, key?: ReadingKey): Promise<OpenBackup> {
   const name = path === '-' ? 'standard input' : resolveLocation(path);
   const hint = 'Name a file that omnikv backup has written.';
   const input = await openInput(path, { key, hint, id: 'OMNIKV_IO' });

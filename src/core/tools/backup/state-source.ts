@@ -5,7 +5,7 @@ import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
 import type { Grant, StoredUser } from '../../logic/kv/model/access.js';
 import { FragmentJoiner } from '../../logic/kv/redis/snapshot-fragments.js';
 import type { SnapshotEnd, SnapshotPart } from '../../logic/wire/snapshot-codec.js';
-import type { EncryptionKey } from '../object-store/index.js';
+import type { ReadingKey } from '../object-store/index.js';
 import { nextTurn } from './ended.js';
 import { openBackup, type OpenBackup } from './open-backup.js';
 import { readOpenSnapshot } from './read-snapshot.js';
@@ -62,7 +62,7 @@ export function memorySource(
  * Reads the whole file once, so that a damaged backup is rejected before anything is created. The
  * file stays open, because `restore --force` moves the old cluster's data, which may contain it.
  */
-export async function backupSource(path: string, key?: EncryptionKey): Promise<StateSource> {
+export async function backupSource(path: string, key?: ReadingKey): Promise<StateSource> {
   return await sourceOfBackup(await openBackup(path, key));
 }
 

@@ -3,7 +3,7 @@
 import { saysWrongKey } from '../../base/error-texts.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import { startsWith } from '../files/input.js';
-import type { EncryptionKey } from './key-file.js';
+import type { EncryptionKey, ReadingKey } from './key-file.js';
 import { chunksOf, type Chunks, type ObjectStore } from './store.js';
 
 const AGE_MAGIC = Buffer.from('age-encryption.org/v1\n');
@@ -22,7 +22,7 @@ export function encrypted(chunks: Chunks, key: EncryptionKey | undefined): Chunk
  */
 export async function* decrypted(
   chunks: Chunks,
-  key: EncryptionKey | undefined,
+  given: ReadingKey | undefined,
   name: string,
   onPlain?: (head: Buffer) => void,
 ): Chunks {
@@ -34,6 +34,7 @@ export async function* decrypted(
       yield* all;
       return;
     }
+    const key = typeof given === 'function' ? await given() : given;
     if (key === undefined) {
       throw keyError(`${name} is encrypted`, 'Add --key-file with the key that encrypted it.');
     }
@@ -52,9 +53,10 @@ export async function* decrypted(
 /**
  * Returns a view of a store whose objects are all encrypted with `key`, or all plain if there is
  * none. A damaged header looks like a wrong key, so it counts as damage only after another object
- * has been read.
+ * has been read. A function in place of the key is only for readers, and accepts plain objects too.
  */
-export function withKey(store: ObjectStore, key: EncryptionKey | undefined): ObjectStore {
+export function withKey(store: ObjectStore, given: ReadingKey | undefined): ObjectStore {
+  const key = typeof given === 'function' ? undefined : given;
   let isKeyProven = false;
   return {
     location: store.location,
@@ -68,13 +70,16 @@ export function withKey(store: ObjectStore, key: EncryptionKey | undefined): Obj
       const path = `${store.location}/${name}`;
       const rejectPlain = (head: Buffer): void => {
         if (AGE_MAGIC.subarray(0, head.length).equals(head)) throw damaged(path);
-        const advice = 'Omit --key-file, or begin an encrypted archive in a new location.';
+        const advice =
+          'Omit --key-file, or begin an encrypted archive in a new location. If config/backup.toml has the key, backup --follow needs --no-encrypt for a plain archive.';
         throw keyError(`${store.location} is not encrypted, but a key was given`, advice);
       };
+      let isPlain = false;
+      const onPlain = key === undefined ? () => (isPlain = true) : rejectPlain;
       try {
-        const chunks = decrypted(store.get(name, options), key, path, key && rejectPlain);
+        const chunks = decrypted(store.get(name, options), given, path, onPlain);
         for await (const chunk of chunks) {
-          isKeyProven = key !== undefined;
+          isKeyProven ||= !isPlain;
           yield chunk;
         }
       } catch (error) {

@@ -2,13 +2,22 @@
 
 export { isBucketUrl } from './bucket-url.js';
 export { readersOf, withKey } from './encryption.js';
-export { createKeyFile, parseKey, readKeyFile, type EncryptionKey } from './key-file.js';
+export {
+  createKeyFile,
+  parseKey,
+  readKeyFile,
+  readKeyFiles,
+  type EncryptionKey,
+  type ReadingKey,
+} from './key-file.js';
 export {
   bucketEndpoint,
   checkNewFile,
   isArchiveLocation,
+  isEncryptedName,
   openInput,
   openStore,
+  requireKeyFor,
   resolveLocation,
   writeFileAt,
 } from './locations.js';

@@ -53,6 +53,18 @@ export class EncryptionKey {
   }
 }
 
+/**
+ * The key for a source. A function stands for one that the user has not named. It is called only for
+ * encrypted data, so a plain source neither needs the key nor is rejected.
+ */
+export type ReadingKey = EncryptionKey | (() => Promise<EncryptionKey | undefined>);
+
+/** Reads several key files as one key, which decrypts what any of them does. */
+export async function readKeyFiles(paths: readonly string[]): Promise<EncryptionKey> {
+  const texts = await Promise.all(paths.map(readText));
+  return await parseKey(paths.join(' or '), texts.join('\n'));
+}
+
 /** Throws OMNIKV_KEY_FILE. No message quotes the file, because any line may be a secret. */
 export async function readKeyFile(path: string): Promise<EncryptionKey> {
   if (IDENTITY.test(path)) throw unusable('--key-file takes the name of a file, not the key');

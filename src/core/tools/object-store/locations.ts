@@ -13,12 +13,12 @@ import { checkNewPath, compressedFor, type WriteOutputOptions } from '../files/o
 import { formatBucketUrl, isBucketUrl, parseBucketUrl, type BucketPath } from './bucket-url.js';
 import { DirectoryStore } from './directory-store.js';
 import { decrypted, encrypted } from './encryption.js';
-import type { EncryptionKey } from './key-file.js';
+import type { EncryptionKey, ReadingKey } from './key-file.js';
 import type { BucketOptions } from './bucket-connection.js';
 import { alreadyExists, failureOf, readAll, type Chunks, type ObjectStore } from './store.js';
 
-interface KeyOption {
-  readonly key?: EncryptionKey | undefined;
+interface KeyOption<Key = EncryptionKey> {
+  readonly key?: Key | undefined;
 }
 
 /** Returns an absolute path or a checked s3:// URL. */
@@ -70,11 +70,11 @@ export async function isArchiveLocation(location: string): Promise<boolean> {
 /** Like `new Input`, but also reads from a bucket, and decrypts the file if it is encrypted. */
 export async function openInput(
   location: string,
-  { key, hint, id }: KeyOption & { readonly hint: Advice; readonly id?: ErrorId },
+  { key, hint, id }: KeyOption<ReadingKey> & { readonly hint: Advice; readonly id?: ErrorId },
 ): Promise<Input> {
   const decrypt = (chunks: Chunks, onPlain: () => void): Chunks =>
     decrypted(chunks, key, nameOfInput(location), () => {
-      key?.onPlain?.(nameOfInput(location));
+      if (typeof key === 'object') key.onPlain?.(nameOfInput(location));
       onPlain();
     });
   if (!isBucketUrl(location)) return new Input(location, hint, id, { decrypt });
@@ -83,14 +83,26 @@ export async function openInput(
   return new Input(location, hint, id, { decrypt, stream });
 }
 
+export function isEncryptedName(location: string): boolean {
+  return /\.age$/i.test(location);
+}
+
+/** Throws OMNIKV_USAGE if plain data would get a name that promises encryption. */
+export function requireKeyFor(location: string, key: EncryptionKey | undefined): void {
+  if (key !== undefined || !isEncryptedName(location)) return;
+  const message = `${location} ends in .age, but there is no key to encrypt it; nothing was written`;
+  throw new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: ['Add --key-file with a key from omnikv keygen, or choose another name.'],
+  });
+}
+
 /** Like `writeOutput`, but also writes to a bucket, and encrypts the file if there is a key. */
 export async function writeFileAt(
   location: string,
   chunks: Chunks,
   { key, ...options }: KeyOption & WriteOutputOptions,
 ): Promise<void> {
-  if (key === undefined && location.endsWith('.age'))
-    options.note?.(`${location} is not encrypted, despite its name: that needs --key-file`);
+  requireKeyFor(location, key);
   if (!isBucketUrl(location)) {
     rejectOtherUrl(location);
     const encrypt = (bytes: Chunks): Chunks => encrypted(bytes, key);

@@ -48,6 +48,8 @@ const SNAPSHOT_NAME = /^(\d{6}-[\da-f]{8})-(\d{16})-(\d{1,15})\.snapshot$/;
 const LOG_NAME =
   /^(\d{6}-[\da-f]{8})-(\d{16})-(\d{16})-(\d+)-(\d{1,15})-(\d{1,15})(?:-(early|merged))?\.log$/;
 const POINTER_NAME = /^([\da-f]{32})\.successor(-beside)?$/;
+/** Every release ignores a name that begins with a dot. */
+const KEEP_NAME = /^\.keep-([1-9]\d{0,14})-([1-9]\d{0,15})$/;
 const LEASE_NAME = /^(\d{16})\.lease$/;
 
 /** Consecutive objects share this string, because plans compare histories far faster by identity. */
@@ -130,6 +132,25 @@ export function pointersIn(listing: readonly StoredObject[]): Pointer[] {
     const [, clusterId, beside] = POINTER_NAME.exec(name) ?? [];
     return clusterId === undefined ? [] : { clusterId, isBeside: beside !== undefined };
   });
+}
+
+/** An object which says how far back the archive is to reach (Y68). */
+interface KeepRecord {
+  readonly number: number;
+  readonly keepMs: number;
+}
+
+export function keepRecordName({ number, keepMs }: KeepRecord): string {
+  return `.keep-${number}-${keepMs}`;
+}
+
+/** The record that counts comes last. Of two with one number, that is the longer retention. */
+export function keepRecordsIn(listing: readonly StoredObject[]): KeepRecord[] {
+  const records = listing.flatMap(({ name }) => {
+    const [, number, keepMs] = KEEP_NAME.exec(name) ?? [];
+    return number === undefined ? [] : { number: Number(number), keepMs: Number(keepMs) };
+  });
+  return records.sort((a, b) => a.number - b.number || a.keepMs - b.keepMs);
 }
 
 export function isArchiveName(name: string): boolean {

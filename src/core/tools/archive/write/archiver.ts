@@ -24,6 +24,7 @@ import { describeCold } from '../model/plan-thaw.js';
 import { firstNeededName } from '../model/plan-upkeep.js';
 import type { Lease, Task } from '../model/ports.js';
 import { encodeFirst, VERSION_MARK } from '../model/records.js';
+import type { Catalog } from '../read/catalog.js';
 import type { Context } from './context.js';
 import { KeyWatch } from './key-watch.js';
 import { LogCopier } from './log-copier.js';
@@ -74,20 +75,19 @@ const FATAL: ReadonlySet<ErrorId | undefined> = new Set([
 export class ForeignArchiveError extends OmnikvError {
   readonly owner: string;
   readonly pointers: readonly Pointer[];
+  /** What the archiver has found in that place. */
+  readonly catalog: Catalog;
 
-  constructor(
-    location: string,
-    { owner, pointers }: Pick<ForeignArchiveError, 'owner' | 'pointers'>,
-    clusterId: string,
-  ) {
-    const message = `${location} is the archive of another cluster: ${owner}, not ${clusterId}`;
+  constructor(catalog: Catalog, owner: string, clusterId: string) {
+    const message = `${catalog.store.location} is the archive of another cluster: ${owner}, not ${clusterId}`;
     super('OMNIKV_IDENTITY_MISMATCH', message, {
       suggestions: [
         'Name a new location. Only a cluster that was restored to replace the other one continues its archive.',
       ],
     });
     this.owner = owner;
-    this.pointers = pointers;
+    this.pointers = pointersIn(catalog.otherNames);
+    this.catalog = catalog;
   }
 }
 
@@ -222,8 +222,7 @@ export class Archiver {
     const pointers = pointersIn(catalog.otherNames);
     // The first cluster's objects may have been removed, while its successors' places remain.
     const owner = catalog.clusterId ?? pointers[0]?.clusterId;
-    if (owner !== undefined)
-      throw new ForeignArchiveError(location, { owner, pointers }, cluster.clusterId);
+    if (owner !== undefined) throw new ForeignArchiveError(catalog, owner, cluster.clusterId);
     if (catalog.hasMetCold) yield* this.#requireKnown();
   }
 

@@ -24,13 +24,13 @@ import {
   type Moment,
   type RecentFlushes,
 } from '../../archive/index.js';
-import type { EncryptionKey } from '../../object-store/index.js';
+import type { ReadingKey } from '../../object-store/index.js';
 import { readAppliedIdx } from '../../redis-transfer/index.js';
 import { LIVE_HISTORY, type Entry, type FlushSearch, type OnEntry, type Past } from './past.js';
 
 export interface ArchivePastOptions {
   readonly location: string;
-  readonly key: EncryptionKey | undefined;
+  readonly key: ReadingKey | undefined;
   /** The id of the running cluster, and the one that the user has named. */
   readonly clusterId: string;
   readonly namedClusterId: string | undefined;

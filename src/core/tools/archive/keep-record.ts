@@ -1,0 +1,65 @@
+/**
+ * Records in an archive how far back it is to reach, so that an archiver without `--keep` deletes nothing
+ * that the previous one has kept (Y68). The name of the record says everything.
+ */
+
+import { errorIdOf } from '../../base/errors.js';
+import { quantityOf, UNIT_MS } from '../../base/text/quantities.js';
+import { DEFAULT_KEEP } from '../../io/config/backup-config.js';
+import type { StoredObject } from '../object-store/store.js';
+import { lastTimeOf, objectsOf } from './model/contents.js';
+import { keepRecordName, keepRecordsIn } from './model/names.js';
+import type { Task } from './model/ports.js';
+import type { Catalog } from './read/catalog.js';
+import type { Context } from './write/context.js';
+
+export const DEFAULT_KEEP_MS = quantityOf(DEFAULT_KEEP, UNIT_MS);
+
+/**
+ * Returns the retention with which the archive was written, or undefined if it shows none but the default.
+ *
+ * Releases up to 0.10.0 store no record. Their archiver deletes a snapshot once the next one is older than
+ * `--keep`, so an older second snapshot proves a longer retention. All that it has kept then stays.
+ */
+export function keepOf({ otherNames, contents }: Catalog): number | undefined {
+  const recorded = keepRecordsIn(otherNames).at(-1);
+  if (recorded !== undefined) return recorded.keepMs;
+  const endMs = objectsOf(contents).reduce((max, each) => Math.max(max, lastTimeOf(each)), 0);
+  const [firstMs = 0, secondMs = 0] = contents.snapshots.map(({ timeMs }) => endMs - timeMs);
+  if (secondMs <= DEFAULT_KEEP_MS + UNIT_MS.d) return undefined;
+  return Math.ceil(Math.max(firstMs, secondMs) / UNIT_MS.d) * UNIT_MS.d;
+}
+
+/** Checks each new listing until the archiver is stopping, because a lifecycle rule may expire the record. */
+export function* maintainKeepRecord(context: Context): Task {
+  const { catalog, host, pace } = context;
+  for (let checked: readonly StoredObject[] | undefined; !host.isStopping();) {
+    const listed = catalog.otherNames;
+    try {
+      if (listed !== checked) yield* storeRecord(listed, context);
+      checked = listed;
+    } catch (error) {
+      catalog.checkWritable();
+      // The other loops meet the same failure of the store, and report it.
+      if (errorIdOf(error) === undefined && !host.isStopping()) throw error;
+    }
+    yield* host.sleep(pace.listMs);
+  }
+}
+
+/** A store that denies deleting keeps the earlier records, so the one with the highest number counts. */
+function* storeRecord(listed: readonly StoredObject[], context: Context): Task {
+  const { catalog, isAppendOnly = false } = context;
+  const keepMs = Math.min(Math.ceil(context.keepMs), Number.MAX_SAFE_INTEGER);
+  const records = keepRecordsIn(listed);
+  const last = records.at(-1);
+  if (last?.keepMs === keepMs) return;
+  const name = keepRecordName({ number: (last?.number ?? 0) + 1, keepMs });
+  const text = new TextEncoder().encode(`This archive is kept for ${keepMs} ms.\n`);
+  catalog.checkWritable();
+  yield* catalog.store.put(name, (write) => write(text));
+  for (const record of isAppendOnly ? [] : records) {
+    catalog.checkWritable();
+    yield* catalog.store.delete(keepRecordName(record));
+  }
+}
