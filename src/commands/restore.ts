@@ -5,7 +5,7 @@ import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.js';
 import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.js';
-import { warnOfOldArchive } from '../cli/backup/old-archive.js';
+import { archiveRoleIn, warnOfOldArchive } from '../cli/backup/old-archive.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { warnIfPublishable } from '../cli/base/publish-guard.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
@@ -15,11 +15,7 @@ import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import {
-  openRestoreSource,
-  sourceEndToJson,
-  warnOfOmittedArchive,
-} from '../cli/operations/restore-source.js';
+import { openRestoreSource, sourceEndToJson } from '../cli/operations/restore-source.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
 import { noteMoment } from '../cli/views/render-archive.js';
 import { notePredecessors } from '../cli/views/render-predecessors.js';
@@ -46,8 +42,8 @@ export default class Restore extends BaseCommand {
     'that have expired since then do not come back. Other nodes must be invited again, and so ' +
     'must clients, unless you add --keep-clients. If a majority of the nodes is lost for good, ' +
     '--from reads the data directory of a stopped cluster, or of one of its nodes. Repeat it for ' +
-    'copies from several hosts. The command uses the newest of these copies and the archive, if ' +
-    'you name one. Writes that only lost nodes had are lost. If exactly half of the members are ' +
+    'copies from several hosts. The command uses the newest of these copies and the archive, which ' +
+    'you must name if the cluster has one. Writes that only lost nodes had are lost. If exactly half of the members are ' +
     'lost, omnikv member abandon keeps the cluster and every write. The old cluster can keep ' +
     'running beside the new one, but with --keep-users, the same Redis clients could then reach ' +
     'both. To make the old nodes stop when they meet the new cluster, pass --keep-authority and ' +
@@ -69,6 +65,10 @@ export default class Restore extends BaseCommand {
       helpValue: 'DIR',
       multiple: true,
       multipleNonGreedy: true,
+    }),
+    'skip-archive': boolean({
+      description: "use --from alone, although the cluster's archive may have later writes",
+      dependsOn: ['from'],
     }),
     ...momentFlags(),
     ...keyFileFlag(),
@@ -114,12 +114,13 @@ export default class Restore extends BaseCommand {
     const isAwaited = existsSync(layout.foundingFile);
     const from = flags.from?.map(pathOf);
     const report = await this.step('restoring', async () => {
-      const sources = { file: args.file, from, moment, key };
+      const sources = { file: args.file, from, moment, key, skipsArchive: flags['skip-archive'] };
       const opened = await openRestoreSource(
         { ...sources, ...kept, clusterId: flags.cluster },
         this.output,
       );
       const { source, node, archived, users, grants, ends, latestAuthority } = opened;
+      const archiveRole = flags.force ? await archiveRoleIn(layout.directory) : undefined;
       this.interruption.begin();
       const made = await restoreCluster({
         source,
@@ -134,6 +135,7 @@ export default class Restore extends BaseCommand {
         grants: kept.keepsClients ? grants : undefined,
         authority,
         latestAuthority,
+        archiveRole,
         replacesSource: flags['replace-cluster'],
       }).finally(() => {
         this.interruption.end();
@@ -141,11 +143,8 @@ export default class Restore extends BaseCommand {
       });
       return { made, node, holders: { users, grants }, archived, ends };
     });
-    const { authorityMatch, droppedNext, movedTo } = report.made;
-    const data = layout.dataDirectory;
-    if (args.file === undefined)
-      warnOfOmittedArchive(this.output, report.node!, from!, { data, movedTo });
-    await this.#warnOfOldArchive(report.made, layout);
+    const { authorityMatch, droppedNext } = report.made;
+    await this.#noteOldArchive(report.made, layout);
     const access = { ...kept, ...report.holders, authorityMatch, droppedNext };
     const fields = report.archived && noteMoment(this.output, report.archived);
     const shown = this.#show(report.made, report.node, access, isAwaited);
@@ -153,10 +152,12 @@ export default class Restore extends BaseCommand {
     this.output.success({ ...shown, ...fields, sources: report.ends.map(sourceEndToJson) });
   }
 
-  /** A successor needs no warning, because it continues the archive of the cluster that it replaces. */
-  async #warnOfOldArchive(report: RestoreReport, layout: ClusterLayout): Promise<void> {
-    if (report.movedTo === undefined || report.predecessors.length > 0) return;
-    warnOfOldArchive(this.output, await configuredLocation({ layout, fileSystem: nodeFileSystem }));
+  async #noteOldArchive(report: RestoreReport, layout: ClusterLayout): Promise<void> {
+    const location = await configuredLocation({ layout, fileSystem: nodeFileSystem });
+    if (report.movedTo === undefined || location === undefined) return;
+    if (!report.inheritsArchive) warnOfOldArchive(this.output, location);
+    else if (report.predecessors.length === 0)
+      this.output.note(`its backup will continue in ${location}/${report.clusterId}`);
   }
 
   #show(

@@ -26,7 +26,7 @@ import {
 } from '../cli/gateway-port.js';
 import { noteNoneDown, renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
+import { adviceOf, errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { allPids, nodesThatAre } from '../core/management/admin/index.js';
 import {
@@ -61,7 +61,7 @@ export default class Start extends ClusterCommand {
     'OMNIKV_DIR, --foreground or NODES is given. Files whose names begin with a dot do ' +
     'not count. The nodes keep running after the command exits and the terminal closes; with --foreground ' +
     'they stop when the command does. If config/redis.toml exists, it also starts the Redis gateway, and if config/backup.toml does, the archiver. ' +
-    'If a node cannot start, the command starts all the rest, and then fails.';
+    'If a node cannot start, or the archiver cannot work, the command starts all the rest, and then fails.';
   static override examples = [
     '<%= config.bin %> start',
     '<%= config.bin %> start 2 --no-wait',
@@ -138,12 +138,12 @@ export default class Start extends ClusterCommand {
     );
     const gateway = await this.#beside('the Redis gateway is not', startGateway()).catch(failed);
     const hasLeader = report.leader !== undefined;
-    const starting = ensureArchiver(this.output, cluster, { ...archiver, hasLeader });
+    let noBackup: OmnikvError | undefined;
+    const onNoBackup = (error: OmnikvError): void => void (noBackup = withoutBackup(error));
+    const starting = ensureArchiver(this.output, cluster, { ...archiver, hasLeader, onNoBackup });
     const renderArchiver = await this.#beside('that backup is not', starting);
-    renderStart(this.output, report, () => ({
-      ...renderGatewayStart(this.output, gateway),
-      ...renderArchiver(),
-    }));
+    const more = () => ({ ...renderGatewayStart(this.output, gateway), ...renderArchiver() });
+    renderStart(this.output, report, more, noBackup);
     if (report.nodes.some(({ outcome }) => outcome === 'started')) this.#noteNextSteps(isNew);
   }
 
@@ -307,4 +307,9 @@ export default class Start extends ClusterCommand {
     });
     this.interruption.end();
   }
+}
+
+function withoutBackup(cause: OmnikvError): OmnikvError {
+  const message = `the cluster serves, but it has no backup: ${cause.message}`;
+  return new OmnikvError('OMNIKV_PARTLY_DONE', message, { suggestions: adviceOf(cause), cause });
 }

@@ -90,7 +90,8 @@ describe('with start', () => {
 
   it('starts the node without the key, and the archive once the key is back', async () => {
     renameSync(key, `${key}.away`);
-    await cluster.ok('start');
+    const { error, nodes } = await cluster.json('start');
+    expect([error?.code, nodes]).toMatchObject(['OMNIKV_PARTLY_DONE', [{ outcome: 'started' }]]);
     await untilArchiver(cluster, 'failing');
     await untilMetric(cluster, 'failing');
     const { status, stdout, stderr } = await cluster.run(['status']);
@@ -293,20 +294,6 @@ it('keeps an inherited secret through wrong settings, and takes a pasted one fro
   const input = linesOf(S3_KEYS.accessKey);
   expect(await cluster.run(['rescue', '--yes', '--stdin'], { input })).toMatchObject({ status: 0 });
   await untilArchiver(cluster, 'running');
-});
-
-it("warns that a cluster from --force cannot use the old archive, and does not call it that cluster's", async () => {
-  const cluster = newCluster();
-  await cluster.ok('init', '--nodes', '1');
-  await cluster.ok('start', '--backup', '../archive');
-  await cluster.ok('stop');
-  for (const words of [['restore', '../archive'], ['init']]) {
-    const { stderr } = await cluster.run([...words, '--force', '--nodes', '1']);
-    expect(stderr).toContain('the new cluster has no backup');
-  }
-  await cluster.ok('start');
-  await untilArchiver(cluster, 'failing');
-  expect(await cluster.ok('destroy', '--yes')).not.toContain('its archive');
 });
 
 it.each([

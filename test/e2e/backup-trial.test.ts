@@ -73,7 +73,7 @@ it('keeps a working archiver, and says why the next one could not work', async (
   await expectKept(/503/, 'start', '--backup', PLACE);
   await cluster.ok('restart', 'backup');
   await untilArchiver(cluster, 'running', osPid);
-  expect([...bucket.objects.keys()].filter((key) => key.includes('/.'))).toEqual([]);
+  expect([...bucket.objects.keys()].filter((key) => key.includes('/.trial'))).toEqual([]);
 });
 
 it('does not follow an endpoint that only a later terminal has', async () => {
@@ -83,8 +83,7 @@ it('does not follow an endpoint that only a later terminal has', async () => {
   writeFileSync(cluster.path('profile'), `[default]\nendpoint_url = ${endpoint}\n`);
   vi.stubEnv('AWS_CONFIG_FILE', cluster.path('profile'));
   writeFileSync(cluster.path('config/backup.toml'), `location = "${PLACE}"`);
-  await cluster.ok('start');
-  expect(await failureOf('start', 'backup')).toMatch(/AWS_ENDPOINT_URL is set/);
+  expect(await failureOf('start')).toMatch(/AWS_ENDPOINT_URL is set/);
   expect(stray.calls).toEqual([]);
 
   expect((await cluster.run(['start', '--backup', PLACE])).stderr).toContain('another endpoint');

@@ -135,10 +135,13 @@ it("a time that the archiver's clock disputes is placed by the leader's", async 
   await expectNote('at 6');
 });
 
-it('a restore in place is compared with the omitted archive, although it has moved its source', async () => {
+it('a restore from nodes changes nothing until their archive is named or skipped', async () => {
   cpSync(cluster.path('old one', 'data'), cluster.path(target, 'data'), { recursive: true });
   cpSync(cluster.path('old one', 'config'), cluster.path(target, 'config'), { recursive: true });
-  await follow(await restore('--from', `${target}/data`, '--force'), /newer of the two/);
+  const refusal = await restore('--from', `${target}/data`, '--force');
+  expect([refusal.status, readdirSync(cluster.path(target))]).toEqual([64, ['config', 'data']]);
+  await cluster.ok('restore', '--from', `${target}/data`, '--skip-archive', '--dir', 'skipped');
+  await follow(refusal, /newer of the two/);
   await expectNote('newest');
 });
 

@@ -296,6 +296,14 @@ describe('beside a cache', () => {
       expect(stdout).not.toMatch(/expired|clock/);
       expect(stdout.match(/replaced-\S+\.omnikv/g), stdout).toHaveLength(1);
       expect(await redis.ttl('session')).toSatisfy((ttl: number) => ttl > 0 && ttl <= 1_800);
+      const relative = await onTerminal(
+        cluster,
+        '',
+        ['undo', '--at', '1s ago', '--yes'],
+        undefined,
+        flags,
+      );
+      expect(relative.stdout).toMatch(/ambiguous.*By the leader's clock.*By this machine's/s);
     },
   );
 });

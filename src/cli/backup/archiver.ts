@@ -1,9 +1,15 @@
 /**
  * The part that the archiver has in start, recover, restart and stop. Its failure never keeps a command
- * from its nodes, and changes the exit status only if the command names the backup (Y64).
+ * from its nodes, and changes the exit status only of `start`, and of a command that names the backup (Y64).
  */
 
-import { advice, omnikv, startNodes, type Advice } from '../../core/base/advice/index.js';
+import {
+  advice,
+  launch as launching,
+  omnikv,
+  startNodes,
+  type Advice,
+} from '../../core/base/advice/index.js';
 import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import type { BackupConfig } from '../../core/io/config/backup-config.js';
@@ -31,6 +37,8 @@ export interface ArchiverStart {
   readonly isNamed?: boolean;
   readonly isRestart?: boolean;
   readonly isForeground?: boolean;
+  /** Gets the error, in place of a warning, if the archiver cannot work. An outage of the store is no such error. */
+  readonly onNoBackup?: (error: OmnikvError) => void;
   /** Without a leader, there is nothing to wait for. */
   readonly hasLeader: boolean;
   readonly timeoutMs: number;
@@ -42,7 +50,13 @@ export type RenderArchiver = () => JsonObject;
 /** A command that is not about the backup waits only this long for news of it. */
 const BRIEF_WAIT_MS = 2_000;
 
+/** `start` waits this long to learn whether the archiver can work. Another writer renews its lease within that time. */
+const OPEN_MS = 15_000;
+
 const CHECKING = "checking the backup's settings";
+
+const OWN_ARCHIVE = advice`To give this cluster an archive of its own: ${launching(omnikv`start --backup PLACE`)}`;
+const NO_ARCHIVE = advice`To run without a backup: ${omnikv`backup --no-archive`}`;
 
 const STATES: Readonly<Record<StartedArchiver['state'], string>> = {
   waiting: 'it begins as soon as it reaches a leader',
@@ -68,8 +82,10 @@ export async function ensureArchiver(
     return () => render(output, started, location);
   } catch (error) {
     if (!(error instanceof OmnikvError) || flags !== undefined || isNamed) throw error;
+    const { onNoBackup } = start;
+    onNoBackup?.(error);
     return () => {
-      warn(output, `the backup has a problem: ${error.message}`, adviceOf(error));
+      if (!onNoBackup) warn(output, `the backup has a problem: ${error.message}`, adviceOf(error));
       return { backup: { outcome: 'failed', problem: error.message } };
     };
   }
@@ -131,17 +147,21 @@ async function launch(
     await runStep(output, CHECKING, () => requireReplaceable(cluster, running));
   }
   const waitMs = namesBackup ? timeoutMs : BRIEF_WAIT_MS;
+  const openMs = hasLeader && start.onNoBackup !== undefined ? Math.min(timeoutMs, OPEN_MS) : 0;
   const started = await runStep(output, 'starting the archiver', async () => {
     // This terminal may have the variables that a failing archiver lacks.
     const { outcome } = await (isRestart || isFailing ? restartArchiver : startArchiver)(
       cluster,
       start,
     );
-    return { ...(await awaitArchiver(cluster, hasLeader ? waitMs : 0)), outcome };
+    return { ...(await awaitArchiver(cluster, hasLeader ? waitMs : 0, openMs)), outcome };
   });
   if (started.state !== 'failing' || started.failure === undefined) return started;
   const { code, message, suggestions, advice: given = suggestions } = started.failure;
-  throw new OmnikvError(code, message, { suggestions: given });
+  const isForeign = code === 'OMNIKV_IDENTITY_MISMATCH';
+  throw new OmnikvError(code, message, {
+    suggestions: [...(isForeign ? [OWN_ARCHIVE] : given), NO_ARCHIVE],
+  });
 }
 
 function render(output: Output, started: StartedArchiver, location: string | null): JsonObject {

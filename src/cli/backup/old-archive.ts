@@ -1,7 +1,31 @@
-/** `--force` keeps `config/backup.toml`, but a new cluster cannot write to the old one's archive. */
+/** `--force` keeps `config/backup.toml`, but only a restore over the archive's writer continues that archive (Y69). */
 
 import { advice, omnikv } from '../../core/base/advice/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { readBackupConfig } from '../../core/io/config/backup-config.js';
+import {
+  archiveRoleOf,
+  type ArchiveRole,
+} from '../../core/management/cluster/archiver/archive-writer.js';
+import { findCluster, reach } from '../../core/management/cluster/index.js';
+import { hasQuorum } from '../../core/management/cluster/with-credential.js';
 import type { Output } from '../terminal/output.js';
+
+/** Call this before the restore. Resolves to undefined unless the directory has a readable cluster with a backup. */
+export async function archiveRoleIn(directory: string): Promise<ArchiveRole | undefined> {
+  try {
+    const cluster = findCluster({ directory });
+    const config = readBackupConfig(cluster);
+    const role = config && archiveRoleOf(cluster, config);
+    if (role === undefined || role === 'copy' || reach(cluster).network.remotePids.length === 0)
+      return role;
+    // If the other members still serve, the archive stays theirs, even while none of them writes it.
+    return (await hasQuorum(cluster)) ? 'otherHost' : role;
+  } catch (error) {
+    if (!(error instanceof OmnikvError)) throw error;
+    return undefined;
+  }
+}
 
 export function warnOfOldArchive(output: Output, location: string | undefined): void {
   if (location === undefined) return;

@@ -6,11 +6,8 @@
  * archive, which may be on a dead mount, and relies on the archiver's last listing instead (Y64).
  */
 
-import { hostname } from 'node:os';
-import { isAbsolute, join } from 'node:path';
-
 import { OmnikvError } from '../../core/base/errors.js';
-import { BACKUPS_FILE, readBackupsFile } from '../../core/io/config/backups-file.js';
+import { reportsOf } from '../../core/management/cluster/archiver/archive-writer.js';
 import {
   readArchiverRecord,
   type ArchiverRecord,
@@ -68,7 +65,7 @@ function whyUnconfirmed(record: ArchiverRecord | undefined): string {
  * Resolves to undefined if a log cannot be read in time. Undecided entries count too, because a killed
  * node may not have recorded the decision of a write that it has acknowledged.
  */
-async function countLaterWrites(
+export async function countLaterWrites(
   { layout }: Cluster,
   { nodes }: StopReport,
   fromIdx: number,
@@ -94,14 +91,8 @@ async function countLaterWrites(
 
 /** When the archive last had every write, according to the reports that this host's nodes have saved. */
 async function lastReportedTime(cluster: Cluster): Promise<number | undefined> {
-  const { layout, fileSystem, pids, clusterId } = cluster;
   const own = await configuredLocation(cluster);
   if (own === undefined) return undefined;
-  const times = pids
-    .map((pid) => join(layout.nodeDataDirectory(pid), BACKUPS_FILE))
-    .flatMap((path) => readBackupsFile(fileSystem, path).archives)
-    .filter(({ location }) => location?.path === own || location?.path === `${own}/${clusterId}`)
-    .filter(({ location }) => !isAbsolute(own) || location?.host === hostname())
-    .flatMap(({ archive }) => archive ?? []);
+  const times = reportsOf(cluster, own).flatMap(({ archive }) => archive ?? []);
   return times.length === 0 ? undefined : Math.max(...times);
 }

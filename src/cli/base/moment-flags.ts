@@ -77,6 +77,11 @@ export async function momentOf(
   return moment;
 }
 
+/** The word of a command line that has the value of --at, as it was typed. */
+export function typedTimeIn(argv: readonly string[]): string | undefined {
+  return argv.find((word, index) => word.startsWith('--at=') || argv[index - 1] === '--at');
+}
+
 export function selectedMoment(
   command: string,
   { at, clock, before, history }: MomentFlags,

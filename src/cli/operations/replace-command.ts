@@ -28,6 +28,7 @@ import {
   type ReplacementFlags,
   type SourceFlags,
 } from '../base/import-flags.js';
+import { typedTimeIn } from '../base/moment-flags.js';
 import { usageError } from '../base/to-omnikv-error.js';
 import { ask, canAsk } from '../terminal/ask.js';
 import { counted } from '../terminal/counted.js';
@@ -261,7 +262,7 @@ async function showPreview(
 function digestOf({ name, source, argv, flags }: ReplaceContext): string {
   const place = source === undefined ? undefined : placeOf(source);
   // The time counts as it was typed, because "10m ago" is another moment in each run.
-  const at = argv.find((word, index) => word.startsWith('--at=') || argv[index - 1] === '--at');
+  const at = typedTimeIn(argv);
   const given = givenFlags({ ...flags, at }, { ...contentFlags(), ...selectionFlags() });
   const identity = [name, place, given.sort(([a], [b]) => (a < b ? -1 : 1))];
   return createHash('sha256').update(JSON.stringify(identity)).digest('hex');

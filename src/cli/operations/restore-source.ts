@@ -1,7 +1,5 @@
 /** Opens the state that `restore` is to use: a backup, an archive, or the newest of several sources. */
 
-import { join, relative } from 'node:path';
-
 import { advice, again } from '../../core/base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
@@ -42,6 +40,8 @@ export interface RestoreSources {
   readonly key: ReadingKey | undefined;
   /** Selects one of the archives at `file`. */
   readonly clusterId?: string | undefined;
+  /** Accepts `from` alone, although the cluster has an archive. */
+  readonly skipsArchive?: boolean | undefined;
   readonly keepsUsers: boolean;
   readonly keepsClients?: boolean;
   readonly keepsAuthority?: boolean;
@@ -65,11 +65,12 @@ export interface RestoreSource {
 
 /** Changes nothing, so the notes about the sources appear before the restore begins. */
 export async function openRestoreSource(
-  { file, from, moment, key, clusterId, ...kept }: RestoreSources,
+  { file, from, moment, key, clusterId, skipsArchive, ...kept }: RestoreSources,
   output: Output,
 ): Promise<RestoreSource> {
   if (file === undefined) {
     const node = await nodeSource(...from!);
+    if (node.archive !== undefined && skipsArchive !== true) throw omittedArchive(node.archive);
     return { source: node, users: usersOf(node), grants: grantsOf(node), node, ends: [] };
   }
   rejectNodeData(file);
@@ -146,25 +147,18 @@ async function latestAuthority(catalog: Catalog, selected: Moment) {
   }
 }
 
-/** Call this after a restore without an archive. It may have moved its source from `data` to `movedTo`. */
-export function warnOfOmittedArchive(
-  output: Output,
-  { archive }: NodeSource,
-  given: readonly string[],
-  { data, movedTo = data }: { readonly data: string; readonly movedTo: string | undefined },
-): void {
-  if (archive === undefined) return;
-  const paths = archive.locations.map(({ path }) => path);
+/** The user may want the newest data or exactly the older one, so neither is chosen for them. */
+function omittedArchive({ locations }: NonNullable<NodeSource['archive']>): OmnikvError {
+  const paths = locations.map(({ path }) => path);
   const subject = paths.length > 1 ? 'archives' : 'an archive';
   const named = paths.length === 0 ? subject : `${subject} in ${printable(paths.join(' and '))}`;
-  const from = given.map((path) => {
-    const inData = relative(data, nodeDataIn(path) ?? path);
-    return /^(?:node\d+)?$/.test(inData) ? join(movedTo, inData) : path;
+  const message = `the cluster has ${named}, which may have later writes; nothing was restored`;
+  return new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: [
+      advice`To take the newer of the two: ${again({}, { args: [paths[0] ?? 'ARCHIVE'] })}`,
+      advice`To take only the data of the nodes: ${again({ 'skip-archive': true })}`,
+    ],
   });
-  const command = again({ from, force: true }, { args: [paths[0] ?? 'ARCHIVE'] });
-  output.warn(
-    advice`the cluster has ${named}, which may have later writes; to take the newer of the two, before you start the new cluster: ${command}`,
-  );
 }
 
 function describeEnd({ path, endIdx, timeMs, isCompared }: SourceEnd): string {

@@ -59,7 +59,7 @@ export async function carryAfterExchange(
 }
 
 /**
- * Finds the work that an earlier run may have left, although the user has not asked for any. Resolves to
+ * Finds the jobs that an earlier run may not have carried, for a command without --keep-jobs. Resolves to
  * undefined if the store has no queues.
  */
 export async function findUnaskedCarrying(

@@ -24,8 +24,8 @@ import {
 } from './undo-source.js';
 
 export interface JobReview {
-  /** Whether there are job queues, and their newer jobs can be carried. */
-  readonly mayKeepJobs: boolean;
+  /** Whether there are job queues, and their newer jobs can be carried. Undefined if the count has failed. */
+  readonly mayKeepJobs: boolean | undefined;
   readonly keepsJobs: boolean;
   readonly answer: JsonObject;
 }
@@ -70,7 +70,7 @@ export async function reviewJobs(
     return undefined;
   });
   if (preview === undefined)
-    return { mayKeepJobs: false, keepsJobs: false, answer: { hasUnknownJobs: true } };
+    return { mayKeepJobs: undefined, keepsJobs: false, answer: { hasUnknownJobs: true } };
   const { mayKeepJobs, hasNoneToKeep } = preview;
   const isOpen = mayKeepJobs && isDefault;
   const isOffered = isOpen && hasPerson && !hasNoneToKeep;

@@ -47,7 +47,7 @@ async function undoKeys(context: UndoContext, onReplaced: () => void): Promise<J
   const { flags, client } = context;
   const isDryRun = flags['dry-run'] === true;
   const isAsked = flags['keep-jobs'] === true;
-  // Only a named flush can be one that an earlier run has undone.
+  // The command never proposes a flush that is undone, so only --before can select such a flush.
   const mayBeRepeat = mayCarry(context) && context.moment.kind === 'before';
   let target = isAsked || mayBeRepeat ? await chooseUnlessExchanged(context) : undefined;
   const unfinished = target && (await findEarlierCarrying(target, context, onReplaced));
@@ -148,7 +148,7 @@ async function settleJobs(
     return await carryAfterExchange(id, before, context);
   if (before === undefined) return {};
   const work =
-    jobs === undefined && mayCarry(context)
+    jobs?.mayKeepJobs === undefined && mayCarry(context)
       ? await findUnaskedCarrying({ id, before }, undefined, context)
       : undefined;
   if (typeof work === 'object') return await finishCarrying(work, context);

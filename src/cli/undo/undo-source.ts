@@ -3,7 +3,7 @@
 import { advice, again } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
-import { importInstead } from '../../core/tools/archive/index.js';
+import { formatTime, importInstead } from '../../core/tools/archive/index.js';
 import { narrow, type ImportData } from '../../core/tools/import/index.js';
 import {
   choosePast,
@@ -17,6 +17,7 @@ import {
   type State,
   type UndoTarget,
 } from '../../core/tools/undo/index.js';
+import { typedTimeIn } from '../base/moment-flags.js';
 import { openState } from '../operations/import-sources.js';
 import { selectFrom } from '../operations/replace-command.js';
 import type { JsonObject } from '../terminal/output.js';
@@ -24,7 +25,7 @@ import { runStep } from '../terminal/progress.js';
 import { describeSkew } from '../views/render-ageing.js';
 import { noteMoment } from '../views/render-archive.js';
 import { chooseRecent } from './ask-flush.js';
-import { caution, flushToJson, noteTarget } from './render-flushes.js';
+import { flushToJson, noteTarget } from './render-flushes.js';
 import { openOwnArchive } from './undo-archive.js';
 import { accessOf, clusterTimeOf, needOf, type UndoContext } from './undo-context.js';
 
@@ -39,6 +40,7 @@ export interface UndoSource {
 
 export async function chooseTarget(context: UndoContext): Promise<UndoTarget> {
   const { moment, output, interruption } = context;
+  if (moment.kind === 'at') await rejectShiftedTime(moment.timeMs, context);
   interruption.begin();
   const past = await choosePast(needOf(context), sourcesOf(context))
     .catch((error: unknown) => {
@@ -51,6 +53,21 @@ export async function chooseTarget(context: UndoContext): Promise<UndoTarget> {
   return await runStep(output, 'searching for flushes', () =>
     targetAt(past, needOf(context), (text) => output.warn(text)),
   );
+}
+
+/** A time such as "10m ago" counts from this host's clock. Only the user can tell which clock is wrong. */
+async function rejectShiftedTime(timeMs: number, context: UndoContext): Promise<void> {
+  if (!typedTimeIn(context.argv)?.trim().endsWith(' ago')) return;
+  const leaderMs = await clusterTimeOf(context);
+  const skew = describeSkew(leaderMs);
+  if (skew === undefined) return;
+  const byLeader = again({ at: formatTime(timeMs + leaderMs - Date.now()) });
+  throw new OmnikvError('OMNIKV_USAGE', `${skew}, so --at is ambiguous; nothing was replaced`, {
+    suggestions: [
+      advice`By the leader's clock: ${byLeader}`,
+      advice`By this machine's clock: ${again({ at: formatTime(timeMs) })}`,
+    ],
+  });
 }
 
 /** Returns a past that has a flush, and all that has followed it up to its undo. */
@@ -76,7 +93,6 @@ export async function openUndoSource(
   } = context;
   const leaderMs = await clusterTimeOf(context);
   noteTarget(output, target, leaderMs);
-  if (context.moment.kind === 'at') warnOfSkew(leaderMs, context);
   const { past, flush, databases } = target;
   const source = await runStep(output, 'reading the earlier keys', () =>
     flush === undefined ? past.stateAt(context.moment) : stateBefore(past, flush),
@@ -109,11 +125,6 @@ export async function openUndoSource(
     state: source.stateMachine,
     answer: { ...answer, databases: data.scope.databases },
   };
-}
-
-function warnOfSkew(leaderMs: number, { output }: UndoContext): void {
-  const skew = describeSkew(leaderMs);
-  if (skew !== undefined) caution(output, `${skew}, which shifts a time such as "10m ago"`);
 }
 
 /** A flush leaves the other databases and all function libraries alone, and so does its undo. */

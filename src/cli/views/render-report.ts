@@ -3,6 +3,8 @@
  * JSON.
  */
 
+import type { OmnikvError } from '../../core/base/errors.js';
+import { AnsweredError } from '../terminal/answered-error.js';
 import { advice, omnikv, recoverNodes, renderAdvice } from '../../core/base/advice/index.js';
 import type {
   LocalCluster,
@@ -24,6 +26,7 @@ export function renderStart(
   output: Output,
   report: StartReport,
   more: () => JsonObject = () => ({}),
+  failure?: OmnikvError,
 ): void {
   for (const node of report.nodes) {
     if (node.outcome === 'started') {
@@ -31,7 +34,9 @@ export function renderStart(
     } else noteUntouched(output, node);
   }
   renderCluster(output, report);
-  output.success({ ...reportToJson(report), ...more() });
+  const answer = { ...reportToJson(report), ...more() };
+  if (failure !== undefined) throw new AnsweredError(failure, answer);
+  output.success(answer);
 }
 
 export function renderRecover(

@@ -10,7 +10,8 @@ import { command, onAnotherHost, prose, withoutFlag, type Line } from './command
  */
 const CAN_LOSE_DATA: readonly string[] = [
   ...['skip-unreadable', 'skip-unsupported', 'take-over', 'force', 'replace', 'discard'],
-  ...['allow-changes', 'at', 'before', 'clock', 'history', 'cluster', 'no-keep-jobs'],
+  ...['allow-changes', 'at', 'before', 'clock', 'history', 'cluster'],
+  ...['no-keep-jobs', 'skip-archive'],
 ];
 
 /** Several commands share some advice, and not all of them have the flag that it proposes. */

@@ -5,6 +5,9 @@
  * value has one `CLUSTER_ID:UNIX_MS` for each cluster, separated by commas, the latest first. A
  * second setting has their contacts, as a JSON object by cluster id. Release 0.6.0 wrote none
  * (`test/fixtures/level-7/node1`).
+ *
+ * A contact without authorities marks a cluster of which only the archive is continued (Y69). No node
+ * could believe its successor, so releases up to 0.10.0 retire none either.
  */
 
 import type { RedisData } from './redis/redis-data.js';
@@ -19,7 +22,10 @@ export interface Contact {
   readonly authorities: readonly string[];
   /** The addresses of the members. Empty if they are not known. */
   readonly addresses: readonly string[];
-  /** The length of its log in the restored data, if that came from this cluster. Since release 0.8.0. */
+  /**
+   * The length of its log in the restored data, if that came from this cluster. Since release 0.8.0.
+   * If only the archive is continued, this is its length in the data that the restore has moved aside.
+   */
   readonly sourceIdx?: number | undefined;
   /** The index at which the log of its successor begins. Since release 0.8.0. */
   readonly firstIdx?: number | undefined;
@@ -54,7 +60,19 @@ export function parsePredecessors(text: string, contactsText = ''): readonly Pre
   });
 }
 
+export function leavesOnlyArchive({ contact }: Predecessor): boolean {
+  return contact?.authorities.length === 0;
+}
+
 export function predecessorsOf(redis: RedisData): readonly Predecessor[] {
+  return listIn(redis).filter((each) => !leavesOnlyArchive(each));
+}
+
+export function archivePredecessorsOf(redis: RedisData): readonly Predecessor[] {
+  return listIn(redis).filter(leavesOnlyArchive);
+}
+
+function listIn(redis: RedisData): readonly Predecessor[] {
   return parsePredecessors(
     storedSetting(redis, PREDECESSORS_SETTING) ?? '',
     storedSetting(redis, CONTACTS_SETTING),

@@ -3,6 +3,7 @@
  * may be added but never removed. Ballots are formatted as human-readable strings.
  */
 
+import type { Predecessor } from '../kv/predecessors.js';
 import type { ReportedTraffic } from './client-traffic.js';
 import type { ReplacementStatus } from '../kv/redis/replacement.js';
 import type { Configuration } from '../../base/membership.js';
@@ -101,6 +102,8 @@ export interface NodeStatus {
   readonly authority?: AuthorityStatus | undefined;
   /** The ids of the clusters that a restore has replaced by this one. Absent if there are none. */
   readonly predecessors?: readonly string[] | undefined;
+  /** @internal The clusters whose archive this one may continue, although their nodes do not retire (Y69). */
+  readonly archivePredecessors?: readonly Predecessor[] | undefined;
   /** The predecessors whose nodes retire when they reach this node (N63). */
   readonly retires?: readonly string[] | undefined;
   /** What an operator should know about. */

@@ -72,6 +72,12 @@ export async function reachesQuorum(client: Client): Promise<boolean> {
   );
 }
 
+/** Like `reachesQuorum`, with a connection of its own. */
+export async function hasQuorum(cluster: ClusterLocation): Promise<boolean> {
+  const client = await connectToCluster(cluster).catch(() => undefined);
+  return client !== undefined && (await reachesQuorum(client).finally(() => client.close()));
+}
+
 /**
  * Runs `work`, and again for each successor. A restore keeps sessions but may lose their last writes,
  * so no client of the old cluster is used again (N49).

@@ -15,10 +15,10 @@ import { failureFileOf } from '../../io/config/run-file.js';
 import { nowMs, sleep } from '../../io/platform/node/real-time.js';
 import type { Logger } from '../../io/platform/ports/index.js';
 import type { NodeStatus } from '../../logic/wire/node-status.js';
+import { isCopy } from '../../management/cluster/archiver/archive-writer.js';
 import type { ArchiverProgress } from '../../management/cluster/directory/archiver-record.js';
 import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
 import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
-import { holdsCluster } from '../../management/cluster/discard-cluster.js';
 import { reachesQuorum } from '../../management/cluster/with-credential.js';
 import type { Client } from '../../runtime/client/index.js';
 import { archiveIdOf } from '../../tools/archive/archive-id.js';
@@ -119,7 +119,7 @@ export class ArchiveKeeper {
         signal: turn.signal,
         onEvent: (event) => this.#onEvent(event),
         onLeaseWait: () => this.#report({ state: 'standby' }),
-        onOpen: () => this.#report({ state: 'starting' }),
+        onOpen: () => this.#report({ state: 'starting', isOpen: true }),
         onAnchor: (sinceIdx) => this.#options.logger.info('members-anchored', { sinceIdx }),
         onEnd: (end, isComplete) => {
           if (isLastTurn) this.#atStop = { isComplete, end };
@@ -215,13 +215,9 @@ async function credentialsTextOf({
 }
 
 /** A copy has the cluster's id, so its log would become the latest history of the original's archive. */
-function rejectCopy(
-  { layout, fileSystem, clusterId }: Cluster,
-  { origin, location }: BackupConfig,
-): void {
-  if (origin === undefined || location.startsWith(`${layout.directory}/`)) return;
-  if (!holdsCluster(origin, clusterId) || fileSystem.status(origin)?.identity === layout.identity)
-    return;
+function rejectCopy(cluster: Cluster, config: BackupConfig): void {
+  if (!isCopy(cluster, config)) return;
+  const { origin, location } = config;
   const message = `this directory is a copy of ${origin}, whose archive is ${location}`;
   throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
     suggestions: [

@@ -2,13 +2,12 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import { errorIdOf, reasonOf } from '../../base/errors.js';
 import { LastReason } from '../../base/last-reason.js';
-import type { NodeStatus } from '../../logic/wire/node-status.js';
-import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { failureOf } from '../object-store/store.js';
 import { followCluster } from './follow-cluster.js';
+import { idsOf, mayContinue, readLineage } from './inherit-archive.js';
 import { keepOf } from './keep-record.js';
 import type { Pointer } from './model/names.js';
 import { mountGuardFor } from './mount-guard.js';
@@ -38,9 +37,15 @@ export async function continueArchive(cluster: ClusterLocation, given: Options):
       throw error;
     });
     if (foreign === undefined) return;
-    const predecessors = await persist(() => readPredecessors(cluster, options), options);
-    if (predecessors === undefined) return;
-    if (![own.clusterId, ...predecessors].includes(foreign.owner)) throw foreign;
+    const lineage = await persist(() => readLineage(cluster, options), options);
+    if (lineage === undefined) return;
+    const isHeir = await persist(
+      () => mayContinue(own.clusterId, lineage, foreign, options),
+      options,
+    );
+    if (signal.aborted) return;
+    if (isHeir !== true) throw foreign;
+    const predecessors = idsOf(lineage);
     inheritedKeepMs = keepOf(foreign.catalog);
     earlier = foreign.pointers.flatMap(({ clusterId, isBeside }) =>
       !isBeside && predecessors.includes(clusterId) ? clusterId : [],
@@ -99,9 +104,9 @@ async function hasOwnPlace(
   if (answer !== undefined) return answer;
   // Only a restored cluster must wait here, or it could begin a second archive in the location.
   // The archiver of any other cluster starts, and tells the nodes of the outage.
-  const predecessors = await persist(() => readPredecessors(cluster, options), options);
-  if (predecessors === undefined) return undefined;
-  return predecessors.length > 0 && (await persist(check, options));
+  const lineage = await persist(() => readLineage(cluster, options), options);
+  if (lineage === undefined) return undefined;
+  return idsOf(lineage).length > 0 && (await persist(check, options));
 }
 
 /** Stores the pointer again after a lifecycle rule has expired it, until the signal aborts. */
@@ -137,24 +142,6 @@ async function watchOutdated(
         options.onEvent({ kind: 'problem', message: reasonOf(error) });
     });
   } while (await sleep(pace.listMs, true, { signal }).catch(() => false));
-}
-
-export async function readPredecessors(
-  cluster: ClusterLocation,
-  { signal, onClusterError }: Partial<Pick<Options, 'signal' | 'onClusterError'>>,
-): Promise<readonly string[]> {
-  const client = await connectToCluster(cluster, { signal });
-  try {
-    const { json } = await client.send({ kind: 'status' });
-    const { isLoading, predecessors = [] } = JSON.parse(json) as NodeStatus;
-    if (!isLoading) return predecessors;
-    throw new OmnikvError('OMNIKV_UNREACHABLE', 'the node is still loading its data');
-  } catch (error) {
-    onClusterError?.(error);
-    throw error;
-  } finally {
-    client.close();
-  }
 }
 
 /** Waits out an outage of the cluster or the store. Resolves to undefined if the signal aborts. */

@@ -149,16 +149,32 @@ export async function runArchiver(
   for (const calls of [clusterCalls, storeCalls]) calls.abort();
   await Promise.all(others);
   if (assertions.last !== undefined) throw assertions.last;
-  if (isLate && options.signal.aborted && failed.signal.aborted) {
-    throw new OmnikvError(
-      'OMNIKV_IO',
-      `${store.location} did not accept the last entries in time`,
-      {
-        suggestions: ['Run the same command again, which fetches them from the nodes.'],
-      },
-    );
-  }
+  if (isLate && options.signal.aborted && failed.signal.aborted)
+    throw storedTooLate(store.location);
   failed.signal.throwIfAborted();
+}
+
+function storedTooLate(location: string): OmnikvError {
+  return new OmnikvError('OMNIKV_IO', `${location} did not accept the last entries in time`, {
+    suggestions: ['Run the same command again, which fetches them from the nodes.'],
+  });
+}
+
+/** Throws OMNIKV_DATA_IN_USE if an archiver holds the lease on the place. It waits out that of a killed one. */
+export async function requireNoWriter(
+  location: string,
+  { key, signal, mountGuard, onEvent, pace = PACE }: FollowOptions,
+): Promise<void> {
+  const store = await openStore(location, { retryMs: STORE_RETRY_MS });
+  const catalog = new Catalog(archiveStoreOf(withKey(store, key), signal));
+  const quietly = { onEvent, onLeaseWait: () => undefined, isAppendOnly: true };
+  if (store.kind === 'bucket') await runTask(catalog.refresh());
+  const lease =
+    store.kind === 'bucket'
+      ? new BucketLease({ ...quietly, catalog, pace, host: realHost(signal) })
+      : directoryLock(store.location, mountGuard);
+  await runTask(lease.hold());
+  await runTask(lease.release());
 }
 
 async function openArchiveStore({ location, onEvent, mountGuard }: FollowOptions) {

@@ -7,7 +7,7 @@ import type { Cluster } from '../../management/cluster/directory/find-cluster.js
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
 import { failureOf, readAll, StoreError } from '../object-store/store.js';
 import { checkBackup, setVariables } from './backup-access.js';
-import { readPredecessors } from './continue-archive.js';
+import { idsOf, isArchiveOf, readLineage } from './inherit-archive.js';
 import { pointersIn } from './model/names.js';
 import type { ArchiveStore } from './model/ports.js';
 import { mountGuardFor } from './mount-guard.js';
@@ -85,8 +85,10 @@ async function tryReading(
   const pointers = pointersIn(catalog.otherNames);
   const owner = catalog.clusterId ?? pointers[0]?.clusterId;
   if (owner === undefined || owner === cluster.clusterId) return owner;
-  if ((await readPredecessors(cluster, {})).includes(owner)) return owner;
-  throw new ForeignArchiveError(catalog, owner, cluster.clusterId);
+  const foreign = new ForeignArchiveError(catalog, owner, cluster.clusterId);
+  // The archiver itself checks that the earlier cluster no longer writes.
+  if (isArchiveOf(foreign, idsOf(await readLineage(cluster, {})))) return owner;
+  throw foreign;
 }
 
 function withProgress(store: ArchiveStore, onProgress: () => void): ArchiveStore {

@@ -4,7 +4,8 @@
  * A trial restore must never stop the real cluster. A restore therefore replaces a cluster only if
  * it keeps the authority, and the operator has either named that cluster with `--replace-cluster`
  * or is giving up the directory of one of its members (D47). A rescue also replaces a cluster that has
- * no authority. No node can meet such a cluster, but its archive is continued (Y37).
+ * no authority. No node can meet such a cluster, but its archive is continued (Y37). A restore over the
+ * data of an archive's writer takes over only that archive (Y69).
  */
 
 import { advice, again } from '../../base/advice/index.js';
@@ -19,6 +20,7 @@ import { trustedIn, type AuthorityState } from '../../logic/kv/model/authority.j
 import { SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.js';
 import {
   CONTACTS_SETTING,
+  leavesOnlyArchive,
   parsePredecessors,
   PREDECESSORS_SETTING,
   type Contact,
@@ -26,6 +28,8 @@ import {
 } from '../../logic/kv/predecessors.js';
 import { piecesOf } from '../../logic/kv/redis/snapshot-parts.js';
 import type { SnapshotPart } from '../../logic/wire/snapshot-codec.js';
+import type { ArchiveRole } from '../../management/cluster/archiver/archive-writer.js';
+import { readNodes } from './node-source.js';
 import { readSnapshot } from './read-snapshot.js';
 import type { StateSource } from './state-source.js';
 
@@ -40,6 +44,8 @@ export interface ReplacementOptions {
   readonly replacesSource?: boolean | undefined;
   /** From the latest state of the source's cluster, if that is later than the source. */
   readonly latestAuthority?: AuthorityState | undefined;
+  /** What the cluster in `directory` is to the archive of its settings, if it has any. */
+  readonly archiveRole?: ArchiveRole | undefined;
 }
 
 interface Lineage {
@@ -56,7 +62,9 @@ export function findPredecessors(
   const { source, directory, mode, authority, replacesSource } = options;
   const replaced = [
     replacesSource === true ? lineageIn(source.parts()) : undefined,
-    mode === 'replace' && authority ? lineageOfMember(directory, authority) : undefined,
+    mode === 'replace' && authority && options.archiveRole !== 'copy'
+      ? lineageOfMember(directory, authority)
+      : undefined,
   ].filter((lineage) => lineage !== undefined);
   const all = [
     ...replaced.map(({ clusterId }) => ({
@@ -66,6 +74,38 @@ export function findPredecessors(
     })),
     ...replaced.flatMap(({ predecessors }) => predecessors),
   ];
+  return distinct(all);
+}
+
+/**
+ * Returns the clusters whose archive the new one may continue, the latest first. A cluster that has not
+ * used the archive yet passes on the claim that it has got from its own restore.
+ */
+export async function findArchivePredecessors(
+  { directory, mode, archiveRole }: ReplacementOptions,
+  nowMs: number,
+): Promise<readonly Predecessor[]> {
+  if (mode !== 'replace' || (archiveRole !== 'writer' && archiveRole !== 'unused')) return [];
+  const layout = new ClusterLayout({ directory, fileSystem });
+  const lineage = lineageOfDirectory(layout);
+  if (lineage === undefined) return [];
+  const contact = { authorities: [], addresses: [] };
+  const earlier = lineage.predecessors.map((each) =>
+    leavesOnlyArchive(each) ? each : { ...each, contact },
+  );
+  if (archiveRole === 'unused') return earlier;
+  // Damage is a common reason for a restore, and leaves the length unknown.
+  const nodes = await readNodes([layout.dataDirectory]).catch(ignoreUnreadable);
+  const sourceIdx = nodes && Math.max(...nodes.map(({ state }) => state.acceptedIdx));
+  const { clusterId } = lineage;
+  return [
+    { clusterId, replacedAtMs: Math.floor(nowMs), contact: { ...contact, sourceIdx } },
+    ...earlier,
+  ];
+}
+
+/** Keeps the first entry of each cluster. */
+export function distinct(all: readonly Predecessor[]): readonly Predecessor[] {
   return all
     .filter(({ clusterId }, at) => all.findIndex((each) => each.clusterId === clusterId) === at)
     .slice(0, MAX_PREDECESSORS);
@@ -154,6 +194,10 @@ function lineageOfMember(directory: string, authority: Authority): Lineage | und
   const layout = new ClusterLayout({ directory, fileSystem });
   if (unlessUnreadable(() => readAuthority(layout))?.certificate !== authority.certificate)
     return undefined;
+  return lineageOfDirectory(layout);
+}
+
+function lineageOfDirectory(layout: ClusterLayout): Lineage | undefined {
   for (const pid of unlessUnreadable(() => layout.pids()) ?? []) {
     const path = layout.nodeDataDirectory(pid);
     const clusterId = unlessUnreadable(() => readIdentity({ fileSystem, path }))?.clusterId;
@@ -180,8 +224,13 @@ function unlessUnreadable<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
-    if (errorIdOf(error) === undefined && !(error instanceof Error && 'syscall' in error))
-      throw error;
+    ignoreUnreadable(error);
     return undefined;
   }
+}
+
+function ignoreUnreadable(error: unknown): undefined {
+  if (errorIdOf(error) === undefined && !(error instanceof Error && 'syscall' in error))
+    throw error;
+  return undefined;
 }

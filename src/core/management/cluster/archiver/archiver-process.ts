@@ -54,18 +54,23 @@ export async function restartArchiver(
   return await awaitReplacement(cluster, ARCHIVER, options.timeoutMs);
 }
 
-/** Waits until the archiver has caught up, stands by or has a problem, or until the time is over. */
+/**
+ * Waits until the archiver has caught up, stands by or has a problem, or until the time is over. One that
+ * has yet to open its archive gets `openMs`, if that is longer.
+ */
 export async function awaitArchiver(
   cluster: PlacedCluster,
   timeoutMs: number,
+  openMs = 0,
 ): Promise<ArchiverRecord> {
-  for (const untilMs = nowMs() + timeoutMs; ;) {
+  for (const sinceMs = nowMs(); ;) {
     const record = await findArchiver(cluster);
     if (record === undefined)
       throw new OmnikvError('OMNIKV_IO', 'the archiver has exited', {
         suggestions: [omnikv`logs backup`],
       });
-    if (!isPending(record) || nowMs() >= untilMs) return record;
+    const limitMs = record.isOpen === true ? timeoutMs : Math.max(timeoutMs, openMs);
+    if (!isPending(record) || nowMs() - sinceMs >= limitMs) return record;
     await sleep(POLL_MS);
   }
 }

@@ -16,8 +16,13 @@ const STALE_RENEWALS = 2.5;
 /** Old numbers are deleted in batches of this size, because a copy may report each vanished file. */
 const KEPT_COUNT = 30;
 
+type LeaseContext = Pick<
+  Context,
+  'catalog' | 'host' | 'pace' | 'isAppendOnly' | 'onEvent' | 'onLeaseWait'
+>;
+
 export class BucketLease implements Lease {
-  readonly #context: Context;
+  readonly #context: LeaseContext;
   readonly #id: string;
   /** The last number that this writer has put, or has waited out. */
   #number: number | undefined;
@@ -25,7 +30,7 @@ export class BucketLease implements Lease {
   /** The next number to delete. */
   #oldest: number | undefined;
 
-  constructor(context: Context) {
+  constructor(context: LeaseContext) {
     this.#context = context;
     this.#id = context.host.randomId();
   }

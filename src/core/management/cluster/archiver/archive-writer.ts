@@ -1,0 +1,48 @@
+/** Tells from a directory's own files whether it writes the archive of its settings. Nothing here touches that archive (Y64). */
+
+import { hostname } from 'node:os';
+import { isAbsolute, join } from 'node:path';
+
+import type { BackupConfig } from '../../../io/config/backup-config.js';
+import {
+  BACKUPS_FILE,
+  readBackupsFile,
+  type StoredArchive,
+} from '../../../io/config/backups-file.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { holdsCluster } from '../discard-cluster.js';
+
+/** `unused` means that no archiver has reported the configured archive to this cluster. */
+export type ArchiveRole = 'writer' | 'unused' | 'copy' | 'otherHost';
+
+export function archiveRoleOf(cluster: Cluster, config: BackupConfig): ArchiveRole {
+  if (isCopy(cluster, config)) return 'copy';
+  const reports = reportsOf(cluster, config.location);
+  const last = reports.toSorted((a, b) => a.reportedAtMs - b.reportedAtMs).at(-1);
+  if (last === undefined) return 'unused';
+  return last.location?.host === hostname() ? 'writer' : 'otherHost';
+}
+
+/** Whether the settings were written for another directory, which still holds this cluster. */
+export function isCopy(
+  { layout, fileSystem, clusterId }: Cluster,
+  { origin, location }: BackupConfig,
+): boolean {
+  if (origin === undefined || location.startsWith(`${layout.directory}/`)) return false;
+  return holdsCluster(origin, clusterId) && fileSystem.status(origin)?.identity !== layout.identity;
+}
+
+/** The last reports of all archivers that this directory's nodes have saved. */
+export function savedReportsOf({ layout, fileSystem, pids }: Cluster): StoredArchive[] {
+  return pids
+    .map((pid) => join(layout.nodeDataDirectory(pid), BACKUPS_FILE))
+    .flatMap((path) => readBackupsFile(fileSystem, path).archives);
+}
+
+/** The saved reports about the archive at `own`. The same path on another host is another directory. */
+export function reportsOf(cluster: Cluster, own: string): StoredArchive[] {
+  const paths = [own, `${own}/${cluster.clusterId}`];
+  return savedReportsOf(cluster)
+    .filter(({ location }) => location !== undefined && paths.includes(location.path))
+    .filter(({ location }) => !isAbsolute(own) || location?.host === hostname());
+}

@@ -1,0 +1,108 @@
+/** Decides whether a restored cluster may continue the archive of another cluster (Y37, Y69). */
+
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import type { Predecessor } from '../../logic/kv/predecessors.js';
+import type { NodeStatus } from '../../logic/wire/node-status.js';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
+import { openStore } from '../object-store/index.js';
+import { requireNoWriter, type FollowOptions } from './follow-cluster.js';
+import { pointersIn } from './model/names.js';
+import { Catalog } from './read/catalog.js';
+import { archiveStoreOf, runTask } from './real-store.js';
+import { placeBelow } from './successor-places.js';
+import type { ForeignArchiveError } from './write/archiver.js';
+
+/** The leader's clock dates an archive, and another host's may have dated the restore. */
+const CLOCK_TOLERANCE_MS = 2_000;
+const STORE_RETRY_MS = 5_000;
+
+export interface Lineage {
+  /** The clusters that this one supersedes. */
+  readonly replacedIds: readonly string[];
+  /** The clusters of which it continues only the archive. */
+  readonly archived: readonly Predecessor[];
+}
+
+export async function readLineage(
+  cluster: ClusterLocation,
+  { signal, onClusterError }: Partial<Pick<FollowOptions, 'signal' | 'onClusterError'>>,
+): Promise<Lineage> {
+  const client = await connectToCluster(cluster, { signal });
+  try {
+    const { json } = await client.send({ kind: 'status' });
+    const {
+      isLoading,
+      predecessors = [],
+      archivePredecessors = [],
+    } = JSON.parse(json) as NodeStatus;
+    if (!isLoading) return { replacedIds: predecessors, archived: archivePredecessors };
+    throw new OmnikvError('OMNIKV_UNREACHABLE', 'the node is still loading its data');
+  } catch (error) {
+    onClusterError?.(error);
+    throw error;
+  } finally {
+    client.close();
+  }
+}
+
+export function idsOf({ replacedIds, archived }: Lineage): string[] {
+  return [...replacedIds, ...archived.map(({ clusterId }) => clusterId)];
+}
+
+/** Whether one of the clusters has begun the archive, or has continued it. */
+export function isArchiveOf(
+  { owner, pointers }: ForeignArchiveError,
+  clusterIds: readonly string[],
+): boolean {
+  return [owner, ...pointers.map(({ clusterId }) => clusterId)].some((id) =>
+    clusterIds.includes(id),
+  );
+}
+
+export async function mayContinue(
+  clusterId: string,
+  lineage: Lineage,
+  foreign: ForeignArchiveError,
+  options: FollowOptions,
+): Promise<boolean> {
+  if (isArchiveOf(foreign, [clusterId, ...lineage.replacedIds])) return true;
+  // A pointer beside the location says that another cluster has taken the archive over.
+  if (!isArchiveOf(foreign, idsOf(lineage)) || foreign.pointers.some(({ isBeside }) => isBeside))
+    return false;
+  for (const [writerId, catalog] of await latestPlaces(foreign, options)) {
+    const writer = lineage.archived.find((each) => each.clusterId === writerId);
+    if (writer === undefined || hasOutlived(catalog, writer)) return false;
+    try {
+      await requireNoWriter(catalog.store.location, options);
+    } catch (error) {
+      if (errorIdOf(error) !== 'OMNIKV_DATA_IN_USE') throw error;
+      return false;
+    }
+  }
+  return true;
+}
+
+/** The places that no later cluster continues, by the id of their cluster. */
+async function latestPlaces(
+  { owner, pointers, catalog: root }: ForeignArchiveError,
+  { location, signal }: FollowOptions,
+): Promise<Map<string, Catalog>> {
+  const places = new Map(pointers.length === 0 ? [[owner, root]] : []);
+  for (const { clusterId } of pointers) {
+    const store = await openStore(placeBelow(location, clusterId), { retryMs: STORE_RETRY_MS });
+    const catalog = new Catalog(archiveStoreOf(store, signal));
+    await runTask(catalog.refresh());
+    if (pointersIn(catalog.otherNames).length === 0) places.set(clusterId, catalog);
+  }
+  return places;
+}
+
+/** Whether the cluster went on after the data that the restore has replaced, which was therefore a copy. */
+function hasOutlived({ contents }: Catalog, { replacedAtMs, contact }: Predecessor): boolean {
+  const last = contents.logs.at(-1);
+  if (last === undefined) return false;
+  return (
+    last.endIdx > (contact?.sourceIdx ?? Infinity) || last.toMs > replacedAtMs + CLOCK_TOLERANCE_MS
+  );
+}
