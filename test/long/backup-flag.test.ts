@@ -170,3 +170,12 @@ it('a writer without a quorum gives up its turn, and goes on after the others ar
   expect(await cluster.json('rescue', '--yes')).toMatchObject({ outcome: 'abandoned' });
   await expectArchived(cluster, PLACE);
 });
+
+it('a restore over the writer inherits no archive while the other members serve (Y69)', async () => {
+  const [writer] = await startHosts(3);
+  await writer!.cluster.ok('backup', '../file');
+  await writer!.node.stop('SIGTERM');
+  const restore = ['restore', '../file', '--force', '--nodes', '1'];
+  expect((await writer!.cluster.run(restore)).stderr).toContain('the new cluster has no backup');
+  expect((await writer!.cluster.json('start')).error?.code).toBe('OMNIKV_PARTLY_DONE');
+});
