@@ -80,7 +80,6 @@ it('a running source is saved or stopped, and not the new cluster', async () => 
 });
 
 it.each([
-  ['a data directory as the file', ['old one/data', '--from', 'stale'], /--from/, 'newest'],
   ['a backup as --from', ['--from', 'a $backup'], /to read a backup/, 'saved'],
   ['a node without its newer archive', ['--from', 'stale'], /newer of the two/, 'archived'],
 ])('%s is corrected', async (_, words, line, note) => {
@@ -88,8 +87,12 @@ it.each([
   await expectNote(note);
 });
 
-it("a node's file is replaced by its directory", async () => {
-  await follow(await restore('old one/data/node1/IDENTITY'), /--from/);
+it.each([
+  ['a data directory', ['old one/data', '--from', 'stale']],
+  ["a node's file", ['old one/data/node1/IDENTITY']],
+])('%s in place of the file moves to --from, which then asks for the archive', async (_, words) => {
+  const corrected = await cluster.run(printedIn(await restore(...words), /--from/));
+  await follow(corrected, /newer of the two/);
   await expectNote('newest');
 });
 
