@@ -35,7 +35,8 @@ function newWorld(): ArchivedWorld {
 }
 
 function filesOf(directory: string): Record<string, Buffer> {
-  const names = readdirSync(directory).filter((name) => name !== 'writer.lock');
+  // Only the name of the retention's record counts.
+  const names = readdirSync(directory).filter((name) => !/^(?:writer\.lock$|\.keep-)/.test(name));
   return Object.fromEntries(names.map((name) => [name, readFileSync(join(directory, name))]));
 }
 

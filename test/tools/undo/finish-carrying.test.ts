@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { Interruption } from '../../../src/cli/terminal/interruption.js';
 import { Output } from '../../../src/cli/terminal/output.js';
-import { finishCarrying } from '../../../src/cli/undo/carry-command.js';
+import { findNewerJobs, finishCarrying } from '../../../src/cli/undo/carry-command.js';
 import { OmnikvError } from '../../../src/core/base/errors.js';
 import { HIGHEST_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
 import type { Past, State } from '../../../src/core/tools/undo/index.js';
@@ -65,7 +65,11 @@ function undone(restored: string[][], newer: string[][]) {
     redis,
     save,
     savedIds,
-    finish: () => finishCarrying(past as Past, UNDO, context as never),
+    finish: async () =>
+      await finishCarrying(
+        await findNewerJobs(past as Past, UNDO, context as never),
+        context as never,
+      ),
   };
 }
 
