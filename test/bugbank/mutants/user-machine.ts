@@ -3,6 +3,8 @@
 import assert from 'node:assert/strict';
 
 import type * as Rule from '../../../src/core/runtime/embedded/admission-rule.js';
+import type * as Confirm from '../../../src/core/runtime/embedded/confirm-cluster.js';
+import type * as Contact from '../../../src/core/runtime/embedded/node-contact.js';
 import type * as Check from '../../../src/core/tools/simulator/invariants/machine-check.js';
 import type { Mutant } from '../mutant.js';
 
@@ -67,6 +69,76 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
       const own = { machineName: 'bank/1', dirId: 'new', pids: [1, 2] };
       const peer = { ...own, dirId: 'b', founders: { 1: 'old', 2: 'b' } };
       assert.throws(() => decideAdmission(1, own, new Map([[2, peer]])), /has lost its data/);
+    },
+  },
+  {
+    id: 1670,
+    title: "two nodes on another shard's directories confirm each other beside a healthy node",
+    takenFrom: 'rule F12',
+    edits: [
+      {
+        file: 'src/core/runtime/embedded/confirm-cluster.ts',
+        find: 'suspects.every(({ isStarting }) => isStarting)',
+        replace: 'true',
+      },
+    ],
+    unseenBySimulator: 'the simulator has one cluster',
+    async kill(load) {
+      const { examinePeers } = await load<typeof Confirm>(
+        'src/core/runtime/embedded/confirm-cluster.ts',
+      );
+      const stray = { dirId: 'b', pids: [1, 2, 3], founders: { 1: 'a', 2: 'b', 3: 'c' } };
+      const healthy = { ...stray, founders: { 1: 'x', 2: 'y', 3: 'z' } };
+      const answers = new Map([
+        [1, healthy],
+        [3, stray],
+      ]);
+      const settings = { directory: 'b/2', machineName: 'bank/1' };
+      assert.throws(() => examinePeers(settings, stray, answers, 2), /another cluster/);
+    },
+  },
+  {
+    id: 1671,
+    title: 'nodes with different backups found one cluster',
+    takenFrom: 'rule F13',
+    edits: [
+      {
+        file: 'src/core/runtime/embedded/admission-rule.ts',
+        find: 'answer.sourceId !== own.sourceId',
+        replace: 'false',
+      },
+    ],
+    unseenBySimulator: "the simulator does not restore a user's machine",
+    async kill(load) {
+      const { decideAdmission } = await load<typeof Rule>(
+        'src/core/runtime/embedded/admission-rule.ts',
+      );
+      const own = { machineName: 'bank/1', dirId: 'a', pids: [1, 2], sourceId: 'monday' };
+      const peer = { ...own, dirId: 'b', sourceId: 'tuesday' };
+      assert.equal(decideAdmission(1, own, new Map([[2, peer]])).kind, 'wait');
+    },
+  },
+  {
+    id: 1672,
+    title: 'a restored cluster has the handshake id of the old one',
+    takenFrom: 'rule F13',
+    edits: [
+      {
+        file: 'src/core/runtime/embedded/node-contact.ts',
+        find: 'if (origin === undefined) return settings;',
+        replace: 'if (true) return settings;',
+      },
+    ],
+    unseenBySimulator: 'the simulator has no handshakes',
+    async kill(load) {
+      const { handshakeOf } = await load<typeof Contact>(
+        'src/core/runtime/embedded/node-contact.ts',
+      );
+      const old = { clusterId: '0'.repeat(32), credentials: undefined };
+      const origin = { sourceId: 'monday', atMs: 1, countsDowntime: true };
+      const { clusterId } = handshakeOf(old, { founders: { 1: 'a', 2: 'b' }, peers: [2], origin });
+      // Nodes of all releases must derive this same id.
+      assert.equal(clusterId, '0aabc25d8e3dcebc63d122b53f554cf2');
     },
   },
 ];

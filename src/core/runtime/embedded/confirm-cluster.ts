@@ -44,7 +44,7 @@ export async function confirmCluster(
   await whileTellingStatus(settings, { status: starting, startup }, async () => {
     for (let confirmedAtMs = Infinity; ;) {
       const peers = findPeers();
-      const { isConfirmed, suspect } = examine(settings, status(), answers, peers.length);
+      const { isConfirmed, suspect } = examinePeers(settings, status(), answers, peers.length);
       const nowMs = nodeClock.nowMs();
       if (isConfirmed || isAlone) confirmedAtMs = Math.min(confirmedAtMs, nowMs);
       const waitMs = peers.every((peer) => answers.has(peer)) ? 0 : SILENT_PEER_MS;
@@ -63,8 +63,8 @@ export async function confirmCluster(
  * Throws if this node is the stray one. `suspect` is a node of another cluster that could connect
  * to this one, and is starting too. The node that is in the minority then gives up.
  */
-function examine(
-  { directory, machineName }: EmbeddedSettings,
+export function examinePeers(
+  { directory, machineName }: Pick<EmbeddedSettings, 'directory' | 'machineName'>,
   own: MachineStatus,
   answers: ReadonlyMap<number, MachineStatus | OmnikvError>,
   peerCount: number,
