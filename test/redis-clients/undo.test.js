@@ -115,7 +115,7 @@ it(
     // Without a terminal, the command waits for the flush, and prints the command that undoes it.
     const { error } = await cluster.json('undo', ARCHIVE, ...KEY);
     expect(error.code, error.message).toBe('OMNIKV_USAGE');
-    const undo = wordsOf(error.suggestions[0].replace(' --json', ''));
+    const undo = [...wordsOf(error.suggestions[0].replace(' --json', '')), '--no-keep-jobs'];
 
     const staged = await holdAt(cluster, 'going back in', undo);
     await Promise.all([staged.kill(), killLeader()]);

@@ -3,13 +3,7 @@
  * from its nodes, and changes the exit status only of `start`, and of a command that names the backup (Y64).
  */
 
-import {
-  advice,
-  launch as launching,
-  omnikv,
-  startNodes,
-  type Advice,
-} from '../../core/base/advice/index.js';
+import { advice, launch, omnikv, startNodes, type Advice } from '../../core/base/advice/index.js';
 import { adviceOf, OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import type { BackupConfig } from '../../core/io/config/backup-config.js';
@@ -55,7 +49,7 @@ const OPEN_MS = 15_000;
 
 const CHECKING = "checking the backup's settings";
 
-const OWN_ARCHIVE = advice`To give this cluster an archive of its own: ${launching(omnikv`start --backup PLACE`)}`;
+const OWN_ARCHIVE = advice`To give this cluster an archive of its own: ${launch(omnikv`start --backup PLACE`)}`;
 const NO_ARCHIVE = advice`To run without a backup: ${omnikv`backup --no-archive`}`;
 
 const STATES: Readonly<Record<StartedArchiver['state'], string>> = {
@@ -77,7 +71,7 @@ export async function ensureArchiver(
   try {
     const started = await (flags
       ? turnOn(output, cluster, flags, start)
-      : launch(output, cluster, start));
+      : startAndAwait(output, cluster, start));
     const location = (await configuredLocation(cluster)) ?? null;
     return () => render(output, started, location);
   } catch (error) {
@@ -105,7 +99,7 @@ async function turnOn(
     prepareBackup(output, cluster, flags, running),
   );
   const isChanged = await change.apply();
-  const started = await launch(output, cluster, { ...start, isRestart: isChanged }).catch(
+  const started = await startAndAwait(output, cluster, { ...start, isRestart: isChanged }).catch(
     async (error: unknown) => {
       if (!isChanged) throw error;
       change.revert();
@@ -131,7 +125,7 @@ async function turnOn(
   return started;
 }
 
-async function launch(
+async function startAndAwait(
   output: Output,
   cluster: Cluster,
   start: ArchiverStart,
