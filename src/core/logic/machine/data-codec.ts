@@ -73,22 +73,6 @@ export function decodeData(text: string): unknown {
   return text.includes('{"$":') ? revive(parsed, []) : parsed;
 }
 
-/** Returns a second copy of what `decodeData` has just made of `text`. That is faster than parsing it again. */
-export function copyDecoded(value: unknown, text: string): unknown {
-  if (typeof value !== 'object') return value;
-  return text.includes('{"$":') ? decodeData(text) : copyParsed(value);
-}
-
-function copyParsed(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map(copyParsed);
-  const copy: Record<string, unknown> = { ...value };
-  for (const key of Object.keys(copy)) {
-    if (typeof copy[key] === 'object') copy[key] = copyParsed(copy[key]);
-  }
-  return copy;
-}
-
 /**
  * The name of an object's class, or `Dictionary` if it has no prototype. Names are compared instead
  * of prototypes, because test runners such as Jest have their own copies of the built-in classes.

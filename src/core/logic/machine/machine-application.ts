@@ -21,6 +21,7 @@ import { CheckRecorder } from './check-recorder.js';
 import { MachineCode, type Lineage } from './machine-code.js';
 import { MachineState } from './machine-state.js';
 import type { AnyMachine } from './machine.js';
+import { ParsedCommands } from './parsed-commands.js';
 import { Repeater, type RepeatedAttempt } from './repeater.js';
 import { savedChecksum } from './saved-checksum.js';
 import { Verifier } from './verifier.js';
@@ -42,6 +43,7 @@ export class MachineApplication implements DryRunApplication {
   readonly #machine: AnyMachine;
   readonly #code: MachineCode;
   readonly #verifier: Verifier;
+  readonly #commands: ParsedCommands;
   /** The state from which this one was copied, if this is a dry run. */
   readonly #original: MachineState | undefined;
   #state: MachineState;
@@ -58,7 +60,9 @@ export class MachineApplication implements DryRunApplication {
     this.machineName = machine.name;
     this.#machine = machine;
     this.#original = original?.state;
-    const state = (this.#state = new MachineState(machine, this.#original?.checkpoint()));
+    this.#commands = original === undefined ? new ParsedCommands() : original.#commands;
+    const decode = original === undefined ? this.#commands.take : this.#commands.copy;
+    const state = (this.#state = new MachineState(machine, this.#original?.checkpoint(), decode));
     this.#code = original === undefined ? new MachineCode(machine, state) : original.#code;
     this.#lineage = original === undefined ? this.#code.lineage : original.#lineage;
     this.#verifier = new Verifier(machine, this.#code);
@@ -185,7 +189,11 @@ export class MachineApplication implements DryRunApplication {
     const { wallMs, joined, ...lineage } = JSON.parse(bytes.toString('utf8', 0, lineEnd)) as Header;
     this.#wallMs = wallMs;
     this.#joined = new Map(joined.map((node) => [node.pid, node]));
-    this.#state = new MachineState(this.#machine, bytes.toString('utf8', lineEnd + 1));
+    this.#state = new MachineState(
+      this.#machine,
+      bytes.toString('utf8', lineEnd + 1),
+      this.#commands.take,
+    );
     this.#lineage = this.#code.adopt(this.#state, lineage);
     this.#verifier.awaitsComparison = false;
   }

@@ -20,9 +20,10 @@ import { OmnikvError, reasonOf } from '../../base/errors.js';
 import { escapeControls } from '../../base/text.js';
 import { MAX_MACHINE_MESSAGE_LENGTH, checkMachineData } from '../kv/operations/machine.js';
 import type { OperationReply } from '../kv/operations/replies.js';
-import { copyDecoded, decodeData, encodeData, type Purpose } from './data-codec.js';
+import { decodeData, encodeData, type Purpose } from './data-codec.js';
 import type { AnyMachine, ApplyContext } from './machine.js';
 import { NotData } from './not-data.js';
+import type { DecodeCommand } from './parsed-commands.js';
 import { WriteProbe } from './write-probe.js';
 
 export type Outcome = Extract<OperationReply, { kind: 'applied' | 'threw' }>;
@@ -45,6 +46,7 @@ const CHARACTERS_PER_PROBE_READ = 8;
 
 export class MachineState {
   readonly #machine: AnyMachine;
+  readonly #decodeCommand: DecodeCommand;
   #state: object;
   #checkpoint: string;
   /** The index of the last command that this object has put into its checkpoint. */
@@ -65,13 +67,11 @@ export class MachineState {
    */
   #probeCredit = 0;
   #lastResult: unknown;
-  #runsTwice = false;
-  /** An untouched copy of the last decoded command, for its second run. */
-  #spare: { readonly command: string; readonly value: unknown } | undefined;
 
   /** Starts from an encoded state, or else from the initial one. Throws `OMNIKV_INVALID_MACHINE`. */
-  constructor(machine: AnyMachine, encoded?: string) {
+  constructor(machine: AnyMachine, encoded?: string, decodeCommand: DecodeCommand = decodeData) {
     this.#machine = machine;
+    this.#decodeCommand = decodeCommand;
     this.#checkpoint =
       encoded ??
       this.#encode(
@@ -239,21 +239,11 @@ export class MachineState {
 
   #call(state: object, command: string, { index, nowMs, wallMs }: ApplyContext): unknown {
     // `apply` may keep or change its arguments, so it never gets the journal's own context.
-    return this.#machine.apply(state, this.#decodeCommand(command), { index, nowMs, wallMs });
-  }
-
-  /** Says that most commands will run twice in a row, so that parsing them once is enough. */
-  expectRepetitions(): void {
-    this.#runsTwice = true;
-  }
-
-  #decodeCommand(command: string): unknown {
-    const spare = this.#spare;
-    this.#spare = undefined;
-    if (spare?.command === command) return spare.value;
-    const value = decodeData(command);
-    if (this.#runsTwice) this.#spare = { command, value: copyDecoded(value, command) };
-    return value;
+    return this.#machine.apply(state, this.#decodeCommand(command, index), {
+      index,
+      nowMs,
+      wallMs,
+    });
   }
 
   /** Undoes what a command has changed before it threw. Throws `OMNIKV_INVALID_MACHINE`. */

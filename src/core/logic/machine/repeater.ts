@@ -62,7 +62,6 @@ export class Repeater {
   constructor(machine: AnyMachine, state: MachineState) {
     this.#machine = machine;
     this.#state = state;
-    state.expectRepetitions();
     this.#twin = state.restore(state.checkpoint());
   }
 
