@@ -41,7 +41,10 @@ it.skipIf(!canMount).each(['the archive', 'the archive and its key'])(
     killMount(share);
 
     await paste(cluster, 'redis-cli -s run/redis.sock flushall');
-    const words = printedIn(await cluster.run(['undo']), /--yes/);
+    // Without the key, the undo saves the replaced keys only as plain data, and only on request.
+    const asked =
+      key.length === 0 ? ['undo'] : printedIn(await cluster.run(['undo']), /--no-encrypt/);
+    const words = printedIn(await cluster.run(asked), /--yes/);
     // With --json, the undo prefers the archive.
     expect(JSON.parse(await cluster.ok(...words, '--json'))).toMatchObject({ source: 'nodes' });
 

@@ -24,7 +24,8 @@ import {
   readIfThere,
   writeFileAtomically,
 } from '../../management/cluster/directory/cluster-files.js';
-import { discardCluster, holdsCluster } from '../../management/cluster/discard-cluster.js';
+import { holdsCluster } from '../../management/cluster/directory/find-cluster.js';
+import { discardCluster } from '../../management/cluster/discard-cluster.js';
 import {
   findCluster,
   findGateway,

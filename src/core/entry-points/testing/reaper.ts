@@ -4,7 +4,8 @@
  * run. With a cluster's id as the second argument, it kills only that cluster, and keeps the files.
  */
 
-import { discardCluster, holdsCluster } from '../../management/cluster/discard-cluster.js';
+import { holdsCluster } from '../../management/cluster/directory/find-cluster.js';
+import { discardCluster } from '../../management/cluster/discard-cluster.js';
 import { isTestDirectory } from './test-directory.js';
 
 const [, , directory = '', keptId = ''] = process.argv;

@@ -9,7 +9,6 @@
 
 import { rmSync } from 'node:fs';
 
-import { readClusterConfig } from '../../io/config/cluster-config.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
 import { systemError } from '../../base/system-error.js';
@@ -18,16 +17,6 @@ import { findArchiver } from './directory/archiver-record.js';
 import { removeSocketDirectory } from './directory/socket-directory.js';
 import { killProcesses } from './processes/stop-nodes.js';
 import { findGateway } from './redis/gateway-record.js';
-
-/** False once the cluster has been removed or replaced. Any processes there then belong to another. */
-export function holdsCluster(directory: string, clusterId: string): boolean {
-  const path = new ClusterLayout({ directory, fileSystem }).clusterFile;
-  try {
-    return readClusterConfig({ fileSystem, path }).clusterId === clusterId;
-  } catch {
-    return false;
-  }
-}
 
 /** With `files: 'keep'`, the nodes are killed but the directory stays. */
 export async function discardCluster(

@@ -9,8 +9,7 @@ import {
   readBackupsFile,
   type StoredArchive,
 } from '../../../io/config/backups-file.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { holdsCluster } from '../discard-cluster.js';
+import { holdsCluster, type Cluster } from '../directory/find-cluster.js';
 
 /** `unused` means that no archiver has reported the configured archive to this cluster. */
 export type ArchiveRole = 'writer' | 'unused' | 'copy' | 'otherHost';

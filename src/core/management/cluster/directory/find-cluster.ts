@@ -105,6 +105,17 @@ export function chooseCluster(given: ClusterName): ClusterName {
   });
 }
 
+/** False once the cluster has been removed or replaced. Any processes there then belong to another. */
+export function holdsCluster(directory: string, clusterId: string): boolean {
+  const fileSystem = nodeFileSystem;
+  const path = new ClusterLayout({ directory, fileSystem }).clusterFile;
+  try {
+    return readClusterConfig({ fileSystem, path }).clusterId === clusterId;
+  } catch {
+    return false;
+  }
+}
+
 /** Like `locateCluster`, but throws `OMNIKV_NOT_HERE` unless the cluster has a node here. */
 export function findCluster(options: FindClusterOptions): Cluster {
   const location = locateCluster(options);
