@@ -47,7 +47,7 @@ const { signal } = new AbortController();
 
 let server: LocalRedis;
 let target: LocalRedis;
-let writes: Writes;
+let writes: Writes | 'stopped';
 let readCount: number;
 
 beforeEach(() => {
@@ -78,7 +78,10 @@ async function open(prefix = ''): Promise<ImportData> {
     databases: DATABASES,
     checkedShare: undefined,
     read: () => (readCount++, redis.read(DATABASES)),
-    writes: () => Promise.resolve(writes),
+    writes: () =>
+      writes === 'stopped'
+        ? Promise.reject(new OmnikvError('OMNIKV_UNREACHABLE', 'stopped'))
+        : Promise.resolve(writes),
     close: () => undefined,
   };
   return await checkStore(source, {
@@ -208,6 +211,14 @@ it.each([
     expect([await (await open()).hasChanged!(), readCount]).toEqual([hasChanged, 1]);
   },
 );
+
+it('a source may be stopped only after it has been found unchanged', async () => {
+  const [checked, unchecked] = [await open(), await open()];
+  await checked.hasChanged!();
+  writes = 'stopped';
+  expect(await checked.hasChanged!()).toBe(false);
+  await expect(unchecked.hasChanged!()).rejects.toThrow('stopped');
+});
 
 it('a write outside the selection is no change', async () => {
   const data = narrow(await open(), { databases: [0], prefix: '', isNativeOnly: false });
