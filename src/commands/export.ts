@@ -212,7 +212,8 @@ export default class Export extends ClusterCommand {
         return;
       }
       const count = libraries.length + (hasPieces ? pieces.count : 0) + sorter.count;
-      const content = { count, libraries, records: sorter.sorted() };
+      const named = libraries.map((each) => ({ ...each, name: nameOfLibrary(each.code) }));
+      const content = { count, libraries: named, records: sorter.sorted() };
       yield* writeExport({ ...content, pieces: hasPieces ? pieces.sorted() : [] }, format);
     } finally {
       sorter.close();

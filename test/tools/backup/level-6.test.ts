@@ -252,6 +252,10 @@ it('JSON Lines with libraries and expiring fields are read, and written with the
     ['persisted', '4'],
   ];
   expect([...staged.pieces()]).toMatchObject([{ db: 1, key: 'a:fields', content: { value } }]);
-  const content = { records: [], libraries: staged.libraries, pieces: staged.pieces() };
+  const libraries = ['a_shared', 'a_private'].map((name, at) => ({
+    ...staged.libraries[at]!,
+    name,
+  }));
+  const content = { records: [], libraries, pieces: staged.pieces() };
   expect([...writeExport(content, 'jsonl')].join('')).toBe(readFileSync(path, 'utf8'));
 });

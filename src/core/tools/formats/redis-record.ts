@@ -18,13 +18,16 @@ import {
   type Times,
 } from '../redis-transfer/key-piece.js';
 import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
 import { timesOf, ttlFromOf } from './export-fields.js';
 import { FormatError, MAX_RECORD_LENGTH } from './record.js';
 
 /** JSON needs six characters for each of these. */
 const LONG_ESCAPE = /[\0-\x07\x0b\x0e-\x1f]/;
 const MAX_ESCAPED_BYTES = MAX_RECORD_LENGTH / 6;
+
+export interface NamedLibrary extends OwnedLibrary {
+  readonly name: string;
+}
 
 export function jsonOfPiece(piece: KeyPiece): object {
   const { db, key, part, isLast, content } = piece;
@@ -50,10 +53,10 @@ function jsonOfTimes(times: Times): object {
   return { ttlMs: times.ttlMs, ttlFrom: ttlFromOf(times) };
 }
 
-export function jsonOfLibrary({ owner, code }: OwnedLibrary): object {
+export function jsonOfLibrary({ name, owner, code }: NamedLibrary): object {
   const record = {
     op: 'redis',
-    key: nameOfLibrary(code),
+    key: name,
     type: 'library',
     owner: owner === SHARED ? undefined : owner,
     value: code,

@@ -3,12 +3,11 @@
  * import notices a file that was cut short, is a field of the first one.
  */
 
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import type { KeyPiece } from '../redis-transfer/key-piece.js';
 import { ttlFromOf } from './export-fields.js';
 import { escapeFormulas } from './formula-escape.js';
 import { textOfValue, type KeyRecord } from './record.js';
-import { jsonOfLibrary, jsonOfPiece } from './redis-record.js';
+import { jsonOfLibrary, jsonOfPiece, type NamedLibrary } from './redis-record.js';
 
 export const EXPORT_FORMATS = ['jsonl', 'csv'] as const;
 
@@ -18,7 +17,7 @@ export interface ExportContent {
   readonly records: Iterable<KeyRecord>;
   /** CSV can hold neither of these. */
   readonly pieces?: Iterable<KeyPiece>;
-  readonly libraries?: readonly OwnedLibrary[];
+  readonly libraries?: readonly NamedLibrary[];
 }
 
 const CHUNK_LENGTH = 64 * 1024;

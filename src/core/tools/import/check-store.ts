@@ -3,8 +3,6 @@
  * for the copy. The keys of a server are spooled, because its clients wait, and may change them.
  */
 
-import { isDeepStrictEqual } from 'node:util';
-
 import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
 import { errorIdOf } from '../../base/errors.js';
 import { printable } from '../../base/text.js';
@@ -150,7 +148,8 @@ class CheckedStore implements ImportData {
     const codes: ByteString[] = [];
     const clock = this.#options.clock ?? Date.now;
     if (!(await isSameRead(this, this.#readAgain(codes), clock, isSelected))) return true;
-    return isSelected === undefined && !isDeepStrictEqual(codes.sort(), this.#codes.sort());
+    const [now, before] = [codes, this.#codes].map((list) => JSON.stringify(list.sort()));
+    return isSelected === undefined && now !== before;
   }
 
   #addLibrary(library: OwnedLibrary): void {
