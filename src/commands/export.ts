@@ -40,7 +40,12 @@ import {
 import { EXPORT_FORMATS, writeExport, writeRdb } from '../core/tools/formats/index.js';
 import { LISTPACK_FORMS, type ListpackForm } from '../core/logic/rdb/index.js';
 import { printable } from '../core/base/text.js';
-import { describeLibraries, SHARED, type OwnedLibrary } from '../core/tools/import/index.js';
+import {
+  describeLibraries,
+  nameOfLibrary,
+  SHARED,
+  type OwnedLibrary,
+} from '../core/tools/import/index.js';
 import { describeKey, readLeaderClock, type KeyPiece } from '../core/tools/redis-transfer/index.js';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;

@@ -62,7 +62,10 @@ export async function readCsv(
     const record = recordOf(quoting === 'backslash' ? row.map(unescapeCell) : row, layout, line);
     sink.add(record, line);
     if (row[countAt]) sink.expect(recordCountOfText(row[countAt], line));
-    isLastRowCut = row.length <= countAt && !/[\r\n]$/.test(raw);
+    // The first row of an export ends with the number of records, which a cut would shorten.
+    const mayLackText =
+      row.length <= countAt || (countAt !== -1 && rowCount === layout.skippedRows + 1);
+    isLastRowCut = mayLackText && !/[\r\n]$/.test(raw);
     for (const [at, name] of record.ttlMs === undefined ? unused : [])
       if (holdsExpiry(name, row[at] ?? '')) sink.unsupported(droppedExpiry('column', name));
     if (!isGuessed || !MAY_BE_MISREAD.test(raw)) return;
@@ -86,7 +89,7 @@ export async function readCsv(
     throw new FormatError(line, message, QUOTING, NO_QUOTING);
   }
   if (!isLastRowCut) return;
-  const advice = 'Use a whole export, or give the row all its cells.';
+  const advice = 'Use a whole export, or end this row with a line break.';
   throw new FormatError(line - 1, 'the export ends in the middle of a row', advice);
 }
 
