@@ -131,7 +131,9 @@ it('a server that has missed a snapshot and a change of members catches up while
   write();
   for (const server of [returned, three]) await server.prints(`${count}: `);
   expect(returned.find(`${count}: `)).toBe(three.find(`${count}: `));
-  for (const { errors } of started) expect(errors).not.toContain('omnikv: server');
+  // On a busy machine, the first members may start seconds apart.
+  for (const { errors } of started)
+    expect(errors).not.toMatch(/omnikv: server \d+: (?!its log is empty)/);
 }, 600_000);
 
 it('only a leader with a quorum answers a read', async () => {

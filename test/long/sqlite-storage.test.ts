@@ -95,6 +95,7 @@ const MISTAKES: readonly (readonly [mistake: string, test: string, ...edits: Edi
     'holdToClusterName()',
     ['name !== clusterName', 'name.toLowerCase() !== clusterName.toLowerCase()'],
   ],
+  ['an identity that is not committed', 'setLogId()', ["      this.#db.exec('COMMIT');\n", '']],
   ['a signed digest', 'saveSnapshot()', ['crc32(bytes)', 'crc32(bytes) | (1 << 31)']],
 ];
 
@@ -130,9 +131,10 @@ const servers = pids.map((pid, at) =>
       everyEntries: 10,
     },
   }));
-// The third server misses the whole first run.
-const running = how === 'create' ? servers.slice(0, 2) : servers;
+const running = [...servers];
 for (let tick = 0; tick < 1000; tick++) {
+  // The third server leaves the first run after the founding, and misses all its entries.
+  if (how === 'create' && tick === 250) running.pop();
   if (tick >= 500 && tick < 555) servers[0].append(1);
   for (const [at, server] of running.entries()) {
     server.tick();

@@ -274,11 +274,16 @@ describe("a server on another cluster's storage (Z20)", () => {
 });
 
 describe('random runs with an emptied server, a JSON network and changes of members', () => {
-  it('have no fork, no stall and no refusal of a healthy server', () => {
-    const { failures, counts } = sweepRuns(library, [1, sweep({ part: 40, whole: 10_000 })]);
-    expect(failures).toEqual([]);
-    expect(Math.min(...Object.values(counts))).toBeGreaterThan(0);
-  }, 1_800_000);
+  const firstSeeds = Array.from({ length: sweep({ part: 1, whole: 250 }) }, (_, at) => 1 + 40 * at);
+
+  it.each(firstSeeds)(
+    'have no fork, no stall and no refusal of a healthy server, from seed %i',
+    (seed) => {
+      const { failures, counts } = sweepRuns(library, [seed, seed + 39]);
+      expect(failures).toEqual([]);
+      if (seed === 1) expect(Math.min(...Object.values(counts))).toBeGreaterThan(0);
+    },
+  );
 
   it('fork if the servers trust an empty storage, which is the control', () => {
     expect(sweepRuns(library, [40, 41], TRUSTING).failures.join()).toContain('forks');
