@@ -39,6 +39,17 @@ describe('a first member that has lost its storage (Z17)', () => {
     expect([...network.run().errors.keys()]).toEqual([follower]);
   });
 
+  it('stops at the first message of a peer, if it was the only first member and has begun a new log', () => {
+    const network = Network.of([1]).write(1, 'a');
+    for (const pid of [2, 3]) network.start(pid, { members: [1], isJoining: true });
+    network.run().at(1).reconfigure({ members: THREE });
+    network.run().start(1, { members: [1] });
+    expect(network.run().errors.size).toBe(0);
+    network.cut(1).startEmpty(1, { members: [1] });
+    expect(network.write(1, 'stray').cut().run().errors.get(1)).toMatchObject(LOST);
+    expect(network.write(2, 'b').logOf(3)).toEqual(['a', 'b']);
+  });
+
   it('founds no second cluster with other emptied servers', () => {
     const network = Network.of(THREE).write(1, 'paid').cut(1);
     for (const pid of [2, 3]) network.startEmpty(pid).append('cancelled');
@@ -141,6 +152,21 @@ describe('trustsEmptyStorage is a way on', () => {
     expect(network.run().errors.get(2)).toMatchObject(LOST);
     network.start(2, { ...start, ...TRUSTING });
     expect(network.run().write(2, 'b').logOf(2)).toEqual(['a', 'b']);
+  });
+
+  it('if the emptied one of two members was the only first member', () => {
+    const network = Network.of([1]).write(1, 'a');
+    const joining = { members: [1], isJoining: true };
+    network.start(2, joining);
+    network
+      .run()
+      .at(1)
+      .reconfigure({ members: [1, 2] });
+    network.run().startEmpty(1, { members: [1], ...TRUSTING });
+    expect(network.run().errors.get(1)!.suggestions.at(-1)).toContain('other members as peers');
+    network.startEmpty(1, { members: [2], isJoining: true, ...TRUSTING });
+    network.start(2, { ...joining, ...TRUSTING });
+    expect(network.run().write(1, 'b').logOf(1)).toEqual(['a', 'b']);
   });
 
   it('if two of three have founded the cluster, one of them dies, and the third starts', () => {

@@ -1,5 +1,6 @@
 /** Writes the headers of messages, and keeps the messages of strangers from a server (Z19, Z20). */
 
+import { OmnikvError } from '../../base/errors.js';
 import { nodeRandom } from '../../io/platform/node/node-random.js';
 import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
 import { headerOf, isFrequent, type Header } from './message-header.js';
@@ -46,6 +47,8 @@ export class PeerFilter<T> {
     const { from, body } = message;
     if (isFrequent(body.kind) || body.kind === 'proposalForward') return this.isAdmitted(from);
     const header = headerOf(message);
+    if (header !== undefined && this.#hasLostStopSign(header))
+      this.#context.server.haltWith(lostStopSign(this.#context.pid, from));
     const difference = header && this.#differenceTo(header);
     if (difference !== undefined) {
       this.#admitted.delete(from);
@@ -77,6 +80,19 @@ export class PeerFilter<T> {
     return memberDifference(this.#context.server.getConfiguration(), configuration);
   }
 
+  /**
+   * A server that was the only first member founds a new log without asking any peer. It alone decided
+   * the stop sign that added the others, so a healthy storage has that entry (Z17).
+   */
+  #hasLostStopSign({ configuration: theirs }: Header): boolean {
+    const { pid, server, stopSigns } = this.#context;
+    if (!theirs?.members.includes(pid) || theirs.sinceIdx === 0) return false;
+    const ours = server.getConfiguration();
+    if (ours?.sinceIdx !== 0 || ours.members.length > 1) return false;
+    const last = server.read(server.getAcceptedIdx() - 1);
+    return last === undefined || stopSigns.of(last.entry) === undefined;
+  }
+
   /** A message that was meant for an earlier run must not fill a blank storage (Z19). */
   #couldHideLoss({ toRunId, configuration }: Header): boolean {
     const { pid, runId, server, trustsEmptyStorage } = this.#context;
@@ -84,4 +100,15 @@ export class PeerFilter<T> {
     const isJoining = server.getConfiguration() === undefined;
     return toRunId !== runId || (isJoining && pid <= (configuration?.lastPid ?? 0));
   }
+}
+
+function lostStopSign(pid: Pid, peer: Pid): OmnikvError {
+  const message = `server ${pid} has begun a log of its own, but server ${peer} shows that its cluster has more members, so its storage was lost`;
+  const suggestions = [
+    'Start this server on its own latest storage. The cluster has none of the entries in the new log.',
+    'If that storage is lost, start a server with isJoining and a pid above all earlier ones, and replace this one with reconfigure.',
+    'If the others have no quorum, give this server an empty storage, isJoining and the other members as peers, and build every running ' +
+      'server once with trustsEmptyStorage. Decided entries that only the lost storage and stopped servers hold are then replaced.',
+  ];
+  return new OmnikvError('OMNIKV_DATA_MISSING', message, { suggestions });
 }
