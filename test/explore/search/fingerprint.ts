@@ -13,7 +13,7 @@ import type { Server } from '../model/server.js';
 const NOT_STATE = new Set(
   [
     // Constants, and what is derived from other fields.
-    '_storage _options _stopSigns _events _undecided _incoming _lastChunk _minAfter',
+    '_storage _options _stopSigns _events _undecided _incoming _lastChunk _minAfter _mayBeEmptied',
     // Only the library's wrapper reads this.
     '_isFounder',
     // Only `isSynchronised` reads this.

@@ -13,7 +13,7 @@ import { decodeData, encodeData } from '../../logic/machine/data-codec.js';
 import type { MessageBody } from '../../logic/omnipaxos/model/messages.js';
 import { mistake } from './argument-checks.js';
 
-const ENCODED = 'encoded';
+export const ENCODED = 'encoded';
 
 const TO_JSON: PropertyDescriptor = {
   value(this: MessageBody<unknown>): object {
@@ -28,19 +28,18 @@ const TO_JSON: PropertyDescriptor = {
 };
 
 export function hasEntries<T>(body: MessageBody<T>): boolean {
-  return 'entries' in body || body.kind === 'promise';
+  return body.kind === 'acceptDecide' || body.kind === 'promise' || 'entries' in body;
 }
 
 export function addJsonForm<T>(body: MessageBody<T>): void {
   Object.defineProperty(body, 'toJSON', TO_JSON);
 }
 
-/** Returns any message but one in the form of `toJSON` unchanged. The message may be malformed. */
-export function fromJsonForm<Message>(message: Message): Message {
-  const body = (message as { body?: { kind?: unknown; text?: unknown } } | undefined)?.body;
-  if (body?.kind !== ENCODED) return message;
+/** Decodes a message whose body has the kind `ENCODED`. The result may still be malformed. */
+export function fromJsonForm<Message extends { readonly body: object }>(message: Message): Message {
+  const { text } = message.body as { readonly text: string };
   try {
-    return { ...message, body: decodeData(body.text as string) };
+    return { ...message, body: decodeData(text) };
   } catch (error) {
     throw mistake(`malformed message: body.text: ${reasonOf(error)}`);
   }

@@ -66,8 +66,12 @@ export class PeerFilter<T> {
    * round. A founder that has heard none draws it: every member has promised, so none has one.
    */
   storeLogId(): void {
+    if (this.#logId === undefined) this.#adoptLogId();
+  }
+
+  #adoptLogId(): void {
     const { server, storage } = this.#context;
-    if (this.#logId !== undefined || storage.setLogId === undefined) return;
+    if (storage.setLogId === undefined) return;
     if ((this.#heardLogId === undefined && !server.isFounder) || server.isBlank) return;
     const logId = this.#heardLogId ?? Buffer.from(nodeRandom.bytes(16)).toString('hex');
     storage.setLogId(logId);

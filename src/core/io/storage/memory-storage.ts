@@ -12,7 +12,7 @@ import type {
 } from '../../logic/omnipaxos/model/storage-port.js';
 import { utf8ByteLength } from '../../base/text.js';
 import { rejectUnknownOptions } from '../../base/unknown-options.js';
-import { copyEntryValue, copyUnshared, copyValue } from './format/copy-value.js';
+import { copyUnsharedEntry, copyValue } from './format/copy-value.js';
 import { applyBatch, EMPTY_STATE, isUsedState } from './format/stored-state.js';
 
 /** How entries are measured and copied. */
@@ -38,10 +38,6 @@ const FIELD_OVERHEAD_BYTES = 8;
 function defaultSizeOf(entry: unknown): number {
   if (entry instanceof Uint8Array) return entry.byteLength;
   return ENTRY_OVERHEAD_BYTES + contentBytes(entry);
-}
-
-function defaultCopyEntry<T>(entry: T): T {
-  return copyEntryValue(entry, copyUnshared);
 }
 
 function contentBytes(value: unknown, outer?: Set<unknown>): number {
@@ -87,7 +83,7 @@ export class MemoryStorage<T> implements Storage<T> {
   constructor(options: MemoryStorageOptions<T> = {}) {
     rejectUnknownOptions('MemoryStorage', options, ['sizeOf', 'copyEntry']);
     this.#sizeOf = options.sizeOf ?? defaultSizeOf;
-    this.#copyEntry = options.copyEntry ?? defaultCopyEntry;
+    this.#copyEntry = options.copyEntry ?? copyUnsharedEntry;
   }
 
   get isUsed(): boolean {

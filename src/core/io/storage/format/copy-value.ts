@@ -23,21 +23,30 @@ export function copyValue<Value>(value: Value): Value {
   return isObject(value) ? (copyObject(value, undefined) as Value) : value;
 }
 
+type Copy = <Entry>(entry: Entry) => Entry;
+
+/** Like `copyValue`, with a fast path for the entries of a log. */
+export const copyEntryValue = withFlatPath(copyValue);
+
+/** Like `copyEntryValue`, but throws OMNIKV_INVALID_ENTRY for an instance that the caller can still change (Z22). */
+export const copyUnsharedEntry = withFlatPath(copyUnshared);
+
 /**
- * Like `copyValue`, with a fast path for a flat object. Only log entries pass through here, so V8
- * can specialise this function for the few shapes that a program's entries have.
+ * Adds a fast path for a flat object. Only log entries pass through it, so V8 can specialise it for
+ * the few shapes that a program's entries have.
  */
-export function copyEntryValue<Entry>(entry: Entry, copyNested = copyValue): Entry {
-  if (!isObject(entry)) return entry;
-  if (entry.constructor !== Object || Reflect.getPrototypeOf(entry) !== Object.prototype)
-    return copyNested(entry);
-  const copy = { ...entry };
-  for (const field in copy) if (isObject(copy[field])) return copyNested(entry);
-  return Object.isFrozen(entry) ? entry : copy;
+function withFlatPath(copyNested: Copy): Copy {
+  return (entry) => {
+    if (!isObject(entry)) return entry;
+    if (entry.constructor !== Object || Reflect.getPrototypeOf(entry) !== Object.prototype)
+      return copyNested(entry);
+    const copy = { ...entry };
+    for (const field in copy) if (isObject(copy[field])) return copyNested(entry);
+    return Object.isFrozen(entry) ? entry : copy;
+  };
 }
 
-/** Like `copyValue`, but throws OMNIKV_INVALID_ENTRY for an instance that the caller can still change (Z22). */
-export function copyUnshared<Entry>(entry: Entry): Entry {
+function copyUnshared<Entry>(entry: Entry): Entry {
   const shared = findUncopied(entry, new Set(), isChangeable);
   if (shared === undefined) return copyValue(entry);
   const name = (shared as object).constructor.name;

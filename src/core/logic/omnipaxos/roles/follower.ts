@@ -146,7 +146,8 @@ export class Follower<T> {
 
   handleDecide(from: Pid, message: Decide): void {
     if (!this.#isAcceptedRound(from, message.ballot, message.decidedIdx)) return;
-    this.#heardLeader(message.ballot);
+    // The library passes a Decide without a copy, so the equal promise is kept instead of its ballot.
+    this.#heardLeader(this.#context.log.promise);
     this.#decide(message.decidedIdx);
   }
 
