@@ -49,7 +49,7 @@ const MODULES = {
   'port-services': { imports: ['certificates', 'founding', 'kv/model', 'platform/audit-log', 'wire/audit-details'], types: ['transport/port', 'wire/node-conditions'] },
   replica:   { imports: ['redis-commands', 'kv', 'omnipaxos', 'storage', 'wire', 'platform/audit-log', PORTS] },
   server:    { imports: ['certificates', 'config', 'founding', 'kv', 'omnipaxos', 'platform', 'port-services', 'redis-commands/batch', 'replica', 'storage', 'transport', 'wire'], node: ANY, packages: ['zod'] },
-  library:   { imports: ['config', 'omnipaxos', 'platform', 'replica/protocol-log', 'storage', 'wire'], types: ['embedded'] },
+  library:   { imports: ['config', 'machine/data-codec', 'omnipaxos', 'platform', 'replica/protocol-log', 'storage', 'wire'], types: ['embedded'] },
   client:    { imports: ['redis-commands/batch', 'kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['os', 'util'] },
   embedded:  { imports: ['certificates', 'client', 'config', 'kv', 'machine', 'platform', 'server', 'storage', 'transport', 'wire'], types: ['replica'], node: ANY, packages: ['zod'] },
   checker:   { imports: ['client', 'kv/operations', REAL_TIME], types: ['kv', 'wire', PORTS] },
