@@ -5,7 +5,7 @@
  */
 
 import { availableParallelism } from 'node:os';
-import { boolean, option } from '@oclif/core/flags';
+import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { omnikv } from '../core/base/advice/index.js';
 import { BaseCommand } from '../cli/base/base-command.js';
@@ -16,11 +16,11 @@ import {
   describeTally,
   tallyToJson,
 } from '../cli/proof/render-simulation.js';
-import { drawSeed, formatSeed, seedFlag } from '../cli/proof/seeds.js';
+import { drawSeed, featuresFlag, formatSeed, seedFlag } from '../cli/proof/seeds.js';
 import { describeViolation, SimulationTally } from '../cli/proof/simulation-tally.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/base/errors.js';
-import { FEATURES, type Feature } from '../core/tools/simulator/base/features.js';
+import type { Feature } from '../core/tools/simulator/index.js';
 
 const MAX_NODES = 7;
 const MAX_SEEDS = 100_000_000;
@@ -50,10 +50,7 @@ export default class Simulate extends BaseCommand {
     seeds: indexFlag({ description: 'run this many seeds in parallel, until one fails' }),
     first: seedFlag({ name: 'first', description: 'the first seed of --seeds (1)' }),
     nodes: indexFlag({ description: `nodes of the cluster, 1 to ${MAX_NODES} (random)` }),
-    features: option({ options: [...FEATURES, 'none'] as const, multiple: true, delimiter: ',' })({
-      description: 'exactly these features, separated by commas (random)',
-      helpValue: 'LIST',
-    }),
+    features: featuresFlag(),
     for: durationFlag({ description: 'simulated time under faults (6s)' }),
     trace: boolean({ description: 'print what happens, with a legend' }),
     workers: indexFlag({ description: 'threads (one per core)' }),

@@ -3,9 +3,10 @@
  * digits.
  */
 
-import { custom } from '@oclif/core/flags';
+import { custom, option } from '@oclif/core/flags';
 import { OmnikvError } from '../../core/base/errors.js';
 import { nodeRandom } from '../../core/io/platform/node/node-random.js';
+import { FEATURES } from '../../core/tools/simulator/base/features.js';
 import { formatSeed, parseSeed, randomOf } from '../../core/tools/simulator/base/seed.js';
 import { quoteForMessage } from '../terminal/output.js';
 
@@ -20,6 +21,14 @@ export function seedFlag(options: { readonly name: string; readonly description:
       const message = `--${name} ${quoteForMessage(text)}: a seed is 0 to 2^64 - 1, or 0x and up to 16 hex digits`;
       throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`--${name} 42`] });
     },
+  });
+}
+
+/** The features of a simulated run, which its seed would otherwise draw. */
+export function featuresFlag() {
+  return option({ options: [...FEATURES, 'none'] as const, multiple: true, delimiter: ',' })({
+    description: 'exactly these features, separated by commas (random)',
+    helpValue: 'LIST',
   });
 }
 

@@ -283,7 +283,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         replace: "if (current < LOWEST_SERVED_LEVEL) return 'admitted';",
       },
     ],
-    features: ['old-log'],
+    features: ['old-log', 'uncounted-downtime'],
     async kill(load) {
       const { writeWaitsForTheLevel } = await load<typeof OldLog>(
         'test/runtime/replica/old-log.ts',

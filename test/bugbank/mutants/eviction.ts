@@ -29,7 +29,7 @@ export const EVICTION_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    features: ['redis'],
+    features: ['caches'],
     async kill(load) {
       const world = await fullCacheOf(load);
       const replies = world.run(1, 'PERSIST a', 'PERSIST b', `SET c ${PAGE}`);

@@ -176,7 +176,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    features,
+    features: ['redis', 'caches'],
     async kill(load) {
       const { redis } = await localOf(load);
       redis.freeSpace = { sizeBytes: 0, isOnlyForDeletes: false, error: 'OOM' };

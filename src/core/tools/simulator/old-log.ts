@@ -17,6 +17,9 @@ const OLD_BALLOT = { configurationId: 1, n: 1, priority: 0, pid: 1 };
 /** Naming a machine in the first entry sets this level. */
 const FIRST_MACHINE_LEVEL = 3;
 const MAX_WRITE_COUNT = 20;
+const EARLY_WRITE_COUNT = 10;
+const EARLY_WRITE_GAP_MS = 100;
+const NO_SINK = { reply: () => undefined };
 const UPGRADE_RETRY_MS = 200;
 const FINISH_UPGRADE = {
   id: 0,
@@ -49,6 +52,7 @@ export function startFromOldLog(world: World, options: OldLogOptions): void {
       { kind: 'setDecidedIdx', idx: prng.chance(0.5) ? maxIdx : prng.int(0, maxIdx) },
     ]);
   });
+  writeAtOnce(world, options);
   finishUpgradeLater(world, options);
 }
 
@@ -63,7 +67,7 @@ function drawCommands({ cluster, workload, prng }: OldLogOptions): Command[] {
       commands.push({ kind: 'oneShot', nonce, floorIdx, operation: draw() });
     }
   };
-  write(() => (workload ? { kind: 'apply', command: workload.drawCommand(prng) } : drawPut(prng)));
+  write(() => drawWrite(workload, prng));
   const firstLevel = workload ? FIRST_MACHINE_LEVEL : 1;
   const level = prng.int(firstLevel, HIGHEST_LEVEL - 1);
   if (level === firstLevel) return commands;
@@ -73,18 +77,38 @@ function drawCommands({ cluster, workload, prng }: OldLogOptions): Command[] {
   return commands;
 }
 
+function drawWrite(workload: Workload | undefined, prng: Prng): Operation {
+  return workload ? { kind: 'apply', command: workload.drawCommand(prng) } : drawPut(prng);
+}
+
 /** No client uses these keys, so the history of the clients need not explain them. */
 function drawPut(prng: Prng, ttlMs?: number): Operation {
   const value = { kind: 'text', value: 'x'.repeat(prng.int(1, 100)) } as const;
   return { kind: 'put', key: `old/${prng.int(1, 3)}`, value, condition: undefined, ttlMs };
 }
 
+/** The other clients first register a session, so their writes would seldom race with the rise. */
+function writeAtOnce(world: World, { workload, prng }: OldLogOptions): void {
+  const write = (id: number): void => {
+    const nonce = new TextEncoder().encode(`early ${id}`.padEnd(16));
+    const floorIdx = world.invariants.decided.length;
+    const operation = drawWrite(workload, prng);
+    const command = { kind: 'oneShot', nonce, floorIdx, operation } as const;
+    const body = { kind: 'execute', command } as const;
+    const request = { id, deadlineMs: 1_000, body, commandBytes: undefined };
+    world.invariants.onRequested(command);
+    for (const node of world.nodes.values())
+      node.handle((replica) => replica.submit(NO_SINK, request));
+  };
+  for (let id = 1; id <= EARLY_WRITE_COUNT; id++)
+    world.queue.after(id * EARLY_WRITE_GAP_MS * 1_000, () => write(id));
+}
+
 /** An admin's request may meet no leader, so it goes to all nodes, and is repeated. */
 function finishUpgradeLater(world: World, { prng, safetyMs }: OldLogOptions): void {
-  const sink = { reply: () => undefined };
   const ask = (): void => {
     for (const node of world.nodes.values())
-      node.handle((replica) => replica.submit(sink, FINISH_UPGRADE));
+      node.handle((replica) => replica.submit(NO_SINK, FINISH_UPGRADE));
   };
   for (let atMs = prng.fraction() * safetyMs; atMs < safetyMs; atMs += UPGRADE_RETRY_MS)
     world.queue.after(atMs * 1_000, ask);
