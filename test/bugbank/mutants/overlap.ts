@@ -140,7 +140,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: 'freeBytes',
       },
     ],
-    features: ['gateway-cache', 'parts'],
+    features: ['gateway-cache'],
     kill: async (load) => (await scenariosOf(load)).evictsForALaterNativeWrite(),
   },
   {

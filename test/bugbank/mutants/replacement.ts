@@ -62,9 +62,16 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     id: 187,
     title: 'an exchange does not keep the native keys that it replaces',
     takenFrom: 'rule G48',
-    edits: [{ file: APPLIER, find: 'this.#copyOut(name)', replace: '0' }],
+    edits: [
+      { file: APPLIER, find: 'copyNative(name, store, staged, index)', replace: '0' },
+      {
+        file: APPLIER,
+        find: 'store.exchange(staged, this.#index);',
+        replace: 'store.exchange(staged, this.#index); staged.take();',
+      },
+    ],
     features,
-    kill: async (load) => (await scenariosOf(load)).keepsWhatItReplaces({ versionOf: () => 14 }),
+    kill: async (load) => (await scenariosOf(load)).keepsWhatItReplaces(),
   },
   {
     id: 188,

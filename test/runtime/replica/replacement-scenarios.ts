@@ -61,8 +61,8 @@ export function overlapsNoRound(): void {
   assert.deepEqual(repliesOf(world.results(leader, id)), [':4']);
 }
 
-export function keepsWhatItReplaces(options?: ReplacingWorld['replicaOptions']): void {
-  const world = staged(options);
+export function keepsWhatItReplaces(): void {
+  const world = staged();
   world.run(0, 'SET late x');
   world.run(0, exchangeOf());
   assert.deepEqual(world.keys(0), ['id', 'jobs']);

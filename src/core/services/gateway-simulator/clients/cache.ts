@@ -16,6 +16,8 @@ const NATIVE_CLIENT_ID = 99;
 const CACHE_DB = 1;
 /** A value of either size takes at least as much memory as it counts under a quota. */
 const [SMALL_BYTES, LARGE_BYTES] = [600, 4_000];
+/** Few bursts have the timing for a race, so a step has several. */
+const BURSTS_AT_ONCE = 4;
 const MAX_LATENCY_MS = 50;
 const NATIVE_PUT: Request = {
   kind: 'put',
@@ -69,7 +71,8 @@ class CacheUser {
       this.#pool = [0, 1].map(() => client.open(process));
       for (const connection of this.#pool) connection.send(`SELECT ${CACHE_DB}`);
     }
-    await (this.#pages.length < limitBytes / LARGE_BYTES ? this.#fill() : this.#burst(client));
+    if (this.#pages.length < limitBytes / LARGE_BYTES) await this.#fill();
+    else for (let count = 0; count < BURSTS_AT_ONCE; count++) await this.#burst(client);
   }
 
   async #fill(): Promise<void> {
