@@ -128,7 +128,7 @@ it('the log of 0.9.0 that a server has joined has its entries and its stop sign'
   await appendNew(nodes);
   for (const { server, state } of nodes) {
     expect(state).toEqual([...words(0, 3), 'new']);
-    expect(server.getConfiguration().members).toEqual([1, 2]);
+    expect(server.getConfiguration()?.members).toEqual([1, 2]);
     expect(server.readDecided(0).map(isStopSign)).toEqual([false, false, true, false, false]);
   }
 });

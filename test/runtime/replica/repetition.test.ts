@@ -138,7 +138,11 @@ it('the later clock is gone after the repetition, and its dates are ordinary one
   const RealDate = Date;
   const { submit } = machineCluster({
     ...drawing(),
-    apply: (_state, at: Date) => [at instanceof Date, at.constructor === Date, new Date(5)],
+    apply: (_state: unknown, at: Date) => [
+      at instanceof Date,
+      at.constructor === Date,
+      new Date(5),
+    ],
   });
   expect(submit(new Date(1))).toEqual([true, true, new Date(5)]);
   expect([Date, new Date().constructor]).toEqual([RealDate, RealDate]);
