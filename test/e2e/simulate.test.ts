@@ -40,6 +40,7 @@ describe('omnikv simulate', () => {
     ['--first', '10'],
     ['--seeds', '0'],
     ['--nodes', '8'],
+    ['--features', 'distant-host,redis'],
     ['--seed', '-1'],
     ['--seed', '0x10000000000000000'],
   ])('refuses %s %s %s %s', async (...args) => {

@@ -250,7 +250,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    features: ['coordination'],
+    features: ['coordination', 'swaps'],
     async kill(load) {
       const { polls, stateMachine, watchFrom } = await nativePollsOf(load);
       polls.onLoaded((stateMachine.appliedIdx = 9));
@@ -302,7 +302,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
         replace: 'this.#freeBytes() > 0',
       },
     ],
-    features: ['coordination'],
+    features: ['redis', 'caches'],
     async kill(load) {
       const { machine, execute } = await machineOf(load);
       execute({ kind: 'setQuota', quotaBytes: 50 });
