@@ -56,7 +56,6 @@ spec:
             - backup
             - "s3://BUCKET/omnikv"
             - --follow
-            - --keep=7d
             - --key-file=/etc/omnikv/backup.key
             - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc
             - --token-file=/etc/omnikv/token

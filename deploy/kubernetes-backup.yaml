@@ -56,7 +56,6 @@ spec:
             - backup
             - "/var/lib/omnikv/archive"
             - --follow
-            - --keep=7d
             # This is four fifths of the volume.
             - --max-size=40960MiB
             - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc

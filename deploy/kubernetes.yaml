@@ -69,7 +69,7 @@ metadata:
     app.kubernetes.io/instance: "omnikv"
     app.kubernetes.io/part-of: omnikv
   annotations:
-    omnikv/template: "462602c149318018"
+    omnikv/template: "3b5233af92e76ec4"
 spec:
   serviceName: "omnikv"
   # --members must list exactly this many pods.

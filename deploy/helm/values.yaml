@@ -66,8 +66,9 @@ archive:
   # The size of a volume for the archive, such as 50Gi, instead of a bucket.
   storage: ''
   storageClass: ''
-  # How far back the archive reaches.
-  keep: 7d
+  # How far back the archive reaches, such as 30d. By default an archive keeps its recorded
+  # retention, and a new one has 7 days.
+  keep: ''
   # Further flags of `omnikv backup`, for example [--append-only].
   extraArgs: []
   # With Parallel, a corrected value also replaces a pod that cannot start, unless Kubernetes has the

@@ -47,7 +47,9 @@ spec:
             - backup
             - {{ $archive.url | default "/var/lib/omnikv/archive" | quote }}
             - --follow
-            - --keep={{ $archive.keep }}
+            {{- with $archive.keep }}
+            - --keep={{ . }}
+            {{- end }}
             {{- with $archive.storage }}
             # This is four fifths of the volume.
             - --max-size={{ div (mul (trimSuffix "Gi" . | atoi) 4096) 5 }}MiB
