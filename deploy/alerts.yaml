@@ -204,13 +204,7 @@ groups:
           summary: '{{ $labels.job }} has used up its quota, and rejects writes that do not fit. Run omnikv status.'
 
       - alert: OmnikvMemoryFull
-        # A node rejects writes just below its budget. The ratios cover nodes before version 0.5.0.
-        expr: >-
-          max by (job) (omnikv_memory_rejecting == 1 or
-          (omnikv_memory_data_bytes - (omnikv_memory_evictable_bytes or omnikv_evictable_bytes) or omnikv_memory_data_bytes)
-          / omnikv_memory_budget_bytes >= 1
-          or (omnikv_heap_data_bytes - (omnikv_heap_evictable_bytes or omnikv_evictable_bytes) or omnikv_heap_data_bytes)
-          / omnikv_heap_budget_bytes >= 1)
+        expr: max by (job) (omnikv_memory_rejecting) == 1
         for: 1m
         labels:
           severity: critical

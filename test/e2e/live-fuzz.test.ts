@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
 import { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import { encodeHello, FRAME_KIND } from '../../src/core/logic/wire/index.js';
+import { encodeHello, FRAME_KIND, PROTOCOL_VERSIONS } from '../../src/core/logic/wire/index.js';
 import { ByteEditor } from '../fuzz/byte-editor.js';
 import { createCorpus, type Sample } from '../fuzz/corpus.js';
 import { seal } from '../fuzz/frame-damage.js';
@@ -68,8 +68,8 @@ function hello(role: 'peer' | 'client'): Uint8Array {
   const clusterId = Uint8Array.from(Buffer.from(cluster.clusterId.replaceAll('-', ''), 'hex'));
   const isPeer = role === 'peer';
   return encodeHello({
-    lowestVersion: 1,
-    highestVersion: 1,
+    lowestVersion: PROTOCOL_VERSIONS.lowest,
+    highestVersion: PROTOCOL_VERSIONS.highest,
     clusterId,
     from: isPeer ? 3 : 0,
     to: 1,

@@ -8,8 +8,8 @@ export interface QueueKey {
   readonly key: ByteString;
   readonly type: QueueType;
   readonly length: number;
-  /** The name up to the last colon is that of a hash. Only the programs of 0.6.0 use this. */
-  readonly isBelowHash: boolean;
+  /** No program uses this field, but 0.10.0 expects one at its position. */
+  readonly unused: boolean;
   /** The consumer groups of a stream that lag most, in that order. */
   readonly groups: readonly GroupFigures[];
 }
@@ -27,7 +27,7 @@ export const queueKeys = listOf(
     key: text,
     type: (answer) => text(answer) as QueueType,
     length: integer,
-    isBelowHash: flag,
+    unused: flag,
     groups: listOf(fieldsOf({ name: text, lag: integer, pendingCount: integer })),
   }),
 );

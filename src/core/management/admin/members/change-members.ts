@@ -8,13 +8,8 @@
  * ones are created.
  */
 
-import {
-  advice,
-  omnikv,
-  showLogs,
-  UPGRADE_NODES,
-  type Advice,
-} from '../../../base/advice/index.js';
+import { advice, omnikv, showLogs, type Advice } from '../../../base/advice/index.js';
+import { assert } from '../../../base/assert.js';
 import {
   adviceOf,
   errorIdOf,
@@ -258,15 +253,8 @@ async function queryMembers(
     onStep,
   });
   const inForce = newestConfiguration(answers);
-  if (inForce === undefined) throw olderVersionError();
+  assert(inForce !== undefined, 'a serving leader reports its configuration');
   return { inForce, leader, answers };
-}
-
-function olderVersionError(): OmnikvError {
-  const message = 'the nodes run an older version that does not support membership changes';
-  return new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', message, {
-    suggestions: [UPGRADE_NODES],
-  });
 }
 
 function validateChange(

@@ -16,7 +16,6 @@ import {
   type Meter,
 } from '../../model/command.js';
 import type { Reply } from '../../model/reply.js';
-import { mayUse } from '../../model/rights.js';
 import { shorten } from '../../statistics/slow-log.js';
 import { cursorOf } from '../common/scanning.js';
 
@@ -49,16 +48,8 @@ function describeAll(keys: readonly ByteString[], context: Context): Reply {
     if (!isCollection(value) || !isQueueType(value.type)) return [];
     const groups = value.type === 'stream' ? groupsOf(value, context) : [];
     const rows = groups.map(({ name, lag, pendingCount }) => [shorten(name), lag, pendingCount]);
-    const isOwned = value.type === 'list' && isBelowHash(key, context);
-    return [[key, value.type, value.size, Number(isOwned), rows]];
+    return [[key, value.type, value.size, 0, rows]];
   });
-}
-
-function isBelowHash(key: ByteString, { db, rights }: Context): boolean {
-  const parent = key.slice(0, Math.max(0, key.lastIndexOf(':')));
-  if (parent === '' || !mayUse(rights, db.index, parent)) return false;
-  const value = db.peek(parent);
-  return isCollection(value) && value.type === 'hash';
 }
 
 /** The entries are counted, because the lag of XINFO is unknown after XDEL and XGROUP SETID. */
