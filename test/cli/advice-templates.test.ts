@@ -31,6 +31,7 @@ const PLACEHOLDERS: Readonly<Record<string, string>> = {
 /** The flags that accept no plain number. */
 const FLAG_VALUES: Readonly<Record<string, string>> = {
   '--cluster': '0'.repeat(32),
+  '--features': 'redis',
   '--for': '5ms',
 };
 

@@ -13,7 +13,12 @@ function ask(reportAt: (ms: number) => Report): ReturnType<typeof findUnsaved> {
   let nowMs = 0;
   const askOne = (pid: number): Promise<NodeAnswer> => {
     nowMs += 2_000;
-    const status = { pid, fileCheckAgeMs: nowMs + 1, ...reportAt(nowMs) } as NodeStatus;
+    const status = {
+      pid,
+      conditions: [],
+      fileCheckAgeMs: nowMs + 1,
+      ...reportAt(nowMs),
+    } as NodeStatus;
     return Promise.resolve({ pid, process: { kind: 'running' }, status, problem: undefined });
   };
   return findUnsaved({ askOne }, 1, () => nowMs);

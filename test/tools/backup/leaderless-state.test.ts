@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { NodeStatus } from '../../../src/core/logic/wire/node-status.js';
 import { isElectionBlocked } from '../../../src/core/tools/backup/leaderless-state.js';
 
-const intact = {} as NodeStatus;
+const intact = { conditions: [] } as unknown as NodeStatus;
 const damaged: NodeStatus = { ...intact, conditions: [{ kind: 'filesDamaged', files: [] }] };
 
 it('a backup gives up on a leader early only if files are lost and no majority is intact', () => {
