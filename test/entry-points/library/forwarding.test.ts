@@ -128,3 +128,17 @@ it('a read at a candidate that is cut off gets an outcome (Z24)', () => {
     expect(candidate.takeReadyReads()).toEqual([{ kind: 'failed', id, code: 'OMNIKV_NO_QUORUM' }]);
   }
 });
+
+it('a restarted follower numbers an entry that it takes before it has seen its leader again (Z21)', () => {
+  const network = Network.of(THREE);
+  const { leader, follower } = network;
+  const showsBallot = ({ body }: Sent) =>
+    ['prepare', 'acceptSync', 'heartbeatRequest'].includes(body.kind);
+  network.carry = (message) => (message.to === follower && showsBallot(message) ? [] : [message]);
+  network.start(follower);
+  network.run(TIMEOUT).at(leader).append('a');
+  expect(network.run(2).at(follower).getCurrentLeader()?.pid).toBe(leader);
+  network.at(follower).append('pay');
+  network.carry = (message) => [message, message];
+  expect(network.run().logOf(1)).toEqual(['a', 'pay']);
+});

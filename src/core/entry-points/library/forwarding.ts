@@ -38,6 +38,11 @@ export class ForwardQueue<T> implements Forwarder<T> {
     return this.#entries.length > 0;
   }
 
+  /** After a restart, a server follows the leader of its stored promise before it has seen that ballot. */
+  knows(leader: Pid): boolean {
+    return this.#ballots.has(leader);
+  }
+
   capacityBytes(leader: Pid): number {
     this.follow(leader);
     return this.#leader === undefined ? Infinity : MAX_BUFFERED_PROPOSAL_BYTES - this.#bytes;
