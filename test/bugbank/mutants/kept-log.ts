@@ -14,20 +14,6 @@ const WORLD = 'test/runtime/replica/redis-world.ts';
 
 export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
   {
-    id: 139,
-    title: 'at level 5, a leader whose clock is behind stamps a write with an earlier time',
-    takenFrom: 'rule Y1',
-    edits: [
-      {
-        file: 'src/core/runtime/replica/time/stamps.ts',
-        find: 'Math.max(readMs, this.#last.stampMs, stateMachine.stampMs)',
-        replace: 'Math.max(readMs, this.#last.stampMs)',
-      },
-    ],
-    unseenBySimulator: 'no invariant compares the stamps with each other',
-    kill: async (load) => assert.deepEqual(await stampsOfFallingClock(load, 11), [9_000, 9_000]),
-  },
-  {
     id: 177,
     title: "an archive gets an undecided entry that another node's snapshot had skipped",
     takenFrom: 'rule D45',
@@ -112,12 +98,12 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/runtime/replica/time/stamps.ts',
-        find: 'stateMachine.level >= RECOVERY_LEVEL',
-        replace: 'false',
+        find: 'wallMs: readMs }',
+        replace: 'wallMs: Math.max(readMs, this.#options.stateMachine.stampMs) }',
       },
     ],
     unseenBySimulator: 'no invariant compares the stamps with the clocks',
-    kill: async (load) => assert.deepEqual(await stampsOfFallingClock(load, 12), [9_000, 4_000]),
+    kill: async (load) => assert.deepEqual(await stampsOfFallingClock(load), [9_000, 4_000]),
   },
   {
     id: 800,
@@ -173,14 +159,14 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
   },
 ];
 
-/** The stamps of two leaders with this protocol version, whose clocks show 9 s and then 4 s. */
-async function stampsOfFallingClock(load: Load, version: number): Promise<number[]> {
+/** The stamps of two leaders whose clocks show 9 s and then 4 s. */
+async function stampsOfFallingClock(load: Load): Promise<number[]> {
   const { RedisWorld } = await load<typeof WorldModule>(WORLD);
   const { decodeCommand } = await load<typeof CodecModule>(
     'src/core/logic/kv/operations/command-codec.ts',
   );
   let wallMs = 9_000;
-  const world = new RedisWorld({ versionOf: () => version, wallMs: () => wallMs });
+  const world = new RedisWorld({ wallMs: () => wallMs });
   const read = () =>
     world.answer(world.leader, world.leader.ask({ kind: 'decidedLog', fromIdx: 0 }));
   while (read().kind === 'refused') world.ticks(1);

@@ -7,7 +7,6 @@
  */
 
 import { INHERITED_STAMP_MS } from '../../../logic/kv/archive-state.js';
-import { RECOVERY_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { STAMP_INTERVAL_MS } from '../../../base/limits.js';
 import type { Consensus } from '../ports/consensus.js';
@@ -15,14 +14,14 @@ import type { StateMachine } from '../ports/state-machine.js';
 
 export interface StampsOptions {
   readonly consensus: Pick<Consensus, 'appendNow' | 'canReplicateMore'>;
-  readonly stateMachine: Pick<StateMachine, 'stampMs' | 'level'>;
+  readonly stateMachine: Pick<StateMachine, 'stampMs'>;
   readonly wallMs: () => number;
 }
 
 export class Stamps {
   readonly #options: StampsOptions;
-  /** The wall clock when this node last appended a stamp, and the time in that stamp. */
-  #last = { readMs: -Infinity, stampMs: 0 };
+  /** The time in the last stamp that this node has appended. */
+  #last = -Infinity;
   #prepared = this.#last;
 
   constructor(options: StampsOptions) {
@@ -60,16 +59,13 @@ export class Stamps {
   }
 
   #next(): Uint8Array[] {
-    const { stateMachine, wallMs } = this.#options;
+    const { wallMs } = this.#options;
     const readMs = Math.max(Math.floor(wallMs()), INHERITED_STAMP_MS + 1);
     this.#prepared = this.#last;
-    if (intervalOf(readMs) === intervalOf(this.#last.readMs)) return [];
-    // A clock that was ahead must not hide the times after its correction. Below this level, the
-    // state keeps the highest time, so stamps never fall.
-    const mayFall = stateMachine.level >= RECOVERY_LEVEL;
-    const stampMs = mayFall ? readMs : Math.max(readMs, this.#last.stampMs, stateMachine.stampMs);
-    this.#prepared = { readMs, stampMs };
-    return [encodeCommand({ kind: 'stamp', wallMs: stampMs })];
+    if (intervalOf(readMs) === intervalOf(this.#last)) return [];
+    // A stamp may be lower than the last one, so that a clock that was ahead hides no later time.
+    this.#prepared = readMs;
+    return [encodeCommand({ kind: 'stamp', wallMs: readMs })];
   }
 }
 
