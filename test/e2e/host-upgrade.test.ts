@@ -79,6 +79,8 @@ it.for(BEGINNINGS)(
       ranges: [{}],
       problems: [],
     });
-    expect(differingKeys(contentsOf(await root.ok('export', 'archive')), keys)).toEqual([]);
+    const differing = differingKeys(contentsOf(await root.ok('export', 'archive')), keys);
+    // This key of BullMQ has a TTL of seconds, so it may expire between the two exports.
+    expect(differing.filter((key) => key !== '0 bull:jobs:stalled-check')).toEqual([]);
   },
 );

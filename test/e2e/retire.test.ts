@@ -61,10 +61,11 @@ it.each([
   expect([status, error?.message]).toEqual([64, expect.stringContaining(message)]);
 });
 
-it('a restore warns if it omits the archive, or takes no address of a member', async () => {
+it('a restore refuses to omit the archive unasked, and warns if it takes no address of a member', async () => {
   const words = ['--from', 'data', ...REPLACE, '--listen', addresses[3]!, '--dir', 'elsewhere'];
-  const { stderr } = await db3.run(['restore', ...words]);
-  expect(stderr).toContain(`an archive in ${archive}`);
+  const refusal = await db3.run(['restore', ...words]);
+  expect([refusal.status, refusal.stderr]).toEqual([64, expect.stringContaining(archive)]);
+  const { stderr } = await db3.run(['restore', ...words, '--skip-archive']);
   expect(stderr).toContain("none of its members' addresses");
 });
 

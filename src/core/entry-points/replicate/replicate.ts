@@ -9,7 +9,11 @@ import { startNode } from '../../runtime/embedded/start-node.js';
 import { openMachineSource } from '../../tools/backup/machine-source.js';
 import { writeRegularFile } from '../../tools/files/output.js';
 
-/** Runs one node of a machine from `defineCommandMachine`, whose commands have their own result types. */
+/**
+ * Runs one node of a machine from `defineCommandMachine`, whose commands have their own result types.
+ *
+ * @typeParam Commands - The function that applies each type of command.
+ */
 export function replicate<State extends object, Commands extends Handlers<State>, Saved>(
   machine: CommandMachine<State, Commands, Saved>,
   options: ReplicateOptions,

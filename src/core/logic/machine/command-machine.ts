@@ -41,6 +41,8 @@ export interface CommandMachine<State extends object, Commands, Saved = unknown>
 /**
  * Like `defineMachine`, but takes `commands` instead of `apply`. A command is an object whose `type`
  * names one of these functions, and any other command fails.
+ *
+ * @typeParam Commands - The function that applies each type of command.
  */
 export function defineCommandMachine<
   State extends object,
