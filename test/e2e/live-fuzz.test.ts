@@ -13,6 +13,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
 import { Prng } from '../../src/core/tools/simulator/base/prng.js';
 import { encodeHello, FRAME_KIND, PROTOCOL_VERSIONS } from '../../src/core/logic/wire/index.js';
+import { decodeClientRequests } from '../../src/core/logic/wire/client-request-codec.js';
 import { ByteEditor } from '../fuzz/byte-editor.js';
 import { createCorpus, type Sample } from '../fuzz/corpus.js';
 import { seal } from '../fuzz/frame-damage.js';
@@ -51,6 +52,12 @@ function samplesOf(frameKind: number): readonly Sample[] {
   return corpus.filter(({ codec }) => codec.frameKind === frameKind);
 }
 
+/** A frame may hold several requests. The node would run a valid first one, which may open a file. */
+function beginsWithRequest(body: Uint8Array): boolean {
+  let count = 0;
+  return decodeClientRequests(body, () => void count++) === undefined || count > 0;
+}
+
 /** A valid frame around a body that its decoder rejects, which is the case that N10 covers. */
 function refusedFrame(samples: readonly Sample[]): Uint8Array {
   for (;;) {
@@ -58,6 +65,8 @@ function refusedFrame(samples: readonly Sample[]): Uint8Array {
     if (random.chance(0.1)) noise(editor, random, 300);
     else mutate(editor, sample, random, corpus);
     if (sample.codec.decode(editor.bytes).ok) continue;
+    if (sample.codec.frameKind === FRAME_KIND.clientRequest && beginsWithRequest(editor.bytes))
+      continue;
     const frame = new Uint8Array(editor.sizeBytes + 16);
     seal(frame, sample.codec.frameKind ?? 0, editor.bytes);
     return frame;
