@@ -14,6 +14,7 @@ const PORTS = 'platform/ports';
 const BALLOT = 'omnipaxos/model/ballot';
 const LINK_FAULT = 'wire/link-fault';
 const DISK_FAULT = 'wire/disk-fault';
+const REPLACE_FILE = 'platform/replace-file';
 const REAL_TIME = 'platform/node/real-time';
 const OWN_PROGRAMS = 'platform/programs/own-programs';
 const WITHOUT_EXECA = 'platform/node/without-execa';
@@ -42,8 +43,8 @@ const MODULES = {
   platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers', 'v8', 'vm'] },
   wire:      { imports: ['kv/model', 'kv/operations', 'kv/redis/snapshot-(parts|fragments)'], types: ['kv', 'omnipaxos'] },
   config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, DISK_FAULT, 'platform/node/node-file-system'], types: ['kv/model'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },
-  certificates: { imports: ['kv/model', 'platform/node/node-file-system', OWN_PROGRAMS, WITHOUT_EXECA], types: ['config', PORTS], node: ['crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
-  storage:   { imports: ['kv/model/format-constants', 'wire', BALLOT, PORTS], types: ['omnipaxos'], packages: ['zod'] },
+  certificates: { imports: ['kv/model', 'platform/node/node-file-system', REPLACE_FILE, OWN_PROGRAMS, WITHOUT_EXECA], types: ['config', PORTS], node: ['crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
+  storage:   { imports: ['kv/model/format-constants', 'wire', BALLOT, PORTS, REPLACE_FILE], types: ['omnipaxos'], packages: ['zod'] },
   founding:  { imports: ['certificates', 'kv/model'], node: ['crypto'] },
   transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME, 'platform/system'], types: ['omnipaxos'], node: ['dns', 'events', 'http', 'net', 'tls'] },
   'port-services': { imports: ['certificates', 'founding', 'kv/model', 'platform/audit-log', 'wire/audit-details'], types: ['transport/port', 'wire/node-conditions'] },

@@ -5,11 +5,12 @@
  * written, the shell continues without a history.
  */
 
-import { appendFileSync, chmodSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
 import { reasonOf } from '../../core/base/errors.js';
+import { nodeFileSystem } from '../../core/io/platform/node/node-file-system.js';
+import { replaceFile, temporaryOf } from '../../core/io/platform/replace-file.js';
 
 export const MAX_HISTORY_LINES = 1_000;
 const PRIVATE = 0o600;
@@ -45,9 +46,9 @@ export class ShellHistory {
     const all = readFileSync(this.#path, 'utf8').split('\n').slice(0, -1);
     const kept = all.slice(-MAX_HISTORY_LINES);
     if (all.length > 2 * MAX_HISTORY_LINES) {
-      const draft = `${this.#path}.${process.pid}`;
-      writeFileSync(draft, kept.map((line) => `${line}\n`).join(''), { mode: PRIVATE });
-      renameSync(draft, this.#path);
+      const text = kept.map((line) => `${line}\n`).join('');
+      const temporary = temporaryOf(this.#path, process.pid);
+      replaceFile(nodeFileSystem, this.#path, text, { temporary });
     }
     return kept;
   }

@@ -57,9 +57,9 @@ export const AUTHORITY_MUTANTS: readonly Mutant[] = [
     seed: 1,
   }),
   mutant(305, 'N40', 'a key file is renamed into place before its content is synced', {
-    file: DIRECTORY,
-    find: 'file.syncNow();',
-    replace: '',
+    file: 'src/core/io/platform/replace-file.ts',
+    find: 'writeNewFile(fileSystem, temporary, bytes, isDurable);',
+    replace: 'writeNewFile(fileSystem, temporary, bytes, false);',
     seed: 1,
   }),
   mutant(306, 'N40', 'the switch overwrites the only copy of the old key', {

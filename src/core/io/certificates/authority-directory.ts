@@ -17,6 +17,7 @@ import { assertRule } from '../../base/assert.js';
 import { presentedIn, trustedIn, type Phase } from '../../logic/kv/model/authority.js';
 import type { ClusterLayout } from '../config/cluster-layout.js';
 import type { FileSystem } from '../platform/ports/index.js';
+import { replaceFile } from '../platform/replace-file.js';
 import { pemBlocks, unusable } from './credentials.js';
 
 const PHASE_FILE = 'phase.json';
@@ -160,14 +161,5 @@ export function replaceText(
   temporary = `${path}.tmp`,
 ): void {
   if (readText(fileSystem, path) === text) return;
-  if (fileSystem.status(temporary) !== undefined) fileSystem.remove(temporary);
-  const file = fileSystem.open(temporary, 'create');
-  try {
-    file.writeSync(Buffer.from(text, 'latin1'), 0);
-    file.syncNow();
-  } finally {
-    file.close();
-  }
-  fileSystem.rename(temporary, path);
-  fileSystem.syncDirectory(dirname(path));
+  replaceFile(fileSystem, path, Buffer.from(text, 'latin1'), { temporary });
 }

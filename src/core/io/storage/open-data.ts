@@ -10,12 +10,12 @@ import type { StoredState } from '../../logic/omnipaxos/model/storage-port.js';
 import type { HeldGuard } from '../platform/ports/index.js';
 import { crc32 } from '../../base/codec/checksum.js';
 import { reasonOf } from '../../base/errors.js';
+import { parentOf } from '../platform/replace-file.js';
 import {
   checkDirectory,
   cleanDirectory,
   doesRequireSnapshots,
   fillDataDirectory,
-  parentOf,
   readIdentity,
   snapshotFile,
   syncNameOf,

@@ -22,7 +22,7 @@ import { storageOptionsOf } from '../server/node-storage.js';
 import {
   IDENTITY_FILE,
   isDataAbsent,
-  replaceFile,
+  replaceDataFile,
 } from '../../io/storage/directory/data-directory.js';
 import { corruptData, withIo } from '../../io/storage/format/storage-errors.js';
 import { PersistentStorage } from '../../io/storage/index.js';
@@ -107,7 +107,11 @@ export function saveAdmission(
 ): void {
   const format = admission.origin === undefined ? FORMAT : RESTORED_FORMAT;
   const file: MachineFile = { format, machine: machineName, ...admission };
-  replaceFile(nodeFileSystem, machineFileOf(directory), Buffer.from(`${JSON.stringify(file)}\n`));
+  replaceDataFile(
+    nodeFileSystem,
+    machineFileOf(directory),
+    Buffer.from(`${JSON.stringify(file)}\n`),
+  );
 }
 
 /** The error for a node that may have voted, and no longer knows how (P10). */

@@ -10,7 +10,7 @@
 import { reasonOf } from '../../base/errors.js';
 import { encodeRescuerFile, readRescuerFile } from '../../io/config/rescuer-file.js';
 import type { FileSystem } from '../../io/platform/ports/index.js';
-import { replaceFile } from '../../io/storage/directory/data-directory.js';
+import { replaceDataFile } from '../../io/storage/directory/data-directory.js';
 import type { RequestOf } from '../../logic/wire/requests.js';
 import type { Refusal } from '../replica/requests/request.js';
 
@@ -46,7 +46,7 @@ export class RescueAgreement {
         return rejection(`it has agreed to one on the host of node ${other}`);
       if (isCheck) return undefined;
       this.#mayExist = true;
-      replaceFile(fileSystem, path, encodeRescuerFile(by));
+      replaceDataFile(fileSystem, path, encodeRescuerFile(by));
       return undefined;
     } catch (error) {
       return rejection(reasonOf(error));

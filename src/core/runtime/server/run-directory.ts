@@ -6,7 +6,7 @@
  * The run file is valid only while the node holds its data directory.
  */
 
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 
 import type { Supervision } from '../../base/advice/index.js';
@@ -17,6 +17,8 @@ import {
   type RunFile,
 } from '../../io/config/run-file.js';
 import { encodeSocketPointer, type SocketPointer } from '../../io/config/socket-pointer.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { replaceFile, temporaryOf } from '../../io/platform/replace-file.js';
 
 export class RunDirectory {
   readonly #layout: ClusterLayout;
@@ -86,9 +88,8 @@ export class RunDirectory {
 
   #write(path: string, bytes: Uint8Array): void {
     makeDirectory(this.#layout.runDirectory);
-    const temporary = `${path}.${process.pid}.tmp`;
-    writeFileSync(temporary, bytes, { mode: 0o600 });
-    renameSync(temporary, path);
+    const temporary = temporaryOf(path, process.pid);
+    replaceFile(nodeFileSystem, path, bytes, { temporary, isDurable: false });
   }
 }
 

@@ -4,6 +4,7 @@ import { open, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 import type { AsyncFiles } from '../ports/async-files.js';
+import type { ReplaceOptions } from '../replace-file.js';
 import { freeBytesOf, nodeFileSystem } from './node-file-system.js';
 
 function syncDirectory(path: string): Promise<void> {
@@ -12,12 +13,22 @@ function syncDirectory(path: string): Promise<void> {
   });
 }
 
-async function replace(path: string, bytes: Uint8Array): Promise<undefined> {
+/** The asynchronous form of `replaceFile`, for a file with one writer at a time. */
+export async function replaceFileAsync(
+  path: string,
+  content: Uint8Array | string,
+  { isDurable = true }: Pick<ReplaceOptions, 'isDurable'> = {},
+): Promise<undefined> {
   const temporary = `${path}.tmp`;
   await rm(temporary, { force: true });
-  await writeFile(temporary, bytes, { flag: 'wx', mode: 0o600, flush: true });
-  await rename(temporary, path);
-  await syncDirectory(dirname(path));
+  try {
+    await writeFile(temporary, content, { flag: 'wx', mode: 0o600, flush: isDurable });
+    await rename(temporary, path);
+  } catch (error) {
+    await rm(temporary, { force: true }).catch(() => undefined);
+    throw error;
+  }
+  if (isDurable) await syncDirectory(dirname(path));
 }
 
 async function create(path: string): Promise<undefined> {
@@ -32,6 +43,6 @@ function settle<Result>(call: Promise<Result>, done: (result: Result | Error) =>
 
 export const nodeAsyncFiles: AsyncFiles = {
   create: (path, done) => settle(create(path), done),
-  replace: (path, bytes, done) => settle(replace(path, bytes), done),
+  replace: (path, bytes, done) => settle(replaceFileAsync(path, bytes), done),
   freeBytes: (path, done) => settle(statfs(path).then(freeBytesOf), done),
 };

@@ -16,6 +16,7 @@ import {
   type FileSystemError,
   type Random,
 } from '../../platform/ports/index.js';
+import { parentOf, replaceFile, writeNewFile } from '../../platform/replace-file.js';
 import { stateDraft } from '../format/batch-codec.js';
 import {
   checkIdentity,
@@ -343,7 +344,7 @@ export function requireSnapshots(
   path: string,
   identity: DirectoryIdentity,
 ): void {
-  replaceFile(fileSystem, `${path}/${IDENTITY_FILE}`, encodeIdentity(identity));
+  replaceDataFile(fileSystem, `${path}/${IDENTITY_FILE}`, encodeIdentity(identity));
 }
 
 export interface FoundFiles {
@@ -419,46 +420,19 @@ export function writeLockText(fileSystem: FileSystem, path: string, text: string
   const file = `${path}/${LOCK_FILE}`;
   withIo(file, 'writing', () => {
     if (fileSystem.status(file) !== undefined) fileSystem.remove(file);
-    const handle = fileSystem.open(file, 'create');
-    handle.writeSync(new TextEncoder().encode(text), 0);
-    handle.close();
+    writeNewFile(fileSystem, file, new TextEncoder().encode(text), false);
   });
 }
 
-export function writeNewFile(fileSystem: FileSystem, path: string, bytes: Uint8Array): void {
-  const handle = fileSystem.open(path, 'create');
-  try {
-    handle.writeSync(bytes, 0);
-    handle.syncNow();
-  } finally {
-    handle.close();
-  }
-}
-
-/**
- * Replaces a file atomically: after a crash it holds either the old bytes or the new ones. The new
- * bytes are durable when this function returns.
- */
-export function replaceFile(fileSystem: FileSystem, path: string, bytes: Uint8Array): void {
-  const temporary = `${path}.tmp`;
-  withIo(path, 'writing', () => {
-    if (fileSystem.status(temporary) !== undefined) fileSystem.remove(temporary);
-    writeNewFile(fileSystem, temporary, bytes);
-    fileSystem.rename(temporary, path);
-    fileSystem.syncDirectory(parentOf(path));
-  });
+/** Replaces a file atomically and durably, and reports a failure as a storage error. */
+export function replaceDataFile(fileSystem: FileSystem, path: string, bytes: Uint8Array): void {
+  withIo(path, 'writing', () => replaceFile(fileSystem, path, bytes));
 }
 
 export function withoutTrailingSlash(path: string): string {
   const trimmed = path.replace(/\/+$/, '');
   if (trimmed !== '') return trimmed;
   throw ioError(path, 'using', new Error('not a path for a data directory'));
-}
-
-export function parentOf(path: string): string {
-  const slash = path.lastIndexOf('/');
-  if (slash < 0) return '.';
-  return slash === 0 ? '/' : path.slice(0, slash);
 }
 
 /** Creates a directory and its missing parents, and makes their names durable. */

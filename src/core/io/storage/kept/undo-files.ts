@@ -17,7 +17,7 @@ import type {
 import type { UndoableFlush } from '../../../logic/wire/node-status.js';
 import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import { removing, type DiskCall } from '../directory/background-calls.js';
-import { FLUSHES_FILE, replaceFile, snapshotFile } from '../directory/data-directory.js';
+import { FLUSHES_FILE, replaceDataFile, snapshotFile } from '../directory/data-directory.js';
 import type { FlushBase, FlushRecord, RecordRow } from './flush-record.js';
 import {
   segmentAt,
@@ -321,7 +321,7 @@ export class UndoFiles {
       this.#record.advanceTo(this.#owner.appliedIdx());
       const bytes = this.#record.encode(seed);
       if (this.#record.isEmpty) yield removing(fileSystem, file);
-      else if (asyncFiles === undefined) replaceFile(fileSystem, file, bytes);
+      else if (asyncFiles === undefined) replaceDataFile(fileSystem, file, bytes);
       else yield (done) => asyncFiles.replace(file, bytes, done);
     } while (this.#saving === 'again');
     this.#hasWarned = false;

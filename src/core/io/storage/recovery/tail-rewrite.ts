@@ -11,8 +11,8 @@
 import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { FileSystem } from '../../platform/ports/index.js';
 import { isOutOfSpace } from '../../../base/system-error.js';
+import { parentOf, writeNewFile } from '../../platform/replace-file.js';
 import { stateDraft } from '../format/batch-codec.js';
-import { parentOf, writeNewFile } from '../directory/data-directory.js';
 import type { ScanPosition } from './log-scan.js';
 import {
   MARK_RESERVE_BYTES,

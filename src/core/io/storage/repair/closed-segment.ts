@@ -2,7 +2,7 @@
 
 import { isOutOfSpace } from '../../../base/system-error.js';
 import type { FileSystem } from '../../platform/ports/index.js';
-import { parentOf } from '../directory/data-directory.js';
+import { parentOf } from '../../platform/replace-file.js';
 import { TailNote } from '../directory/tail-note.js';
 import type { DirectoryIdentity } from '../format/identity.js';
 import { RECORD_HEADER_BYTES } from '../format/record.js';

@@ -8,8 +8,8 @@ import type {
   FileSystemError,
   Logger,
 } from '../../platform/ports/index.js';
+import { parentOf } from '../../platform/replace-file.js';
 import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
-import { parentOf } from '../directory/data-directory.js';
 import type { DirectoryIdentity } from '../format/identity.js';
 import { corruptData } from '../format/storage-errors.js';
 import type { RecordsEnd, SegmentWriter } from '../log/segment-writer.js';

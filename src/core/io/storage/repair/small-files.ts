@@ -2,7 +2,8 @@
 
 import { isShortage } from '../../../base/system-error.js';
 import type { FileStatus, FileSystem } from '../../platform/ports/index.js';
-import { IDENTITY_FILE, MEMBERSHIP_FILE, writeNewFile } from '../directory/data-directory.js';
+import { replaceFile } from '../../platform/replace-file.js';
+import { IDENTITY_FILE, MEMBERSHIP_FILE } from '../directory/data-directory.js';
 import { readMembershipFile } from '../directory/membership-file.js';
 import type { DirectoryIdentity } from '../format/identity.js';
 import { stampOf } from './needed-files.js';
@@ -17,12 +18,10 @@ interface SmallFile {
 
 export class SmallFiles {
   readonly #fileSystem: FileSystem;
-  readonly #path: string;
   readonly #files: readonly SmallFile[];
 
   constructor(fileSystem: FileSystem, path: string, { dirId, pid }: DirectoryIdentity) {
     this.#fileSystem = fileSystem;
-    this.#path = path;
     const hasMembership = (): boolean => {
       try {
         // A directory that was created without an identity has the pid 0.
@@ -56,13 +55,7 @@ export class SmallFiles {
 
   /** Writes a file that `findDamaged` has returned. */
   restore(path: string, setAside: (path: string) => void): void {
-    const fileSystem = this.#fileSystem;
-    const temporary = `${path}.tmp`;
-    if (fileSystem.status(temporary) !== undefined) fileSystem.remove(temporary);
     const { bytes } = this.#files.find((file) => file.path === path)!.intact!;
-    writeNewFile(fileSystem, temporary, bytes);
-    setAside(path);
-    fileSystem.rename(temporary, path);
-    fileSystem.syncDirectory(this.#path);
+    replaceFile(this.#fileSystem, path, bytes, { beforeRename: () => setAside(path) });
   }
 }

@@ -11,11 +11,8 @@ import {
   existsSync,
   lstatSync,
   realpathSync,
-  renameSync,
-  rmSync,
   statSync,
   unlinkSync,
-  writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
 
@@ -23,6 +20,7 @@ import { OmnikvError } from '../../../base/errors.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { FileSystem } from '../../../io/platform/ports/index.js';
 import { systemError } from '../../../base/system-error.js';
+import { replaceFile, temporaryOf } from '../../../io/platform/replace-file.js';
 
 /** Runs `action` and wraps a system error in `OMNIKV_IO`. An `OmnikvError` passes unchanged. */
 export function reading<Result>(path: string, action: () => Result): Result {
@@ -88,24 +86,14 @@ function syncNames(fileSystem: FileSystem, directory: string): void {
   }
 }
 
-/** Replaces the file durably. Readers see either the old content or the new, never a mix. */
-export function writeFileAtomically(fileSystem: FileSystem, path: string, bytes: Uint8Array): void {
-  writing(path, () => {
-    const temporary = `${path}.${process.pid}.tmp`;
-    removeIfThere(fileSystem, temporary);
-    const file = fileSystem.open(temporary, 'create');
-    try {
-      file.writeSync(bytes, 0);
-      file.syncNow();
-    } catch (error) {
-      removeIfThere(fileSystem, temporary);
-      throw error;
-    } finally {
-      file.close();
-    }
-    fileSystem.rename(temporary, path);
-    fileSystem.syncDirectory(dirname(path));
-  });
+/** Replaces a file of the cluster directory durably. Several commands may do so at once. */
+export function writeFileAtomically(
+  fileSystem: FileSystem,
+  path: string,
+  content: Uint8Array | string,
+): void {
+  const temporary = temporaryOf(path, process.pid);
+  writing(path, () => replaceFile(fileSystem, path, content, { temporary }));
 }
 
 /** Stores a file of settings. If a user has linked it to a file elsewhere, the link stays (S15). */
@@ -113,7 +101,7 @@ export function writeSettings(fileSystem: FileSystem, path: string, text: string
   writing(path, () => {
     requireLinkTarget(path);
     if (isLink(path)) replaceContent(path, text);
-    else writeFileAtomically(fileSystem, path, new TextEncoder().encode(text));
+    else writeFileAtomically(fileSystem, path, text);
   });
 }
 
@@ -121,17 +109,15 @@ export function writeSettings(fileSystem: FileSystem, path: string, text: string
 export function replaceContent(given: string, text: string): void {
   const path = realpathSync(given);
   const old = statSync(path);
-  const temporary = `${path}.${randomBytes(4).toString('hex')}.tmp`;
-  try {
-    writeFileSync(temporary, text, { mode: 0o600, flag: 'wx', flush: true });
-    const { uid, gid } = statSync(temporary);
-    if (uid !== old.uid || gid !== old.gid) chownSync(temporary, old.uid, old.gid);
-    chmodSync(temporary, old.mode & 0o777);
-    renameSync(temporary, path);
-  } finally {
-    if (existsSync(temporary)) rmSync(temporary);
-  }
-  nodeFileSystem.syncDirectory(dirname(path));
+  replaceFile(nodeFileSystem, path, text, {
+    // Containers may share this file, and their process ids can be equal.
+    temporary: `${path}.${randomBytes(4).toString('hex')}.tmp`,
+    beforeRename: (temporary) => {
+      const { uid, gid } = statSync(temporary);
+      if (uid !== old.uid || gid !== old.gid) chownSync(temporary, old.uid, old.gid);
+      chmodSync(temporary, old.mode & 0o777);
+    },
+  });
 }
 
 export function removeIfThere(fileSystem: FileSystem, path: string): void {

@@ -11,7 +11,7 @@ import {
   type StoredSuccessors,
 } from '../../../io/config/successors-file.js';
 import type { FileSystem, Logger } from '../../../io/platform/ports/index.js';
-import { replaceFile } from '../../../io/storage/directory/data-directory.js';
+import { replaceDataFile } from '../../../io/storage/directory/data-directory.js';
 
 type RetiredFor = NonNullable<StoredSuccessors['retiredFor']>;
 export type AbandonedMember = NonNullable<StoredSuccessors['abandoned']>[number];
@@ -58,7 +58,7 @@ export class Retirement {
     const { fileSystem, layout, pid, logger } = this.#options;
     this.#stored = { ...this.#stored, ...changes };
     try {
-      replaceFile(fileSystem, layout.successorsFile(pid), encodeSuccessorsFile(this.#stored));
+      replaceDataFile(fileSystem, layout.successorsFile(pid), encodeSuccessorsFile(this.#stored));
     } catch (error) {
       logger.error(failureEvent, { reason: reasonOf(error) });
     }
