@@ -129,15 +129,6 @@ describe('a source', () => {
     expect(await scripted({ INFO }).overview()).toMatchObject({ isClusterNode });
   });
 
-  it.each([
-    ['upgraded nodes', 0x07_04_00, 1],
-    ['nodes that run no script', new RejectionError('NOPERM'), 1],
-    ['nodes of its own release', 0x07_02_00, 0],
-  ])('says what a gateway of 0.4.0 may hide in front of %s', async (_nodes, version, count) => {
-    const { notes } = await scripted({ INFO: 'omnikv_version:0.4.0', EVAL_RO: version }).overview();
-    expect(notes.filter((note) => note.includes('TTLs of hash fields'))).toHaveLength(count);
-  });
-
   it('has an obstacle if it does not show its libraries', async () => {
     const source = scripted({
       INFO: 'number_of_libraries:1',

@@ -28,6 +28,7 @@ import { findOutdated } from './update-pods.js';
 const TIMEOUT_MS = 90_000;
 
 const [members = '', tokenFile = '', service = '', tls = '', ...release] = process.argv.slice(2);
+const [namespace = '', name = '', template = ''] = release;
 const [key, value] = [`${SMOKE_TEST_OFFER.prefix}${randomUUID()}`, randomUUID()];
 const log = (line: string): void => void process.stdout.write(`${line}\n`);
 
@@ -36,9 +37,7 @@ function fail(reason: string): never {
   process.exit(EXIT.failed);
 }
 
-async function checkPods([namespace, name, template]: readonly string[]): Promise<void> {
-  // The chart of 0.6.0 passes none of these.
-  if (namespace === undefined || name === undefined || template === undefined) return;
+async function checkPods(): Promise<void> {
   const problem = await findOutdated({ api: inClusterApi(namespace), name, template });
   if (problem !== undefined)
     fail(`${problem}. Unless an update Job is still running, repeat the helm upgrade`);
@@ -74,7 +73,7 @@ async function connectToService(): Promise<Socket> {
   if (Date.parse(supplied.validTo) < Date.now()) fail('the certificate of tls.secret has expired');
   const labels = `${service}.cluster.local`.split('.');
   const names = labels.map((_, at) => labels.slice(0, at + 1).join('.'));
-  if (names.every((name) => supplied.checkHost(name) === undefined))
+  if (names.every((each) => supplied.checkHost(each) === undefined))
     fail(`the certificate of tls.secret is not valid for ${service}, or any other name of it`);
   return socket;
 }
@@ -107,7 +106,7 @@ async function checkService(password: string): Promise<void> {
 
 setTimeout(() => fail(`no result within ${TIMEOUT_MS / 1_000} s`), TIMEOUT_MS);
 try {
-  await checkPods(release);
+  await checkPods();
   await checkNodes(process.cwd());
   await checkService(process.env.OMNIKV_REDIS_PASSWORD ?? '');
 } catch (error) {

@@ -46,8 +46,6 @@ interface Activity {
 /** The deadlines of a server whose clock differs by less than this are copied unchanged. */
 export const MAX_SKEW_MS = 5_000;
 const OMNIKV_URL = 'a URL leaves out private function libraries; a backup has them';
-const OLD_GATEWAY =
-  'this gateway is older than 0.5.0, so the copy lacks any TTLs of hash fields and function libraries; upgrade the gateway, or import a backup';
 const DETACHED_REPLICA = 'what this replica has not received: its link to the primary is down';
 /** The commands of this import, of monitoring, and of saving. None of them changes a key. */
 const HARMLESS_COMMAND =
@@ -128,8 +126,6 @@ export class RedisSource {
     // Release 0.5.0 of omnikv does not report how many hashes have expiring fields.
     const isUncounted = info.has('omnikv_version') && (await this.#knowsFieldTtls());
     if (isUncounted) notes.push(OMNIKV_URL);
-    else if (info.has('omnikv_version') && (await this.#mayHaveNewerNodes()))
-      notes.push(OLD_GATEWAY);
     for (const [field, counts] of info) {
       if (!/^db\d+$/.test(field)) continue;
       const db = Number(field.slice(2));
@@ -189,12 +185,6 @@ export class RedisSource {
   async #knowsFieldTtls(): Promise<boolean> {
     const [answer] = await this.#exchange(0, [['HTTL', '', 'FIELDS', '1', '']]);
     return !(answer instanceof RejectionError && answer.isUnknownCommand);
-  }
-
-  /** INFO describes only the gateway, but a script runs on the leader, which reports 7.2 before the upgrade. */
-  async #mayHaveNewerNodes(): Promise<boolean> {
-    const [version] = await this.#exchange(0, [['EVAL_RO', 'return redis.REDIS_VERSION_NUM', '0']]);
-    return typeof version !== 'number' || version > 0x07_02_00;
   }
 
   async #activity(info: ReadonlyMap<string, string>, copied: readonly number[]): Promise<Activity> {

@@ -197,7 +197,8 @@ export class OtherClusters {
 
   #certificateFor(hints: readonly string[]): Credentials | undefined {
     const { entries } = this.#former;
-    // A node of 0.6.0 sends no hint. A replaced one trusts the authority that the restore has kept.
+    // A restored backup can be of any age, and the nodes that it replaces must stop taking writes.
+    // Those of 0.6.0 send no hint, and trust the authority that the restore has kept.
     if (hints.length === 0)
       return this.#predecessors().length > 0 ? entries[0]?.credentials : undefined;
     if (hints.includes(hintOf(this.#own.issuer))) return undefined;

@@ -47,6 +47,8 @@ export function startGatewayProcess(options: GatewayProcessOptions): {
   });
   const client = new Client(observedSender(new ConfirmedReads(sender, ports), options));
   const gateway = new Gateway({
+    // As with real processes, the client ids of two gateways differ.
+    clientIdBase: (options.id - 1) * 2 ** 32,
     ...ports,
     client,
     logger: { info: onLog, warn: onLog, error: onLog },

@@ -29,9 +29,6 @@ interface Entry {
 const CHECK_MS = 500;
 const TTL_MS = REDIS_SUBSCRIBERS_TTL_MS;
 const RENEWAL_MS = TTL_MS / 3;
-/** A gateway of 0.4.0 counts its clients from 1, so its ids get an offset. */
-const IDS_PER_GATEWAY = 2 ** 32;
-const OFFSET_DIGITS = 5;
 
 export class NamedClients {
   readonly #ports: ClusterPorts;
@@ -77,11 +74,11 @@ export class NamedClients {
     const unit = commandUnit(HIDDEN.listClients.encode([this.#id]), { ...GATEWAY, user });
     const request = optionalValue(HIDDEN.listClients, this.#batcher.readFor(unit));
     const clients = (await briefly(this.#ports.scheduler, request)) ?? [];
-    return clients.map(({ gateway, id: ownId, ageMs, line }) => {
-      const offset = Number.parseInt(gateway.slice(0, OFFSET_DIGITS), 16) + 1;
-      const id = ownId + (ownId < IDS_PER_GATEWAY ? offset * IDS_PER_GATEWAY : 0);
-      return { id, isSubscribed: line.includes(' flags=P '), line: completeLine(line, id, ageMs) };
-    });
+    return clients.map(({ id, ageMs, line }) => ({
+      id,
+      isSubscribed: line.includes(' flags=P '),
+      line: completeLine(line, id, ageMs),
+    }));
   }
 
   /** Removes the record. The connections must have closed. */

@@ -13,7 +13,6 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { OmnikvError } from '../../../base/errors.js';
 import type { Notification, RedisEvent } from '../../../logic/redis-commands/batch/events.js';
 import { shardChannelOf, type TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
-import { isSentinelChannel } from '../../../logic/redis-commands/commands/sentinel-channels.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import {
@@ -494,8 +493,7 @@ export class Subscriptions {
     const receivers = new Set<Subscriber>();
     for (const event of events) {
       if (event.kind === 'notification') this.#notify(event, receivers);
-      // A leader of 0.3.0 lets clients publish on most of Sentinel's channels (G41).
-      else if (event.kind === 'message' && !isSentinelChannel(event.channel)) {
+      else if (event.kind === 'message') {
         const { index, channel, message } = event;
         // A user may subscribe to topics beyond its prefix, such as those of notifications (G34).
         const isAllowed: Delivery['isAllowed'] = (login, isFiltered) =>
