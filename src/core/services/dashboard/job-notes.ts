@@ -1,14 +1,13 @@
 /** Explains the elements of an opened key that belongs to a job queue: their jobs and their times. */
 
 import {
-  clusterKeys,
   recogniseQueues,
   timeFieldsOfJob,
   type JobQueue,
   type JobStore,
   type KeyReader,
-} from '../../tools/job-queues/index.js';
-import type { Exchange } from '../../tools/redis-transfer/index.js';
+} from '../../logic/job-queues/index.js';
+import { clusterKeys, type Exchange } from '../../tools/redis-transfer/index.js';
 import type { Element, MeasuredKey } from '../../tools/survey/index.js';
 import type { JobNote } from './key-listing.js';
 

@@ -7,6 +7,7 @@ export {
   runWrites,
   unitOf,
 } from './cluster-exchange.js';
+export { clusterKeys } from './cluster-keys.js';
 export { RedisClusterSource } from './cluster-source.js';
 export { DatabaseReader, scanCommand, scanKeys, type KeyFacts } from './database-reader.js';
 export {

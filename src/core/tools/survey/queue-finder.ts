@@ -17,7 +17,7 @@ import {
   type JobQueue,
   type KeyReader,
   type MessageReader,
-} from '../job-queues/index.js';
+} from '../../logic/job-queues/index.js';
 import type { Exchange } from '../redis-transfer/index.js';
 import { copyOf } from './key-survey.js';
 import { QueueOwners } from './queue-owners.js';

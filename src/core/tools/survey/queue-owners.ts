@@ -3,14 +3,13 @@
 import type { ByteString } from '../../base/codec/byte-string.js';
 import type { QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
 import {
-  clusterKeys,
   groupByOwner,
   ownersOf,
   type MessageReader,
   type Owner,
   type Recognition,
-} from '../job-queues/index.js';
-import { DatabaseReader, type Exchange } from '../redis-transfer/index.js';
+} from '../../logic/job-queues/index.js';
+import { clusterKeys, DatabaseReader, type Exchange } from '../redis-transfer/index.js';
 import { measureKeys } from './measure-keys.js';
 
 interface Finding {

@@ -10,7 +10,7 @@ import type {
   JobState,
   LibraryName,
   QueueDetails,
-} from '../job-queues/index.js';
+} from '../../logic/job-queues/index.js';
 
 export interface QueuePart extends Pick<QueueKey, 'key' | 'type'> {
   readonly name: ByteString;

@@ -20,7 +20,7 @@ import {
   unitOf,
   type Answer,
 } from '../redis-transfer/index.js';
-import { carrierOf, type Guard } from '../job-queues/index.js';
+import { carrierOf, type Guard } from '../../logic/job-queues/index.js';
 import {
   isPending,
   parseProgress,

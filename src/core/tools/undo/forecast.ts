@@ -1,6 +1,6 @@
 /** Says what an undo would do to the jobs of each queue. The workers may change that until the exchange. */
 
-import { carrierOf, type Job } from '../job-queues/index.js';
+import { carrierOf, type Job } from '../../logic/job-queues/index.js';
 import { hasKey, stringIn } from './job-keys.js';
 import { hashOf, queueIdOf, type Listing, type QueuePlace } from './list-jobs.js';
 import type { OldResults } from './old-results.js';

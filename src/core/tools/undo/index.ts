@@ -1,6 +1,6 @@
 /** Which flush an undo takes back and from where, what it does to jobs, and how it carries the newer ones. */
 
-export type { Job, Obstacle } from '../job-queues/index.js';
+export type { Job, Obstacle } from '../../logic/job-queues/index.js';
 export { carryJobs, type Carried, type SettledJob } from './carry-jobs.js';
 export { jobsToCarry, readProgress } from './carrying-progress.js';
 export type { QueueForecast } from './forecast.js';

@@ -9,8 +9,13 @@ import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
 import type { CollectionOf, CollectionType } from '../../logic/kv/redis/model/effect.js';
 import { isCollection, isString } from '../../logic/kv/redis/model/values.js';
 import { bytesOfValue, nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
-import { clusterKeys, type Candidate, type JobKeys } from '../job-queues/index.js';
-import { DatabaseReader, firstRedisCursor, type Exchange } from '../redis-transfer/index.js';
+import type { Candidate, JobKeys } from '../../logic/job-queues/index.js';
+import {
+  clusterKeys,
+  DatabaseReader,
+  firstRedisCursor,
+  type Exchange,
+} from '../redis-transfer/index.js';
 
 export type State = Pick<KvStateMachine, 'store' | 'nowMs'>;
 

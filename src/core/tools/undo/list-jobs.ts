@@ -13,7 +13,7 @@ import {
   type JobState,
   type JobStore,
   type StoredJob,
-} from '../job-queues/index.js';
+} from '../../logic/job-queues/index.js';
 import type { KeyPlace } from '../redis-transfer/index.js';
 
 const UNFINISHED: readonly JobState[] = ['waiting', 'delayed', 'blocked', 'running'];

@@ -1,7 +1,7 @@
 /** The results that an undo restores. A producer that has used one of their ids since would get them. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
-import { carrierOf, CARRIERS, type Carrier } from '../job-queues/index.js';
+import { carrierOf, CARRIERS, type Carrier } from '../../logic/job-queues/index.js';
 import { scanState } from './job-keys.js';
 import type { QueuePlace } from './list-jobs.js';
 import type { Restored } from './sort-jobs.js';

@@ -1,7 +1,7 @@
 /** Finds the keys in which a newer job has state, so that it is carried with all of them or not at all (G97). */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
-import { carrierOf, type Job, type JobKeys } from '../job-queues/index.js';
+import { carrierOf, type Job, type JobKeys } from '../../logic/job-queues/index.js';
 import type { KeyPlace } from '../redis-transfer/index.js';
 import { hasKey, type State } from './job-keys.js';
 import { hashOf } from './list-jobs.js';

@@ -2,7 +2,7 @@
 
 import { OmnikvError } from '../../base/errors.js';
 import type { ArchiveSource } from '../archive/index.js';
-import type { Job } from '../job-queues/index.js';
+import type { Job } from '../../logic/job-queues/index.js';
 import type { SettledJob } from './carry-jobs.js';
 import { repeatsAfterFlush } from './forecast.js';
 import { cannotCarry, intervalOf, laterSourcesOf, obstacleToCarrying } from './past/interval.js';

@@ -3,7 +3,7 @@
 import { OmnikvError } from '../../base/errors.js';
 import { readLogPages } from '../../runtime/client/archive-calls.js';
 import type { Client } from '../../runtime/client/index.js';
-import type { JobKeys } from '../job-queues/index.js';
+import type { JobKeys } from '../../logic/job-queues/index.js';
 import { clusterExchange, readAppliedIdx } from '../redis-transfer/index.js';
 import { forecastJobs, type QueueForecast } from './forecast.js';
 import { keysOfCluster, keysOfState, type State } from './job-keys.js';

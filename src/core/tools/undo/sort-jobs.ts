@@ -1,6 +1,6 @@
 /** Decides what becomes of each job that is newer than the state to which an undo goes back. */
 
-import type { Job, Obstacle } from '../job-queues/index.js';
+import type { Job, Obstacle } from '../../logic/job-queues/index.js';
 import { hasKey, type State } from './job-keys.js';
 import { hashOf, type Listing } from './list-jobs.js';
 

@@ -15,7 +15,7 @@ import {
   isCollection,
   typeOfEdit,
 } from '../../logic/kv/redis/model/values.js';
-import { carrierOf, type Carrier, type Job, type Write } from '../job-queues/index.js';
+import { carrierOf, type Carrier, type Job, type Write } from '../../logic/job-queues/index.js';
 import type { QueuePlace } from './list-jobs.js';
 import { OldResults } from './old-results.js';
 import type { Restored } from './sort-jobs.js';

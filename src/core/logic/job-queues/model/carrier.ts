@@ -1,7 +1,7 @@
 /** What an undo knows about a job, and what it needs to know about each library to carry one. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { Arguments } from '../../redis-commands/model/command.js';
 import type { Candidate, JobQueue, JobStore } from './declaration.js';
 import type { KeyReader } from './key-reader.js';
 

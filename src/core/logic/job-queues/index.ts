@@ -1,6 +1,5 @@
 /** Knows how BullMQ, Bull, Celery, Sidekiq, RQ and Laravel store their jobs. */
 
-export { clusterKeys } from './cluster-keys.js';
 export {
   countJobs,
   detailsOf,

@@ -2,8 +2,9 @@
 
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
-import { DatabaseReader, RejectionError, type Exchange } from '../redis-transfer/index.js';
-import type { MessageReader } from './model/key-reader.js';
+import type { MessageReader } from '../../logic/job-queues/index.js';
+import { DatabaseReader } from './database-reader.js';
+import { RejectionError, type Exchange } from './exchange.js';
 
 const LENGTH_COMMANDS = { list: 'LLEN', zset: 'ZCARD', stream: 'XLEN' } as const;
 const MAX_MEMBERS = 1_000;
