@@ -10,7 +10,7 @@ import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { newPlacementOf, placementFlags } from '../cli/base/placement-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { clusterModeFlag } from '../cli/base/gateway-flags.js';
-import { readInput } from '../cli/operations/read-input.js';
+import { readFlagText } from '../cli/operations/read-input.js';
 import { planGateway, setUpGateway, wantedPortOf } from '../cli/gateway-port.js';
 import { renderJoin } from '../cli/views/render-access.js';
 import type { Output } from '../cli/terminal/output.js';
@@ -122,6 +122,6 @@ async function invitationOf(given: string | undefined, file: string | undefined)
     throw usageError('join', 'give either INVITATION or --token-file');
   }
   // The file may hold the whole command that invite printed.
-  const text = new TextDecoder().decode(await readInput(file, '--token-file'));
+  const text = await readFlagText(file, '--token-file');
   return /^\s*omnikv join '?([^\s']+)/.exec(text)?.[1] ?? text;
 }

@@ -21,7 +21,7 @@ const FORMATS = [...IMPORT_FORMATS, 'rdb'] as const;
 export function textFlags() {
   return {
     encoding: string({
-      description: 'the encoding of the file, such as windows-1252 (UTF-8 or UTF-16)',
+      description: 'the encoding of the file, such as windows-1252 (its byte order mark, or UTF-8)',
       helpValue: 'NAME',
     }),
     delimiter: string({ description: 'the separator of a table (detected)', helpValue: 'CHAR' }),

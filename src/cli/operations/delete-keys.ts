@@ -147,8 +147,9 @@ export async function* readKeys(
   stream: AsyncIterable<Uint8Array>,
   end: ReadLinesOptions['end'],
 ): AsyncGenerator<string, void> {
+  const ifNul = 'If zero bytes separate the keys, add --null.';
   // A zero byte within a key is encoded as two bytes.
-  for await (const line of readLines(stream, { end, limitBytes: 2 * MAX_KEY_BYTES })) {
+  for await (const line of readLines(stream, { end, ifNul, limitBytes: 2 * MAX_KEY_BYTES })) {
     if (line.kind !== 'text') throw wrongKey(line.number, REASONS[line.kind]);
     if (line.text === '') continue;
     if (end === 'newline' && line.text.endsWith('\0'))

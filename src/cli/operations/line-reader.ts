@@ -7,7 +7,7 @@
 
 import type { Readable } from 'node:stream';
 import { OmnikvError } from '../../core/base/errors.js';
-import { utf8Of } from './utf8-input.js';
+import { hasNulInFirstLine, InvalidTextError, utf8Chunks } from '../../core/base/text/decode.js';
 
 export type NumberedLine =
   | { readonly kind: 'text'; readonly number: number; readonly text: string }
@@ -21,11 +21,13 @@ export interface ReadLinesOptions {
   readonly limitBytes?: number;
   /** `zero`: a line is all bytes up to the next zero byte, as `zeroTerminated` writes them. */
   readonly end?: keyof typeof ENDS;
+  /** The first suggestion for an input that is rejected because its first line has a NUL. */
+  readonly ifNul?: string;
 }
 
 export async function* readLines(
   stream: Readable | AsyncIterable<Uint8Array>,
-  { limitBytes = MAX_LINE_BYTES, end = 'newline' }: ReadLinesOptions = {},
+  { limitBytes = MAX_LINE_BYTES, end = 'newline', ifNul }: ReadLinesOptions = {},
 ): AsyncGenerator<NumberedLine, void> {
   let number = 0;
   let waiting: Buffer[] = [];
@@ -34,6 +36,7 @@ export async function* readLines(
   const take = (): NumberedLine => {
     number += 1;
     const line = toLine(number, isSkipping ? undefined : Buffer.concat(waiting), end);
+    if (end === 'newline' && number === 1 && line.kind === 'text') rejectNul(line.text, ifNul);
     waiting = [];
     waitingBytes = 0;
     isSkipping = false;
@@ -63,6 +66,24 @@ export async function* readLines(
     });
   }
   yield take();
+}
+
+async function* utf8Of(input: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void> {
+  try {
+    yield* utf8Chunks(input);
+  } catch (cause) {
+    if (!(cause instanceof InvalidTextError)) throw cause;
+    const suggestions = ['Save the input as UTF-8, then try again.'];
+    throw new OmnikvError('OMNIKV_USAGE', `line ${cause.line}: ${cause.message}`, { suggestions });
+  }
+}
+
+function rejectNul(firstLine: string, suggestion: string | undefined): void {
+  if (!hasNulInFirstLine(firstLine)) return;
+  const convert = 'If the input is UTF-16, convert it with iconv -f UTF-16LE -t UTF-8';
+  throw new OmnikvError('OMNIKV_USAGE', 'line 1 of the input has a NUL character', {
+    suggestions: suggestion === undefined ? [convert] : [suggestion, convert],
+  });
 }
 
 function toLine(number: number, bytes: Buffer | undefined, end: keyof typeof ENDS): NumberedLine {

@@ -2,7 +2,7 @@
 
 import { constants, statSync } from 'node:fs';
 
-import { readInput } from './read-input.js';
+import { readFlagText } from './read-input.js';
 import { usageError } from '../base/to-omnikv-error.js';
 
 /** `onPublic` is called if every user can read the file. */
@@ -15,7 +15,7 @@ export async function readToken(
   // No child process needs the token.
   delete process.env.OMNIKV_TOKEN;
   if (file !== undefined) {
-    const token = new TextDecoder().decode(await readInput(file, '--token-file'));
+    const token = await readFlagText(file, '--token-file');
     const status = statSync(file, { throwIfNoEntry: false });
     if (status?.isFile() === true && (status.mode & constants.S_IROTH) !== 0) onPublic();
     return token;

@@ -3,7 +3,7 @@
 import { realpathSync, statSync } from 'node:fs';
 
 import { OmnikvError } from '../../core/base/errors.js';
-import { openRawInput, readError } from '../../core/tools/files/index.js';
+import { decodeLeniently } from '../../core/base/text/decode.js';
 import {
   ALL_DATABASES,
   isUrl,
@@ -21,6 +21,7 @@ import {
   type WallClock,
   type Writes,
 } from '../../core/tools/redis-transfer/index.js';
+import { readFlagFile, readFlagText } from './read-input.js';
 
 export interface ServerOptions {
   readonly passwordFile: string | undefined;
@@ -39,7 +40,6 @@ interface Servers {
 const HIDDEN_NODES =
   'the keys on the other nodes of this Redis Cluster: the user needs the rights +cluster|slots and +cluster|nodes';
 const SILENCE_MS = 30_000;
-const MAX_OPTION_LENGTH = 1_024 * 1_024;
 
 /** An inherited stream such as /dev/stdin can be a socket too, but no server listens at it. */
 export function isSocketFile(path: string): boolean {
@@ -60,7 +60,7 @@ export async function openServerSource(url: string, options: ServerOptions): Pro
   const password =
     passwordFile === undefined
       ? (address.password ?? passwordOfEnvironment())
-      : (await readOption('--password-file', passwordFile)).replace(/\r?\n$/, '');
+      : (await readFlagText(passwordFile, '--password-file')).replace(/\n$/, '');
   const authority = authorityFile === undefined ? undefined : await readAuthority(authorityFile);
   const seed = { ...address, password };
   // The nodes of a cluster often announce IP addresses, and share a certificate for the URL's host.
@@ -174,22 +174,7 @@ function passwordOfEnvironment(): string | undefined {
 
 /** Node would treat an empty file as no setting, and trust the system's authorities. */
 async function readAuthority(path: string): Promise<string> {
-  const text = await readOption('--redis-ca', path);
+  const text = decodeLeniently(await readFlagFile(path, '--redis-ca'));
   if (text.includes('CERTIFICATE-----')) return text;
   throw new OmnikvError('OMNIKV_USAGE', 'the file of --redis-ca holds no certificate in PEM');
-}
-
-async function readOption(flag: string, path: string): Promise<string> {
-  try {
-    let text = '';
-    for await (const chunk of openRawInput(path).setEncoding('utf8')) {
-      text += chunk as string;
-      if (text.length > MAX_OPTION_LENGTH) {
-        throw new OmnikvError('OMNIKV_USAGE', `the file of ${flag} is larger than 1 MiB`);
-      }
-    }
-    return text;
-  } catch (cause) {
-    throw readError(path, cause, `${flag} FILE names a file, - is standard input`);
-  }
 }

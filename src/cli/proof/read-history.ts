@@ -8,10 +8,10 @@
 
 import { advice, omnikv } from '../../core/base/advice/index.js';
 import { parseJson } from '../../core/base/json.js';
+import { decodeChunks, InvalidTextError } from '../../core/base/text/decode.js';
 import { HistoryParser, type HistoryEntry } from '../../core/tools/checker/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { Input, nameOfInput, rejectOtherKind } from '../../core/tools/files/index.js';
-import { utf8Of } from '../operations/utf8-input.js';
 
 export interface ReadHistory {
   readonly entries: readonly HistoryEntry[];
@@ -48,15 +48,12 @@ export async function readHistory(path: string): Promise<ReadHistory> {
 
 async function* textOf(path: string): AsyncGenerator<string> {
   const input = new Input(path, advice`to write a history: ${omnikv`bench --record FILE`}`);
-  // The decoder is never flushed: an incomplete last character belongs to a truncated line.
-  const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   try {
     await rejectOtherKind(input, 'history', 'OMNIKV_INVALID_HISTORY');
-    for await (const chunk of utf8Of(input)) {
-      yield decoder.decode(chunk, { stream: true });
-    }
+    // An incomplete last character belongs to a truncated line.
+    yield* decodeChunks(input, { mayBeCut: true });
   } catch (cause) {
-    throw cause instanceof TypeError ? notText(path, cause) : cause;
+    throw cause instanceof InvalidTextError ? notText(path, cause) : cause;
   } finally {
     input.close();
   }

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 
 import { OmnikvError } from '../../core/base/errors.js';
+import { decodeLeniently } from '../../core/base/text/decode.js';
 
 const MAX_BYTES = 1024 * 1024;
 
@@ -19,7 +20,7 @@ export async function readSecretText(prompt: () => void): Promise<string> {
     if (bytes.length > MAX_BYTES)
       throw new OmnikvError('OMNIKV_USAGE', 'standard input is too large for keys and variables');
   }
-  return bytes.toString();
+  return decodeLeniently(bytes);
 }
 
 function readHidden(prompt: () => void): Promise<string> {

@@ -5,11 +5,10 @@ import { indexFlag, timeoutFlag } from '../../cli/base/flags.js';
 import { prefixFlag, prefixLimitOf } from '../../cli/base/prefix-flag.js';
 import { usageError } from '../../cli/base/to-omnikv-error.js';
 import { requirePasswords } from '../../cli/gateway-port.js';
-import { readInput } from '../../cli/operations/read-input.js';
+import { readFlagText } from '../../cli/operations/read-input.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { renderPassword } from '../../cli/views/render-access.js';
 import { addSecondPassword, createUser } from '../../core/management/admin/index.js';
-import { textOfFile } from '../../core/io/config/file-text.js';
 
 export default class AccessPassword extends StoreCommand {
   static override summary = 'Create a Redis user with a random or a chosen password.';
@@ -75,7 +74,5 @@ export default class AccessPassword extends StoreCommand {
 
 async function readPassword(file: string): Promise<string> {
   if (file === '') throw usageError('access password', '--password-file is empty');
-  const text = textOfFile(await readInput(file, '--password-file'));
-  if (text === undefined) throw usageError('access password', 'the password is not UTF-8');
-  return text.replace(/\r?\n$/, '');
+  return (await readFlagText(file, '--password-file')).replace(/\n$/, '');
 }

@@ -303,7 +303,7 @@ describe('the lines of a stream', () => {
     const cut = fc.array(fc.nat({ max: 30 }));
     await fc.assert(
       fc.asyncProperty(fc.array(fc.string({ unit: 'grapheme' })), cut, async (texts, cuts) => {
-        const lines = texts.map((text) => text.replaceAll(/[\r\n\ufeff]/g, ''));
+        const lines = texts.map((text) => text.replaceAll(/[\0\r\n\ufeff]/g, ''));
         const bytes = Buffer.from(lines.map((line) => `${line}\n`).join(''));
         const ends = [...cuts.map((at) => at % (bytes.length + 1)).sort((a, b) => a - b)];
         const chunks = [...ends, bytes.length].map((end, at) => {

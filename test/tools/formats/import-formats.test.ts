@@ -52,7 +52,6 @@ describe('the same two keys', () => {
     ['CSV with a duplicate', 'key,value\nport,1\ntown,Zürich\nport,80\n'],
     ['two CSV files joined', TABLE + TABLE],
     ['TSV in UTF-16', Buffer.from(`\ufeff${TABLE.replaceAll(',', '\t')}`, 'utf16le')],
-    ['UTF-16 without a BOM', Buffer.from(TABLE, 'utf16le').swap16()],
     ['gzip', gzipSync(TABLE)],
     ['JSON Lines', '{"key":"town","value":"Zürich"}\n\n{"Key":"port","Value":80}\n'],
     [
@@ -70,6 +69,37 @@ describe('the same two keys', () => {
     ['lines of batch', 'put town Zürich\nput port 80\n'],
   ])('are read from %s', async (_, content) => {
     expect((await read(content)).values).toEqual({ town: 'Zürich', port: 80n });
+  });
+});
+
+describe('the encoding', () => {
+  const values = { town: 'Zürich', port: 80n };
+  const little = Buffer.from(TABLE, 'utf16le');
+
+  it.each([
+    ['utf-16le', little],
+    ['utf-16le', Buffer.from(`\n${TABLE}`, 'utf16le')],
+    ['utf-16be', Buffer.from(little).swap16()],
+  ])('must be named for %s without a byte order mark', async (encoding, bytes) => {
+    await expect(read(bytes)).rejects.toThrow('has a NUL character');
+    await expect(read(bytes, { format: 'csv' })).rejects.toThrow('has a NUL character');
+    expect((await read(bytes, { encoding })).values).toEqual(values);
+  });
+
+  it('is not taken for UTF-16 if it is UTF-32, whose mark begins alike', async () => {
+    const points = Uint32Array.from(`\ufeff${TABLE}`, (character) => character.codePointAt(0)!);
+    for (const encoding of [undefined, 'utf-16le'])
+      await expect(read(Buffer.from(points.buffer), { encoding })).rejects.toThrow('has a NUL');
+  });
+
+  it('is that of the byte order mark, even if another is named', async () => {
+    const marked = Buffer.from(`\ufeff${TABLE}`, 'utf16le').swap16();
+    expect((await read(marked, { encoding: 'utf-16' })).values).toEqual(values);
+    expect((await read(`\ufeff${TABLE}`, { encoding: 'windows-1252' })).values).toEqual(values);
+  });
+
+  it('allows a NUL in the first line if UTF-8 is named', async () => {
+    expect((await read('a,x\0y\n', { encoding: 'utf-8' })).values).toEqual({ a: 'x\0y' });
   });
 });
 

@@ -7,8 +7,8 @@
 
 import { readTcpEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
+import { textOfFile } from '../../base/text/decode.js';
 import type { FileSystem } from '../platform/ports/index.js';
-import { textOfFile } from './file-text.js';
 
 /** The version of the cluster directory's layout. No other version exists (D4). */
 export const CLUSTER_FORMAT = 1;

@@ -10,8 +10,8 @@ import * as z from 'zod/mini';
 
 import { parseJson } from '../../base/json.js';
 import { MAX_PID } from '../../base/limits.js';
+import { textOfFile } from '../../base/text/decode.js';
 import type { FileSystem } from '../platform/ports/index.js';
-import { textOfFile } from './file-text.js';
 import type { NodeDiskFault } from '../../logic/wire/disk-fault.js';
 import { NO_FAULT, type DirectedFault, type LinkFault } from '../../logic/wire/link-fault.js';
 

@@ -10,10 +10,10 @@ import toml from '@iarna/toml';
 
 import type { Advice } from '../../base/advice/index.js';
 import { OmnikvError } from '../../base/errors.js';
+import { textOfFile } from '../../base/text/decode.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { systemError } from '../../base/system-error.js';
 import { configError } from './config-problem.js';
-import { textOfFile } from './file-text.js';
 import { scanTomlPositions, tomlPath, type TomlPosition } from './toml-positions.js';
 
 /** Configuration files are written by hand, so a larger file is probably the wrong file. */

@@ -6,6 +6,7 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
+import { decodeLeniently } from '../../base/text/decode.js';
 import { readAddressesFile } from '../../io/config/addresses-file.js';
 import type { NetworkConfig } from '../../io/config/network-config.js';
 import { loadNodeConfig } from '../../io/config/node-config.js';
@@ -39,7 +40,7 @@ export function followMove(cluster: Cluster, given: CommandLine): void {
   if (stored === undefined || !hasMoved(stored, known, given)) return;
   requireOwner(layout, [pid]);
   const path = layout.nodeConfigFile(pid);
-  const text = new TextDecoder().decode(reading(path, () => fileSystem.readFile(path)));
+  const text = decodeLeniently(reading(path, () => fileSystem.readFile(path)));
   const edited = withNetwork(text, given.network);
   if (edited === undefined) return;
   writeSettings(fileSystem, path, edited);

@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 
 import { advice, launch, omnikv } from '../../base/advice/index.js';
 import { OmnikvError, reasonOf } from '../../base/errors.js';
+import { decodeLeniently } from '../../base/text/decode.js';
 import type { BackupConfig } from '../../io/config/backup-config.js';
 import {
   bucketVariablesIn,
@@ -132,15 +133,16 @@ function without(names: readonly string[]): VariableChanges {
 
 /** No error quotes the file. */
 async function readCredentials(path: string, profile: string): Promise<Variables> {
-  const text = await readFile(path, 'utf8').catch((error: unknown) => {
+  const bytes = await readFile(path).catch((error: unknown) => {
     throw new OmnikvError(
       'OMNIKV_INVALID_CONFIG',
       `cannot read the credentials file ${path}: ${reasonOf(error)}`,
     );
   });
-  const variables = /^\[.+\]/m.test(text)
+  // The AWS SDK reads a file with profiles itself, and only as UTF-8.
+  const variables = /^\[.+\]/m.test(bytes.toString())
     ? { AWS_SHARED_CREDENTIALS_FILE: path, AWS_PROFILE: profile }
-    : bucketVariablesIn(text);
+    : bucketVariablesIn(decodeLeniently(bytes));
   if (variables !== undefined) return variables;
   throw new OmnikvError(
     'OMNIKV_INVALID_CONFIG',

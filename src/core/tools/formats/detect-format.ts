@@ -12,7 +12,7 @@ import { hasKnownHeader } from './csv-layout.js';
 import { ASSIGNMENT } from './read-env.js';
 import { isScanOutput } from './read-scan.js';
 import { FormatError, MAX_RECORD_LENGTH, quoted } from './record.js';
-import { decoderFor, detectEncoding } from './text-input.js';
+import { decodeHead } from './text-input.js';
 
 export const IMPORT_FORMATS = [
   'json',
@@ -85,7 +85,7 @@ export async function detectFormat(input: Input, options: DetectOptions): Promis
 
 /** A program may wait for the answer to its first operation, so this reads only what has arrived with it. */
 async function beginsWithOperations(input: Input, options: DetectOptions): Promise<boolean> {
-  const linesOf = (bytes: Buffer) => contentLines(textOf(bytes, options.encoding));
+  const linesOf = (bytes: Buffer) => contentLines(decodeHead(bytes, options.encoding));
   const head = await input.peek(
     (bytes) => bytes.length >= SAMPLE_BYTES || linesOf(bytes).length > 0,
   );
@@ -138,7 +138,7 @@ function rejectRedisCommands(
 /** The beginning of the input as text, without a last line that may be cut off. */
 export async function readSample(input: Input, encoding: string | undefined): Promise<string> {
   const head = await input.peek((bytes) => bytes.length >= SAMPLE_BYTES);
-  const text = textOf(head, encoding);
+  const text = decodeHead(head, encoding);
   const end = text.lastIndexOf('\n');
   return head.length < SAMPLE_BYTES || end === -1 ? text : text.slice(0, end + 1);
 }
@@ -156,11 +156,7 @@ async function isLongOperation(
   const head = await input.peek((bytes) => {
     return bytes.length > MAX_RECORD_LENGTH || bytes.includes('\n', start.length);
   });
-  return isOperation(contentLines(`${textOf(head, encoding)}\n`)[0] ?? '');
-}
-
-function textOf(bytes: Buffer, encoding: string | undefined): string {
-  return decoderFor(encoding ?? detectEncoding(bytes), false).decode(bytes, { stream: true });
+  return isOperation(contentLines(`${decodeHead(head, encoding)}\n`)[0] ?? '');
 }
 
 /** The complete lines that are neither blank nor comments. */

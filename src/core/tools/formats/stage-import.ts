@@ -31,7 +31,7 @@ import { readJson } from './read-json.js';
 import { readScan } from './read-scan.js';
 import { RecordSorter } from './record-sorter.js';
 import { FormatError, quoted, type KeyRecord, type RecordSink } from './record.js';
-import { decodeText, detectEncoding, forEachLine } from './text-input.js';
+import { decodeText, forEachLine } from './text-input.js';
 
 export interface StageOptions extends CsvChoice {
   readonly format: DetectedFormat;
@@ -242,7 +242,7 @@ async function readRecords(
 ): Promise<ImportFormat> {
   const { format } = options;
   const sample = await readSample(input, options.encoding);
-  const text = decodeText(input, options.encoding ?? detectEncoding(await input.peek(() => true)));
+  const text = decodeText(input, options.encoding);
   switch (format) {
     case 'csv':
     case 'tsv': {

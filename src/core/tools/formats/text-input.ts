@@ -1,58 +1,47 @@
-/**
- * Decodes an input as text. A byte that is invalid in the encoding is an error, never replaced.
- */
+/** Reads an input as text, and explains a wrong encoding in terms of `--encoding`. */
 
-import { TextDecoder } from 'node:util';
-
+import { advice, again } from '../../base/advice/index.js';
+import {
+  decodeChunks,
+  decodeLeniently,
+  hasNulInFirstLine,
+  InvalidTextError,
+} from '../../base/text/decode.js';
 import { FormatError, MAX_RECORD_LENGTH } from './record.js';
 
 export type TextChunks = AsyncIterable<string>;
 
-/** UTF-16 is recognised by its byte-order mark, or by the zero bytes of its first characters. */
-export function detectEncoding(head: Buffer): string {
-  const start = head.toString('latin1', 0, 4);
-  if (/^(?:\xff\xfe|[^\0]\0[^\0]\0)/.test(start)) return 'utf-16le';
-  return /^(?:\xfe\xff|\0[^\0]\0[^\0])/.test(start) ? 'utf-16be' : 'utf-8';
-}
-
-export function decoderFor(encoding: string, isStrict: boolean): TextDecoder {
+/** Decodes the first bytes of an input. Throws FormatError if the encoding is unknown or must be named. */
+export function decodeHead(head: Buffer, encoding: string | undefined): string {
+  let text: string;
   try {
-    return new TextDecoder(encoding, { fatal: isStrict });
+    text = decodeLeniently(head, encoding);
   } catch {
-    const advice = '--encoding takes names such as utf-8, utf-16le, windows-1252 and shift_jis';
-    throw new FormatError(undefined, `the encoding ${encoding} is not known`, advice);
+    const names = '--encoding takes names such as utf-8, utf-16le, windows-1252 and shift_jis';
+    throw new FormatError(undefined, `the encoding ${encoding} is not known`, names);
   }
+  if (!hasNulInFirstLine(text) || /^utf-?8$/i.test(encoding ?? '')) return text;
+  throw new FormatError(
+    1,
+    'the text has a NUL character; the file may have another encoding',
+    advice`if it is UTF-16 from Windows: ${again({ encoding: 'utf-16le' })}`,
+    'Otherwise try --encoding utf-16be, or save the file as UTF-8.',
+    'If the file is UTF-8 and the NUL is data, add --encoding utf-8.',
+  );
 }
 
-export async function* decodeText(bytes: AsyncIterable<Buffer>, encoding: string): TextChunks {
-  const decoder = decoderFor(encoding, true);
-  let line = 1;
-  const decode = (chunk: Buffer, stream: boolean): string => {
-    try {
-      return decoder.decode(chunk, { stream });
-    } catch {
-      // The first bytes may complete a character of the previous chunk.
-      const lenient = decoderFor(encoding, false).decode(chunk);
-      const valid = lenient.slice(0, Math.max(0, lenient.indexOf('\ufffd', line > 1 ? 3 : 0)));
-      throw new FormatError(
-        line + countLines(valid),
-        `the text is not valid ${encoding.toUpperCase()}; the file may have another encoding`,
-        'Name the encoding, such as --encoding windows-1252, or save the file as UTF-8.',
-      );
-    }
-  };
-  for await (const chunk of bytes) {
-    const text = decode(chunk, true);
-    line += countLines(text);
-    yield text;
+/** `decodeHead` must have accepted the input. An invalid byte is an error, and is never replaced. */
+export async function* decodeText(bytes: AsyncIterable<Buffer>, named?: string): TextChunks {
+  try {
+    yield* decodeChunks(bytes, { named });
+  } catch (error) {
+    if (!(error instanceof InvalidTextError)) throw error;
+    throw new FormatError(
+      error.line,
+      `${error.message}; the file may have another encoding`,
+      'Name the encoding, such as --encoding windows-1252, or save the file as UTF-8.',
+    );
   }
-  yield decode(Buffer.alloc(0), false);
-}
-
-function countLines(text: string): number {
-  let count = 0;
-  for (let at = text.indexOf('\n'); at !== -1; at = text.indexOf('\n', at + 1)) count += 1;
-  return count;
 }
 
 /** Calls `visit` with each line, without its LF, CRLF or CR. */

@@ -5,6 +5,7 @@ import { stat } from 'node:fs/promises';
 import type { Decrypter, Encrypter } from 'age-encryption';
 
 import { OmnikvError, reasonOf } from '../../base/errors.js';
+import { decodeLeniently } from '../../base/text/decode.js';
 import { openRawInput, writeOutput } from '../files/index.js';
 import { chunksOf, type Chunks } from './store.js';
 
@@ -122,7 +123,7 @@ async function readText(path: string): Promise<string> {
   } catch (cause) {
     throw unusable(`cannot read the key file ${path}: ${reasonOf(cause)}`);
   }
-  return bytes.toString();
+  return decodeLeniently(bytes);
 }
 
 function describeLine(line: string): string {

@@ -5,8 +5,8 @@ import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 
 import { omnikv } from '../../../base/advice/index.js';
+import { textOfFile } from '../../../base/text/decode.js';
 import { expiryOf, readServerCertificate } from '../../../io/certificates/server-certificate.js';
-import { textOfFile } from '../../../io/config/file-text.js';
 import { readRedisConfig, type RedisConfig } from '../../../io/config/redis-config.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../base/limits.js';

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
+import { decodeLeniently } from '../../../base/text/decode.js';
 import { createKeyFile } from '../../../io/certificates/index.js';
 import {
   DEFAULT_REDIS_PORT,
@@ -47,7 +48,7 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
   const config = await planPort(cluster, wanted);
   const network = gatewayNetwork(config, cluster);
   const path = layout.redisConfigFile;
-  const stored = readIfThere(fileSystem, path, (bytes) => new TextDecoder().decode(bytes));
+  const stored = readIfThere(fileSystem, path, decodeLeniently);
   const before = stored ?? readTemplate(fileSystem, 'redis.toml');
   let text = withSetting(before, 'port', config.port);
   text = withSetting(text, 'no_password', config.noPassword);

@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readLines } from '../../../src/cli/operations/line-reader.js';
-import { utf8Of } from '../../../src/cli/operations/utf8-input.js';
+import { utf8Chunks } from '../../../src/core/base/text/decode.js';
 
 async function* inPieces(bytes: Buffer, sizes: readonly number[]): AsyncGenerator<Buffer> {
   let at = 0;
@@ -24,7 +24,9 @@ async function linesOf(bytes: Buffer, sizes: readonly number[]): Promise<readonl
 
 describe('lines of a file', () => {
   it('are the same in every encoding, however the bytes are split', async () => {
-    const line = fc.string({ unit: 'binary' }).map((text) => text.replaceAll(/[\r\n\uFEFF]/g, '_'));
+    const line = fc
+      .string({ unit: 'binary' })
+      .map((text) => text.replaceAll(/[\0\r\n\uFEFF]/g, '_'));
     const sizes = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 5 });
     await fc.assert(
       fc.asyncProperty(fc.array(line, { minLength: 1 }), sizes, async (lines, pieces) => {
@@ -43,13 +45,20 @@ describe('lines of a file', () => {
   });
 
   it('are delivered at once when they are typed', async () => {
-    const typed = utf8Of(inPieces(Buffer.from('q\n'), [1]));
+    const typed = utf8Chunks(inPieces(Buffer.from('q\n'), [1]));
     expect((await typed.next()).value).toEqual(Buffer.from('q'));
   });
 
   it('a byte order mark alone is an empty file, and a partial one is invalid UTF-8', async () => {
     expect(await linesOf(Buffer.from('\uFEFF'), [1])).toEqual([]);
     expect(await linesOf(Buffer.from([0xef, 0xbb]), [1])).toEqual(['notUtf8']);
+  });
+
+  it('are rejected as a whole if they are UTF-16 without a mark', async () => {
+    const little = Buffer.from('put a 1\nput b 2\n', 'utf16le');
+    for (const bytes of [little, Buffer.from(little).swap16()])
+      await expect(linesOf(bytes, [3])).rejects.toThrow('line 1 of the input has a NUL');
+    expect(await linesOf(Buffer.from('a\nb\0c\n'), [3])).toEqual(['a', 'b\0c']);
   });
 
   it('are rejected, not repaired, if they are marked as UTF-16 but invalid', async () => {
