@@ -83,12 +83,7 @@ const BLOCKS = {
   'rescue of pods with secrets': [intoPod('jobs-1', SECRETS, omnikv`rescue --stdin --yes`)],
   'lost cluster of pods': lostPods(),
   theft: [
-    ...on('db1', omnikv`member remove db3`, omnikv`authority rotate`),
-    // A client's host has no unit, and its credential belongs to the application's user.
-    ...renderLines([omnikv`authority renew`], { supervisor: 'shell' }).map(
-      ({ text }) => `app$ ${text}`,
-    ),
-    ...on('db1', omnikv`authority switch`, omnikv`authority finish`),
+    ...on('db1', omnikv`member remove db3`, omnikv`authority replace --save new-tls`),
     ...on('db1', omnikv`access password shop --second`, omnikv`access revoke shop --password old`),
     ...on('db1', joinOf('db4')),
   ],

@@ -86,6 +86,6 @@ async function keyWarning(cluster: ReachedCluster): Promise<Advice> {
   client.close();
   const kept = "a removed node's host keeps the authority's key, with which it can act as any node";
   return overview?.phase?.next === undefined
-    ? advice`${kept}; to retire that key: ${omnikv`authority rotate`}`
+    ? advice`${kept}; to retire that key: ${omnikv`authority replace --save DIR`}`
     : `${kept}, and may have the new key too; finish the open rotation, and then rotate again`;
 }

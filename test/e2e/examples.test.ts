@@ -104,7 +104,7 @@ async function runRotationExample(example: string) {
   await rotating;
   const words = example.split(' ').slice(1);
   const step = words[1];
-  if (step === 'switch' || step === 'finish') {
+  if (step === 'replace' || step === 'switch' || step === 'finish') {
     await rotated.ok('authority', 'rotate');
     await rotated.ok('authority', 'renew', '--dir', 'ada');
   }

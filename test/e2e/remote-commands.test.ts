@@ -185,6 +185,7 @@ describe('in a guest directory', () => {
 
   const NEEDED: Readonly<Record<string, readonly string[]>> = {
     crash: ['1'],
+    'authority replace': ['--save', 'new-tls'],
     cut: ['1-2'],
     destroy: ['--yes'],
     pause: ['1'],

@@ -63,6 +63,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
       'Replace the certificate authority while clients work, so that its old key is worthless.',
     commands: [
       'authority',
+      'authority replace',
       'authority rotate',
       'authority renew',
       'authority switch',

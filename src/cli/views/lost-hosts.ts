@@ -127,7 +127,7 @@ function replaceSteps(lost: readonly Host[]): RecoveryStep[] {
       actions: [{ kind: 'joinHost', host, addressFlags, replaces: pid }],
     })),
     {
-      text: advice`After a theft, the host still has the cluster's key, so follow "A stolen host" in ${PAGE}. Replacing that key needs no stop, and begins with ${omnikv`authority rotate`}`,
+      text: advice`After a theft, the host still has the cluster's key, so follow "A stolen host" in ${PAGE}. Replacing that key needs no stop: ${omnikv`authority replace --save DIR`}`,
     },
   ];
 }

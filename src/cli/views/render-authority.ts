@@ -1,8 +1,10 @@
 /** Describes the certificate authority and its rotation. */
 
 import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
-import type { AuthorityOverview } from '../../core/management/admin/index.js';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import type { AuthorityOverview, StepReport } from '../../core/management/admin/index.js';
 import { keyHolderProblem } from '../../core/management/admin/findings/readings/authority.js';
+import { counted } from '../terminal/counted.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { noteFinding } from './render-findings.js';
 
@@ -35,8 +37,49 @@ export function nextRotationStep(overview: AuthorityOverview): Advice | undefine
   if (phase.name === 'switched')
     return advice`next: ${omnikv`authority finish`}, or if a client fails: ${omnikv`authority switch --back`}`;
   return clientsBehind.length > 0
-    ? advice`gateways and archivers renew by themselves; next, for ${clientsBehind.join(', ')}: ${elsewhere(omnikv`authority renew`)}`
+    ? advice`waiting for ${clientsBehind.join(', ')}; a gateway or an archiver renews by itself within seconds, and any other client needs this in its directory: ${elsewhere(omnikv`authority renew`)}`
     : advice`next: ${omnikv`authority switch`}`;
+}
+
+/** What a switch would lock out. `gateways` are the nodes whose Redis clients verify the authority. */
+export function describeLockouts(
+  { clientsBehind, unusedInvitationCount }: AuthorityOverview,
+  gateways: readonly number[],
+): string[] {
+  return [
+    clientsBehind.length > 0 && `the switch locks out ${clientsBehind.join(', ')}`,
+    unusedInvitationCount > 0 &&
+      `the switch withdraws ${counted(unusedInvitationCount, 'unused invitation')}`,
+    gateways.length > 0 &&
+      `the switch locks out each Redis client that verifies the gateway of ${nodeList(gateways)}, unless it has the node's tls/ca.pem, which now holds both authorities`,
+  ].filter((fact) => typeof fact === 'string');
+}
+
+/** What the operator should know before the step that cannot be undone. */
+export function describeFinish({ clients, clientsBehind }: AuthorityOverview): string[] {
+  const renewed = clients.filter((name) => !clientsBehind.includes(name));
+  return [
+    'the nodes present the new authority',
+    renewed.length > 0 &&
+      `renewed: ${renewed.join(', ')}; any other copy of their client.pem, as in a Kubernetes Secret, works only if it is renewed too`,
+    clientsBehind.length > 0 && `finishing revokes ${clientsBehind.join(', ')}`,
+  ].filter((fact) => typeof fact === 'string');
+}
+
+/** Prints what is left to do after a rotation, and returns the names of the revoked credentials. */
+export function noteFinished(output: Output, { before, after }: StepReport): readonly string[] {
+  const revoked = before?.clientsBehind ?? [];
+  if (revoked.length > 0) output.warn(`revoked, because not renewed: ${revoked.join(', ')}`);
+  if (before === undefined || before.formerKeyHolders.length > 0) {
+    output.note(
+      'a former member that is still away can no longer be told to exit, so wipe its disk',
+    );
+  }
+  noteKeyHolders(output, after);
+  output.note(
+    advice`gateways and archivers stop trusting the old key by themselves; a Redis client with TLS needs the new tls/ca.pem for that, and any other client this in its directory: ${elsewhere(omnikv`authority renew`)}`,
+  );
+  return revoked;
 }
 
 export function authorityToJson(overview: AuthorityOverview): JsonObject {

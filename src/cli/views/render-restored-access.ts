@@ -79,6 +79,6 @@ function noteKeptClients(
   );
   if (droppedNext === undefined) return;
   output.warn(
-    advice`the rotation to "${droppedNext}" was not finished, and its clients can follow too; begin again with ${omnikv`authority rotate`}`,
+    advice`the rotation to "${droppedNext}" was not finished, and its clients can follow too; begin again with ${omnikv`authority replace --save DIR`}`,
   );
 }

@@ -1,7 +1,6 @@
 import { boolean } from '@oclif/core/flags';
-import { advice, elsewhere, omnikv } from '../../core/base/advice/index.js';
 import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.js';
-import { authorityToJson, noteKeyHolders } from '../../cli/views/render-authority.js';
+import { authorityToJson, noteFinished } from '../../cli/views/render-authority.js';
 import { finishRotation } from '../../core/management/admin/index.js';
 
 export default class AuthorityFinish extends AuthorityCommand {
@@ -21,19 +20,9 @@ export default class AuthorityFinish extends AuthorityCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(AuthorityFinish);
     const { before, after } = await this.take(flags, finishRotation);
-    const revoked = before?.clientsBehind ?? [];
     this.output.line('the old authority is retired: no node trusts it or has its key');
-    if (revoked.length > 0) this.output.warn(`revoked, because not renewed: ${revoked.join(', ')}`);
-    if (before === undefined || before.formerKeyHolders.length > 0) {
-      this.output.note(
-        'a former member that is still away can no longer be told to exit, so wipe its disk',
-      );
-    }
-    noteKeyHolders(this.output, after);
-    this.output.note('save tls/ again: restore --keep-authority rejects the earlier copy');
-    this.output.note(
-      advice`clients still trust the old key until they get the new tls/ca.pem, or once more run ${elsewhere(omnikv`authority renew`)}`,
-    );
+    const revoked = noteFinished(this.output, { before, after });
+    this.output.note('save tls/ again: with the earlier copy, a rescue locks out all clients');
     const outcome = before === undefined ? 'alreadyFinished' : 'finished';
     this.output.success({ outcome, revoked, ...authorityToJson(after) });
   }

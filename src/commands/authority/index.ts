@@ -12,8 +12,8 @@ export default class Authority extends StoreCommand {
   static override readonly effect = 'reads';
   static override summary = "Show the certificate authority's rotation.";
   static override description =
-    'Shows the phase, and the nodes and clients for which the next step waits. A rotation takes four ' +
-    'commands: authority rotate, renew, switch and finish. It needs an admin.';
+    'Shows the phase, and the nodes and clients for which the next step waits. It needs an admin. ' +
+    'authority replace takes all steps, and rotate, renew, switch and finish take one each.';
   static override examples = ['<%= config.bin %> authority', '<%= config.bin %> authority --json'];
   static override flags = { timeout: timeoutFlag() };
 

@@ -188,7 +188,7 @@ describe('a finding disappears with its cause', () => {
     const rotation = { startedAtMs: 0, formerKeyHolders: [] };
     const adviceOf = (status: ClusterStatus) => renderAll(findingsOf(status)[0]!.actions);
     expect(adviceOf(allSay({ authority: inherited }))).toEqual([
-      'to retire it: omnikv authority rotate',
+      'to retire it: omnikv authority replace --save DIR',
     ]);
     expect(adviceOf(allSay({ authority: { ...inherited, rotation } }))).toEqual([
       'to retire it: finish the open rotation',

@@ -27,6 +27,7 @@ const NEEDS_DIRECTORY = [...nodeHost, ...oneHost, 'init', 'join', 'restore'];
 const CLIENT_COMMANDS = ['authority renew', 'backup', 'undo'];
 /** These ask a question or read from the terminal. */
 const INTERACTIVE = [
+  'authority replace',
   'authority switch',
   'member abandon',
   'rescue',

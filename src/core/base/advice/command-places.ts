@@ -31,7 +31,7 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
    * on the Redis gateway, a guest directory is enough. `run --members` and `rescue` can create the directory.
    */
   nodeHost: [
-    'config', 'crash', 'destroy', 'entries', 'heal', 'logs', 'member add', 'pause', 'recover',
+    'authority replace', 'config', 'crash', 'destroy', 'entries', 'heal', 'logs', 'member add', 'pause', 'recover',
     'rescue', 'restart', 'resume', 'run', 'start', 'stop',
   ],
   /**
@@ -47,8 +47,8 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
  */
 // prettier-ignore
 export const CHANGING_COMMANDS: readonly string[] = [
-  'access password', 'access revoke', 'authority finish', 'authority rotate', 'authority switch',
-  'bench', 'chaos', 'crash', 'cut', 'dashboard', 'destroy', 'disk', 'heal', 'import', 'leader move',
+  'access password', 'access revoke', 'authority finish', 'authority replace', 'authority rotate',
+  'authority switch', 'bench', 'chaos', 'crash', 'cut', 'dashboard', 'destroy', 'disk', 'heal', 'import', 'leader move',
   'link', 'member abandon', 'member add', 'member remove', 'member replace', 'pause', 'quota',
   'recover', 'rescue', 'restart', 'resume', 'run', 'scenario', 'start', 'stop', 'undo',
   'upgrade finish',

@@ -22,8 +22,13 @@ export {
   parseAuthority,
   readAuthority,
   readNodeCredentials,
-  readSavedAuthority,
 } from './credential-files.js';
+export {
+  holdsOtherAuthority,
+  prepareAuthorityCopy,
+  readSavedAuthority,
+  saveAuthority,
+} from './saved-authority.js';
 export { parseCredentials, readCredentials } from './credentials.js';
 export type { InvitationToken } from './invitation.js';
 export {

@@ -306,6 +306,11 @@ export interface GatewayReport {
   readonly issuer?: string | undefined;
 }
 
+/** Whether the gateway's port presents a certificate of the cluster's own authority. */
+export function isIssuedByCluster({ url, certificateExpiresAtEpochMs }: GatewayReport): boolean {
+  return url?.startsWith('rediss:') === true && certificateExpiresAtEpochMs === undefined;
+}
+
 export interface AuthorityStatus {
   /** The former nodes that had the key of the current authority. */
   readonly formerKeyHolders: readonly number[];

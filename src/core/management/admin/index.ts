@@ -65,6 +65,7 @@ export {
   type StepOptions,
   type StepReport,
 } from './members/rotate-authority.js';
+export { replaceAuthority } from './members/replace-authority.js';
 export {
   readRetiring,
   retiringEndsFor,

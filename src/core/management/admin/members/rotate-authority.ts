@@ -27,6 +27,8 @@ export interface AuthorityOverview {
   readonly nodesBehind: readonly number[];
   /** The names of the credentials that do not count as renewed. */
   readonly clientsBehind: readonly string[];
+  /** The names of all credentials. */
+  readonly clients: readonly string[];
   /** Whether `helm test` has left a credential. No program holds it, so the switch revokes it. */
   readonly hasSmokeTest: boolean;
   readonly unusedInvitationCount: number;
@@ -55,6 +57,13 @@ const SMOKE_TEST = 'omnikv-smoke-test';
 const POLL_MS = 100;
 const STATUS_TIMEOUT_MS = 2_000;
 
+/** What to do about the credentials that are not renewed. */
+export const RENEWAL_ADVICE: readonly Advice[] = [
+  'A gateway or an archiver renews by itself. Start it if it is down, and otherwise read its log.',
+  advice`For another client, run this in the directory of each copy of its credential: ${elsewhere(omnikv`authority renew`)}`,
+  advice`If a credential is no longer used: ${omnikv`access revoke NAME`}`,
+];
+
 export async function readAuthorityOverview(client: Client): Promise<AuthorityOverview> {
   const { state: access, authority } = await client.send({ kind: 'authorityState' });
   const state = { ...access, authority };
@@ -69,6 +78,7 @@ export async function readAuthorityOverview(client: Client): Promise<AuthorityOv
     isReady: rotation?.isReady === true,
     nodesBehind: nodesBehind(state),
     clientsBehind: behind.filter((name) => name !== SMOKE_TEST),
+    clients: state.grants.map(({ name }) => name),
     hasSmokeTest: behind.includes(SMOKE_TEST),
     unusedInvitationCount: unused.length,
     formerKeyHolders: formerHolders(state, keyHolders),
@@ -217,10 +227,7 @@ async function stillWaiting(client: Client, outcome: string, { nodes, clients }:
     suggestions.push('Start or repair those nodes, or remove them. Then repeat this command.');
   if (clients.length > 0) {
     reasons.push(`these credentials are not renewed: ${clients.join(', ')}`);
-    suggestions.push(
-      advice`Revoke those credentials, or renew every copy of them: ${elsewhere(omnikv`authority renew`)}`,
-      advice`To lock them out: ${again({ force: true })}`,
-    );
+    suggestions.push(...RENEWAL_ADVICE, advice`To lock them out: ${again({ force: true })}`);
   }
   return new OmnikvError('OMNIKV_ROTATION_PENDING', `${outcome}; ${reasons.join('; ')}`, {
     suggestions,

@@ -40,7 +40,11 @@ import {
 import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import type { AuthorityStep } from '../../../logic/kv/operations/authority.js';
 import { predecessorsOf } from '../../../logic/kv/predecessors.js';
-import type { AuthorityStatus, GatewayReport } from '../../../logic/wire/node-status.js';
+import {
+  isIssuedByCluster,
+  type AuthorityStatus,
+  type GatewayReport,
+} from '../../../logic/wire/node-status.js';
 import type { AnswerTo } from '../../../logic/wire/requests.js';
 import type { StateMachine } from '../../replica/ports/state-machine.js';
 import type { Replica } from '../../replica/replica.js';
@@ -299,8 +303,7 @@ function whyGatewayLags(
   report: GatewayReport | undefined,
   presented: PublicAuthority,
 ): string | undefined {
-  const isIssuedHere =
-    report?.url?.startsWith('rediss:') === true && report.certificateExpiresAtEpochMs === undefined;
-  if (!isIssuedHere || report.issuer === presented.name) return undefined;
+  if (report === undefined || !isIssuedByCluster(report)) return undefined;
+  if (report.issuer === presented.name) return undefined;
   return 'the Redis gateway has not replaced its certificate yet';
 }

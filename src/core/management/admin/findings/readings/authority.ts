@@ -32,7 +32,8 @@ export function keyHolderProblem(holders: KeyHolders): Occurrence | undefined {
     ...(isInherited ? ['the hosts from before the restore'] : []),
   ];
   if (subjects.length === 0) return undefined;
-  const remedy = rotation === undefined ? omnikv`authority rotate` : 'finish the open rotation';
+  const remedy =
+    rotation === undefined ? omnikv`authority replace --save DIR` : 'finish the open rotation';
   return {
     nodes,
     sentence: `${subjects.join(' and ')} had the authority's key, with which a host can act as any node`,

@@ -1,0 +1,181 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+
+import { boolean, string } from '@oclif/core/flags';
+import { advice, again, omnikv } from '../../core/base/advice/index.js';
+import { rotationTimeoutFlag } from '../../cli/authority-command.js';
+import { warnIfPublishable } from '../../cli/base/publish-guard.js';
+import { usageError } from '../../cli/base/to-omnikv-error.js';
+import { StoreCommand } from '../../cli/operations/store-command.js';
+import { ask, canAsk } from '../../cli/terminal/ask.js';
+import {
+  authorityToJson,
+  describeFinish,
+  describeLockouts,
+  noteFinished,
+} from '../../cli/views/render-authority.js';
+import { noteRetiringAfterSwitch } from '../../cli/views/render-retiring.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import {
+  AuthorityDirectory,
+  holdsOtherAuthority,
+  isOwnAuthority,
+  keyIdOf,
+  prepareAuthorityCopy,
+  saveAuthority,
+} from '../../core/io/certificates/index.js';
+import { workingDirectory } from '../../core/io/platform/surroundings.js';
+import type { PublicAuthority } from '../../core/logic/kv/model/authority.js';
+import { isIssuedByCluster } from '../../core/logic/wire/node-status.js';
+import {
+  collectStatus,
+  readAuthorityOverview,
+  readRetiring,
+  replaceAuthority,
+  type AuthorityOverview,
+} from '../../core/management/admin/index.js';
+import type { LocalCluster } from '../../core/management/cluster/index.js';
+import { writeOutput } from '../../core/tools/files/index.js';
+import { chunksOf } from '../../core/tools/object-store/store.js';
+
+export default class AuthorityReplace extends StoreCommand {
+  static override summary = 'Rotate the authority in one command, and save the new tls/.';
+  static override description =
+    "Run it on a node's host. It creates the new authority, saves it, and waits until gateways and " +
+    'archivers have renewed their credentials. It then names the clients that would be locked out, ' +
+    'and asks before it retires the old key. If it stops, repeat it, which continues the rotation.';
+  static override examples = [
+    '<%= config.bin %> authority replace --save new-tls --yes',
+    '<%= config.bin %> authority replace --save - --yes',
+  ];
+  static override flags = {
+    save: string({
+      description: 'a new directory for ca.pem and ca.key; - writes both to standard output',
+      helpValue: 'DIR',
+      required: true,
+    }),
+    yes: boolean({ description: 'do not ask' }),
+    force: boolean({
+      description: 'lock out the clients that are not ready for the new authority',
+    }),
+    timeout: rotationTimeoutFlag(),
+  };
+
+  async run(): Promise<void> {
+    const { flags } = await this.parse(AuthorityReplace);
+    const { output } = this;
+    const directory = this.#directoryOf(flags.save);
+    const cluster = this.findCluster(flags);
+    // Each step can be repeated, so Ctrl-C may end the process at once, also at a question.
+    const client = await this.openReader(flags);
+    try {
+      const first = await readAuthorityOverview(client);
+      if (directory !== undefined) requireFree(directory, first, cluster);
+      const report = await replaceAuthority(client, {
+        timeoutMs: flags.timeout,
+        isForced: flags.force,
+        // A progress line would overwrite the questions.
+        onStep: (step) => output.note(step),
+        save: (next) => this.#save(cluster, next, directory),
+        confirmSwitch: async (overview, hasBegun) => {
+          const gateways = await verifiedGateways(cluster);
+          const facts = describeLockouts(overview, gateways);
+          for (const fact of facts) output.note(fact);
+          if (flags.yes && hasBegun && gateways.length > 0 && !flags.force) throw lacksTrust();
+          if (flags.yes || (facts.length === 0 && canAsk(output))) return;
+          await this.#confirm('Switch to the new authority?', 'nothing was switched');
+        },
+        confirmFinish: async (overview) => {
+          if (overview.isInherited) noteRetiringAfterSwitch(output, await readRetiring(client));
+          for (const fact of describeFinish(overview)) output.note(fact);
+          if (flags.yes) return;
+          const question = 'Check your applications. Retire the old authority for good?';
+          await this.#confirm(question, 'the old authority is not retired', true);
+        },
+      });
+      const line = 'the authority is replaced: no node trusts the old one or has its key';
+      if (directory === undefined) output.note(line);
+      else output.line(line);
+      const revoked = noteFinished(output, report);
+      output.note('keep the new copy of tls/ away from the nodes, and destroy the earlier one');
+      const fields = { outcome: 'replaced', savedTo: directory ?? null, revoked };
+      output.success({ ...fields, ...authorityToJson(report.after) });
+    } finally {
+      client.close();
+    }
+  }
+
+  /** Returns undefined for standard output. */
+  #directoryOf(save: string): string | undefined {
+    if (save === '') throw usageError('authority replace', '--save is empty: it names a directory');
+    if (save !== '-') return resolve(workingDirectory(), save);
+    if (!this.output.isJson && !this.output.isTerminal) return undefined;
+    const problem = '--save - writes a private key, so it needs a file or a pipe, and no --json';
+    throw usageError('authority replace', problem);
+  }
+
+  async #save(cluster: LocalCluster, next: PublicAuthority, directory: string | undefined) {
+    const { layout, clusterId, fileSystem } = cluster;
+    const own = new AuthorityDirectory({ layout, clusterId, fileSystem, keyIdOf, isOwnAuthority });
+    const { certificate, id } = next;
+    const privateKey = own.keyOf(id);
+    if (privateKey === undefined) {
+      throw new OmnikvError('OMNIKV_NO_CREDENTIALS', `${own.path} lacks the new authority's key`, {
+        suggestions: ['Continue with the same command on the host of a running member.'],
+      });
+    }
+    if (directory === undefined) {
+      await writeOutput('-', chunksOf(Buffer.from(certificate + privateKey)), { isBinary: false });
+      return;
+    }
+    saveAuthority(directory, { certificate, privateKey });
+    this.output.note(`saved the new authority in ${directory}`);
+    await warnIfPublishable(this.output, resolve(directory, 'ca.key'), 'authority');
+  }
+
+  async #confirm(question: string, outcome: string, isSwitched = false): Promise<void> {
+    const back = isSwitched ? [advice`If a client fails: ${omnikv`authority switch --back`}`] : [];
+    if (!canAsk(this.output)) {
+      throw new OmnikvError('OMNIKV_USAGE', `there is no terminal to ask on, so ${outcome}`, {
+        suggestions: [advice`To complete the rotation: ${again({ yes: true })}`, ...back],
+      });
+    }
+    if (await ask(`${question} [y/N] `)) return;
+    throw new OmnikvError('OMNIKV_INTERRUPTED', `the answer was not yes, so ${outcome}`, {
+      suggestions: [advice`To continue the rotation: ${again()}`, ...back],
+    });
+  }
+}
+
+/** An earlier copy is never overwritten, because a rescue needs it until the rotation has finished. */
+function requireFree(directory: string, open: AuthorityOverview, { layout }: LocalCluster): void {
+  const own = dirname(layout.authorityFile);
+  const isOwn = [directory, own].every(existsSync) && realpathSync(directory) === realpathSync(own);
+  if (isOwn || holdsOtherAuthority(directory, open.phase?.next?.id)) {
+    const { phase } = open;
+    const isDone = phase?.name === 'finished' && !holdsOtherAuthority(directory, phase.current.id);
+    const content = isDone ? 'the authority of the last, finished rotation' : 'a ca.pem or ca.key';
+    throw new OmnikvError('OMNIKV_USAGE', `nothing was changed: ${directory} holds ${content}`, {
+      suggestions: [advice`To rotate, name a new directory: ${again({ save: 'DIR' })}`],
+    });
+  }
+  prepareAuthorityCopy(directory);
+}
+
+/** The nodes whose gateways present a certificate of the cluster's authority, or may do so when they run. */
+async function verifiedGateways(cluster: LocalCluster): Promise<readonly number[]> {
+  const { nodes } = await collectStatus(cluster);
+  return nodes.flatMap(({ pid, status }) => {
+    if (status !== undefined && status.redis === undefined) return [];
+    const report = status?.redis?.report;
+    return report === undefined || isIssuedByCluster(report) ? pid : [];
+  });
+}
+
+/** No Redis client can have a file that this very command has created, whatever `--yes` says. */
+function lacksTrust(): OmnikvError {
+  const message = 'the rotation stays open, because no Redis client has the new tls/ca.pem yet';
+  return new OmnikvError('OMNIKV_ROTATION_PENDING', message, {
+    suggestions: [advice`Give them that file, if there are any. Then continue: ${again()}`],
+  });
+}
