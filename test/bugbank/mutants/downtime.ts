@@ -222,4 +222,36 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
       assert.notEqual(cluster.leftMs('token'), undefined);
     },
   },
+  {
+    id: 1701,
+    title: 'an outage is forgotten if the hosts return in the order in which they stopped',
+    takenFrom: 'V14',
+    features: ['outages'],
+    edits: [{ file: DOWNTIME, find: '!valid.includes(reading)', replace: 'false' }],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      const pids = cluster.stopLeaders();
+      cluster.put('token', 12_000);
+      cluster.outage(20_000, { pids });
+      assert.equal(cluster.leftMs('token'), undefined);
+    },
+  },
+  {
+    id: 1702,
+    title: 'an older reading lets one fast clock gain the time that later leaders have lost',
+    takenFrom: 'V14',
+    features: ['outages'],
+    edits: [{ file: DOWNTIME, find: ' - Math.max(OUTAGE_MS, claimedMs - limitMs)', replace: '' }],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      cluster.put('other', 600_000);
+      const pids = cluster.stopLeaders();
+      cluster.loseTime(3_000);
+      const fromMs = cluster.nowMs;
+      cluster.put('token', 60_000);
+      const meanwhile = (): void => void (cluster.host(pids[1]!).wallOffsetMs += 3_600_000);
+      cluster.outage(10_000, { reboots: true, pids, meanwhile });
+      assert(cluster.leftMs('token')! + cluster.nowMs - fromMs >= 60_000);
+    },
+  },
 ];

@@ -107,6 +107,27 @@ export class DowntimeWorld {
     for (const pid of pids) this.world.restart(pid);
   }
 
+  /** Stops one leader after another until a bare quorum is left. Returns those and one more node. */
+  stopLeaders(): readonly number[] {
+    const stopped: number[] = [];
+    while (2 * (stopped.length + 1) < this.pids.length) {
+      this.run(600);
+      stopped.push(this.world.elect().pid);
+      this.world.crash(stopped.at(-1)!);
+    }
+    return [
+      ...stopped,
+      this.world.followers(this.world.elect()).find(({ isDown }) => !isDown)!.pid,
+    ];
+  }
+
+  /** Restarts the running nodes after a time that must be too short to count. */
+  loseTime(ms: number): void {
+    this.outage(ms, { pids: this.pids.filter((pid) => !this.world.node(pid).isDown) });
+    this.world.elect();
+    this.run(1_100);
+  }
+
   /** Freezes a node, whose inputs wait as in its sockets. Returns the function that resumes it. */
   freeze(pid: number): () => void {
     const { replica } = this.world.node(pid);

@@ -196,6 +196,56 @@ describe('an outage of all nodes', () => {
   });
 });
 
+describe('hosts that stop one after another and return in the same order', () => {
+  const MAX_LATE_MS = 5_400 + LATE_MS;
+
+  it.each([
+    { nodeCount: 3, reboots: false },
+    { nodeCount: 3, reboots: true },
+    { nodeCount: 5, reboots: true },
+  ])('count the outage for keys and locks: %o', ({ nodeCount, reboots }) => {
+    const { cluster, lateMs } = started({ nodeCount });
+    const pids = cluster.stopLeaders();
+    cluster.put('token', 12_000);
+    const ticket = cluster.acquire('lock', 12_000);
+    cluster.outage(20_000, { reboots, pids });
+    expect(cluster.leftMs('token')).toBeUndefined();
+    expect(cluster.isHeld(ticket)).toBe(false);
+    expect(lateMs()).toBeGreaterThanOrEqual(0);
+    expect(lateMs()).toBeLessThanOrEqual(MAX_LATE_MS + LATE_MS);
+  });
+
+  const ERRORS_MS = [-DAY_MS, -7_000, 0, 2_000, 7_000, 20_000, DAY_MS];
+  const CASES = [0, 1, 4].flatMap((lossCount) => [0, 1].map((wrong) => ({ lossCount, wrong })));
+
+  it.each(CASES)('keep both bounds of V14 with one wrong clock: %o', ({ lossCount, wrong }) => {
+    for (const errorMs of ERRORS_MS) {
+      const { cluster, lateMs } = started();
+      const pids = cluster.stopLeaders();
+      for (let i = 0; i < lossCount; i++) cluster.loseTime(3_000);
+      // The clock entry that starts this TTL ends the validity of the first node's reading.
+      cluster.put('new', DAY_MS);
+      const lostMs = lateMs();
+      const meanwhile = () => void (cluster.host(pids[wrong]!).wallOffsetMs += errorMs);
+      cluster.outage(HOUR_MS, { reboots: true, pids, meanwhile });
+      const addedMs = lateMs() - lostMs;
+      const earlyMs = wrong === 0 ? 0 : Math.min(errorMs, lostMs - 5_000, 2 * lostMs - errorMs);
+      expect(-addedMs).toBeLessThanOrEqual(Math.max(0, earlyMs));
+      expect(addedMs).toBeLessThanOrEqual(MAX_LATE_MS + 2 * Math.abs(errorMs));
+    }
+  });
+
+  it('end no key early by a fast clock if the election found no TTL after a long time', () => {
+    const cluster = new DowntimeWorld();
+    cluster.run(60_000);
+    const pids = cluster.stopLeaders();
+    cluster.put('token', 30_000);
+    const meanwhile = () => void (cluster.host(pids[1]!).wallOffsetMs += 40_000);
+    cluster.outage(10_000, { reboots: true, pids, meanwhile });
+    expect(cluster.leftMs('token')).toBeDefined();
+  });
+});
+
 describe('a wrong wall clock', () => {
   it.each([1, 2, 3])('of node %i expires nothing early after a reboot', (pid) => {
     const { cluster, expectOnTime } = started();

@@ -3,6 +3,7 @@
  * quorum for longer than an election, while one host's wall clock is set wrong. One node may be frozen
  * just before, so that it reads the last messages of the others only after the outage. In some
  * runs the outage is a suspension of all hosts or of some, whose monotonic clocks stand still (V20).
+ * In others the hosts stop one after another, and only the first of them return (V14).
  *
  * Invariant 21 checks throughout that no key expires early. This phase checks the other direction:
  * the first read after an outage finds no key whose time had passed in it (38).
@@ -62,6 +63,8 @@ export class Outages {
       for (let round = 0; round < this.#plan.roundCount; round++) {
         if (this.#world.violation === undefined) this.#runRound(`outage ${round}`);
       }
+      if (this.#plan.isStaggered && this.#world.violation === undefined)
+        this.#runStaggered('staggered');
     } catch (error) {
       // A crash or a request runs the checks outside of `World.run`.
       const violation = violationIn(error);
@@ -95,11 +98,84 @@ export class Outages {
     if (!this.#plan.isCounted || !isSettled || !hasWitnesses || !outage.isComparable) return;
     if (outage.jumpMs < 0 && needsWallClocks) return;
     world.marks.hit(outage.mark);
+    this.#requireGone(found, deadlinesUs, outage.countedUntilUs, ALLOWANCE_MS);
+  }
+
+  /** The quorum that returns has as few nodes as possible that have heard the last leader. */
+  #runStaggered(name: string): void {
+    const [world, prng] = [this.#world, this.#prng];
+    if (!this.#hasSpareMember()) return;
+    this.#scan(`${name}/`);
+    const fromUs = world.queue.nowUs;
+    this.#wait(2 * CLOCK_MARGIN_MS);
+    const hasReadings = world.leaderReadyUs <= fromUs;
+    const first = this.#stopSpareMembers();
+    const deadlinesUs = this.#writeKeys(name);
+    const writtenUs = world.queue.nowUs;
+    this.#wait(CLOCK_MARGIN_MS);
+    const order = [...first, ...prng.shuffle(this.#running())];
+    for (const pid of new Set([...order, ...world.pids])) this.#shutDown(pid, 300);
+    const isSettled = hasReadings && world.leaderReadyUs <= writtenUs;
+    const jumpMs = this.#stayDown();
+    this.#wait(prng.pick([0, MAX_TTL_MS]));
+    const endedUs = world.queue.nowUs;
+    world.network.healAll();
+    for (const pid of order.slice(0, this.#quorumSize)) {
+      if (world.stateOf(pid) === 'down') world.start(pid);
+      this.#wait(prng.fraction() * prng.pick([0, 4_000]));
+    }
+    const found = this.#scan(`${name}/`);
+    healCluster(world);
+    if (!this.#plan.isCounted || !isSettled) return;
+    world.marks.hit('first read after a staggered restart checked');
+    // Two clocks drift apart at twice the rate of one, and V14 deducts their difference twice.
+    const errorMs = Math.abs(jumpMs) + (2 * MAX_CLOCK_DRIFT * (endedUs - fromUs)) / 1_000;
+    this.#requireGone(
+      found,
+      deadlinesUs,
+      endedUs,
+      ALLOWANCE_MS + Math.max(OUTAGE_MS + errorMs, 2 * errorMs),
+    );
+  }
+
+  /** Stops one leader after another while the others can serve, and returns their ids. */
+  #stopSpareMembers(): readonly number[] {
+    const stopped: number[] = [];
+    while (this.#hasSpareMember() && this.#world.violation === undefined) {
+      const pid = this.#running().find((each) => each === this.#leader()) ?? this.#running()[0]!;
+      stopped.push(pid);
+      this.#shutDown(pid, CLOCK_MARGIN_MS);
+    }
+    // Each interruption is too short to count, so the readings of the stopped nodes get ahead of the log.
+    for (let count = this.#prng.pick([0, 1, 1, 3]); count > 0; count--) {
+      this.#scan('none/');
+      this.#wait(CLOCK_MARGIN_MS);
+      const running = this.#running();
+      for (const pid of running) this.#world.kill(pid);
+      this.#wait(OUTAGE_MS / 2);
+      for (const pid of running) this.#world.start(pid);
+    }
+    return stopped;
+  }
+
+  #shutDown(pid: number, maxPauseMs: number): void {
+    if (!this.#world.node(pid).isAlive) return;
+    if (this.#prng.chance(0.8)) this.#world.powerCut(pid);
+    else this.#world.kill(pid);
+    this.#wait(this.#prng.fraction() * maxPauseMs);
+  }
+
+  #requireGone(
+    found: readonly string[],
+    deadlinesUs: ReadonlyMap<string, number>,
+    endedUs: number,
+    allowanceMs: number,
+  ): void {
     for (const key of found) {
-      const lateMs = (outage.countedUntilUs - deadlinesUs.get(key)!) / 1_000;
-      if (lateMs <= ALLOWANCE_MS) continue;
+      const lateMs = (endedUs - deadlinesUs.get(key)!) / 1_000;
+      if (lateMs <= allowanceMs) continue;
       const message = `${key} was read, although its time passed ${lateMs} ms before the outage ended`;
-      world.violation ??= new InvariantViolation(38, message);
+      this.#world.violation ??= new InvariantViolation(38, message);
     }
   }
 
@@ -256,9 +332,14 @@ export class Outages {
     });
   }
 
-  #hasSpareMember(): boolean {
+  /** How many members can elect a leader and decide its writes. */
+  get #quorumSize(): number {
     const { readQuorumSize, writeQuorumSize } = this.#world.inForce;
-    return this.#running().length > Math.max(readQuorumSize, writeQuorumSize);
+    return Math.max(readQuorumSize, writeQuorumSize);
+  }
+
+  #hasSpareMember(): boolean {
+    return this.#running().length > this.#quorumSize;
   }
 
   #wait(ms: number): void {

@@ -40,6 +40,7 @@ import {
 } from './invariants/invariant-violation.js';
 import { checkAssertions } from './invariants/end.js';
 import { Invariants } from './invariants/invariants.js';
+import { EarlyAllowance } from './invariants/leases.js';
 import { observeAnswer } from './invariants/observe-answers.js';
 import { ReadQuorumCheck } from './invariants/read-quorums.js';
 import { ReadRoundCheck } from './read-rounds.js';
@@ -116,6 +117,7 @@ export class World {
   assertions: Pick<AssertionCounter, 'last'> = new AssertionCounter();
   /** Undefined unless some nodes run older code of a user's machine. */
   readonly #deployments: Deployments | undefined;
+  readonly #earlyAllowance = new EarlyAllowance();
   readonly #holders = new Holders();
   readonly #options: WorldOptions;
   readonly #receivers = new Map<number, PeerReceiver>();
@@ -140,6 +142,7 @@ export class World {
       openCopy: copiesOf(plan.cluster),
       nowUs: () => this.queue.nowUs,
       mark: (mark) => this.marks.hit(mark),
+      earlyAllowance: this.#earlyAllowance,
       hasMemoryLimit: plan.gateways?.cache?.limit === 'memory',
     });
     const { configurations } = this.invariants;
@@ -375,6 +378,7 @@ export class World {
     const byMs = sign * Math.round(prng.fraction() * prng.pick([3_000, 30_000, 86_400_000]));
     this.#say(pid, `has its wall clock set by ${byMs} ms`);
     this.node(pid).clocks.jump(byMs);
+    this.#earlyAllowance.onClockSet(byMs);
     return byMs;
   }
 
@@ -562,6 +566,8 @@ export class World {
         message: `node ${node.pid} sent chunk ${message.number} of snapshot ${message.snapshotIdx} damaged`,
       };
     }
+    if (message.kind === 'clockNotice')
+      this.#earlyAllowance.onNotice(message.reading, this.queue.nowUs);
     const frame = encodeRelay(message);
     this.#relayMarks.sent(node.pid, to, message);
     const { kind } = message;
@@ -640,6 +646,7 @@ export class World {
   #logged(node: SimulatedNode, event: string, fields: unknown): void {
     this.marks.hit(OF_LOG_EVENTS[event]);
     if (event === 'leader-ready') this.#leaderReady(node.pid, fields);
+    if (event === 'downtime-counted') this.#downtimeCounted(fields);
     if (event === 'configuration-entered') this.#memberMarks.entered();
     if (event === 'snapshot-fetched') {
       this.fetchCounts.set(node.pid, (this.fetchCounts.get(node.pid) ?? 0) + 1);
@@ -647,6 +654,13 @@ export class World {
     this.trace.record('protocol', `n${node.pid}`, [node.pid, event.length], () => {
       return `${event} ${fields === undefined ? '' : JSON.stringify(fields)}`;
     });
+  }
+
+  #downtimeCounted(fields: unknown): void {
+    const { olderBallots } = fields as { readonly olderBallots?: readonly string[] };
+    if (olderBallots === undefined) return;
+    this.marks.hit('downtime confirmed by older readings');
+    this.#earlyAllowance.onConfirmedByOlder(olderBallots, this.queue.nowUs);
   }
 
   #leaderReady(pid: number, fields: unknown): void {

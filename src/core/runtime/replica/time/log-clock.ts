@@ -247,7 +247,10 @@ export class LogClock {
   #start(downtime: Downtime): number | undefined {
     downtime.ask();
     if (!this.#hasAppliedLog()) return undefined;
-    const start = this.#canAge() ? downtime.findStart() : { logMs: 0, followsOutage: false };
+    // Without TTLs no leader waits for reports. Its clock still goes on from its predecessor's after an
+    // election, because lost time weakens the readings of absent nodes (V14).
+    const usesReadings = this.#canAge() || downtime.hasHeardLeader;
+    const start = usesReadings ? downtime.findStart() : { logMs: 0, followsOutage: false };
     if (start === undefined) return undefined;
     this.#logMs = start.logMs;
     this.#readAtMs = this.#options.clock.nowMs();

@@ -78,7 +78,9 @@ export const OUTAGE_MARKS = [
   'node frozen during an outage',
   'downtime counted by a new leader',
   'downtime not confirmed by a quorum',
+  'downtime confirmed by older readings',
   'first read after an outage checked',
+  'first read after a staggered restart checked',
 ] as const;
 
 /** The marks of runs in which hosts are suspended. */

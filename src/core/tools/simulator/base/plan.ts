@@ -360,6 +360,8 @@ function drawOutages(prng: Prng, faults: FaultClasses, has: Has) {
     suspendedShare: suspendEveryMs < Infinity ? 0.8 : 0,
     /** The share of outages that one node spends frozen, with messages in its sockets. */
     frozenShare: prng.split('frozen').pick([0, 0.6]),
+    /** Whether the phase ends with hosts that stop one after another, and return in that order. */
+    isStaggered: has('outages') && prng.split('staggered').chance(0.5),
     /** With `count_downtime = false`, a key may outlive an outage, but still must not expire early. */
     isCounted: !has('uncounted-downtime'),
     roundCount: prng.int(1, 2),

@@ -29,7 +29,7 @@ import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
 import type { Mark } from '../base/marks.js';
 import { EvictionCheck } from './eviction.js';
 import { InvariantViolation } from './invariant-violation.js';
-import { checkLeaseEnd, type Lease } from './leases.js';
+import { checkLeaseEnd, type Lease, type LeaseClocks } from './leases.js';
 import { valueOfStored } from '../../../logic/kv/model/paged-string.js';
 
 /**
@@ -65,8 +65,7 @@ interface KnownTicket {
   isHolding: boolean;
 }
 
-export interface CoordinationOptions {
-  readonly nowUs: () => number;
+export interface CoordinationOptions extends LeaseClocks {
   readonly mark: (mark: Mark) => void;
   /** Whether the nodes have so little memory that they may reject a Redis command for it. */
   readonly hasMemoryLimit?: boolean | undefined;
@@ -366,7 +365,7 @@ export class CoordinationCheck {
   }
 
   #checkEnd(name: string, lease: Lease | undefined, index: number): void {
-    checkLeaseEnd(name, lease, { index, nowUs: this.#options.nowUs() });
+    checkLeaseEnd(name, lease, index, this.#options);
   }
 
   /** Only a store that has had a collection has workers, and a plain push is never theirs (G25). */

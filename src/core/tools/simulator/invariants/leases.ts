@@ -1,5 +1,8 @@
 /** Checks the TTL of a key or a lock ticket against true time (invariants 21 and 22). */
 
+import { OUTAGE_MS } from '../../../base/limits.js';
+import { formatBallot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { LeaderReading } from '../../../logic/wire/clock-codec.js';
 import { MAX_CLOCK_DRIFT } from '../base/plan.js';
 import { InvariantViolation } from './invariant-violation.js';
 
@@ -10,17 +13,58 @@ export interface Lease {
   readonly appliedUs: number;
 }
 
+/**
+ * By how much V14 lets a TTL end early. That is zero, unless a wall clock was set ahead, older readings
+ * have confirmed an outage, and the leaders since those readings had lost more than `OUTAGE_MS`.
+ */
+export class EarlyAllowance {
+  /** How far the first notice of each ballot was behind the fastest possible clock. */
+  readonly #firstLagsMs = new Map<string, number>();
+  #maxLagMs = -Infinity;
+  #wasSetAhead = false;
+  readonly #grants: { readonly atUs: number; readonly earlyMs: number }[] = [];
+
+  onClockSet(byMs: number): void {
+    this.#wasSetAhead ||= byMs > 0;
+  }
+
+  onNotice({ ballot, logMs }: LeaderReading, nowUs: number): void {
+    const lagMs = (nowUs / 1_000) * (1 + MAX_CLOCK_DRIFT) - logMs;
+    this.#maxLagMs = Math.max(this.#maxLagMs, lagMs);
+    const name = formatBallot(ballot);
+    if (!this.#firstLagsMs.has(name)) this.#firstLagsMs.set(name, lagMs);
+  }
+
+  onConfirmedByOlder(ballots: readonly string[], nowUs: number): void {
+    // A leader without connections sends no notice, but keeps its own reading.
+    const leastMs = Math.min(...this.#firstLagsMs.values());
+    const lagsMs = ballots.map((name) => this.#firstLagsMs.get(name) ?? leastMs);
+    const earlyMs = this.#maxLagMs - Math.min(...lagsMs) - OUTAGE_MS;
+    if (this.#wasSetAhead && earlyMs > 0) this.#grants.push({ atUs: nowUs, earlyMs });
+  }
+
+  of({ arrivedUs }: Lease): number {
+    return this.#grants.reduce((sum, each) => sum + (each.atUs < arrivedUs ? 0 : each.earlyMs), 0);
+  }
+}
+
+export interface LeaseClocks {
+  readonly nowUs: () => number;
+  readonly earlyAllowance?: EarlyAllowance | undefined;
+}
+
 /** Checks that the TTL has passed, given that the entry at `index` has just ended it. */
 export function checkLeaseEnd(
   name: string,
   lease: Lease | undefined,
-  { index, nowUs }: { readonly index: number; readonly nowUs: number },
+  index: number,
+  { nowUs, earlyAllowance }: LeaseClocks,
 ): void {
   if (lease === undefined) {
     throw new InvariantViolation(21, `${name} has no TTL, but expired at entry ${index}`);
   }
-  const livedMs = (nowUs - lease.arrivedUs) / 1_000;
-  if (livedMs >= lease.ttlMs / (1 + MAX_CLOCK_DRIFT)) return;
+  const livedMs = (nowUs() - lease.arrivedUs) / 1_000;
+  if (livedMs >= (lease.ttlMs - (earlyAllowance?.of(lease) ?? 0)) / (1 + MAX_CLOCK_DRIFT)) return;
   const what = `expired at entry ${index} after ${livedMs} of ${lease.ttlMs} ms`;
   throw new InvariantViolation(21, `${name} ${what}`);
 }

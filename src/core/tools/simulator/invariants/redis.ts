@@ -322,7 +322,7 @@ export class RedisCheck {
 
   #expire(keys: ModelKeys, key: string, index: number): void {
     const { value, ttl } = keys.get(key) ?? {};
-    if (ttl !== 'native') checkLeaseEnd(`key ${key}`, ttl, { index, nowUs: this.#options.nowUs() });
+    if (ttl !== 'native') checkLeaseEnd(`key ${key}`, ttl, index, this.#options);
     if (value?.type !== 'string') this.#options.mark('collection expired');
     keys.delete(key);
     this.#changedIdx.set(key, index);
@@ -347,10 +347,7 @@ export class RedisCheck {
     const key = REDIS_KEYS.hash;
     const { value, ttl } = keys.get(key) ?? {};
     const fields = new Map(value?.type === 'hash' ? value.fields : []);
-    checkLeaseEnd(`field ${field}`, fields.get(field)?.ttl, {
-      index,
-      nowUs: this.#options.nowUs(),
-    });
+    checkLeaseEnd(`field ${field}`, fields.get(field)?.ttl, index, this.#options);
     fields.delete(field);
     if (fields.size === 0) keys.delete(key);
     else keys.set(key, { value: { type: 'hash', fields }, ttl });
