@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 
+import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
 import type * as Errors from '../../../src/core/base/errors.js';
 import type * as EmptyPops from '../../services/redis-gateway/empty-pop-scenarios.js';
 import type * as Simulated from '../../services/redis-gateway/simulated-gateway.js';
@@ -109,5 +110,30 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     ],
     features: ['gateways'],
     kill: async (load) => (await emptyPopsOf(load)).keepsItsPlace(),
+  },
+  {
+    id: 1703,
+    title: 'a gateway without a quorum closes a connection whose write is in doubt',
+    takenFrom: 'rule G6',
+    edits: [
+      {
+        file: 'src/core/services/redis-gateway/gateway/gateway-connection.ts',
+        find: 'this.#pipeline.hasWriteInDoubt',
+        replace: 'false',
+      },
+    ],
+    features: ['gateways'],
+    async kill(load) {
+      const { cluster, gateway } = await gatewayOf(load);
+      for (const [at, each] of [gateway, cluster.startGateway()].entries())
+        each.gateway.announce(tcpEndpoint(`g${at}`, 6379));
+      const client = await gateway.logIn(await gateway.addUser('till'));
+      await cluster.pass(2_000);
+      for (const pid of cluster.world.pids) cluster.world.stop(pid);
+      const replies = client.send('INCR n');
+      await cluster.pass(9_000);
+      for (const pid of cluster.world.pids) cluster.world.resume(pid);
+      assert.deepEqual(await cluster.until(replies), [1]);
+    },
   },
 ];

@@ -68,6 +68,55 @@ it('a master without a quorum is replaced, closes its TCP connections, and does 
   for (const gateway of [a, b, c]) expect(await masterAt(gateway)).toEqual(['b', '6379']);
 });
 
+/** Freezes the followers, so that the leader accepts a write and cannot decide it. */
+function freezeFollowers({ world, leader }: SimulatedCluster): () => void {
+  const followers = world.pids.filter((pid) => pid !== leader);
+  for (const pid of followers) world.stop(pid);
+  return () => followers.forEach((pid) => world.resume(pid));
+}
+
+it.each([
+  { write: ['INCR n'], replies: [1] },
+  { write: ['EVAL return(redis.call("INCR","n")) 0'], replies: [1] },
+  {
+    write: ['MULTI', 'INCR n', 'PING', 'EXEC'],
+    replies: ['+OK', '+QUEUED', '+QUEUED', [1, '+PONG']],
+  },
+])('a gateway without a quorum answers $write before it closes', async ({ write, replies }) => {
+  const { cluster, a } = await threeGateways('in doubt');
+  const auth = await a.addUser('till');
+  const [writer, idle] = [await a.logIn(auth), await a.logIn(auth)];
+  const resume = freezeFollowers(cluster);
+  const inDoubt = writer.send(...write);
+  await cluster.pass(100);
+  const waiting = writer.send('INCR n');
+  await cluster.pass(20_000);
+  expect([writer.isClosed, idle.isClosed]).toEqual([false, true]);
+  resume();
+  expect(await cluster.until(inDoubt)).toEqual(replies);
+  expect(await cluster.until(waiting)).toEqual([undefined]);
+  expect(await a.connect().run('GET n')).toEqual(['1']);
+});
+
+it('a gateway without a quorum delivers an element that it may have popped, and then closes', async () => {
+  const { cluster, a } = await threeGateways('pop in doubt');
+  const auth = await a.addUser('till');
+  const [worker, idleWorker] = [await a.logIn(auth), await a.logIn(auth)];
+  // The pop travels with a push of the same user (G84).
+  const producer = await a.logIn(auth);
+  const popped = worker.send('BLPOP jobs 0');
+  void idleWorker.send('BLPOP other 0');
+  await cluster.pass(100);
+  const resume = freezeFollowers(cluster);
+  void producer.send('RPUSH jobs j');
+  await cluster.pass(20_000);
+  expect([worker.isClosed, idleWorker.isClosed]).toEqual([false, true]);
+  resume();
+  expect(await cluster.until(popped)).toEqual([['jobs', 'j']]);
+  await cluster.pass(100);
+  expect(worker.isClosed).toBe(true);
+});
+
 it('an election changes no master and closes no connection', async () => {
   const { cluster, a, c, auth } = await threeGateways('election');
   const listener = await c.logIn(auth);

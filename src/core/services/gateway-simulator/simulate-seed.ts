@@ -38,6 +38,10 @@ import { GatewayFleet } from './process/gateway-fleet.js';
 
 /** The clients go on for this long after the repair, so that every seed has some healthy traffic. */
 const HEALTHY_MS = 500;
+/** In this time, every gateway has heard of the others. */
+const ANNOUNCED_MS = 2_000;
+/** A gateway closes its connections after 7 s without a quorum. */
+const FROZEN_MS = 9_000;
 const FINISH_MS = 60_000;
 /** This is longer than a poll that waits at a node which no longer follows the log. */
 const QUIET_MS = 3_500;
@@ -76,7 +80,8 @@ async function runClients(run: StartedRun, application: Application): Promise<vo
   const checks = startClients(application);
   await loop.run(run.plan.safetyMs);
   nemesis.end();
-  if (plan.outageMs > 0 && world.violation === undefined) {
+  if (plan.isAnnounced && world.violation === undefined) await freezeNodes(application);
+  else if (plan.outageMs > 0 && world.violation === undefined) {
     world.blackout();
     await loop.run(plan.outageMs);
   }
@@ -92,6 +97,15 @@ async function runClients(run: StartedRun, application: Application): Promise<vo
   const log = replayLog(world.invariants.decided, plan.db, [...ACCOUNTS, VERSION_KEY]);
   for (const each of checks) each.check(log);
   checkEvictions(log, plan, world.marks);
+}
+
+/** A frozen node keeps its connections, so the outcome of each write that is sent to it is in doubt. */
+async function freezeNodes({ world, loop, fleet }: Application): Promise<void> {
+  fleet.endFaults();
+  healCluster(world);
+  await loop.run(ANNOUNCED_MS);
+  for (const pid of world.pids) if (world.stateOf(pid) === 'running') world.stop(pid);
+  await loop.run(FROZEN_MS);
 }
 
 /** Each kind of client is absent from some runs, so that the others meet an idle gateway too. */

@@ -50,8 +50,12 @@ export function findUnanswered(connections: readonly Connection[]): Call | undef
     .find(({ reply, args }) => reply === undefined && !/^B[LRZ]/.test(args[0]!));
 }
 
-/** Says what a reply promises about the effect of a write. */
-export function outcomeOf({ reply }: Call): 'done' | 'rejected' | 'unknown' {
-  if (reply === undefined) return 'unknown';
+/**
+ * Says what a reply promises about the effect of a write. A client repeats a write that its gateway has
+ * left unanswered when it closed the connection, so such a write must have no effect either (G6).
+ */
+export function outcomeOf({ reply, connection }: Call): 'done' | 'rejected' | 'unknown' {
+  const isDropped = connection.endedBy === 'gateway' && !connection.process.hasLostOutcome;
+  if (reply === undefined) return isDropped ? 'rejected' : 'unknown';
   return isErrorReply(reply) || isNullReply(reply) ? 'rejected' : 'done';
 }

@@ -63,7 +63,7 @@ export class Connection {
     process.life.defer(() => {
       // The listener of a gateway that shuts down is closed, which resets the connection.
       if (process.isShuttingDown) this.#end('death');
-      else process.gateway.accept(this.#socket, { address: name, needsPassword: false });
+      else process.accept(this.#socket, name);
     });
   }
 
@@ -73,8 +73,12 @@ export class Connection {
 
   /** Whether the gateway has queued the client as a waiter, and is not trying its command right now. */
   get isResting(): boolean {
-    const own = [...this.process.gateway.clients].find(({ address }) => address === this.name);
-    return own?.waiter?.isAttemptOpen === false;
+    return this.#own?.waiter?.isAttemptOpen === false;
+  }
+
+  /** The gateway's side of this connection. */
+  get #own() {
+    return [...this.process.gateway.clients].find(({ address }) => address === this.name);
   }
 
   /** Pipelines the commands. */
@@ -129,6 +133,8 @@ export class Connection {
     else {
       call.answeredUs = this.#loop.nextMomentUs();
       call.reply = reply;
+      if (this.process.hasLostQuorum && this.#own?.isEnding === true && typeof reply === 'number')
+        this.#loop.world.marks.hit('write answered by a gateway that had lost its quorum');
       this.#resolvers[at]!(reply);
     }
   }
@@ -154,12 +160,12 @@ export class Connection {
 
   /** Clients send their commands again after a reconnect, so a gateway needs a cause to close (G6). */
   #checkCause(): void {
-    const { isShuttingDown, hasLostOutcome, hasLostMessages } = this.process;
+    const { isShuttingDown, hasLostOutcome, hasLostMessages, hasLostQuorum } = this.process;
     const isWaiting = this.#answeredCount < this.calls.length;
     const isSubscriber = this.onMessage !== undefined;
     this.#loop.world.marks.hit('connection closed by a gateway');
-    if (isShuttingDown || (hasLostOutcome && isWaiting) || (hasLostMessages && isSubscriber))
-      return;
+    if (isShuttingDown || hasLostQuorum) return;
+    if ((hasLostOutcome && isWaiting) || (hasLostMessages && isSubscriber)) return;
     this.#fail('was closed without a cause');
   }
 

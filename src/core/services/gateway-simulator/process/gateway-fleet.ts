@@ -19,12 +19,12 @@ export class GatewayFleet {
   readonly #prng: Prng;
   readonly #supervisor: Life;
   #startCount = 0;
-  readonly #hasCrowds: boolean;
+  readonly #plan: GatewayPlan;
   #hasFaults = true;
 
   constructor(loop: EventLoop, plan: GatewayPlan, prng: Prng) {
     this.#loop = loop;
-    this.#hasCrowds = plan.hasCrowds;
+    this.#plan = plan;
     this.#prng = prng;
     this.#supervisor = loop.startLife();
     for (let place = 0; place < plan.count; place++) this.#start(place);
@@ -54,7 +54,8 @@ export class GatewayFleet {
   #start(place: number): void {
     const number = ++this.#startCount;
     const prng = this.#prng.split(`gateway ${number}`);
-    this.#current[place] = new ObservedGateway(number, this.#loop, prng, this.#hasCrowds);
+    this.#current[place] = new ObservedGateway(number, this.#loop, prng, this.#plan.hasCrowds);
+    if (this.#plan.isAnnounced) this.#current[place].announce();
   }
 
   #kill(victim: ObservedGateway): void {

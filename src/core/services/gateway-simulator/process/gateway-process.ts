@@ -107,6 +107,11 @@ function observedSender(sender: Sender, options: GatewayProcessOptions): Sender 
 
 /** Simulated nodes have no status, of which a gateway needs only this part. */
 function answerStatus(world: World, settle: { resolve(response: unknown): void }): void {
-  const isServing = readyLeaderOf(world) !== undefined;
+  const isServing = world.pids.some((pid) => {
+    if (world.stateOf(pid) !== 'running') return false;
+    const { consensus } = world.node(pid);
+    const leader = consensus.getCurrentLeader();
+    return leader?.pid === pid && leader.isReady && consensus.refusal(0) !== 'OMNIKV_NO_QUORUM';
+  });
   settle.resolve({ kind: 'status', json: JSON.stringify({ role: 'leader', isServing }) });
 }

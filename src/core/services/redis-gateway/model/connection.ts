@@ -71,8 +71,8 @@ export interface Connection extends Caller {
   /** Follows each series of replies. `Pipeline.isFull` and `isIdle` may have changed. */
   flush(): void;
   /**
-   * The next command will never get a reply, so the connection must send the replies that it has and
-   * then close. `reason` is logged if it is given.
+   * Closes the connection after the replies that it has. A write that may have taken effect is answered
+   * first, however long that takes (G6). `reason` is logged if it is given.
    */
   abort(reason?: string): void;
 }

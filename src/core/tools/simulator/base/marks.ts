@@ -118,6 +118,7 @@ export const GATEWAY_MARKS = [
   'gateway shut down',
   'gateway paused',
   'connection closed by a gateway',
+  'write answered by a gateway that had lost its quorum',
   'command failed for lack of a quorum',
   'message owed to an unconfirmed subscriber',
   'job delivered',

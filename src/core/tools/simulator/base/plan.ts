@@ -227,6 +227,11 @@ function drawGateways(prng: Prng, faults: FaultClasses, has: Has) {
     pauseEveryMs: every('gateway paused', 0.3),
     /** How long all nodes are down after the other faults. Most commands fail after 5 s (G31). */
     outageMs: faults.draw('outage under gateways', 0.2, 0, () => prng.int(4_000, 14_000)),
+    /**
+     * Whether the gateways announce themselves, and so close their connections without a quorum. All
+     * nodes are then frozen for long enough, instead of the outage above.
+     */
+    isAnnounced: has('gateways') && prng.split('announced').chance(0.25),
     /** The share of calls after which a client closes its connection, with or without the reply. */
     leaveShare: faults.draw('Redis clients that leave', 0.5, 0, () => prng.pick([0.02, 0.1])),
     thinkMs: prng.pick([100, 200, 400]),
