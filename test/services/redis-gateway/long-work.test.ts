@@ -3,9 +3,11 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 
 import type { Request } from '../../../src/core/runtime/client/index.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
 import { MAX_SCAN_LIMIT } from '../../../src/core/base/limits.js';
+import { lastAnswerOf } from '../../../src/core/logic/redis-commands/batch/answers.js';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
+import { commandUnit } from '../../../src/core/services/redis-gateway/model/units.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,
@@ -50,48 +52,33 @@ describe('KEYS in a large database', () => {
     await redis.run(['MSET', ...keys.flatMap((key) => [key, ''])], ['SADD', '\r\n$77', 'a']);
   });
 
-  test('is read in short pages, and keeps its place in a pipeline', async () => {
+  test('is one read, and keeps its place in a pipeline', async () => {
     gateway.requests.length = 0;
-    const replies = await redis.run('KEYS *77', 'SET 77 v', 'DEL 77');
-    expect([sorted(replies[0]), ...replies.slice(1)]).toEqual([sevens, '+OK', 1]);
-    expect(gateway.requests.filter(isPage)).toHaveLength(6);
-    expect(gateway.requests.filter(isLongRead)).toEqual([]);
-  });
-
-  test('lists a key once although it moves to a later page', async () => {
-    const other = cluster.startGateway().connect();
-    const listed = redis.send('KEYS *77');
-    await sent(gateway, 2, isPage);
-    // A key of another type is listed after all strings.
-    await other.run('DEL k77', 'SADD k77 a');
-    expect(sorted((await cluster.until(listed))[0])).toEqual(sevens);
-  });
-
-  test('is one step inside MULTI', async () => {
-    gateway.requests.length = 0;
-    const [, , reply] = await redis.run('MULTI', 'KEYS *77', 'EXEC');
-    expect(sorted((reply as unknown[])[0])).toEqual(sevens);
+    expect(sorted((await redis.run('KEYS *77'))[0])).toEqual(sevens);
     expect(gateway.requests.filter(isPage)).toEqual([]);
+    const replies = await redis.run('KEYS *77', 'SET 77 v', 'KEYS 7*', 'DEL 77');
+    expect([sorted(replies[0]), ...replies.slice(1)]).toEqual([sevens, '+OK', ['77'], 1]);
   });
 
-  test('fails as a whole if a page fails, and the next one works', async () => {
-    let count = 0;
-    gateway.intercept = (request) =>
-      isPage(request) && ++count === 3 ? new OmnikvError('OMNIKV_NO_QUORUM', 'none') : undefined;
-    expect(await redis.run('KEYS *77', 'KEYS k50000*')).toEqual([
-      expect.stringMatching(/^-MASTERDOWN/),
-      ['k50000'],
-    ]);
+  test('lists a key that is being renamed exactly once', async () => {
+    const other = cluster.startGateway().connect();
+    // A string is listed before the other keys, and a set after them.
+    const turn = `if redis.call('del', 'job:a') == 1 then redis.call('sadd', 'job:b', 1)
+      else redis.call('del', 'job:b') redis.call('set', 'job:a', 1) end`;
+    await other.run(['EVAL', turn, '0']);
+    const state = { isListing: true };
+    const renaming = (async () => {
+      while (state.isListing) await other.send(['EVAL', turn, '0']);
+    })();
+    for (let i = 0; i < 8; i++) expect((await redis.run('KEYS job:*'))[0]).toHaveLength(1);
+    state.isListing = false;
+    await cluster.until(renaming);
   });
 
-  test('stops when its client is gone', async () => {
-    const gone = gateway.connect();
-    gateway.requests.length = 0;
-    void gone.send('KEYS *77');
-    await sent(gateway, 1, isPage);
-    gone.socket.stream.destroy();
-    await cluster.pass(1_000);
-    expect(gateway.requests.filter(isPage).length).toBeLessThan(3);
+  test('is one read for a gateway of an earlier release too', async () => {
+    const unit = commandUnit(HIDDEN.keys.encode(['*77']), { db: 0, user: 0, protocol: 2 });
+    const { result } = await cluster.until(gateway.gateway.batcher.readFor(unit));
+    expect(sorted(HIDDEN.keys.decode(lastAnswerOf(result)))).toEqual(sevens);
   });
 });
 

@@ -100,8 +100,8 @@ export const HIDDEN = {
 
   // Keys and replies
 
-  /** Acts like KEYS, but returns null if the database is too large for one short step (R8). */
-  fewKeys: read('omnikv.keys', takes<[pattern: Bytes]>(2), orNull(listOf(text))),
+  /** Gateways up to release 0.10 send this for a KEYS outside MULTI. */
+  keys: read('omnikv.keys', takes<[pattern: Bytes]>(2), listOf(text)),
   /**
    * Returns the type, the size under the quota and the length of each key, or null for a missing one.
    * Finding a value can copy it, so the reply covers only the first keys if they are large.

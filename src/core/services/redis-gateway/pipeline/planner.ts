@@ -18,7 +18,6 @@ import type { MemoryLimits } from '../model/memory-limits.js';
 import { commandUnit, transactionUnit } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
-import type { KeyListing } from '../requests/key-listing.js';
 import {
   describeUnknown,
   type Command,
@@ -43,7 +42,6 @@ export interface PlannerContext<C> {
   readonly table: CommandTable<C>;
   readonly cluster: Cluster;
   readonly batcher: Batcher;
-  readonly keyListing: KeyListing;
   readonly scripts: ScriptBodies;
   readonly sharedScripts: SharedScripts;
   /** The commands that the gateway has executed or rejected itself. */
@@ -184,7 +182,6 @@ export class Planner<C extends Connection> {
 
   #planData(command: DataCommand, args: Arguments): Plan {
     if (command.audited !== undefined) this.#connection.audit?.(command, args);
-    if (command.listsKeys === true) return this.#planKeys(args);
     if (command.script !== undefined) {
       const plan = this.#planScript(command, args);
       if (plan !== undefined) return plan;
@@ -230,13 +227,6 @@ export class Planner<C extends Connection> {
       return typeof next === 'object' && next.kind === 'task' ? next.run() : next;
     };
     return { kind: 'task', run };
-  }
-
-  #planKeys(args: Arguments): Plan {
-    const connection = this.#connection;
-    const list = (): Promise<ByteString> =>
-      this.#context.keyListing.list(args[1]!, connection, () => this.isClosed);
-    return { kind: 'task', run: () => list().catch(encodeFailedRead) };
   }
 
   #control({ name }: TransactionCommand, args: Arguments): Plan {

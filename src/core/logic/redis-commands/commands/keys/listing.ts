@@ -23,20 +23,11 @@ import { typeOf } from './keys.js';
 /** Each page is a round trip to a quorum, so a smaller COUNT is raised to this. */
 const MIN_PAGE_KEYS = 1_000;
 
-/** The most pages, of MAX_SCAN_LIMIT keys each, that `omnikv.keys` examines. */
-const MAX_FEW_PAGES = 5;
-
 export const LISTING_COMMANDS: readonly Command[] = [
   readCommand('scan', -2, scan, { keys: NO_KEYS }),
   // KEYS pattern
-  readCommand('keys', 2, (args, context) => listKeys(args, context, Infinity), {
-    keys: NO_KEYS,
-    listsKeys: true,
-    hints: ['@dangerous'],
-  }),
-  hiddenCommand(HIDDEN.fewKeys, (args, context) => listKeys(args, context, MAX_FEW_PAGES), {
-    standsFor: 'keys',
-  }),
+  readCommand('keys', 2, listKeys, { keys: NO_KEYS, hints: ['@dangerous'] }),
+  hiddenCommand(HIDDEN.keys, listKeys, { standsFor: 'keys' }),
   // RANDOMKEY
   readCommand('randomkey', 1, (_, { db }) => db.randomKey() ?? null, { keys: NO_KEYS }),
 ];
@@ -59,19 +50,19 @@ function scan(args: ArgumentCursor, context: Context): Reply {
   return [String(page.cursor), keys];
 }
 
-function listKeys(args: ArgumentCursor, context: Context, maxPages: number): Reply {
+function listKeys(args: ArgumentCursor, context: Context): Reply {
   const glob = new Glob(args.next());
   const { prefix } = glob;
   const keys: ByteString[] = [];
   let cursor = 0;
-  let pageCount = 0;
   do {
-    if (pageCount++ === maxPages) return null;
     const page = context.db.page(cursor, MAX_SCAN_LIMIT, prefix);
     const matching = context.db.withoutOverdue(
       page.items.filter((key) => glob.matches(key, context)),
     );
     reserveItems(context, matching.length, 1);
+    // The tables store keys outside the heap, so each listed key is a copy.
+    context.allocate(matching.reduce((sum, key) => sum + key.length, 0));
     for (const key of matching) keys.push(key);
     cursor = page.cursor;
   } while (cursor !== 0);
