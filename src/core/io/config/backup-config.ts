@@ -3,19 +3,23 @@
  * their own, because an older release rejects an unknown key but ignores an unknown file.
  */
 
+import * as z from 'zod/mini';
+
 import { quantityOf, UNIT_BYTES, UNIT_MS, type Units } from '../../base/text/quantities.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { PLAIN_VARIABLES, type Variables } from './bucket-variables.js';
 import type { ClusterLayout } from './cluster-layout.js';
 import { configError } from './config-problem.js';
 import {
-  PATH,
-  readSettingFlags,
-  readSettingsFile,
+  absolutePath,
+  parsedText,
+  pathIn,
   SWITCH,
-  type SettingFlags,
+  textWhere,
   type Settings,
-} from './settings-file.js';
+  type ValueRule,
+} from './setting.js';
+import { readSettingFlags, readSettingsFile, type SettingFlags } from './settings-file.js';
 import type { BACKUP_KEYS } from './settings-keys.js';
 import { readTemplate } from './templates.js';
 
@@ -40,53 +44,50 @@ interface Place {
   readonly fileSystem: FileSystem;
 }
 
-/** The archiver reads such a file at each start, which rules out a pipe. */
-const SECRET_FILE = {
-  allowed: 'the path of a file, and neither a pipe nor the secret itself',
-  mayBeSecret: true,
-  read(value: unknown, directory: string): string | undefined {
-    const other =
-      /^-$|^\/dev\/stdin$|^\/(?:dev|proc\/\w+)\/fd\/|AGE-SECRET-KEY-|ACCESS_KEY *=|\p{Cc}/iu;
-    return typeof value === 'string' && !other.test(value)
-      ? PATH.read(value, directory)
-      : undefined;
-  },
-} as const;
+/** The archiver reads its files at each start, which rules out a pipe. */
+const PIPE_OR_SECRET =
+  /^-$|^\/dev\/stdin$|^\/(?:dev|proc\/\w+)\/fd\/|AGE-SECRET-KEY-|ACCESS_KEY *=|\p{Cc}/iu;
 
-const SETTINGS: Settings<BackupConfig, (typeof BACKUP_KEYS)[number]> = {
-  location: {
-    key: 'location',
-    allowed: 'a directory, or s3://BUCKET/PATH without keys, a port or a query',
-    mayBeSecret: true,
-    read: readLocation,
-  },
-  keyFile: { key: 'key_file', ...SECRET_FILE },
-  credentialsFile: { key: 'credentials_file', ...SECRET_FILE },
-  variables: {
-    key: 'variables',
-    allowed: `a table of strings for ${PLAIN_VARIABLES.join(', ')}`,
-    mayBeSecret: true,
-    read: readVariables,
-  },
-  keep: {
-    key: 'keep',
-    allowed: 'a time from 1s on, such as "12h" or "30d"',
-    read: quantity(UNIT_MS, UNIT_MS.s),
-  },
-  interval: {
-    key: 'interval',
-    allowed: 'a time from "1ms" to "24h"',
-    read: quantity(UNIT_MS, 1, UNIT_MS.d),
-  },
-  maxSize: { key: 'max_size', allowed: 'a size such as "40GiB"', read: quantity(UNIT_BYTES, 1) },
-  appendOnly: { key: 'append_only', ...SWITCH },
-  origin: { key: 'origin', ...PATH },
-};
+/** A relative path starts at `directory`. */
+function settingsIn(
+  directory: string,
+): Settings<BackupConfig, { key: (typeof BACKUP_KEYS)[number] }> {
+  const secretFile = parsedText(
+    'the path of a file, and neither a pipe nor the secret itself',
+    (text) => (PIPE_OR_SECRET.test(text) ? undefined : absolutePath(text, directory)),
+  );
+  const location = parsedText(
+    'a directory, or s3://BUCKET/PATH without keys, a port or a query',
+    (text) => readLocation(text, directory),
+  );
+  return {
+    location: { key: 'location', ...location, mayBeSecret: true },
+    keyFile: { key: 'key_file', ...secretFile, mayBeSecret: true },
+    credentialsFile: { key: 'credentials_file', ...secretFile, mayBeSecret: true },
+    variables: {
+      key: 'variables',
+      schema: z.pipe(
+        z.map(z.enum(PLAIN_VARIABLES), z.string()),
+        z.transform((table) => Object.fromEntries(table)),
+      ),
+      allowed: `a table of strings for ${PLAIN_VARIABLES.join(', ')}`,
+      mayBeSecret: true,
+    },
+    keep: {
+      key: 'keep',
+      ...quantity('a time from 1s on, such as "12h" or "30d"', UNIT_MS, UNIT_MS.s),
+    },
+    interval: { key: 'interval', ...quantity('a time from "1ms" to "24h"', UNIT_MS, 1, UNIT_MS.d) },
+    maxSize: { key: 'max_size', ...quantity('a size such as "40GiB"', UNIT_BYTES, 1) },
+    appendOnly: { key: 'append_only', ...SWITCH },
+    origin: { key: 'origin', ...pathIn(directory) },
+  };
+}
 
 /** Returns undefined if the file does not exist. Throws `OMNIKV_INVALID_CONFIG`. */
 export function readBackupConfig({ layout, fileSystem }: Place): BackupConfig | undefined {
   const file = { fileSystem, path: layout.backupConfigFile, name: NAME };
-  const config = readSettingsFile(SETTINGS, file, layout.directory);
+  const config = readSettingsFile(settingsIn(layout.directory), file);
   if (config === undefined) return undefined;
   const { location, appendOnly = false, maxSize } = config;
   const invalid = (message: string) =>
@@ -102,16 +103,17 @@ export function readBackupFlags(
   flags: SettingFlags<BackupConfig>,
   directory: string,
 ): BackupConfig | undefined {
-  const { location, ...others } = readSettingFlags(SETTINGS, flags, directory);
+  const { location, ...others } = readSettingFlags(settingsIn(directory), flags);
   return location === undefined ? undefined : { location, ...others };
 }
 
 /** A path inside the cluster directory becomes relative, so that the directory can be moved. */
 export function renderBackupFile({ layout, fileSystem }: Place, config: BackupConfig): string {
   const inside = `${layout.directory}/`;
+  const settings = settingsIn(layout.directory);
   let text = readTemplate(fileSystem, 'backup.toml');
   for (const name of Object.keys(config) as (keyof BackupConfig)[]) {
-    const [{ key }, value] = [SETTINGS[name], config[name]!];
+    const [{ key }, value] = [settings[name], config[name]!];
     const isInside = typeof value === 'string' && value.startsWith(inside);
     const line = `${key} = ${toToml(isInside ? `./${value.slice(inside.length)}` : value)}`;
     text = text.replace(new RegExp(`^# ${key} = .*$`, 'm'), () => line);
@@ -134,25 +136,20 @@ function toToml(value: string | boolean | Variables): string {
   return `{ ${pairs.join(', ')} }`;
 }
 
-function readLocation(value: unknown, directory: string): string | undefined {
-  if (typeof value !== 'string' || /^-|\p{Cc}/u.test(value)) return undefined;
-  if (/^s3:\/\/\w[\w.-]*(?:\/[^?]*)?$/.test(value)) return value.replace(/\/$/, '');
-  return /^[a-z][a-z\d+]+:\//i.test(value) ? undefined : PATH.read(value, directory);
+function readLocation(text: string, directory: string): string | undefined {
+  if (/^-|\p{Cc}/u.test(text)) return undefined;
+  if (/^s3:\/\/\w[\w.-]*(?:\/[^?]*)?$/.test(text)) return text.replace(/\/$/, '');
+  return /^[a-z][a-z\d+]+:\//i.test(text) ? undefined : absolutePath(text, directory);
 }
 
-function readVariables(value: unknown): Variables | undefined {
-  if (!(value instanceof Map)) return undefined;
-  const pairs = [...(value as Map<string, unknown>)];
-  const isValid = pairs.every(
-    ([name, text]) => PLAIN_VARIABLES.includes(name) && typeof text === 'string',
-  );
-  return isValid ? (Object.fromEntries(pairs) as Variables) : undefined;
-}
-
-function quantity(units: Units, min: number, max = Number.MAX_SAFE_INTEGER) {
-  return (value: unknown): string | undefined => {
-    if (typeof value !== 'string') return undefined;
-    const amount = quantityOf(value, units);
-    return amount >= min && amount <= max ? value : undefined;
-  };
+function quantity(
+  allowed: string,
+  units: Units,
+  min: number,
+  max = Number.MAX_SAFE_INTEGER,
+): ValueRule<string> {
+  return textWhere(allowed, (text) => {
+    const amount = quantityOf(text, units);
+    return amount >= min && amount <= max;
+  });
 }

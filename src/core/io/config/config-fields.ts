@@ -1,5 +1,5 @@
 /**
- * The table of configuration keys: their names, their TOML tables and their allowed values.
+ * The settings of a node: their keys, their TOML tables and their allowed values.
  *
  * Two layouts are supported, both from the Rust crate `omnipaxos`. In the flat layout of version
  * 0.1, all protocol keys are at the top level; the timing and protocol keys may instead be in
@@ -7,6 +7,8 @@
  * `[cluster_config]` and `[server_config]`. The server's own settings (`[storage]`, `[network]`,
  * `[http]` and `tick_ms`) work with both.
  */
+
+import * as z from 'zod/mini';
 
 import {
   MAX_PID,
@@ -16,98 +18,125 @@ import {
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
 } from '../../base/limits.js';
-import { ALLOWED_ZONE } from '../../base/zones.js';
-import { ALLOWED_HTTP_ADDRESS } from './http-address.js';
+import { ALLOWED_ZONE, isZoneName } from '../../base/zones.js';
+import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.js';
+import { ALLOWED_HTTP_ADDRESS, parseHttpAddress } from './http-address.js';
+import { PATH, SWITCH, textWhere, whole, type Settings } from './setting.js';
 
 export const NESTED_TABLES = ['cluster_config', 'server_config'] as const;
 
 export type Layout = 'flat' | 'nested';
 
-export interface ConfigField {
+interface Placement {
   readonly key: string;
-  /** The option that the key sets: a field of `OmniPaxosConfigOptions` or `ServerOptions`. */
-  readonly option: string;
   /** The tables that may contain the key in each layout. '' is the top level. */
   readonly flat: readonly string[];
   readonly nested: readonly string[];
+  readonly isRequired?: true;
+}
+
+export type NodeSettings<Options> = Settings<Options, Placement>;
+
+export interface ConfigField extends Placement {
+  /** The option that the key sets: a field of `OmniPaxosConfigOptions` or `ServerOptions`. */
+  readonly option: string;
   readonly allowed: string;
 }
 
-const WHOLE = 'a whole number';
-export const ALLOWED_PID = `${WHOLE} from 1 to ${MAX_PID}`;
-const ALLOWED_U32 = `${WHOLE} from 0 to ${MAX_PID}`;
-const ALLOWED_TICKS = `${WHOLE} of ticks from 1 to ${MAX_PID}`;
-const ALLOWED_WORK = `${WHOLE} from ${REDIS_TRIAL_WORK} to ${MAX_REDIS_WORK_LIMIT}`;
-const ALLOWED_ADDRESS = '"HOST", "HOST:PORT" or "[IPV6]:PORT"';
+const POSITIVE = whole(1, MAX_PID);
+const TICKS = whole(1, MAX_PID, 'ticks');
+const BYTES = whole(0, undefined, 'bytes');
+/** config-schema.ts checks `listen` and `advertise` together. */
+const ADDRESS = textWhere('"HOST", "HOST:PORT" or "[IPV6]:PORT"');
 
-function field(
-  key: string,
-  homes: Pick<ConfigField, 'flat' | 'nested'>,
-  allowed: string,
-): ConfigField {
-  return { key, option: optionOf(key), ...homes, allowed };
+function topKey(key: string, ...nested: readonly string[]): Placement {
+  return { key, flat: [''], nested };
 }
 
-function protocolField(key: string, table: string, allowed: string): ConfigField {
-  return field(key, { flat: ['', table], nested: ['server_config'] }, allowed);
+function protocolKey(table: string, key: string, nested = 'server_config'): Placement {
+  return { key, flat: ['', table], nested: [nested] };
 }
 
-function serverField(key: string, table: string, allowed: string): ConfigField {
-  return field(key, { flat: [table], nested: [table] }, allowed);
+function serverKey(table: string, key: string): Placement {
+  return { key, flat: [table], nested: [table] };
 }
 
-/** The settings of the server process, which the protocol does not use. */
-export const SERVER_FIELDS: readonly ConfigField[] = [
-  serverField('tick_ms', 'timing', `${WHOLE} of milliseconds from 1 to 60000`),
-  serverField('count_downtime', 'timing', 'true or false'),
-  serverField(
-    'segment_bytes',
-    'storage',
-    `a multiple of 8 from ${MIN_SEGMENT_BYTES} to ${MAX_SEGMENT_BYTES}`,
-  ),
-  serverField('sync', 'storage', '"always" or "never"'),
-  serverField('allow_network_disk', 'storage', 'true or false'),
-  serverField('keep_for_archive_bytes', 'storage', `${WHOLE} of bytes from 0`),
-  serverField('keep_for_undo_ms', 'storage', `${WHOLE} from 0 to ${MAX_KEEP_FOR_UNDO_MS}`),
-  serverField('keep_for_undo_bytes', 'storage', `${WHOLE} of bytes from 0`),
-  serverField('listen', 'network', ALLOWED_ADDRESS),
-  serverField('advertise', 'network', ALLOWED_ADDRESS),
-  serverField('zone', 'network', `${ALLOWED_ZONE}, or "" for none`),
-  { ...serverField('listen', 'http', ALLOWED_HTTP_ADDRESS), option: 'httpListen' },
-  { ...serverField('work_limit', 'redis', ALLOWED_WORK), option: 'redisWorkLimit' },
-];
+export const PROTOCOL_SETTINGS: NodeSettings<OmniPaxosConfigOptions> = {
+  configurationId: {
+    ...topKey('configuration_id', 'cluster_config'),
+    ...POSITIVE,
+    isRequired: true,
+  },
+  pid: { ...topKey('pid', 'server_config'), ...POSITIVE, isRequired: true },
+  peers: {
+    ...topKey('peers'),
+    schema: z.array(POSITIVE.schema),
+    allowed: 'a list of the other nodes, each once and without pid; [] for a single node',
+    isRequired: true,
+  },
+  loggerFilePath: { ...topKey('logger_file_path', 'server_config'), ...PATH },
+  flexibleQuorum: {
+    ...protocolKey('protocol', 'flexible_quorum', 'cluster_config'),
+    schema: z.strictObject({ readQuorumSize: POSITIVE.schema, writeQuorumSize: POSITIVE.schema }),
+    allowed: '{ read_quorum_size = R, write_quorum_size = W }, each 1 to N and R + W > N',
+  },
+  electionTickTimeout: { ...protocolKey('timing', 'election_tick_timeout'), ...TICKS },
+  resendMessageTickTimeout: { ...protocolKey('timing', 'resend_message_tick_timeout'), ...TICKS },
+  flushBatchTickTimeout: { ...protocolKey('timing', 'flush_batch_tick_timeout'), ...TICKS },
+  leaderPriority: { ...protocolKey('protocol', 'leader_priority'), ...whole(0, MAX_PID) },
+  batchSize: { ...protocolKey('protocol', 'batch_size'), ...whole(1, MAX_PID, 'entries') },
+  bufferSize: { ...protocolKey('protocol', 'buffer_size'), ...POSITIVE },
+};
 
-export const CONFIG_FIELDS: readonly ConfigField[] = [
-  field('configuration_id', { flat: [''], nested: ['cluster_config'] }, ALLOWED_PID),
-  field('pid', { flat: [''], nested: ['server_config'] }, ALLOWED_PID),
-  field(
-    'peers',
-    { flat: [''], nested: [] },
-    'a list of the other nodes, each once and without pid; [] for a single node',
-  ),
-  field(
-    'nodes',
-    { flat: [], nested: ['cluster_config'] },
-    'a list of all nodes, each once, including pid',
-  ),
-  field(
-    'logger_file_path',
-    { flat: [''], nested: ['server_config'] },
-    'a path in quotes, not empty',
-  ),
-  field(
-    'flexible_quorum',
-    { flat: ['', 'protocol'], nested: ['cluster_config'] },
-    '{ read_quorum_size = R, write_quorum_size = W }, each 1 to N and R + W > N',
-  ),
-  protocolField('election_tick_timeout', 'timing', ALLOWED_TICKS),
-  protocolField('resend_message_tick_timeout', 'timing', ALLOWED_TICKS),
-  protocolField('flush_batch_tick_timeout', 'timing', ALLOWED_TICKS),
-  protocolField('leader_priority', 'protocol', ALLOWED_U32),
-  protocolField('batch_size', 'protocol', `${WHOLE} of entries from 1 to ${MAX_PID}`),
-  protocolField('buffer_size', 'protocol', `${WHOLE} from 1 to ${MAX_PID}`),
-  ...SERVER_FIELDS,
-];
+export const SERVER_SETTINGS: NodeSettings<ServerOptions> = {
+  tickMs: { ...serverKey('timing', 'tick_ms'), ...whole(1, 60_000, 'milliseconds') },
+  countDowntime: { ...serverKey('timing', 'count_downtime'), ...SWITCH },
+  segmentBytes: {
+    ...serverKey('storage', 'segment_bytes'),
+    schema: z.int().check(z.gte(MIN_SEGMENT_BYTES), z.lte(MAX_SEGMENT_BYTES), z.multipleOf(8)),
+    allowed: `a multiple of 8 from ${MIN_SEGMENT_BYTES} to ${MAX_SEGMENT_BYTES}`,
+  },
+  sync: {
+    ...serverKey('storage', 'sync'),
+    schema: z.enum(['always', 'never']),
+    allowed: '"always" or "never"',
+  },
+  allowNetworkDisk: { ...serverKey('storage', 'allow_network_disk'), ...SWITCH },
+  keepForArchiveBytes: { ...serverKey('storage', 'keep_for_archive_bytes'), ...BYTES },
+  keepForUndoMs: { ...serverKey('storage', 'keep_for_undo_ms'), ...whole(0, MAX_KEEP_FOR_UNDO_MS) },
+  keepForUndoBytes: { ...serverKey('storage', 'keep_for_undo_bytes'), ...BYTES },
+  listen: { ...serverKey('network', 'listen'), ...ADDRESS },
+  advertise: { ...serverKey('network', 'advertise'), ...ADDRESS },
+  zone: {
+    ...serverKey('network', 'zone'),
+    ...textWhere(`${ALLOWED_ZONE}, or "" for none`, (text) => text === '' || isZoneName(text)),
+  },
+  httpListen: {
+    ...serverKey('http', 'listen'),
+    ...textWhere(ALLOWED_HTTP_ADDRESS, (text) => parseHttpAddress(text) !== undefined),
+  },
+  redisWorkLimit: {
+    ...serverKey('redis', 'work_limit'),
+    ...whole(REDIS_TRIAL_WORK, MAX_REDIS_WORK_LIMIT),
+  },
+};
+
+/** The nested layout has this key instead of `peers`, into which config-file.ts converts it. */
+const NODES: ConfigField = {
+  key: 'nodes',
+  option: 'nodes',
+  flat: [],
+  nested: ['cluster_config'],
+  allowed: 'a list of all nodes, each once, including pid',
+};
+
+export const CONFIG_FIELDS: readonly ConfigField[] = Object.entries({
+  ...PROTOCOL_SETTINGS,
+  ...SERVER_SETTINGS,
+}).flatMap(([option, row]) => {
+  const field: ConfigField = { ...row, option };
+  return option === 'peers' ? [field, NODES] : field;
+});
 
 /** The keys inside `flexible_quorum`. */
 export const QUORUM_KEYS = ['read_quorum_size', 'write_quorum_size'];

@@ -19,27 +19,20 @@ import {
   NESTED_TABLES,
   optionOf,
   QUORUM_KEYS,
-  SERVER_FIELDS,
+  SERVER_SETTINGS,
   tablesOf,
   type ConfigField,
   type Layout,
 } from './config-fields.js';
-import type { OmniPaxosConfigOptions } from './config-options.js';
-import {
-  checkProtocolOptions,
-  checkServerOptions,
-  type OptionProblem,
-  type ServerOptions,
-} from './config-schema.js';
-import { nearest } from '../../base/text.js';
+import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.js';
+import { checkProtocolOptions, checkServerOptions, type OptionProblem } from './config-schema.js';
+import { unknownKey } from './setting.js';
 import {
   readTomlDocument,
   type ReadTomlOptions,
   type TomlDocument,
   type TomlTable,
 } from './toml-document.js';
-
-const SERVER_OPTIONS: ReadonlySet<string> = new Set(SERVER_FIELDS.map(({ option }) => option));
 
 export interface ConfigFile {
   readonly options: OmniPaxosConfigOptions;
@@ -75,7 +68,7 @@ class ConfigFileReader {
     const protocol: Record<string, unknown> = {};
     const server: Record<string, unknown> = {};
     for (const [option, value] of this.#values) {
-      (SERVER_OPTIONS.has(option) ? server : protocol)[option] = value;
+      (option in SERVER_SETTINGS ? server : protocol)[option] = value;
     }
     const found = [...checkProtocolOptions(protocol), ...checkServerOptions(server)];
     for (const problem of found) this.#problems.push(this.#describeProblem(problem));
@@ -230,10 +223,4 @@ function where(table: string): string {
 
 function missing(key: string, table: string): string {
   return `${key} is missing; add it ${where(table)}; allowed: ${allowedOf(key)}`;
-}
-
-function unknownKey(name: string, candidates: readonly string[], key = name): string {
-  const meant = nearest(key, candidates);
-  const guess = meant === undefined ? '' : `; did you mean ${meant}?`;
-  return `unknown key ${shown(name)}${guess} (allowed here: ${candidates.join(', ')})`;
 }

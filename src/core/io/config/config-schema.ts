@@ -1,23 +1,17 @@
 /**
- * The zod schemas for options, whether they come from TOML or from a program.
+ * Validates a node's options, whether they come from TOML or from a program: each value by its row
+ * in config-fields.ts, and then the constraints between values.
  *
- * The schemas only validate and never convert. The caller words the error, because a program knows
- * an option by its camelCase name and a file knows it by key and line.
+ * The caller words the error, because a program knows an option by its camelCase name and a file
+ * knows it by key and line.
  */
 
 import * as z from 'zod/mini';
 
-import {
-  MAX_PID,
-  MAX_REDIS_WORK_LIMIT,
-  REDIS_TRIAL_WORK,
-  MAX_KEEP_FOR_UNDO_MS,
-  MAX_SEGMENT_BYTES,
-  MIN_SEGMENT_BYTES,
-} from '../../base/limits.js';
-import { isZoneName } from '../../base/zones.js';
-import { parseHttpAddress } from './http-address.js';
+import { PROTOCOL_SETTINGS, SERVER_SETTINGS, type NodeSettings } from './config-fields.js';
+import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.js';
 import { readNetwork } from './network-config.js';
+import type { ValueRule } from './setting.js';
 
 export interface OptionProblem {
   /** The option and the position inside it, such as `['peers', 0]`. */
@@ -27,62 +21,19 @@ export interface OptionProblem {
   readonly reason: string | undefined;
 }
 
-const positive = z.int().check(z.gte(1), z.lte(MAX_PID));
+export const PROTOCOL_OPTIONS = Object.keys(PROTOCOL_SETTINGS);
 
-const protocolFields = z.strictObject({
-  configurationId: positive,
-  pid: positive,
-  peers: z.array(positive),
-  flexibleQuorum: z.optional(
-    z.strictObject({ readQuorumSize: positive, writeQuorumSize: positive }),
-  ),
-  leaderPriority: z.optional(z.int().check(z.gte(0), z.lte(MAX_PID))),
-  electionTickTimeout: z.optional(positive),
-  resendMessageTickTimeout: z.optional(positive),
-  flushBatchTickTimeout: z.optional(positive),
-  batchSize: z.optional(positive),
-  bufferSize: z.optional(positive),
-  loggerFilePath: z.optional(z.string().check(z.minLength(1), z.regex(/^[^\0]*$/))),
-});
+const optionsSchema = schemaOf<OmniPaxosConfigOptions>(PROTOCOL_SETTINGS).check(
+  z.superRefine(checkTogether),
+);
+const serverSchema = schemaOf<ServerOptions>(SERVER_SETTINGS).check(z.superRefine(checkNetwork));
 
-export const PROTOCOL_OPTIONS = Object.keys(protocolFields.shape);
-
-const optionsSchema = protocolFields.check(z.superRefine(checkTogether));
-
-const serverFields = z.strictObject({
-  tickMs: z.optional(z.int().check(z.gte(1), z.lte(60_000))),
-  countDowntime: z.optional(z.boolean()),
-  segmentBytes: z.optional(
-    z.int().check(z.gte(MIN_SEGMENT_BYTES), z.lte(MAX_SEGMENT_BYTES), z.multipleOf(8)),
-  ),
-  sync: z.optional(z.enum(['always', 'never'])),
-  keepForArchiveBytes: z.optional(z.int().check(z.gte(0))),
-  keepForUndoMs: z.optional(z.int().check(z.gte(0), z.lte(MAX_KEEP_FOR_UNDO_MS))),
-  keepForUndoBytes: z.optional(z.int().check(z.gte(0))),
-  allowNetworkDisk: z.optional(z.boolean()),
-  httpListen: z.optional(z.string().check(z.stringFormat('address', isHttpAddress))),
-  listen: z.optional(z.string()),
-  advertise: z.optional(z.string()),
-  zone: z.optional(z.string().check(z.stringFormat('zone', isZoneOrEmpty))),
-  redisWorkLimit: z.optional(z.int().check(z.gte(REDIS_TRIAL_WORK), z.lte(MAX_REDIS_WORK_LIMIT))),
-});
-
-const serverSchema = serverFields.check(z.superRefine(checkNetwork));
-
-export interface ServerOptions {
-  readonly tickMs?: number | undefined;
-  readonly countDowntime?: boolean | undefined;
-  readonly segmentBytes?: number | undefined;
-  readonly sync?: 'always' | 'never' | undefined;
-  readonly keepForArchiveBytes?: number | undefined;
-  readonly keepForUndoMs?: number | undefined;
-  readonly keepForUndoBytes?: number | undefined;
-  readonly allowNetworkDisk?: boolean | undefined;
-  readonly httpListen?: string | undefined;
-  readonly listen?: string | undefined;
-  readonly advertise?: string | undefined;
-  readonly zone?: string | undefined;
-  readonly redisWorkLimit?: number | undefined;
+function schemaOf<Options>(settings: NodeSettings<Options>): z.ZodMiniType<Options> {
+  const shape = Object.entries<ValueRule & { isRequired?: true }>(settings).map(
+    ([option, { schema, isRequired }]) =>
+      [option, isRequired ? schema : z.optional(schema)] as const,
+  );
+  return z.strictObject(Object.fromEntries(shape)) as z.ZodMiniType<Options>;
 }
 
 export function checkProtocolOptions(options: unknown): readonly OptionProblem[] {
@@ -94,10 +45,7 @@ export function checkServerOptions(options: unknown): readonly OptionProblem[] {
 }
 
 /** Checks the constraints that involve more than one value. */
-function checkTogether(
-  options: z.infer<typeof protocolFields>,
-  context: z.core.$RefinementCtx,
-): void {
+function checkTogether(options: OmniPaxosConfigOptions, context: z.core.$RefinementCtx): void {
   const reject = (path: (string | number)[], message: string) =>
     context.addIssue({ code: 'custom', path, message });
   for (const [index, peer] of options.peers.entries()) {
@@ -116,14 +64,6 @@ function checkTogether(
     // Such quorums need not overlap, so a new leader could miss decided entries.
     reject(['flexibleQuorum'], `${read} + ${write} is not more than the ${nodeCount} servers`);
   }
-}
-
-function isZoneOrEmpty(text: string): boolean {
-  return text === '' || isZoneName(text);
-}
-
-function isHttpAddress(text: string): boolean {
-  return parseHttpAddress(text) !== undefined;
 }
 
 function checkNetwork({ listen, advertise }: ServerOptions, context: z.core.$RefinementCtx): void {

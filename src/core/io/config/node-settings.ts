@@ -7,8 +7,7 @@ import {
   DEFAULT_REDIS_WORK_LIMIT,
 } from '../../base/limits.js';
 import { CONFIG_FIELDS, NESTED_TABLES, tablesOf, tablesOfField } from './config-fields.js';
-import type { OmniPaxosConfigOptions } from './config-options.js';
-import type { ServerOptions } from './config-schema.js';
+import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.js';
 import { loadNodeConfig, type LoadNodeConfigOptions, type NodeConfig } from './node-config.js';
 import { readTomlDocument } from './toml-document.js';
 

@@ -1,17 +1,13 @@
 /** Reads `config/redis.toml`, the settings of the Redis gateway, and the flags that override it. */
 
+import * as z from 'zod/mini';
+
 import { isWildcard, readTcpEndpoint } from '../../base/endpoint.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { ClusterLayout } from './cluster-layout.js';
 import { ALLOWED_HTTP_ADDRESS, parseHttpAddress, type HttpAddress } from './http-address.js';
-import {
-  PATH,
-  readSettingFlags,
-  readSettingsFile,
-  SWITCH,
-  type SettingFlags,
-  type Settings,
-} from './settings-file.js';
+import { parsedText, pathIn, SWITCH, textWhere, whole, type Settings } from './setting.js';
+import { readSettingFlags, readSettingsFile, type SettingFlags } from './settings-file.js';
 import type { REDIS_KEYS } from './settings-keys.js';
 
 export const DEFAULT_REDIS_PORT = 6_379;
@@ -36,45 +32,39 @@ export interface RedisConfig {
   readonly clusterMode?: boolean | undefined;
 }
 
-const SETTINGS: Settings<RedisConfig, (typeof REDIS_KEYS)[number]> = {
-  port: {
-    key: 'port',
-    allowed: 'a whole number from 1024 to 65535',
-    read: (value) => (isPort(value) ? value : undefined),
-  },
-  passwordFile: { key: 'password_file', ...PATH },
-  noPassword: { key: 'no_password', ...SWITCH },
-  listen: {
-    key: 'listen',
-    allowed: '"HOST:PORT" or "[IPV6]:PORT", such as "[::]:6379"',
-    read: (value) => (isAddress(value) ? value : undefined),
-  },
-  advertise: {
-    key: 'advertise',
-    allowed: '"HOST" or "HOST:PORT", with a host that clients can dial',
-    read: (value) => (dialableHost(value) === undefined ? undefined : (value as string)),
-  },
-  names: {
-    key: 'names',
-    allowed: `a list of up to ${MAX_NAMES} host names or IP addresses, without ports`,
-    read: readNames,
-  },
-  tls: { key: 'tls', ...SWITCH },
-  certificateFile: { key: 'certificate_file', ...PATH },
-  keyFile: { key: 'key_file', ...PATH },
-  masterName: {
-    key: 'master_name',
-    allowed: '1 to 64 letters, digits, dots, hyphens and underscores',
-    read: (value) =>
-      typeof value === 'string' && /^[\w.-]{1,64}$/.test(value) ? value : undefined,
-  },
-  clusterMode: { key: 'cluster_mode', ...SWITCH },
-  http: {
-    key: 'http',
-    allowed: ALLOWED_HTTP_ADDRESS,
-    read: (value) => (typeof value === 'string' ? parseHttpAddress(value) : undefined),
-  },
-};
+/** A relative path starts at `directory`. */
+function settingsIn(
+  directory: string,
+): Settings<RedisConfig, { key: (typeof REDIS_KEYS)[number] }> {
+  return {
+    port: { key: 'port', ...whole(1_024, 65_535) },
+    passwordFile: { key: 'password_file', ...pathIn(directory) },
+    noPassword: { key: 'no_password', ...SWITCH },
+    listen: {
+      key: 'listen',
+      ...textWhere('"HOST:PORT" or "[IPV6]:PORT", such as "[::]:6379"', isAddress),
+    },
+    advertise: {
+      key: 'advertise',
+      ...textWhere('"HOST" or "HOST:PORT", with a host that clients can dial', isDialable),
+    },
+    names: {
+      key: 'names',
+      schema: z.array(parsedText('', hostOfName).schema).check(z.maxLength(MAX_NAMES)),
+      allowed: `a list of up to ${MAX_NAMES} host names or IP addresses, without ports`,
+    },
+    tls: { key: 'tls', ...SWITCH },
+    certificateFile: { key: 'certificate_file', ...pathIn(directory) },
+    keyFile: { key: 'key_file', ...pathIn(directory) },
+    masterName: {
+      key: 'master_name',
+      schema: z.string().check(z.regex(/^[\w.-]{1,64}$/)),
+      allowed: '1 to 64 letters, digits, dots, hyphens and underscores',
+    },
+    clusterMode: { key: 'cluster_mode', ...SWITCH },
+    http: { key: 'http', ...parsedText(ALLOWED_HTTP_ADDRESS, parseHttpAddress) },
+  };
+}
 
 /** Returns undefined if the file does not exist. Throws `OMNIKV_INVALID_CONFIG`. */
 export function readRedisConfig(cluster: {
@@ -83,33 +73,28 @@ export function readRedisConfig(cluster: {
 }): RedisConfig | undefined {
   const { layout, fileSystem } = cluster;
   const file = { fileSystem, path: layout.redisConfigFile, name: 'config/redis.toml' };
-  return readSettingsFile(SETTINGS, file, layout.directory);
+  return readSettingsFile(settingsIn(layout.directory), file);
 }
 
 /** Returns only the settings that were given. Throws `OMNIKV_USAGE`. */
 export function readRedisFlags(flags: SettingFlags<RedisConfig>, directory: string): RedisConfig {
-  return readSettingFlags(SETTINGS, flags, directory);
+  return readSettingFlags(settingsIn(directory), flags);
 }
 
-function isPort(value: unknown): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && value >= 1_024 && value <= 65_535;
+function isAddress(text: string): boolean {
+  return typeof readTcpEndpoint(text) !== 'string';
 }
 
-function isAddress(value: unknown): value is string {
-  return typeof value === 'string' && typeof readTcpEndpoint(value) !== 'string';
+function isDialable(text: string): boolean {
+  return dialableHost(text) !== undefined;
 }
 
-function dialableHost(value: unknown): string | undefined {
-  const endpoint = typeof value === 'string' ? readTcpEndpoint(value) : '';
+function dialableHost(text: string): string | undefined {
+  const endpoint = readTcpEndpoint(text);
   return typeof endpoint === 'string' || isWildcard(endpoint) ? undefined : endpoint.host;
 }
 
-function readNames(value: unknown): readonly string[] | undefined {
-  if (!Array.isArray(value) || value.length > MAX_NAMES) return undefined;
-  const hosts = value.map((name: unknown) => {
-    if (typeof name !== 'string') return undefined;
-    // In brackets, a name with a port is not an address, and is rejected.
-    return dialableHost(name.includes(':') ? `[${name.replace(/^\[(.*)\]$/, '$1')}]` : name);
-  });
-  return hosts.every((host) => host !== undefined) ? hosts : undefined;
+function hostOfName(name: string): string | undefined {
+  // In brackets, a name with a port is not an address, and is rejected.
+  return dialableHost(name.includes(':') ? `[${name.replace(/^\[(.*)\]$/, '$1')}]` : name);
 }

@@ -1,36 +1,9 @@
 /** Reads a TOML file without sections, and the flags for the same settings, from one table. */
 
-import { resolve } from 'node:path';
-
 import { OmnikvError } from '../../base/errors.js';
 import { configError, shown, type ConfigProblem } from './config-problem.js';
+import { unknownKey, type Settings, type ValueRule } from './setting.js';
 import { readTomlDocument, type ReadTomlOptions } from './toml-document.js';
-
-interface Setting<Value, Key extends string = string> {
-  readonly key: Key;
-  readonly allowed: string;
-  /** A user may put a secret here by mistake, so no error quotes the value. */
-  readonly mayBeSecret?: true;
-  /** Returns undefined if the value is not allowed. A path is relative to `directory`. */
-  read(value: unknown, directory: string): Value | undefined;
-}
-
-export const PATH = {
-  allowed: 'a path in quotes, not empty',
-  read(value: unknown, directory: string): string | undefined {
-    const isPath = typeof value === 'string' && /^[^\0]+$/.test(value);
-    return isPath ? resolve(directory, value) : undefined;
-  },
-};
-
-export const SWITCH = {
-  allowed: 'true or false',
-  read: (value: unknown) => (typeof value === 'boolean' ? value : undefined),
-};
-
-export type Settings<Config, Key extends string = string> = {
-  readonly [Name in keyof Required<Config>]: Setting<Config[Name], Key>;
-};
 
 /** For each setting, the name of its flag and the value, which is undefined if it was not given. */
 export type SettingFlags<Config> = Partial<Record<keyof Config, readonly [string, unknown]>>;
@@ -39,23 +12,22 @@ export type SettingFlags<Config> = Partial<Record<keyof Config, readonly [string
 export function readSettingsFile<Config>(
   table: Settings<Config>,
   file: ReadTomlOptions,
-  directory: string,
 ): Partial<Config> | undefined {
   if (file.fileSystem.status(file.path) === undefined) return undefined;
   const document = readTomlDocument(file);
   const problems: ConfigProblem[] = [];
   const config: Record<string, unknown> = {};
-  const settings = Object.entries<Setting<unknown>>(table);
+  const settings = Object.entries<ValueRule & { key: string }>(table);
   for (const [key, value] of document.root) {
     const place = document.placeOf([key]);
     const found = settings.find(([, setting]) => setting.key === key);
     if (found === undefined) {
-      const keys = settings.map(([, setting]) => setting.key).join(', ');
-      problems.push({ place, message: `unknown key ${shown(key)} (allowed: ${keys})` });
+      const keys = settings.map(([, setting]) => setting.key);
+      problems.push({ place, message: unknownKey(key, keys) });
       continue;
     }
     const [name, setting] = found;
-    config[name] = setting.read(value, directory);
+    config[name] = setting.schema.safeParse(value).data;
     if (config[name] !== undefined) continue;
     problems.push({ place, message: describeInvalid(key, setting, document.rawOf([key])) });
   }
@@ -67,13 +39,12 @@ export function readSettingsFile<Config>(
 export function readSettingFlags<Config>(
   table: Settings<Config>,
   flags: SettingFlags<Config>,
-  directory: string,
 ): Partial<Config> {
   const config: Partial<Config> = {};
   for (const name of Object.keys(flags) as (keyof Config)[]) {
     const [flag, value] = flags[name]!;
     if (value === undefined) continue;
-    config[name] = table[name].read(value, directory);
+    config[name] = table[name].schema.safeParse(value).data;
     if (config[name] !== undefined) continue;
     throw new OmnikvError(
       'OMNIKV_USAGE',
@@ -83,6 +54,6 @@ export function readSettingFlags<Config>(
   return config;
 }
 
-function describeInvalid(name: string, setting: Setting<unknown>, raw = 'invalid'): string {
+function describeInvalid(name: string, setting: ValueRule, raw = 'invalid'): string {
   return `${name} is ${setting.mayBeSecret ? 'invalid' : shown(raw)}; allowed: ${setting.allowed}`;
 }
