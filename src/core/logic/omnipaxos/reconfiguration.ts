@@ -52,7 +52,8 @@ export function checkNextMembers(
   }
   if (!state.isServing)
     throw refusal('OMNIKV_NOT_LEADER', 'only a serving leader can change the members');
-  // Entry 0 is reserved for the application, so a stop sign must not be the first entry (C3).
+  // A stop sign must not be the first entry. The application reserves that one for the limits that
+  // it needs to apply any other (C3).
   if (state.acceptedIdx === 0)
     throw refusal('OMNIKV_INVALID_INPUT', 'the log is empty', ['Append an entry first.']);
   checkForm(next);

@@ -14,7 +14,8 @@ import {
 
 /**
  * Appends the writes that are waiting, and starts the confirmation of the reads. Returns true if
- * nothing may be appended, because a round of Redis commands waits for the log to be applied (G9).
+ * nothing may be appended, because a round of Redis commands waits for the log to be applied. Its
+ * effects are valid only for the state from which they were computed (G9).
  */
 export function admitRequests(parts: ReplicaParts): boolean {
   const { proposer, logClock } = parts;

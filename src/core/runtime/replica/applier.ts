@@ -83,6 +83,7 @@ export class Applier {
     for (let count = this.#applicableCount(); count > 0; count = this.#applicableCount()) {
       const decided = consensus.readDecided(stateMachine.appliedIdx, READ_BYTES);
       const entries = decided.length > count ? decided.slice(0, count) : decided;
+      // Applying an entry answers its client, and a new leader may still replace an undecided one.
       const isDecided = stateMachine.appliedIdx + entries.length <= consensus.getDecidedIdx();
       assertRule(isDecided, 'P8', 'an entry is applied before it is decided');
       for (let from = 0; from < entries.length;) {
@@ -98,7 +99,10 @@ export class Applier {
     return false;
   }
 
-  /** A command of a user's machine also waits until the record of its outcome is decided (F6). */
+  /**
+   * A command of a user's machine also waits until the record of its outcome is decided. Nodes may
+   * run different code, and could otherwise disagree on whether it failed (F6).
+   */
   #applicableCount(): number {
     const { consensus, stateMachine, outcomes } = this.#options;
     return (outcomes?.applicableIdx() ?? consensus.getDecidedIdx()) - stateMachine.appliedIdx;

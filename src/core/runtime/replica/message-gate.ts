@@ -34,7 +34,7 @@ export class MessageGate {
     switch (body.kind) {
       case 'proposalForward': {
         // The entry that sets the capacities of the deduplication tables must precede any forwarded
-        // entry (C3).
+        // entry, which could not be applied without them (C3).
         const { role, phase } = this.#options.consensus.status();
         if (role !== 'leader' || phase !== 'accept') return false;
         this.#options.proposer.proposeLimits();

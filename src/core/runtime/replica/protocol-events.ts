@@ -10,7 +10,10 @@ export function handleEvents(parts: ReplicaParts): boolean {
   return events.length > 0;
 }
 
-/** Proposes or forwards the pending writes again, because they may have been lost (H12). */
+/**
+ * Proposes or forwards the pending writes again, because they may have been lost. Each keeps its
+ * identity, so a second copy has no effect (H12).
+ */
 export function repeatPending(parts: ReplicaParts): void {
   const { consensus, proposer, options } = parts;
   proposer.repeatPending();
@@ -26,7 +29,7 @@ function handleEvent(parts: ReplicaParts, event: ProtocolEvent): void {
   switch (event.kind) {
     case 'leaderKnown':
       // The entry that sets the capacities of the deduplication tables must be the first of a new
-      // log (C3).
+      // log, because no write can be applied without them (C3).
       if (event.ballot.pid === pid) parts.proposer.proposeLimits();
       repeatPending(parts);
       parts.preference.leaderKnown(event.ballot);

@@ -33,10 +33,12 @@ export class Turn {
     parts.outcomeRecorder?.afterWrites();
     const nowMs = parts.nowMs();
     parts.handOver.poll(nowMs);
-    // Send AcceptDecide before the local flush, so that all disks write in parallel (P5).
+    // Send AcceptDecide before the local flush, so that all disks write in parallel. This is safe
+    // because the leader counts its own vote only after the flush (P5).
     this.#sendMessages();
     const durable = this.#startFlush();
-    // The flush may have failed synchronously (D17).
+    // The flush may have failed synchronously. The disk may then lack what the protocol believes to
+    // be written, so nothing more may leave this node (D17).
     if (this.#owner.hasStopped()) return false;
     if (durable !== undefined) {
       consensus.durable(durable);

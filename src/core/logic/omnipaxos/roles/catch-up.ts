@@ -26,7 +26,10 @@ export function isTransfer<T>(body: MessageBody<T>): body is TransferBody<T> {
 
 interface Roles<T> {
   readonly leadership: () => Leader<T> | undefined;
-  /** Steps down on learning of a higher round, so that a stale suffix is not replicated (X2). */
+  /**
+   * Steps down on learning of a higher round. That round may have decided other entries than this
+   * leader's suffix, which must therefore not be replicated (X2).
+   */
   readonly giveUpLead: () => void;
   readonly handleTransferEnd: () => void;
   /** Tells the leader, which has paused replication, where this log now ends (L4). */

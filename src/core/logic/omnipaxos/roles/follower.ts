@@ -114,7 +114,8 @@ export class Follower<T> {
       log.setPromise(prepare.ballot);
       this.#hasGap = false;
     }
-    // A repeated Prepare for the promised ballot gets another Promise and changes no state (L6).
+    // A repeated Prepare for the promised ballot gets another Promise, because the first may be
+    // lost. It changes no state, so that a duplicate cannot stall this follower (L6).
     this.#sendPromise();
     return order > 0;
   }
@@ -123,7 +124,8 @@ export class Follower<T> {
     const { log } = this.#context;
     if (!this.#isPromised(from, message.ballot, message.decidedIdx)) return;
     if (ballotsEqual(log.acceptedRound, message.ballot)) {
-      // A duplicate or late AcceptSync must not truncate entries accepted in this ballot (H2).
+      // A duplicate or late AcceptSync must not truncate entries accepted in this ballot, because
+      // the leader may have counted them towards a quorum (H2).
       this.#appendNew(message);
       return;
     }
@@ -132,6 +134,9 @@ export class Follower<T> {
       return;
     }
     log.assertDecidedAgree(message);
+    // The leader's log holds every chosen entry, so this server's undecided suffix can be replaced.
+    // Decided entries are equal on all servers and may have been applied, so they are never cut
+    // (H3).
     const cutIdx = Math.max(message.firstIdx, log.decidedIdx);
     const entries = message.entries.slice(cutIdx - message.firstIdx);
     log.acceptRound(message.ballot, { cutIdx, entries, decidedIdx: message.decidedIdx });
@@ -161,7 +166,8 @@ export class Follower<T> {
     const order = compareBallots(progress.ballot, log.promise);
     if (order > 0) this.#askSoon('whoLeads', () => this.#requestPrepare(from));
     // The leader's indices apply to this log only if both promise and accepted round are its
-    // ballot.
+    // ballot. Any other log may have different entries at those indices, which must not be decided
+    // (H5).
     if (order !== 0 || !log.isSynced) return;
     this.#heardLeader(progress.ballot);
     this.#decide(progress.decidedIdx);
@@ -283,6 +289,11 @@ export class Follower<T> {
     log.decide(Math.min(decidedIdx, log.acceptedIdx));
   }
 
+  /**
+   * Whether this log is a prefix of the log of `ballot`, which it is only after that ballot's
+   * AcceptSync. Before it, appending or deciding could confirm stale entries of an earlier leader
+   * (L5).
+   */
   #isAcceptedRound(from: Pid, ballot: Ballot, decidedIdx: LogIndex): boolean {
     if (!this.#isPromised(from, ballot, decidedIdx)) return false;
     if (this.#context.log.isSynced) return true;
@@ -291,8 +302,9 @@ export class Follower<T> {
   }
 
   /**
-   * Whether `ballot` is the promised ballot. A lower one is answered with NotAccepted, and a higher
-   * one with a PrepareRequest (L5, L6).
+   * Whether `ballot` is the promised ballot. A lower one is answered with NotAccepted, because the
+   * promised leader relies on this log accepting nothing from earlier leaders. A higher one is
+   * answered with a PrepareRequest, because its leader has not seen this log yet (L5, L6).
    */
   #isPromised(from: Pid, ballot: Ballot, decidedIdx: LogIndex): boolean {
     this.#noteDecided(decidedIdx);
@@ -358,7 +370,11 @@ export class Follower<T> {
     });
   }
 
-  /** Sends Accepted once all writes so far are durable, even if this message caused none (P3). */
+  /**
+   * Sends Accepted once all writes so far are durable, because the leader counts it as a copy on
+   * disk. A duplicate message causes no write, but its entries may still be in the write queue, so
+   * its Accepted waits too (P3).
+   */
   #sendAccepted(): void {
     const { acceptedRound, acceptedIdx } = this.#context.log;
     this.#context.outbox.send(acceptedRound.pid, {

@@ -36,8 +36,9 @@ export function sendHeartbeatReply<T>(
 }
 
 /**
- * Returns the latest Accepted that is safe to send, as its round and entries are durable (H5, P3).
- * Returns undefined unless that round is the promised one.
+ * Returns the latest Accepted, which the reply repeats in case it was lost (H5). A heartbeat does
+ * not wait for the log's writes, so it may report only what is durable already (P3). Returns
+ * undefined unless that round is the promised one.
  */
 function durableAccepted<T>({ log }: ProtocolContext<T>): HeartbeatReply['accepted'] {
   const { acceptedRound, acceptedIdx } = log.durableAccept;

@@ -49,7 +49,8 @@ export const SERVE: Disposition = { kind: 'serve' };
 
 /**
  * Whether this node leads and has finished the Prepare phase, but is not ready yet. It may then
- * propose writes; only reads must wait until it is ready (Q4).
+ * propose writes, which follow the adopted log. Reads must wait, because its decided index may
+ * still be below what an earlier leader acknowledged (Q4).
  */
 export function isAdopted(consensus: Consensus, pid: number): boolean {
   const leader = consensus.getCurrentLeader();

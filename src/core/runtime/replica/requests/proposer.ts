@@ -173,8 +173,9 @@ export class Proposer {
   }
 
   /**
-   * Proposes the table limits if the log is empty. Applying any other entry needs them (C3). The
-   * level of a new cluster follows in the same batch, so that no write or election comes between.
+   * Proposes the table limits if the log is empty. Applying any other entry needs them, and they
+   * are in the log so that all nodes evict the same sessions (C3). The level of a new cluster
+   * follows in the same batch, so that no write or election comes between.
    */
   proposeLimits(): void {
     const { consensus, stateMachine, tableLimits, levels } = this.#options;
@@ -187,7 +188,8 @@ export class Proposer {
 
   /**
    * Schedules all pending writes to be proposed again, after the leader changed or the link to it
-   * broke.
+   * broke. A write may then be in the log twice, but apply recognises the second copy by its
+   * sequence number or nonce, and does not execute it (H12, C2).
    */
   repeatPending(): void {
     this.#again = [...this.#pending.all()];
@@ -217,7 +219,10 @@ export class Proposer {
     return this.#pending.take(command);
   }
 
-  /** Answers the request and its retries. The entry must be decided and applied (P8). */
+  /**
+   * Answers the request and its retries. The entry must be decided, or a new leader could still
+   * drop it, and applied, because only applying it yields the reply (P8).
+   */
   answer(proposal: Proposal, reply: CommandReply): void {
     const wrongType = wrongTypeIn(reply);
     const body: ServerReplyBody =
@@ -360,8 +365,9 @@ export class Proposer {
   }
 
   /**
-   * Answers a retry from its stored reply, or attaches it to the pending original. Any other
-   * verdict on a sequence number must wait for apply, because the state may be stale (C2).
+   * Answers a retry from its stored reply, or attaches it to the pending original. A stored reply
+   * is final. Any other conclusion about a sequence number must wait for apply, because this node's
+   * state may be stale (C2).
    */
   #answeredOrAttached(proposal: Proposal): boolean {
     const { command } = proposal;
@@ -437,7 +443,8 @@ export function refusesWrites(room: DiskRoom, isLeader: boolean): boolean {
 
 /**
  * Only session registrations, and operations for which `mayGrow` is false, may use the last free
- * space of the disk (D19).
+ * space of the disk. A full disk would stop the node, so that space is kept for the deletes that
+ * free it (D19).
  */
 function hasSpaceFor(command: ClientCommand, room: DiskRoom): boolean {
   if (room !== 'forDeletes') return room === 'enough';

@@ -95,7 +95,10 @@ export class LogClock {
     this.#grace = new RenewalGrace(options.stateMachine.store, this.#maxStepMs);
   }
 
-  /** Whether this leader must serve no request, because it may have an outage to add (V12). */
+  /**
+   * Whether this leader must serve no request, because it may have an outage to add. A key that has
+   * expired during the outage would still be visible (V12).
+   */
   get isSettling(): boolean {
     return this.#isSettling;
   }
@@ -209,7 +212,8 @@ export class LogClock {
   #dateCommands(hasWrites: boolean, logMs: number | undefined): void {
     const { consensus, stateMachine, wallMs, acceptsRenewals } = this.#options;
     if (this.#isSettling) return;
-    // Entry 0 must set the limits (C3).
+    // Entry 0 must set the limits of the session tables. They are proposed only to an empty log,
+    // and no write can be applied without them (C3).
     if (!hasWrites || consensus.getAcceptedIdx() === 0 || !acceptsRenewals()) return;
     if (Math.abs(wallMs() - this.#appendedWallMs) < WALL_TIME_STEP_MS) return;
     // A new leader may propose before its clock runs. Its entry then renews only the Unix time.
