@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
 import { indexFlag } from '../cli/base/flags.js';
@@ -63,7 +64,7 @@ export default class Logs extends ClusterCommand {
     const lineCount = flags.lines ?? DEFAULT_LINE_COUNT;
     this.#show(logs.flatMap((log) => log.readLast(lineCount)));
     while (flags.follow) {
-      await new Promise((resolve) => setTimeout(resolve, FOLLOW_MS));
+      await sleep(FOLLOW_MS);
       this.#show(logs.flatMap((log) => log.readNew()));
     }
   }

@@ -1,17 +1,18 @@
 /** Reads the value of --at. */
 
 import { OmnikvError } from '../../core/base/errors.js';
+import { UNIT_MS } from '../../core/base/text/quantities.js';
 import { quoteForMessage } from '../terminal/output.js';
 
 const ISO_TIME =
   /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i;
 const AMOUNT = /(\d{1,9}(?:\.\d{1,9})?) ?([a-z]+) ?/gy;
 const UNITS: readonly (readonly [RegExp, number])[] = [
-  [/^ms$/, 1],
-  [/^(?:s|secs?|seconds?)$/, 1_000],
-  [/^(?:m|mins?|minutes?)$/, 60_000],
-  [/^(?:h|hours?)$/, 3_600_000],
-  [/^(?:d|days?)$/, 86_400_000],
+  [/^ms$/, UNIT_MS.ms],
+  [/^(?:s|secs?|seconds?)$/, UNIT_MS.s],
+  [/^(?:m|mins?|minutes?)$/, UNIT_MS.m],
+  [/^(?:h|hours?)$/, UNIT_MS.h],
+  [/^(?:d|days?)$/, UNIT_MS.d],
 ];
 
 /** Returns a Unix time. A time without a zone is local, and a date alone means its local midnight. */

@@ -9,6 +9,7 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 
+import { hasCode } from '../../core/base/errors.js';
 import { isStandardOutput } from '../../core/tools/files/index.js';
 
 const BUFFER_LENGTH = 64 * 1024;
@@ -74,7 +75,7 @@ function writeAll(file: number, bytes: Buffer): void {
     try {
       at += writeSync(file, bytes, at);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
+      if (!hasCode(error, 'EAGAIN')) throw error;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
     }
   }

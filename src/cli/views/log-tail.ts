@@ -7,6 +7,8 @@
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 
+import { hasCode } from '../../core/base/errors.js';
+
 const BLOCK_BYTES = 64 * 1024;
 
 export class LogTail {
@@ -96,7 +98,7 @@ export class LogTail {
       file = openSync(path, 'r');
     } catch (error) {
       // A node that never ran has no log.
-      if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
+      if (hasCode(error, 'ENOENT')) return [];
       throw error;
     }
     try {

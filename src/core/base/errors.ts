@@ -103,13 +103,22 @@ export function reasonOf(thrown: unknown): string {
   return isError(thrown) ? thrown.message : String(thrown);
 }
 
+/** The `code` of a thrown value, such as the errno of a system call, or an empty string. */
+export function codeOf(thrown: unknown): string {
+  const { code = '' } = (thrown ?? {}) as { readonly code?: string | number };
+  return String(code);
+}
+
+export function hasCode(thrown: unknown, code: string): boolean {
+  return codeOf(thrown) === code;
+}
+
 /**
  * Returns the error id of a thrown value, if it has one. This avoids `instanceof` because a
  * program's storage or codec may come from a second copy of this package: one process can load one
  * copy through `import` and another through `require`.
  */
 export function errorIdOf(thrown: unknown): ErrorId | undefined {
-  if (!isError(thrown) || !('code' in thrown)) return undefined;
-  const code = String(thrown.code);
+  const code = isError(thrown) ? codeOf(thrown) : '';
   return isErrorId(code) ? code : undefined;
 }

@@ -3,7 +3,7 @@
  */
 
 import { advice, recoverNodes, type Advice } from './advice/index.js';
-import { isError, OmnikvError, reasonOf } from './errors.js';
+import { codeOf, hasCode, isError, OmnikvError, reasonOf } from './errors.js';
 
 const ACCESS =
   'Check the owner and the permissions of that path (ls -ld), and which user runs omnikv.';
@@ -30,7 +30,7 @@ export function adviceForErrno(errno: string): Advice | undefined {
 
 /** Whether a call failed because the disk is full or a disk quota is exhausted. */
 export function isOutOfSpace(error: unknown): boolean {
-  return isError(error) && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
+  return hasCode(error, 'ENOSPC') || hasCode(error, 'EDQUOT');
 }
 
 /** Whether a connection failed because no server listens at its port or socket file. */
@@ -49,7 +49,7 @@ export function systemError(cause: unknown, what?: string): OmnikvError {
   const reason = reasonOf(cause);
   const message = what === undefined ? reason : `${what}: ${reason}`;
   for (let at = cause; isError(at); at = at.cause) {
-    const errno = 'code' in at ? String(at.code) : '';
+    const errno = codeOf(at);
     if (PROCESS_LIMITS.has(errno)) {
       return new OmnikvError('OMNIKV_PROCESS_LIMIT', message, { cause });
     }
@@ -62,7 +62,7 @@ export function systemError(cause: unknown, what?: string): OmnikvError {
 }
 
 export function isMissingFile(error: unknown): boolean {
-  return (error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
+  return hasCode(error, 'ENOENT');
 }
 
 /** Whether a call has failed for lack of descriptors or memory, which says nothing about the disk. */

@@ -13,6 +13,8 @@ import {
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 
+import { freePorts } from '../../../bench/ports.js';
+import { readRedisConfig } from '../../../src/core/io/config/redis-config.js';
 import {
   extendCluster,
   destroyCluster,
@@ -23,6 +25,7 @@ import {
 } from '../../../src/core/management/cluster/index.js';
 import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 import { readIdentity } from '../../../src/core/io/storage/index.js';
+import { configurePort } from '../../../src/core/management/cluster/redis/port-setup.js';
 import { cliEnvironment, RUN_JS } from '../../support/cli.js';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.js';
 
@@ -99,6 +102,16 @@ describe('init', () => {
     await expect(init).rejects.toMatchObject({ code: 'OMNIKV_CLUSTER_EXISTS', exit: 73 });
     expect(readFileSync(cluster.layout.clusterFile, 'utf8')).toBe(before);
     expect(readdirSync(join(directory, 'config'))).toHaveLength(5);
+  });
+
+  it('edits a redis.toml that was saved as UTF-16 without garbling it', async () => {
+    const { cluster } = await create();
+    const saved = '\uFEFF# Zürich\r\nmaster_name = "main"\r\n';
+    writeFileSync(cluster.layout.redisConfigFile, saved, 'utf16le');
+    const [port] = await freePorts(1);
+    await configurePort(cluster, { port, noPassword: true });
+    expect(readRedisConfig(cluster)).toEqual({ masterName: 'main', port, noPassword: true });
+    expect(readFileSync(cluster.layout.redisConfigFile, 'utf8')).toContain('# Zürich');
   });
 
   it('adds a Redis gateway to an existing cluster, and keeps its files', async () => {

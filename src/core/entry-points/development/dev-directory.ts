@@ -173,7 +173,7 @@ function requireSize(
 
 function writeMarker({ layout, clusterId }: Cluster, reaper?: ProcessIdentity): void {
   const text = `${JSON.stringify({ clusterId, reaper, place: layout.identity })}\n`;
-  writeFileAtomically(fileSystem, markerFileOf(layout), new TextEncoder().encode(text));
+  writeFileAtomically(fileSystem, markerFileOf(layout), text);
 }
 
 function markerFileOf(layout: ClusterLayout): string {

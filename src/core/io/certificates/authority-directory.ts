@@ -14,6 +14,7 @@
 import { dirname, join } from 'node:path';
 
 import { assertRule } from '../../base/assert.js';
+import { hasCode } from '../../base/errors.js';
 import { presentedIn, trustedIn, type Phase } from '../../logic/kv/model/authority.js';
 import type { ClusterLayout } from '../config/cluster-layout.js';
 import type { FileSystem } from '../platform/ports/index.js';
@@ -148,7 +149,7 @@ export function readText(fileSystem: FileSystem, path: string): string | undefin
   try {
     return Buffer.from(fileSystem.readFile(path)).toString('latin1');
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (hasCode(error, 'ENOENT')) return undefined;
     throw error;
   }
 }

@@ -8,6 +8,7 @@
 
 import * as z from 'zod/mini';
 
+import { hasCode } from '../../base/errors.js';
 import { parseJson } from '../../base/json.js';
 import { MAX_PID } from '../../base/limits.js';
 import { textOfFile } from '../../base/text/decode.js';
@@ -112,7 +113,7 @@ export function readLinksFile(options: {
   try {
     return parseLinksFile(fileSystem.readFile(path));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return NO_LINKS;
+    if (hasCode(error, 'ENOENT')) return NO_LINKS;
     throw error;
   }
 }

@@ -167,7 +167,7 @@ export function createNode(cluster: Cluster, { pid, members, placement, ports }:
     http: ports?.http,
     placement,
   });
-  writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
+  writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), text);
 }
 
 /** Returns the node's file with the ports of the node `from`, or undefined if it has them already. */
@@ -192,7 +192,7 @@ function noteReplaced(cluster: Cluster, pid: number, old: number | undefined): v
   const { fileSystem, layout } = cluster;
   const path = layout.replacesFile(pid);
   if (withPortsOf(cluster, pid, old) === undefined) removeIfThere(fileSystem, path);
-  else writeFileAtomically(fileSystem, path, new TextEncoder().encode(`${old}\n`));
+  else writeFileAtomically(fileSystem, path, `${old}\n`);
 }
 
 /** A new node needs the addresses of the nodes on other hosts before it has a log. */

@@ -10,6 +10,7 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 
 import type { Supervision } from '../../base/advice/index.js';
+import { hasCode } from '../../base/errors.js';
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
 import {
   encodeRunDirectoryFile,
@@ -98,7 +99,7 @@ function makeDirectory(path: string): void {
   try {
     mkdirSync(path, { mode: 0o700 });
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    if (!hasCode(error, 'EEXIST')) throw error;
   }
 }
 

@@ -8,7 +8,7 @@
 
 import { open, type FileHandle } from 'node:fs/promises';
 
-import { reasonOf } from '../../base/errors.js';
+import { hasCode, reasonOf } from '../../base/errors.js';
 import {
   MAX_SNAPSHOT_PIECES_IN_FLIGHT,
   SNAPSHOT_DOWNLOAD_IDLE_MS,
@@ -114,7 +114,7 @@ export class SnapshotDownload {
 }
 
 function replyToError(error: unknown): ServerReplyBody {
-  if ((error as NodeJS.ErrnoException).code === 'ENOENT') return GONE;
+  if (hasCode(error, 'ENOENT')) return GONE;
   const message = `the node cannot read its snapshot: ${reasonOf(error)}`;
   return { kind: 'refused', code: 'OMNIKV_IO', message, leader: 0 };
 }

@@ -86,5 +86,5 @@ function store(
   if (otherOwnerOf(layout, pids) !== undefined) return;
   if (ownerOf({ layout, fileSystem }, layout[file]) === 'foreign') return;
   ensureDirectory(fileSystem, layout.runDirectory);
-  writeFileAtomically(fileSystem, layout[file], Buffer.from(`${JSON.stringify(content)}\n`));
+  writeFileAtomically(fileSystem, layout[file], `${JSON.stringify(content)}\n`);
 }

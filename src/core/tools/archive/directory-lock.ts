@@ -7,6 +7,7 @@ import { mkdirSync, opendirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { hasCode } from '../../base/errors.js';
 import { withIo } from '../../io/storage/format/storage-errors.js';
 import { storeError } from '../object-store/directory-store.js';
 import { isArchiveName } from './model/names.js';
@@ -76,7 +77,7 @@ async function lock(directory: string, onCompromised: () => void): Promise<() =>
   let firstMs: number | undefined;
   for (let waitedMs = 0; ; waitedMs += LOCK_POLL_MS) {
     const release = await lockfile.lock(directory, options).catch((error: unknown) => {
-      if ((error as NodeJS.ErrnoException).code !== 'ELOCKED') throw error;
+      if (!hasCode(error, 'ELOCKED')) throw error;
     });
     if (release !== undefined) return release;
     const renewedMs = statSync(lockfilePath, { throwIfNoEntry: false })?.mtimeMs;

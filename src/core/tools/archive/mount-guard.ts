@@ -10,6 +10,7 @@ import { realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 import { advice, omnikv, renderAdvice } from '../../base/advice/index.js';
+import { hasCode } from '../../base/errors.js';
 import {
   readMountPoints,
   storeMountPoint,
@@ -137,7 +138,7 @@ async function nearestExisting(path: string): Promise<{ path: string; device: nu
   try {
     return { path, device: (await stat(path)).dev };
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    if (!hasCode(error, 'ENOENT')) throw error;
     return await nearestExisting(dirname(path));
   }
 }

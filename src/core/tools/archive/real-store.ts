@@ -5,7 +5,7 @@ import { statfs } from 'node:fs/promises';
 import { PassThrough, pipeline, type Transform } from 'node:stream';
 import { createGunzip, createGzip } from 'node:zlib';
 
-import { reasonOf } from '../../base/errors.js';
+import { codeOf, reasonOf } from '../../base/errors.js';
 import { readersOf, type EncryptionKey } from '../object-store/index.js';
 import type { Chunks, ObjectStore } from '../object-store/store.js';
 import { isFormat1 } from './model/names.js';
@@ -88,7 +88,7 @@ async function* gunzipped(chunks: Chunks, path: string): Chunks {
   try {
     yield* pipeline(chunks, createGunzip(GZIP_OPTIONS), () => undefined) as Chunks;
   } catch (error) {
-    const isZlib = String((error as NodeJS.ErrnoException).code).startsWith('Z_');
+    const isZlib = codeOf(error).startsWith('Z_');
     throw isZlib ? damaged(`${path} is damaged: ${reasonOf(error)}`) : error;
   }
 }

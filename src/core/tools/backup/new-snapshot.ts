@@ -8,10 +8,9 @@
 
 import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
 import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
-import { hasCode } from '../../management/cluster/directory/cluster-files.js';
 import { isRemote, type ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import type { CallOptions, Client } from '../../runtime/client/index.js';
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import { errorIdOf, hasCode, OmnikvError } from '../../base/errors.js';
 import { snapshotFile } from '../../io/storage/index.js';
 import { ioError } from '../../io/storage/format/storage-errors.js';
 import type { NodeStatus } from '../../logic/wire/node-status.js';

@@ -17,7 +17,7 @@ import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 
 import { advice, omnikv, startNodes, type Advice } from '../../base/advice/index.js';
-import { isError, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
+import { codeOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
 import { shellQuote } from '../../base/text.js';
 
 const STANDARD_INPUT: ReadonlySet<string> = new Set(['-', '/dev/stdin', '/dev/fd/0']);
@@ -67,7 +67,7 @@ export function readError(
   next: Advice,
   id: ErrorId = 'OMNIKV_USAGE',
 ): unknown {
-  const code = isError(cause) && 'code' in cause ? String(cause.code) : '';
+  const code = codeOf(cause);
   if (code.startsWith('Z_')) {
     const message = `${nameOfInput(path)} is a damaged or incomplete gzip file: ${reasonOf(cause)}`;
     const suggestions = ['Use another copy of the file; gzip -t FILE tests one.'];

@@ -16,9 +16,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { createGzip } from 'node:zlib';
 
-import { isError, OmnikvError } from '../../base/errors.js';
+import { codeOf, isError, OmnikvError } from '../../base/errors.js';
 import { isOutOfSpace, systemError } from '../../base/system-error.js';
-import { codeOf, syncDirectoryIfPossible, writeSyncedFile } from './synced-file.js';
+import { syncDirectoryIfPossible, writeSyncedFile } from './synced-file.js';
 
 export interface WriteOutputOptions {
   /** Binary data is not written to a terminal. */

@@ -2,7 +2,7 @@
 
 import { open } from 'node:fs/promises';
 
-import { isError } from '../../base/errors.js';
+import { codeOf } from '../../base/errors.js';
 
 /**
  * A file is synced whenever it has grown by this much. One sync of a whole backup would keep the disk
@@ -12,11 +12,6 @@ export const MAX_UNSYNCED_BYTES = 2 * 1_024 * 1_024;
 
 /** EACCES comes from a directory that is writable but not readable. */
 const NO_DIRECTORY_SYNC = ['EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF', 'EACCES'];
-
-/** Returns the errno of a failed system call, or an empty string. */
-export function codeOf(error: unknown): string {
-  return isError(error) && 'code' in error ? String(error.code) : '';
-}
 
 /** Creates, syncs and closes a file, and returns its size. The caller removes it after a failure. */
 export async function writeSyncedFile(

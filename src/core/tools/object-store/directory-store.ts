@@ -9,9 +9,9 @@ import { link, mkdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 
-import { adviceOf, isError } from '../../base/errors.js';
+import { adviceOf, codeOf, isError } from '../../base/errors.js';
 import { systemError } from '../../base/system-error.js';
-import { codeOf, syncDirectoryIfPossible, writeSyncedFile } from '../files/synced-file.js';
+import { syncDirectoryIfPossible, writeSyncedFile } from '../files/synced-file.js';
 import { namesIn } from './directory-names.js';
 import { alreadyExists, chunksOf, listAll, StoreError } from './store.js';
 import type {

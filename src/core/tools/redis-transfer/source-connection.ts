@@ -6,7 +6,7 @@
 import { connect, isIP, type Socket } from 'node:net';
 
 import { bytesOfText, writeByteString } from '../../base/codec/byte-string.js';
-import { isError, OmnikvError, reasonOf } from '../../base/errors.js';
+import { codeOf, isError, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import { AnswerParser, RejectionError, type Answer, type Exchange } from './exchange.js';
 import type { RedisAddress } from './redis-address.js';
@@ -137,7 +137,7 @@ export class SourceConnection {
   #lost(cause: unknown): OmnikvError {
     const { name, isTls, socketPath } = this.#address;
     const message = `the connection to ${name} failed: ${reasonOf(cause).slice(0, 200)}`;
-    if (isError(cause) && 'code' in cause && /CERT|SIGNATURE/.test(String(cause.code))) {
+    if (/CERT|SIGNATURE/.test(codeOf(cause))) {
       const advice =
         'Use a host name that the certificate lists; --redis-ca FILE names its authority.';
       return new OmnikvError('OMNIKV_CERTIFICATE', message, { suggestions: [advice] });

@@ -8,6 +8,7 @@
 
 import { writeFileSync } from 'node:fs';
 
+import { codeOf } from '../../../base/errors.js';
 import { readProcessStat } from './processes.js';
 
 /** The lowest priority, which gets little more than otherwise idle CPU time. */
@@ -27,7 +28,7 @@ export function setLowPriority(osPid: number, isLowPriority: boolean): boolean {
     if (readProcessStat(osPid)?.session !== osPid) return true;
     writeFileSync(`/proc/${osPid}/autogroup`, isLowPriority ? `${LOWEST_PRIORITY_NICE}` : '0');
   } catch (error) {
-    return PERMANENT_ERRORS.has((error as NodeJS.ErrnoException).code ?? '');
+    return PERMANENT_ERRORS.has(codeOf(error));
   }
   return true;
 }

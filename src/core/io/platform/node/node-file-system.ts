@@ -8,6 +8,7 @@
 
 import * as fs from 'node:fs';
 
+import { hasCode } from '../../../base/errors.js';
 import type { FileHandle, FileStatus, FileSystem, ReadDone } from '../ports/index.js';
 import { readFully } from './read-fully.js';
 import { writeFully, writeFullySync } from './write-fully.js';
@@ -90,7 +91,7 @@ function status(path: string): FileStatus | undefined {
     stat = fs.statSync(path, { bigint: true });
   } catch (error) {
     // On Node.js 24, `throwIfNoEntry: false` would also hide a file that is in a directory's place.
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (hasCode(error, 'ENOENT')) return undefined;
     throw error;
   }
   return statusOf(stat);
@@ -136,8 +137,7 @@ function despiteFinder(directory: string, action: () => void): void {
   try {
     action();
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOTEMPTY' || !removeLoneFinderFile(directory))
-      throw error;
+    if (!hasCode(error, 'ENOTEMPTY') || !removeLoneFinderFile(directory)) throw error;
     action();
   }
 }

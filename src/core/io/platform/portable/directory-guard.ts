@@ -14,7 +14,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, rmdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { OmnikvError } from '../../../base/errors.js';
+import { hasCode, OmnikvError } from '../../../base/errors.js';
 import { systemError } from '../../../base/system-error.js';
 import { sleep } from '../node/real-time.js';
 import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
@@ -139,7 +139,7 @@ async function createGuard(places: readonly Place[], triesLeft = 3): Promise<Own
       return { name: socket.name, release };
     } catch (error) {
       // The current holder removed the socket as a leftover while it was being created.
-      const isLost = (error as NodeJS.ErrnoException).code === 'ENOENT' && existsSync(path);
+      const isLost = hasCode(error, 'ENOENT') && existsSync(path);
       if (isLost && triesLeft > 0) return await createGuard(places, triesLeft - 1);
       failure ??= error;
     }

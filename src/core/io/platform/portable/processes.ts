@@ -7,6 +7,7 @@
  * two seconds are considered equal.
  */
 
+import { hasCode } from '../../../base/errors.js';
 import { execFile } from '../node/without-execa.js';
 import { systemError } from '../../../base/system-error.js';
 import { epochMs, realScheduler } from '../node/real-time.js';
@@ -105,7 +106,7 @@ function isTaken(osPid: number): boolean {
     process.kill(osPid, 0);
     return true;
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code !== 'ESRCH';
+    return !hasCode(error, 'ESRCH');
   }
 }
 

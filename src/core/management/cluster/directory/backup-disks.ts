@@ -36,6 +36,6 @@ export function storeMountPoint(
   requireNames({ layout, fileSystem: nodeFileSystem }, [path]);
   const text = `${JSON.stringify(Object.fromEntries(all))}\n`;
   if (all.size === 0) removeIfThere(nodeFileSystem, path);
-  else writeFileAtomically(nodeFileSystem, path, Buffer.from(text));
+  else writeFileAtomically(nodeFileSystem, path, text);
   return earlier;
 }

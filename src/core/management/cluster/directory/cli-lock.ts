@@ -10,13 +10,12 @@
 import { statSync, utimesSync } from 'node:fs';
 
 import { encodeRunDirectoryFile, parseSpawnFile } from '../../../io/config/run-file.js';
-import { OmnikvError } from '../../../base/errors.js';
+import { hasCode, OmnikvError } from '../../../base/errors.js';
 import { machine } from '../../../io/platform/machine.js';
 import { epochMs, nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import { isOutOfSpace, systemError } from '../../../base/system-error.js';
 import {
   ensureDirectory,
-  hasCode,
   readIfThere,
   removeIfThere,
   writeFileAtomically,

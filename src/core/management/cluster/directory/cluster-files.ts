@@ -16,7 +16,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { OmnikvError } from '../../../base/errors.js';
+import { hasCode, OmnikvError } from '../../../base/errors.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { FileSystem } from '../../../io/platform/ports/index.js';
 import { systemError } from '../../../base/system-error.js';
@@ -166,8 +166,4 @@ export function listIfThere(fileSystem: FileSystem, path: string): readonly stri
     if (hasCode(error, 'ENOENT')) return [];
     throw systemError(error, `${path} cannot be read`);
   }
-}
-
-export function hasCode(error: unknown, code: string): boolean {
-  return (error as NodeJS.ErrnoException).code === code;
 }

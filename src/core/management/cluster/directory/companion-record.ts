@@ -16,7 +16,7 @@ export function writeRecord(
   record: object,
 ): void {
   const text = `${JSON.stringify({ ...record, place: layout.identity }, null, 2)}\n`;
-  writeFileAtomically(fileSystem, path, new TextEncoder().encode(text));
+  writeFileAtomically(fileSystem, path, text);
 }
 
 /** Returns undefined if the file is missing, damaged, or was copied from another directory. */

@@ -15,12 +15,12 @@ import { parseClusterUrl } from '../../../base/cluster-url.js';
 import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import { OmnikvError, type ErrorId } from '../../../base/errors.js';
+import { hasCode, OmnikvError, type ErrorId } from '../../../base/errors.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { FileSystem } from '../../../io/platform/ports/index.js';
 import { socketSurroundings, workingDirectory } from '../../../io/platform/surroundings.js';
 import { requireSystem } from '../../../io/platform/system.js';
-import { hasCode, reading } from './cluster-files.js';
+import { reading } from './cluster-files.js';
 
 /** The parts of the process's environment that affect a cluster. */
 export interface ClusterEnvironment {

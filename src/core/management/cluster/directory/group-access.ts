@@ -6,9 +6,10 @@
 import { chmodSync, lstatSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
+import { hasCode } from '../../../base/errors.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
-import { hasCode, writing } from './cluster-files.js';
+import { writing } from './cluster-files.js';
 import { isIgnoreFile } from './ignore-files.js';
 import { FOLDERS, listEntries } from './own-files.js';
 

@@ -36,7 +36,7 @@ export function writeGuestDirectory(options: GuestDirectoryOptions): readonly st
   removeIfThere(fileSystem, layout.knownMembersFile);
   for (const [path, text] of files) {
     ensureDirectory(fileSystem, dirname(path));
-    writeFileAtomically(fileSystem, path, new TextEncoder().encode(text));
+    writeFileAtomically(fileSystem, path, text);
   }
   return files.map(([path]) => path);
 }

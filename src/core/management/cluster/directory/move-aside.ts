@@ -20,13 +20,12 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 
-import { OmnikvError, reasonOf } from '../../../base/errors.js';
+import { hasCode, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { commandLine } from '../../../base/text.js';
 import { machine } from '../../../io/platform/machine.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import {
   ensureDirectory,
-  hasCode,
   listIfThere,
   reading,
   removeIfEmpty,

@@ -15,12 +15,11 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import * as z from 'zod/mini';
 
-import { OmnikvError } from '../../../base/errors.js';
+import { hasCode, OmnikvError } from '../../../base/errors.js';
 import { parseJson } from '../../../base/json.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import {
   ensureDirectory,
-  hasCode,
   listIfThere,
   readIfThere,
   removeIfThere,
