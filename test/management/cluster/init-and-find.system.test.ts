@@ -104,7 +104,7 @@ describe('init', () => {
     expect(readdirSync(join(directory, 'config'))).toHaveLength(5);
   });
 
-  it('edits a redis.toml that was saved as UTF-16 without garbling it', async () => {
+  it('recognises and edits a redis.toml that was saved as UTF-16', async () => {
     const { cluster } = await create();
     const saved = '\uFEFF# Zürich\r\nmaster_name = "main"\r\n';
     writeFileSync(cluster.layout.redisConfigFile, saved, 'utf16le');

@@ -19,6 +19,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 
+import { decodeLeniently } from '../../../base/text/decode.js';
 import {
   describeCertificates,
   hasForeignCertificate,
@@ -109,7 +110,9 @@ function readHead(path: string): string | undefined {
   const file = openSync(path, 'r');
   try {
     const bytes = Buffer.allocUnsafe(HEAD_BYTES);
-    return bytes.toString('latin1', 0, readSync(file, bytes));
+    const head = bytes.subarray(0, readSync(file, bytes));
+    // An editor may have saved a file of settings in any encoding that its reader accepts.
+    return /\.toml(?:\.destroyed)?$/.test(path) ? decodeLeniently(head) : head.toString('latin1');
   } finally {
     closeSync(file);
   }
@@ -189,7 +192,7 @@ function isOtherClustersData(evidence: Evidence, name: string): boolean {
 
 /** Returns the first word of each line that is no comment, or undefined if there is no such file. */
 function keysIn(evidence: Evidence, name: string): readonly string[] | undefined {
-  const text = evidence.head(name)?.replace(/^\xEF\xBB\xBF/, '');
+  const text = evidence.head(name);
   // The items of a list may be on lines of their own.
   const lines = text?.replaceAll(/=\s*\[[^\]]*\]/g, '=').split('\n');
   return lines
