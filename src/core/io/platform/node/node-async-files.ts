@@ -4,7 +4,6 @@ import { open, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 import type { AsyncFiles } from '../ports/async-files.js';
-import type { ReplaceOptions } from '../replace-file.js';
 import { freeBytesOf, nodeFileSystem } from './node-file-system.js';
 
 function syncDirectory(path: string): Promise<void> {
@@ -17,7 +16,7 @@ function syncDirectory(path: string): Promise<void> {
 export async function replaceFileAsync(
   path: string,
   content: Uint8Array | string,
-  { isDurable = true }: Pick<ReplaceOptions, 'isDurable'> = {},
+  { isDurable = true }: { readonly isDurable?: boolean } = {},
 ): Promise<undefined> {
   const temporary = `${path}.tmp`;
   await rm(temporary, { force: true });
