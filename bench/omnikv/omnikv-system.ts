@@ -15,7 +15,7 @@ import type { RunningNode, System } from '../systems/system.js';
 import { moduleUrl } from './module-url.js';
 
 const run = promisify(execFile);
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 export const BIN = join(ROOT, 'bin/run.js');
 
 export interface StatusOfNode {

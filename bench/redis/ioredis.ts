@@ -7,6 +7,8 @@ export interface RedisClient {
   get(key: string): Promise<string | null>;
   incr(key: string): Promise<number>;
   call(...args: readonly string[]): Promise<unknown>;
+  callBuffer(...args: readonly string[]): Promise<unknown>;
+  pipeline(calls: readonly (readonly unknown[])[]): { exec(): Promise<[Error | null, unknown][]> };
   sendCommand(command: { readonly name: string }, stream?: unknown): Promise<unknown>;
   on(event: 'error', listener: () => void): RedisClient;
   disconnect(): void;

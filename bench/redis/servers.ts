@@ -30,8 +30,12 @@ interface Status {
   readonly redis: { readonly osPid: number };
 }
 
-export async function startOmnikv(directory: string, command = runOmnikv): Promise<Servers> {
-  await command(directory, 'init', '--redis');
+export async function startOmnikv(
+  directory: string,
+  command = runOmnikv,
+  nodeCount = 3,
+): Promise<Servers> {
+  await command(directory, 'init', '--redis', '--nodes', String(nodeCount));
   await command(directory, 'start');
   const { nodes, redis } = JSON.parse(await command(directory, 'status', '--json')) as Status;
   return {
