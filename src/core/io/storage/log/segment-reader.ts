@@ -13,8 +13,10 @@ import { align8 } from '../format/little-endian.js';
 import { isBodyIntact, readRecordHeader } from '../format/record.js';
 import { corruptData, ioError } from '../format/storage-errors.js';
 
-/** The read-ahead size, which lets a sequential read fetch many records in one system call. */
-const WINDOW_BYTES = 256 * 1024;
+/** The read-ahead grows between these sizes while the reads are sequential. */
+const MIN_AHEAD_BYTES = 16 * 1024;
+const MAX_AHEAD_BYTES = 256 * 1024;
+const AHEAD_GROWTH = 4;
 
 interface Window {
   readonly seq: number;
@@ -56,7 +58,8 @@ export class SegmentReader {
     const recordBytes = align8(place.sizeBytes);
     let window = this.#window;
     if (!window || !covers(window, place, recordBytes)) {
-      const length = Math.max(recordBytes, Math.min(WINDOW_BYTES, durableEnd - place.offset));
+      const aheadBytes = Math.min(readAheadOf(window, place), durableEnd - place.offset);
+      const length = Math.max(recordBytes, aheadBytes);
       window = { seq: place.seq, start: place.offset, bytes: this.#readBytes(place, length) };
       this.#window = window;
     }
@@ -101,6 +104,15 @@ export class SegmentReader {
       throw error;
     }
   }
+}
+
+/** A scattered read fetches only its own record, because it would not use the following ones. */
+function readAheadOf(previous: Window | undefined, place: RecordPlace): number {
+  if (previous?.seq !== place.seq || place.offset < previous.start) return 0;
+  const { length } = previous.bytes;
+  // Other kinds of records may be stored between two consecutive entries.
+  if (place.offset > previous.start + length + MIN_AHEAD_BYTES) return 0;
+  return Math.min(MAX_AHEAD_BYTES, Math.max(MIN_AHEAD_BYTES, AHEAD_GROWTH * length));
 }
 
 function covers(window: Window, place: RecordPlace, recordBytes: number): boolean {
