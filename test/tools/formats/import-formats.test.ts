@@ -403,4 +403,14 @@ describe('an export', () => {
     expect([...sorter.sorted()]).toEqual(all.toSorted(byKey));
     sorter.close();
   });
+
+  it('is sorted by UTF-8, also if the first key beyond U+FFFF follows some runs on disk', () => {
+    const keys = ['\uFF21', 'b', '\uE000', 'a', '\u{1F600}', '\uFFFD', 'c'];
+    const sorter = new RecordSorter(150);
+    for (const key of keys) sorter.add({ key, value: { kind: 'u64', value: 1n } });
+    expect(Array.from(sorter.sorted(), ({ key }) => key)).toEqual(
+      keys.toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b))),
+    );
+    sorter.close();
+  });
 });

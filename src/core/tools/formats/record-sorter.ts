@@ -10,11 +10,8 @@ import { TemporaryFile } from '../files/index.js';
 import type { Value } from '../../logic/kv/model/value.js';
 import { textOfValue, type KeyRecord } from './record.js';
 
-/** A record with everything but its key serialised. */
-interface Entry {
-  readonly key: string;
-  readonly rest: string;
-}
+/** A record in a form that JSON keeps. A record without times, the usual case, has three fields. */
+type Entry = readonly [key: string, kind: Value['kind'], text: string, times?: object];
 
 /** The offsets of the blocks of one sorted run, followed by the offset of its end. */
 type Run = readonly number[];
@@ -25,12 +22,15 @@ const ENTRY_BYTES = 96;
 /** A merge holds one block of each run in memory. */
 const BLOCK_LENGTH = 32 * 1024;
 const MAX_MERGED_RUNS = 32;
+const SURROGATE = /[\uD800-\uDFFF]/;
 
 export class RecordSorter {
   readonly #runBytes: number;
   #entries: Entry[] = [];
   #heldBytes = 0;
   #count = 0;
+  /** The engine's order differs from that of UTF-8 only for surrogates, and is much faster. */
+  #compare = byCodeUnits;
   #runs: Run[] = [];
   #file: TemporaryFile | undefined;
 
@@ -42,11 +42,15 @@ export class RecordSorter {
     return this.#count;
   }
 
-  add({ key, value, ...others }: KeyRecord): void {
-    const rest = JSON.stringify([value.kind, textOfValue(value), others]);
-    this.#entries.push({ key, rest });
+  add({ key, value, ttlMs, expiresAtMs }: KeyRecord): void {
+    const text = textOfValue(value);
+    const isTimed = ttlMs !== undefined || expiresAtMs !== undefined;
+    this.#entries.push(
+      isTimed ? [key, value.kind, text, { ttlMs, expiresAtMs }] : [key, value.kind, text],
+    );
+    if (SURROGATE.test(key)) this.#compare = byCodePoints;
     this.#count += 1;
-    this.#heldBytes += key.length + rest.length + ENTRY_BYTES;
+    this.#heldBytes += key.length + text.length + ENTRY_BYTES;
     if (this.#heldBytes >= this.#runBytes) this.#spill();
   }
 
@@ -58,10 +62,11 @@ export class RecordSorter {
       this.#runs = [];
       while (runs.length > 0) this.#writeRun(this.#merge(runs.splice(0, MAX_MERGED_RUNS)));
     }
-    const entries = this.#runs.length > 0 ? this.#merge(this.#runs) : this.#entries.sort(byKey);
-    for (const { key, rest } of entries) {
-      const [kind, text, others] = JSON.parse(rest) as [Value['kind'], string, object];
-      yield { key, value: parseValue(kind, text), ...others };
+    const entries =
+      this.#runs.length > 0 ? this.#merge(this.#runs) : this.#entries.sort(this.#compare);
+    for (const [key, kind, text, times] of entries) {
+      const record = { key, value: parseValue(kind, text) };
+      yield times === undefined ? record : { ...record, ...times };
     }
   }
 
@@ -71,26 +76,28 @@ export class RecordSorter {
   }
 
   #spill(): void {
-    this.#writeRun(this.#entries.sort(byKey));
+    this.#writeRun(this.#entries.sort(this.#compare));
     this.#entries = [];
     this.#heldBytes = 0;
   }
 
-  /** A block is lines of JSON, alternating between a key and the rest of its record. */
+  /** A block is a JSON array of entries. */
   #writeRun(entries: Iterable<Entry>): void {
     const file = (this.#file ??= new TemporaryFile());
     const offsets = [file.sizeBytes];
-    let block = '';
+    let block: Entry[] = [];
+    let length = 0;
     const flush = (): void => {
-      file.append(Buffer.from(block));
+      file.append(Buffer.from(JSON.stringify(block)));
       offsets.push(file.sizeBytes);
-      block = '';
+      [block, length] = [[], 0];
     };
-    for (const { key, rest } of entries) {
-      block += `${JSON.stringify(key)}\n${rest}\n`;
-      if (block.length >= BLOCK_LENGTH) flush();
+    for (const entry of entries) {
+      block.push(entry);
+      length += entry[0].length + entry[2].length + ENTRY_BYTES;
+      if (length >= BLOCK_LENGTH) flush();
     }
-    if (block !== '') flush();
+    if (block.length > 0) flush();
     this.#runs.push(offsets);
   }
 
@@ -98,27 +105,25 @@ export class RecordSorter {
     for (let block = 1; block < run.length; block += 1) {
       const from = run[block - 1]!;
       const bytes = this.#file!.read(from, run[block]! - from);
-      const lines = bytes.toString().split('\n');
-      for (let at = 1; at < lines.length; at += 2) {
-        yield { key: JSON.parse(lines[at - 1]!) as string, rest: lines[at]! };
-      }
+      yield* JSON.parse(bytes.toString()) as Entry[];
     }
   }
 
   #merge(runs: readonly Run[]): Generator<Entry, void> {
     if (runs.length === 1) return this.#readRun(runs[0]!);
     const half = runs.length >> 1;
-    return mergeTwo(this.#merge(runs.slice(0, half)), this.#merge(runs.slice(half)));
+    return mergeTwo(this.#merge(runs.slice(0, half)), this.#merge(runs.slice(half)), this.#compare);
   }
 }
 
 function* mergeTwo(
   earlier: Generator<Entry, void>,
   later: Generator<Entry, void>,
+  compare: (a: Entry, b: Entry) => number,
 ): Generator<Entry, void> {
   let other = later.next();
   for (const entry of earlier) {
-    for (; other.done !== true && byKey(other.value, entry) < 0; other = later.next()) {
+    for (; other.done !== true && compare(other.value, entry) < 0; other = later.next()) {
       yield other.value;
     }
     yield entry;
@@ -126,8 +131,12 @@ function* mergeTwo(
   for (; other.done !== true; other = later.next()) yield other.value;
 }
 
-function byKey(a: Entry, b: Entry): number {
-  return compareKeys(a.key, b.key);
+function byCodePoints(a: Entry, b: Entry): number {
+  return compareKeys(a[0], b[0]);
+}
+
+function byCodeUnits(a: Entry, b: Entry): number {
+  return a[0] < b[0] ? -1 : Number(a[0] > b[0]);
 }
 
 function parseValue(kind: Value['kind'], text: string): Value {

@@ -1,21 +1,26 @@
-/** Stores the keys of a source one by one, and leaves the cluster's other keys alone. */
+/** Stores the keys of a source, and leaves the cluster's other keys alone. */
 
-import { errorIdOf, UnknownOutcomeError } from '../../base/errors.js';
+import { errorIdOf, EXIT, OmnikvError, UnknownOutcomeError } from '../../base/errors.js';
 import { isEqualValue } from '../../logic/kv/model/value.js';
+import type { Put } from '../../logic/kv/operations/put.js';
 import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.js';
 import { expectReply, type Client } from '../../runtime/client/index.js';
 import type { KeyPiece, NativeKey, WallClock } from '../redis-transfer/index.js';
 import type { KeyTally } from './compare.js';
-import { placeOf, type ImportData } from './import-data.js';
+import { placeOf, sizeOf, type ImportData } from './import-data.js';
 import { KeyWriter, type WriterOptions } from './key-writer.js';
 
 export interface PlainOptions extends Omit<WriterOptions, 'stage'> {
-  /** The native writes in flight. */
+  /** The native requests in flight. */
   readonly concurrency: number;
   readonly signal: AbortSignal;
   /** The leader's clock. Default: this host's. */
   readonly clock?: WallClock;
 }
+
+/** Small native keys share a transaction of about this size, which delays no other client. */
+const GROUP_BYTES = 32 * 1_024;
+const UNANSWERED: readonly number[] = [EXIT.unknownOutcome, EXIT.unavailable];
 
 export class PlainImport {
   readonly #client: Pick<Client, 'send' | 'sender'>;
@@ -67,27 +72,52 @@ export class PlainImport {
   async #putAll(keys: readonly NativeKey[], replacesAnyType: boolean): Promise<void> {
     const { concurrency, signal } = this.#options;
     const failures: unknown[] = [];
-    let next = 0;
+    const groups = groupsOf(keys);
+    const goesOn = (): boolean => failures.length === 0 && !signal.aborted;
     const work = async (): Promise<void> => {
-      while (next < keys.length && failures.length === 0 && !signal.aborted) {
-        await this.#put(keys[next++]!, replacesAnyType).catch((error: unknown) =>
-          failures.push(error),
-        );
+      while (groups.length > 0 && goesOn()) {
+        const group = groups.shift()!;
+        if (group.length === 1) await this.#put(group[0]!, replacesAnyType);
+        else if (!(await this.#putTogether(group))) groups.unshift(...group.map((key) => [key]));
       }
     };
-    await Promise.all(Array.from({ length: concurrency }, work));
+    const attempt = () => work().catch((error: unknown) => failures.push(error));
+    await Promise.all(Array.from({ length: concurrency }, attempt));
     // An unknown outcome decides the exit status, as it does in a batch.
     if (failures.length > 0)
       throw failures.find((error) => error instanceof UnknownOutcomeError) ?? failures[0];
     signal.throwIfAborted();
   }
 
-  async #put(item: NativeKey, replacesAnyType: boolean): Promise<void> {
-    const { key, value, expiresAtMs } = item;
-    const { keepsExisting = false, deadlineMs, clock = Date.now } = this.#options;
-    const ttlMs = expiresAtMs === undefined ? item.ttlMs : Math.max(1, expiresAtMs - clock());
+  #operationOf({ key, value, ttlMs, expiresAtMs }: NativeKey): Put {
+    const { keepsExisting = false, clock = Date.now } = this.#options;
     const condition = keepsExisting ? ({ kind: 'absent' } as const) : undefined;
-    const put = { kind: 'put', key, value, condition, ttlMs } as const;
+    const leftMs = expiresAtMs === undefined ? ttlMs : Math.max(1, expiresAtMs - clock());
+    return { kind: 'put', key, value, condition, ttlMs: leftMs };
+  }
+
+  /**
+   * Returns false if the cluster has rejected the group, and so stored none of it. The keys are then
+   * sent singly, so that each gets its own outcome, and an error names the key that causes it.
+   */
+  async #putTogether(keys: readonly NativeKey[]): Promise<boolean> {
+    const statements = keys.map((key) => this.#operationOf(key));
+    const all = { kind: 'transaction', checks: [], statements, onError: 'abort' } as const;
+    const { deadlineMs } = this.#options;
+    const reply = await this.#client.send(all, { deadlineMs }).catch((error: unknown) => {
+      if (error instanceof OmnikvError && !UNANSWERED.includes(error.exit)) return undefined;
+      throw error;
+    });
+    if (reply?.kind !== 'committed') return false;
+    this.#putWork += keys.length;
+    this.#putCount += keys.length;
+    return true;
+  }
+
+  async #put(item: NativeKey, replacesAnyType: boolean): Promise<void> {
+    const { keepsExisting = false, deadlineMs } = this.#options;
+    const { key } = item;
+    const put = this.#operationOf(item);
     const reply = await this.#client.send(put, { deadlineMs }).catch((error: unknown) => {
       // The name has been validated, so this error means that the key holds a Redis value.
       const isOccupied = errorIdOf(error) === 'OMNIKV_INVALID_KEY';
@@ -106,6 +136,20 @@ export class PlainImport {
     } else expectReply(reply, 'stored', key);
     this.#putCount += 1;
   }
+}
+
+function groupsOf(keys: readonly NativeKey[]): (readonly NativeKey[])[] {
+  const groups: NativeKey[][] = [];
+  let sizeBytes = Infinity;
+  for (const key of keys) {
+    sizeBytes += sizeOf(key);
+    if (sizeBytes <= GROUP_BYTES) groups.at(-1)!.push(key);
+    else {
+      groups.push([key]);
+      sizeBytes = sizeOf(key);
+    }
+  }
+  return groups;
 }
 
 /** Only a Redis command takes an absolute time. It can store a value whose kind follows from its bytes. */
