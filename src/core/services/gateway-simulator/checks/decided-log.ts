@@ -27,6 +27,8 @@ export interface ExecutedEntry {
   readonly counters: ReadonlyMap<string, number>;
   readonly useBefore: Use;
   readonly quotaBytes: number;
+  /** The elements that the batch has taken from keys of which the entry holds only the net result. */
+  readonly takenCount: number;
   /** The size of the state after each effect. */
   readonly steps: readonly { readonly evictedKey: string | undefined; readonly use: Use }[];
 }
@@ -46,6 +48,7 @@ export function replayLog(
   const { store } = machine;
   let published: ExecutedEntry['published'][number][] = [];
   let steps: ExecutedEntry['steps'][number][] = [];
+  let takenCount = 0;
   const measure = (): Use => ({ quota: store.usedBytes, memory: machine.memoryUse.totalBytes });
   const ignore = (): void => undefined;
   store.observe({
@@ -56,6 +59,7 @@ export function replayLog(
     onLoaded: ignore,
     onEffect: (_index, effect) => {
       if (effect.kind === 'publish') published.push(effect);
+      if (effect.kind === 'content') takenCount += effect.takenCount;
       const isEviction = effect.kind === 'drop' && effect.isEvicted === true;
       steps.push({ evictedKey: isEviction ? effect.key : undefined, use: measure() });
     },
@@ -66,7 +70,7 @@ export function replayLog(
     if (!decoded.ok) throw new Error(`cannot decode decided entry ${index}`);
     const command = decoded.value;
     const useBefore = measure();
-    [published, steps] = [[], []];
+    [published, steps, takenCount] = [[], [], 0];
     const { kind } = machine.apply(index, command);
     if (command.kind !== 'effects' || kind !== 'executed' || command.results.length === 0) return;
     const requestId = requestIdOf(command);
@@ -78,7 +82,7 @@ export function replayLog(
       const text = found ? bytesOfValue(found.value) : store.redis.database(db).get(key)?.value;
       return [key, Number(text ?? 0)] as const;
     });
-    const changes = { published, counters: new Map(values), useBefore, steps };
+    const changes = { published, counters: new Map(values), useBefore, steps, takenCount };
     const { quotaBytes = Infinity } = store;
     entries.set(requestId, { index, requestId, replies, quotaBytes, ...changes });
   });

@@ -10,6 +10,11 @@ import type { DecidedLog } from './decided-log.js';
  * other clients take less memory than that, unlike the cache's own.
  */
 const OVERCOUNTED_BYTES = 2_048;
+/**
+ * A batch may add a job, evict for it, and then take it again. Its net result hides that growth (G53),
+ * which is at most this much for a job and its new key.
+ */
+const TAKEN_BYTES = 1_024;
 
 /** The leader counts a command's growth as the quota does, and a victim as what it really frees (G37). */
 export function checkEvictions(log: DecidedLog, plan: GatewayPlan, marks: MarkCounter): void {
@@ -17,9 +22,10 @@ export function checkEvictions(log: DecidedLog, plan: GatewayPlan, marks: MarkCo
   if (cache === undefined) return;
   const allowanceBytes = mayBeFull ? OVERCOUNTED_BYTES : 0;
   const memoryBytes = cache.limit === 'memory' ? cache.limitBytes - allowanceBytes : Infinity;
-  for (const { index, useBefore, quotaBytes, steps } of log.entries) {
+  for (const { index, useBefore, quotaBytes, steps, takenCount } of log.entries) {
     let before = useBefore;
-    let { quota, memory } = before;
+    let quota = before.quota + takenCount * TAKEN_BYTES;
+    let memory = before.memory + takenCount * TAKEN_BYTES;
     for (const { evictedKey, use } of steps) {
       if (evictedKey !== undefined) {
         if (quota <= quotaBytes && memory <= memoryBytes) {
