@@ -9,7 +9,13 @@ import { inRoot } from './build/files.js';
 import { providePrograms } from './release/programs.js';
 
 const UNAVAILABLE = 69;
-const SERVERS = ['redis-server-7.0', 'redis-server-7.2', 'redis-server-8', 'valkey-server'];
+const SERVERS = [
+  'redis-server-7.0',
+  'redis-server-7.2',
+  'redis-server-7.4',
+  'redis-server-8',
+  'valkey-server',
+];
 const FILES = ['differential.system', 'scripting.system', 'command-table.system'];
 
 const { path, missing } = await providePrograms(SERVERS);

@@ -67,7 +67,7 @@ const SWEEPS = {
   },
   redis: {
     pattern: /redis|lua|rdb/,
-    programs: ['redis-server', 'redis-server-7.2', 'redis-server-8'],
+    programs: ['redis-server', 'redis-server-7.2', 'redis-server-7.4', 'redis-server-8'],
   },
   core: { pattern: /./, programs: [] },
 };

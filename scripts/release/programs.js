@@ -55,6 +55,11 @@ const PROGRAMS = {
     command: 'redis-server',
     check: 'type -ap redis-server | xargs -I{} env {} --version | grep -F v=7.2.',
   },
+  'redis-server-7.4': {
+    conda: 'redis-server=7.4',
+    command: 'redis-server',
+    check: 'type -ap redis-server | xargs -I{} env {} --version | grep -F v=7.4.',
+  },
   'redis-server-8': {
     conda: 'redis-server=8.8',
     command: 'redis-server',

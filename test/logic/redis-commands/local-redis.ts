@@ -45,6 +45,7 @@ export class LocalRedis {
   wallMs = 1_800_000_000_000;
   /** Logs every edit of a batch instead of its net result, as a reference for the latter. */
   logsSingleEdits = false;
+  level = HIGHEST_LEVEL;
   db = 0;
   protocol: 2 | 3 = 2;
   rights: Rights = ALL_RIGHTS;
@@ -126,6 +127,7 @@ export class LocalRedis {
       mode,
       logMs,
       wallMs,
+      level: this.level,
       changeLog,
       freeSpace,
       node: this,
@@ -151,7 +153,7 @@ export class LocalRedis {
     });
     if (mode === 'round') {
       for (const { effects } of entries)
-        store.beginEffects(effects, this.index++, HIGHEST_LEVEL).run(Infinity);
+        store.beginEffects(effects, this.index++, this.level).run(Infinity);
       if (store.hasUnstartedTtls) this.advance(0);
     }
     return answers;

@@ -54,9 +54,3 @@ test('the text of any score reads back as that score', () => {
     expect(Number(formatDouble(score))).toBe(score);
   }
 });
-
-test('a number that a script passes to a command keeps 17 digits, because stored keys have them', () => {
-  const redis = new LocalRedis();
-  redis.run('SET', '19.989999999999998', 'stored');
-  expect(redis.run('EVAL', "return redis.call('GET', 19.99)", '0')).toContain('stored');
-});

@@ -34,7 +34,7 @@ export function withoutSpelling(reply: WireReply): WireReply {
 
 /**
  * Redis 7.0 prints a score with 17 digits. Returns true if two replies, as JSON, differ only in
- * numbers for which `ours` has the shortest text of the same double.
+ * numbers for which `ours` has the text that Redis 7.4 gives the same double.
  */
 export function differsOnlyInScores(ours: string, theirs: string): boolean {
   const [own, other] = [ours, theirs].map((json) => json.split(/(\d+(?:\.\d+)?(?:e[+-]\d+)?)/));

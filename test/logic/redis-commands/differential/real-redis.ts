@@ -13,9 +13,9 @@ import { SocketExchange, type Exchange } from './exchange.js';
 
 /**
  * omnikv words errors as 7.0 does. Whatever is newer than 7.2 follows 8, or Valkey 9
- * if Redis lacks it.
+ * if Redis lacks it. The numbers and the variables of scripts follow 7.4.
  */
-export type RedisVersion = '7.0' | '7.2' | '8' | 'valkey';
+export type RedisVersion = '7.0' | '7.2' | '7.4' | '8' | 'valkey';
 
 /** Searches the whole PATH. On other processors, Redis's long double has another precision. */
 function findServer(version: RedisVersion): string | undefined {

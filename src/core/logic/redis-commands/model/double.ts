@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { parseSmallInteger } from './arguments.js';
+import { decimalOf } from './double-digits.js';
 import { asCString, CommandError } from './errors.js';
 import type { Reply } from './reply.js';
 
@@ -98,21 +99,20 @@ export function doubleReply(number: number): Reply {
   return { kind: 'double', text: formatDouble(number) };
 }
 
-/** Prints the fewest digits that read back as `number`, in the notation that Redis 7.4 chooses. */
+/** Prints a text that reads back as `number`, with the digits and the notation of Redis 7.4. */
 export function formatDouble(number: number): ByteString {
   if (Number.isSafeInteger(number)) return Object.is(number, -0) ? '-0' : String(number);
   if (Number.isNaN(number)) return 'nan';
   if (number < 0) return `-${formatDouble(-number)}`;
   if (number === Infinity) return 'inf';
   if (Number.isInteger(number) && number <= MAX_EXACT_INTEGER) return BigInt(number).toString();
-  const scientific = number.toExponential();
-  const markAt = scientific.indexOf('e');
-  const digits = scientific[0]! + scientific.slice(2, markAt);
-  const exponent = Number(scientific.slice(markAt + 1));
+  const { digits, exponent } = decimalOf(number);
   const placeCount = digits.length - 1 - exponent;
-  if (placeCount <= 0)
-    return -placeCount <= MAX_ADDED_ZEROS ? digits.padEnd(exponent + 1, '0') : scientific;
-  if (placeCount > MAX_PLACES && Math.abs(exponent) > MAX_PLAIN_EXPONENT) return scientific;
+  if (placeCount <= 0 && -placeCount <= MAX_ADDED_ZEROS) return digits.padEnd(exponent + 1, '0');
+  if (placeCount <= 0 || (placeCount > MAX_PLACES && Math.abs(exponent) > MAX_PLAIN_EXPONENT)) {
+    const fraction = digits.length > 1 ? `.${digits.slice(1)}` : '';
+    return `${digits[0]!}${fraction}e${exponent < 0 ? '' : '+'}${exponent}`;
+  }
   if (exponent < 0) return `0.${digits.padStart(placeCount, '0')}`;
   return `${digits.slice(0, -placeCount)}.${digits.slice(-placeCount)}`;
 }
