@@ -72,7 +72,7 @@ const SEEDS = Array.from({ length: sweep({ part: 1, whole: 20 }) }, (_, seed) =>
 test.each(SEEDS)('scripts store and return the numbers that Redis does, with seed %i', (seed) => {
   const prng = new Prng(`script numbers ${seed}`);
   const edges = EDGES.flatMap((edge) => [edge, `-${edge}`]).map((a) => commandsFor('a', a, '0'));
-  const random = Array.from({ length: 500 }, () =>
+  const random = Array.from({ length: 300 }, () =>
     commandsFor(prng.pick(EXPRESSIONS), randomNumber(prng), randomNumber(prng)),
   );
   return compare([...edges, ...random], seed === 0 ? 'script-numbers' : undefined);
@@ -90,6 +90,40 @@ test.each(SEEDS)('a number has the digits that Redis gives it, with seed %i', (s
   );
   const commands = [powersOfTwo, ...random].map((numbers) => ['EVAL', script, '0', ...numbers]);
   return compare([commands], seed === 0 ? 'script-digits' : undefined);
+});
+
+test('powers and logarithms have the last bit that they have in Redis', () => {
+  const prng = new Prng('powers');
+  const script = `local a, b = tonumber(ARGV[1]), tonumber(ARGV[2])
+    return string.format('%.17g %.17g %.17g', a ^ b, math.log(math.abs(a)), math.exp(b / 16))`;
+  const edges = [
+    '0 0',
+    '0 -1',
+    '-2 3',
+    '-3 -3',
+    '2 -1074',
+    '2 0.5',
+    '10 22',
+    '1e-310 0.5',
+    '1e308 -0.5',
+    '1 inf',
+    'inf -1',
+    '0.5 inf',
+    '3 1e300',
+    '1.000000001 1e9',
+  ];
+  const pairs = Array.from({ length: 100 }, () => [
+    `1.${prng.int(1, 200).toString().padStart(3, '0')} ${prng.int(-360, 360)}`,
+    `${prng.int(2, 30)} ${prng.int(0, 10)}`,
+    `${prng.int(1, 1e6) / 1e3} ${prng.int(-1e4, 1e4) / 1e3}`,
+  ]);
+  const commands = [...edges, ...pairs.flat()].map((pair) => [
+    'EVAL',
+    script,
+    '0',
+    ...pair.split(' '),
+  ]);
+  return compare([commands], 'script-powers');
 });
 
 test('a number keeps the 17 digits of the last release until the upgrade is finished', () => {

@@ -3,7 +3,7 @@
 import { failOnArgument, intArgument, numberArgument } from '../runtime/arguments.js';
 import { allocateString, charge } from '../runtime/meter.js';
 import { scale } from '../runtime/numbers.js';
-import { power } from '../runtime/operators.js';
+import { exp, log, power } from '../runtime/powers.js';
 import { perRun } from '../runtime/run-state.js';
 import { fail } from '../runtime/stack.js';
 import { type Native, NO_VALUES, type Result, type Value } from '../runtime/values.js';
@@ -58,7 +58,7 @@ export function mathLibrary(seed: () => number): Members {
     cos: unary(Math.cos, 12),
     cosh: unary(Math.cosh, 3),
     deg: unary((x) => x / RADIANS_PER_DEGREE),
-    exp: unary(Math.exp, 3),
+    exp: unary(exp, 3),
     floor: unary(Math.floor),
     fmod,
     frexp: (args) => frexp(numberArgument(args, 0)),
@@ -68,7 +68,7 @@ export function mathLibrary(seed: () => number): Members {
       const exponent = intArgument(args, 1);
       return scale(numberArgument(args, 0), exponent);
     },
-    log: unary(Math.log, 3),
+    log: unary(log, 3),
     log10: unary(Math.log10, 3),
     max: fold(numberArgument, (a, b) => (b > a ? b : a)),
     min: fold(numberArgument, (a, b) => (b < a ? b : a)),

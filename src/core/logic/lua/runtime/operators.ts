@@ -2,6 +2,7 @@
 
 import { call, failOnType } from './calls.js';
 import { charge, allocateString, chargeComparison } from './meter.js';
+import { power } from './powers.js';
 import { toNumber, toText } from './numbers.js';
 import { failAt, NATIVE_SITE, type Site } from './stack.js';
 import {
@@ -104,18 +105,6 @@ export function checkKey(key: Value, site: Site = NATIVE_SITE): asserts key is K
 
 export function modulo(a: number, b: number): number {
   return a - Math.floor(a / b) * b;
-}
-
-/** Follows C's `pow`, which differs from `**` for the bases 1 and -1. */
-export function power(base: number, exponent: number): number {
-  charge(6);
-  if (base === 1 || (base === -1 && Math.abs(exponent) === Infinity)) return 1;
-  // The engine's result can be off by one bit, which would show in 10^n.
-  if (base === 10 && Number.isInteger(exponent) && Math.abs(exponent) < 400) {
-    charge(20);
-    return Number(`1e${exponent}`);
-  }
-  return base ** exponent;
 }
 
 const ARITHMETIC = {
