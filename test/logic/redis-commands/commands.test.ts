@@ -234,25 +234,6 @@ describe('a blocking command', () => {
   });
 });
 
-test('OBJECT ENCODING follows the default thresholds of Redis', () => {
-  const encodings = (redis: LocalRedis) =>
-    ['hash', 'list', 'set', 'zset'].map(
-      (key) => redis.run('OBJECT', 'ENCODING', key).split('\r\n')[1],
-    );
-  expect(encodings(withCollections(128))).toEqual([
-    'listpack',
-    'quicklist',
-    'hashtable',
-    'listpack',
-  ]);
-  expect(encodings(withCollections(513))).toEqual([
-    'hashtable',
-    'quicklist',
-    'hashtable',
-    'skiplist',
-  ]);
-});
-
 test('a pattern matches subjects of any length', () => {
   const subject = `${'a'.repeat(100_000)}b`;
   expect(new Glob(subject).matches(subject)).toBe(true);

@@ -104,13 +104,14 @@ test('COMMAND GETKEYSANDFLAGS agrees with Redis on movable keys and on bad argum
     lmpop 0 a left, lmpop x a left, blmpop 0 2 a b left, xread count 1 streams a b 0 0, xread streams a b 0, xread count 1 x,
     xreadgroup group streams streams streams a >, sort a by store get store store b store c, sort_ro a by b,
     georadius a 0 0 1 m store b, georadiusbymember a store 1 m storedist b, mset a 1 b 2, bitop and d a b, lmove a b left left,
-    object encoding a, object help, object, xgroup create a g 0, get, get a b, ping, none, config|get a, spublish c m`
+    object encoding a, object help, object, xgroup create a g 0, get, get a b, ping, none, config|get a, spublish c m,
+    set a get, set a 1 nx, set a 1 GET, bitfield a, bitfield a overflow sat get u8 0, bitfield a get u8, bitfield a get u8 0 set u8 0 1`
     .split(',')
     .map((line) => ['COMMAND', 'GETKEYSANDFLAGS', ...line.trim().split(' ')]);
   const linesOf = (replies: WireReply[]) =>
     replies.map((reply, at) => `${commands[at]!.slice(2).join(' ')}: ${String(reply)}`);
   expect(linesOf(await omnikv(commands))).toEqual(
-    await recorded('command-getkeys', commands, linesOf),
+    await recorded('command-getkeys', commands, linesOf, '7.4'),
   );
 });
 

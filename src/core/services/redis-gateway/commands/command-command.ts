@@ -104,13 +104,22 @@ function getKeys(args: Arguments, client: ClientState): Reply {
   return findKeys(args, client).keys;
 }
 
-/** The flags are those of the key specifications, whatever options the command has. */
+/** The options of SET and BITFIELD can rule out a part of what their key specifications allow. */
+function narrowedFlagsOf([name = '', , ...rest]: Arguments): KeyFlags | undefined {
+  const options = rest.map(optionOf);
+  if (optionOf(name) === 'set') return options.includes('get', 1) ? undefined : ['OW', 'update'];
+  if (optionOf(name) !== 'bitfield') return undefined;
+  let at = 0;
+  while (options[at] === 'get' || options[at] === 'overflow') at += options[at] === 'get' ? 3 : 2;
+  return at === options.length ? ['RO', 'access'] : undefined;
+}
+
 function getKeysAndFlags(args: Arguments, client: ClientState): Reply {
   const { command, keys } = findKeys(args, client);
   const { first, others = first } = keyFlagsOf(command);
   const setOf = (flags: KeyFlags): Reply =>
     statusSet(flags.filter((flag) => flag !== 'variable_flags'));
-  const [ofFirst, ofOthers] = [setOf(first), setOf(others)];
+  const [ofFirst, ofOthers] = [setOf(narrowedFlagsOf(args.slice(2)) ?? first), setOf(others)];
   return keys.map((key, at) => [key, at === 0 ? ofFirst : ofOthers]);
 }
 

@@ -1,8 +1,8 @@
-/** The encodings that Redis would choose if it loaded a value with its default settings. */
+/** The encodings that Redis 7.4 would choose if it loaded a value with its default settings. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { parseI64 } from '../../../kv/model/signed.js';
-import type { RedisValue } from '../../../kv/redis/model/effect.js';
+import type { CollectionOf, RedisValue } from '../../../kv/redis/model/effect.js';
 import { fieldExpiriesOf } from '../../../kv/redis/model/values.js';
 import type { Meter } from '../../model/command.js';
 import { SEEK_WORK, type Indexable } from './costs.js';
@@ -10,6 +10,11 @@ import { SEEK_WORK, type Indexable } from './costs.js';
 const MAX_EMBEDDED_BYTES = 44;
 const MAX_PACKED_BYTES = 64;
 const MAX_PACKED_SIZES = { hash: 512, set: 512, zset: 128 };
+/** Only a set of integers may be larger. */
+const MAX_PACKED_STRINGS = 128;
+/** A list's packed form has a header, and at least two bytes besides each element. */
+const MAX_PACKED_LIST_BYTES = 8_192 - 7;
+const ELEMENT_BYTES = 2;
 
 export function encodingOf(meter: Meter, value: RedisValue): string {
   if (typeof value === 'string') {
@@ -23,12 +28,24 @@ export function encodingOf(meter: Meter, value: RedisValue): string {
       if (!isCompact(meter, value)) return 'hashtable';
       return value.expiries === undefined ? 'listpack' : 'listpackex';
     case 'set':
-      return isCompact(meter, value) ? 'intset' : 'hashtable';
+      if (!isCompact(meter, value)) return 'hashtable';
+      return [...value.members()].every(isInteger) ? 'intset' : 'listpack';
     case 'zset':
       return isCompact(meter, value) ? 'listpack' : 'skiplist';
-    default:
-      return value.type === 'list' ? 'quicklist' : 'stream';
+    case 'list':
+      return isShortList(meter, value) ? 'listpack' : 'quicklist';
+    case 'stream':
+      return 'stream';
   }
+}
+
+function isShortList(meter: Meter, list: CollectionOf<'list'>): boolean {
+  let sizeBytes = 0;
+  for (const element of list.range(0, list.size)) {
+    meter.charge(SEEK_WORK);
+    if ((sizeBytes += element.length + ELEMENT_BYTES) > MAX_PACKED_LIST_BYTES) return false;
+  }
+  return true;
 }
 
 /** Whether the collection would be one small array, which a scan returns whole. */
@@ -38,7 +55,8 @@ export function isCompact(meter: Meter, collection: Indexable): boolean {
   if (size > MAX_PACKED_SIZES[type]) return false;
   meter.charge(size * SEEK_WORK);
   if (type === 'hash') return [...collection.entries()].every((pair) => pair.every(isShort));
-  if (type === 'set') return [...collection.members()].every(isInteger);
+  if (type === 'set')
+    return [...collection.members()].every(size > MAX_PACKED_STRINGS ? isInteger : isShort);
   return [...collection.range(0, size)].every(({ member }) => isShort(member));
 }
 
