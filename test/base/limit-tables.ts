@@ -253,6 +253,11 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
       '`FUNCTION DELETE`',
     ],
     [
+      'The variables of function libraries',
+      `About ${size(limits.MAX_LIBRARY_VARIABLE_BYTES)} that one user's calls add to one library, and ${size(limits.MAX_NODE_VARIABLE_BYTES)} for all. Beyond that, the largest are reset`,
+      'Keep the data in keys',
+    ],
+    [
       'Scripts that gateways share, outside the quota',
       `At least the latest ${size(sharedScripts.POOLS.loaded.maxBytes)} or ${count(sharedScripts.POOLS.loaded.maxCount)} from \`SCRIPT LOAD\`, and ${size(sharedScripts.POOLS.evaluated.maxBytes)} or ${count(sharedScripts.POOLS.evaluated.maxCount)} from \`EVAL\``,
       `Older scripts are dropped. A script above ${size(sharedScripts.MAX_SHARED_SCRIPT_BYTES)} is not shared`,

@@ -8,7 +8,8 @@ export default class AccessRevoke extends StoreCommand {
   static override summary = "Revoke a client's credential, a Redis user or an invitation.";
   static override description =
     "Each node closes a revoked client's connections as soon as it applies the change. Each " +
-    "gateway closes a revoked Redis user's connections within about a second. The name can then " +
+    "gateway closes a revoked Redis user's connections within about a second. Its private " +
+    'function libraries are deleted, unless you revoke only one password. The name can then ' +
     'be invited again. Revoking the invitation of a node that is not a member yet removes that ' +
     'node.';
   static override examples = [

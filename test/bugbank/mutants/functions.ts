@@ -4,7 +4,7 @@ import type * as Scenarios from '../../logic/redis-commands/function-scenarios.j
 import type { Load, Mutant } from '../mutant.js';
 
 const scenario =
-  (name: 'runsPrivateCodeOnlyForItsOwner' | 'leavesNothingForTheNextCall') => async (load: Load) =>
+  (name: 'runsPrivateCodeOnlyForItsOwner' | 'keepsNothingOfADiscardedCall') => async (load: Load) =>
     (await load<typeof Scenarios>('test/logic/redis-commands/function-scenarios.ts'))[name]();
 
 export const FUNCTION_MUTANTS: readonly Mutant[] = [
@@ -24,16 +24,16 @@ export const FUNCTION_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 218,
-    title: "a call sees what an earlier one left in a library's variables",
+    title: "a call sees what a discarded one left in a library's variables",
     takenFrom: 'rule G63',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/functions/library.ts',
-        find: 'if (instance.isIntact()) ',
+        file: 'src/core/logic/redis-commands/execution/batch-executor.ts',
+        find: 'this.#kept.rewind(keptMark);',
         replace: '',
       },
     ],
-    kill: scenario('leavesNothingForTheNextCall'),
+    kill: scenario('keepsNothingOfADiscardedCall'),
     unseenBySimulator: 'its clients call no functions',
   },
 ];

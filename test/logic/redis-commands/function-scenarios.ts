@@ -46,23 +46,38 @@ export function runsPrivateCodeOnlyForItsOwner(): void {
   }
 }
 
-export function leavesNothingForTheNextCall(): void {
+/** A function `f` that counts its calls, and then runs the code in its first argument. */
+export const COUNTER = libraryOf(
+  'f',
+  'n = n + 1 if args[1] then loadstring(args[1])() end return n',
+  'local n = 0',
+);
+
+export function keepsVariablesForEachUser(): void {
   const redis = new LocalRedis();
-  for (const [top, body] of [
-    ['local n = 0', 'n = n + 1 return n'],
-    ['local n = 0 local function up() n = n + 1 return n end', 'return up()'],
-    ['local t = {a = {n = 0}}', 't.a.n = t.a.n + 1 return t.a.n'],
-    ['local t t = {}', 't[#t + 1] = 1 return #t'],
-    ['local t = {}', 'table.insert(t, 1) return #t'],
-    ['local t = {2, 1}', 'return table.remove(t)'],
-    ['local t = {1, 0}', 'local n = t[1] table.sort(t) return n'],
-    ['local t = {}', 'rawset(t, #t + 1, 1) return #t'],
-    ['local t = {}', 'local n = t.n or 1 setmetatable(t, {__index = {n = 2}}) return n'],
-    ["local digits = ('12'):gmatch('.')", 'return tonumber(digits())'],
-    ['local a, b = {}, {} local t = {[a] = 0, [b] = 1}', 'return t[b]'],
-  ] as const) {
-    redis.run('FUNCTION', 'LOAD', 'REPLACE', libraryOf('f', body, top));
-    for (let count = 0; count < 3; count++)
-      assert.equal(redis.run('FCALL', 'f', '0'), ':1\r\n', body);
+  redis.run('FUNCTION', 'LOAD', COUNTER);
+  const limits = [
+    {},
+    { userName: 'a' },
+    { userName: 'b' },
+    { db: 0 },
+    { prefixes: ['a'] },
+    { mayWrite: false },
+  ];
+  for (const expected of [':1\r\n', ':2\r\n']) {
+    for (const limit of limits) {
+      redis.rights = { ...ALL_RIGHTS, ...limit };
+      assert.equal(redis.run('FCALL', 'f', '0'), expected);
+    }
   }
+}
+
+export function keepsNothingOfADiscardedCall(): void {
+  const redis = new LocalRedis();
+  redis.limits = { ...redis.limits, maxWork: 100_000 };
+  const once =
+    "if not done then redis.call('incr', 'n') done = true end return redis.call('get', 'n')";
+  redis.run('FUNCTION', 'LOAD', libraryOf('f', once, 'local done'));
+  assert.match(redis.exec(['FCALL', 'f', '0'], ['EVAL', 'while true do end', '0']), /discarded/);
+  assert.equal(redis.run('FCALL', 'f', '0'), '$1\r\n1\r\n');
 }

@@ -5,19 +5,18 @@ import { expect, it } from 'vitest';
 import { OmnikvError } from '../../../src/core/base/errors.js';
 import { MAX_LIBRARY_BYTES } from '../../../src/core/base/limits.js';
 import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.js';
-import { revokeAccess } from '../../../src/core/management/admin/index.js';
+import { ALL_RIGHTS, type Rights } from '../../../src/core/logic/redis-commands/model/rights.js';
 import {
-  leavesNothingForTheNextCall,
-  libraryOf,
-  NOT_FOUND,
-  runsPrivateCodeOnlyForItsOwner,
-} from './function-scenarios.js';
+  addSecondPassword,
+  revokeAccess,
+  revokePassword,
+} from '../../../src/core/management/admin/index.js';
+import { libraryOf, NOT_FOUND, runsPrivateCodeOnlyForItsOwner } from './function-scenarios.js';
 import { LocalRedis } from './local-redis.js';
 
 const ONE = libraryOf('f', 'return 1');
 
 it('runs the code of a restricted user only for that user', runsPrivateCodeOnlyForItsOwner);
-it('leaves nothing in a variable for the next call', leavesNothingForTheNextCall);
 
 it("accepts Valkey's name server, which is read-only and can be shadowed", () => {
   const redis = new LocalRedis();
@@ -91,21 +90,34 @@ it('keeps the old library if the new one exceeds the limit', () => {
   expect(redis.run('FCALL', 'f', '0')).toBe(':1\r\n');
 });
 
-it("keeps a revoked user's libraries for the same rights, until an unrestricted flush", async () => {
+it("deletes a user's private libraries with the user, but not with one of its passwords", async () => {
   const cluster = new SimulatedCluster('functions');
   const gateway = cluster.startGateway();
-  const logIn = async (isFlushDenied: boolean) =>
-    gateway.logIn(await gateway.addUser('app', { isFlushDenied }));
-  const again = (isFlushDenied: boolean) =>
-    cluster.until(revokeAccess(gateway.client, 'app')).then(() => logIn(isFlushDenied));
-  await (await logIn(true)).run(['function', 'load', ONE]);
-  await gateway.connect().run('function flush');
-  expect(await (await again(true)).run('fcall f 0')).toEqual([1]);
-  expect(await (await again(false)).run('fcall f 0', 'function flush')).toEqual([
-    NOT_FOUND.trim(),
-    '+OK',
-  ]);
-  expect(await (await again(true)).run('fcall f 0')).toEqual([NOT_FOUND.trim()]);
+  const create = async (name: string) => gateway.logIn(await gateway.addUser(name, { db: 0 }));
+  const [app, other] = [await create('app'), await create('app2')];
+  for (const user of [app, other]) await user.run(['function', 'load', ONE]);
+  await gateway.connect().run(['function', 'load', libraryOf('shared', 'return 2')]);
+  const options = { chosen: undefined, timeoutMs: 10_000 };
+  const { password } = await cluster.until(addSecondPassword(gateway.client, 'app', options));
+  await cluster.until(revokePassword(gateway.client, 'app', 'old'));
+  expect(await (await gateway.logIn(`AUTH app ${password!}`)).run('fcall f 0')).toEqual([1]);
+  await cluster.until(revokeAccess(gateway.client, 'app'));
+  const successor = await create('app');
+  expect(await successor.run('fcall f 0', 'fcall shared 0')).toEqual([NOT_FOUND.trim(), 2]);
+  expect(await successor.run(['function', 'load', ONE])).toEqual(['f']);
+  expect(await other.run('fcall f 0')).toEqual([1]);
+});
+
+it('lets an unrestricted flush delete the imported libraries of a user that does not exist', () => {
+  const redis = new LocalRedis();
+  const user = { ...ALL_RIGHTS, userName: 'app', db: 0 };
+  const as = (rights: Rights, ...command: string[]): string => {
+    redis.rights = rights;
+    return redis.run(...command);
+  };
+  as(user, 'FUNCTION', 'LOAD', ONE);
+  as(ALL_RIGHTS, 'FUNCTION', 'FLUSH');
+  expect(as(user, 'FCALL', 'f', '0')).toBe(NOT_FOUND);
 });
 
 it('a script sees Redis 7.4, and its os.clock advances', () => {

@@ -69,6 +69,9 @@ export const MAX_COMPILED_SCRIPT_BYTES = 64 * MiB;
 export const MAX_SCRIPT_COMPILATION_WORK = 20_000_000;
 /** The code of all shared function libraries, and of those of one restricted user. */
 export const MAX_LIBRARY_BYTES = 8 * MiB;
+/** What one user's calls may add to the variables of one library, and the variables of all (G63). */
+export const MAX_LIBRARY_VARIABLE_BYTES = 16 * MiB;
+export const MAX_NODE_VARIABLE_BYTES = 64 * MiB;
 /** Tables in a script's reply may nest this deep. A deeper one becomes an error, as in Redis. */
 export const MAX_SCRIPT_REPLY_DEPTH = 1_000;
 

@@ -35,9 +35,11 @@ import { KvApplication } from './kv-application.js';
 import type { MemoryUse } from './memory-use.js';
 import { nonceKey } from './model/nonce.js';
 import { OneShotTable } from './one-shots.js';
+import { dropLibrariesOf } from './redis/libraries.js';
 import { SessionTable } from './sessions.js';
 import {
   BASE_LEVEL,
+  LEVEL_9,
   MAX_SESSION_REPLY_BYTES,
   NETWORK_LEVEL,
   RECOVERY_LEVEL,
@@ -464,7 +466,10 @@ export class KvStateMachine {
       return result;
     }
     const context = { index, configuration: this.#configuration };
-    const { state, reply } = executeAccess(this.#access, operation.change, context);
+    const { change } = operation;
+    const { state, reply } = executeAccess(this.#access, change, context);
+    if (change.kind === 'revoke' && this.#level >= LEVEL_9)
+      dropLibrariesOf(change.name, this.#access, this.store.redis);
     this.#access = state;
     return reply;
   }

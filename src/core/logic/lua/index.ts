@@ -5,8 +5,10 @@ export { type Members, readOnlyTableOf } from './library/define.js';
 export { call } from './runtime/calls.js';
 export { type Meter, withMeter } from './runtime/meter.js';
 export { formatNumber, toInteger, toNumber, toText } from './runtime/numbers.js';
+export { retainedBytes } from './runtime/retained.js';
+export { Addresses, type RunState } from './runtime/run-state.js';
 export { type LuaError, NATIVE_SITE, raise } from './runtime/stack.js';
-export { beforeZero } from './runtime/strings.js';
+export { beforeZero, detached } from './runtime/strings.js';
 export {
   type Field,
   fieldOf,
@@ -16,5 +18,4 @@ export {
   type Result,
   type Value,
 } from './runtime/values.js';
-export { watchValues } from './runtime/watch.js';
 export { callAmong, compile, type Outcome, Sandbox, strictTableOf } from './sandbox.js';

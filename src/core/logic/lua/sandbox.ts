@@ -15,7 +15,7 @@ import { call, protect } from './runtime/calls.js';
 import { type Meter, withMeter } from './runtime/meter.js';
 import { toText } from './runtime/numbers.js';
 import { environment } from './runtime/operators.js';
-import { clearRunState } from './runtime/run-state.js';
+import { running, type RunState } from './runtime/run-state.js';
 import { fail, LuaError, NATIVE_SITE, stack } from './runtime/stack.js';
 import { beforeZero } from './runtime/strings.js';
 import { firstOf, type LuaFunction, type LuaTable, type Value } from './runtime/values.js';
@@ -36,6 +36,8 @@ export interface RunOptions {
   readonly globals: Readonly<Record<string, Value>>;
   /** Gives the 32-bit seed of `math.random`. It is called at most once, and only if it is needed. */
   readonly seed: () => number;
+  /** The run changes this object. Default: the state of a new interpreter. */
+  readonly state?: RunState;
 }
 
 /** Compiles a script, which any sandbox can then run any number of times. */
@@ -73,15 +75,14 @@ export class Sandbox {
     environment.globals = this.globals;
     environment.stringMetatable = this.stringMetatable;
     this.options = options;
-    // The host may have printed a value since the last run, which gave it an address.
-    clearRunState();
+    running.state = options.state ?? {};
     for (const name in options.globals) this.globals.set(name, options.globals[name]);
     try {
       return guarded(options.meter, () => firstOf(call(script, [], NATIVE_SITE)));
     } finally {
       for (const name in options.globals) this.globals.set(name, false);
       this.options = undefined;
-      clearRunState();
+      running.state = {};
     }
   }
 }

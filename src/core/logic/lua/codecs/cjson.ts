@@ -1,4 +1,4 @@
-/** The `cjson` library. A change of its settings lasts until the script ends. */
+/** The `cjson` library. */
 
 import { type Members, tableOf } from '../library/define.js';
 import {
@@ -8,7 +8,7 @@ import {
   stringArgument,
 } from '../runtime/arguments.js';
 import { allocate, charge } from '../runtime/meter.js';
-import { perRun } from '../runtime/run-state.js';
+import { running, type RunState } from '../runtime/run-state.js';
 import { type Native, NULL_POINTER, type Result, type Value } from '../runtime/values.js';
 import { decodeJson, type DecoderSettings } from './json-decoder.js';
 import { encodeJson, type EncoderSettings } from './json-encoder.js';
@@ -23,29 +23,32 @@ interface CjsonSettings {
 const MAX_INT = 2 ** 31 - 1;
 const SWITCH = ['off', 'on'];
 
-export const CJSON = cjsonLibrary(perRun(defaultSettings));
+const DEFAULTS: CjsonSettings = {
+  encoder: {
+    maxDepth: 1_000,
+    precision: 14,
+    invalidNumbers: 'off',
+    convertSparse: 'off',
+    sparseRatio: 2,
+    sparseSafe: 10,
+  },
+  decoder: { maxDepth: 1_000, invalidNumbers: 'on' },
+  keepBuffer: 'on',
+};
 
-function defaultSettings(): CjsonSettings {
-  return {
-    encoder: {
-      maxDepth: 1_000,
-      precision: 14,
-      invalidNumbers: 'off',
-      convertSparse: 'off',
-      sparseRatio: 2,
-      sparseSafe: 10,
-    },
-    decoder: { maxDepth: 1_000, invalidNumbers: 'on' },
-    keepBuffer: 'on',
-  };
-}
+export const CJSON = cjsonLibrary(() => running.state);
 
-function cjsonLibrary(current: () => CjsonSettings): Members {
+function cjsonLibrary(stateOf: () => Pick<RunState, 'cjson'>): Members {
+  const current = (): CjsonSettings => (stateOf().cjson as CjsonSettings | undefined) ?? DEFAULTS;
   const accessor =
     (maxCount: number, update: (args: Value[], settings: CjsonSettings) => Result): Native =>
     (args) => {
       if (args.length > maxCount) failOnArgument(maxCount, 'found too many arguments');
-      return update(args, current());
+      charge(12);
+      const { encoder, decoder, keepBuffer } = current();
+      const copy = { encoder: { ...encoder }, decoder: { ...decoder }, keepBuffer };
+      stateOf().cjson = copy;
+      return update(args, copy);
     };
   return {
     _NAME: 'cjson',
@@ -56,8 +59,8 @@ function cjsonLibrary(current: () => CjsonSettings): Members {
     new: () => {
       charge(200);
       allocate(2_048);
-      const settings = defaultSettings();
-      return tableOf(cjsonLibrary(() => settings));
+      const state = {};
+      return tableOf(cjsonLibrary(() => state));
     },
     encode_max_depth: accessor(1, (args, { encoder }) => {
       return (encoder.maxDepth = integerSetting(args, 0, encoder.maxDepth, 1, MAX_INT));

@@ -1,7 +1,7 @@
 /** Compiles source to closures. The result holds no state, so it can run any number of times. */
 
 import { FIRST_LOCAL_SLOT, VARARGS_SLOT } from '../runtime/calls.js';
-import { allocate, charge, chargeScan, SLOT_BYTES } from '../runtime/meter.js';
+import { allocate, allocatedSoFar, charge, chargeScan, SLOT_BYTES } from '../runtime/meter.js';
 import { occupy } from '../runtime/stack.js';
 import { LuaFunction, LuaTable, NO_VALUES, type Prototype, type Value } from '../runtime/values.js';
 import { parse } from '../syntax/parser.js';
@@ -26,12 +26,14 @@ const COMPILER_FRAMES = 2_000;
 
 /** Raises a Lua error if the source is invalid. */
 export function compileChunk(source: string, name: string): LuaFunction {
+  const startBytes = allocatedSoFar();
   charge(500);
   allocate(1_024);
   occupy(COMPILER_FRAMES);
-  const chunk = { name, label: labelOf(name) };
+  const chunk = { name, label: labelOf(name), sizeBytes: 0 };
   const prototype = compilePrototype(parse(source, chunk), new Context(chunk, compileExpression));
   occupy(-COMPILER_FRAMES);
+  chunk.sizeBytes = allocatedSoFar() - startBytes + source.length + name.length;
   return new LuaFunction(prototype);
 }
 
@@ -100,6 +102,7 @@ function compilePrototype(node: FunctionNode, context: Context): Prototype {
     isVararg: node.isVararg,
     frameSize: FIRST_LOCAL_SLOT + node.localCount,
     body: compileBlock(node.body, context, prologue),
+    source: context.chunk,
   };
 }
 

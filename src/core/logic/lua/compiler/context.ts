@@ -28,7 +28,7 @@ export class Context {
   private line = 1;
 
   constructor(
-    private readonly chunk: Chunk,
+    readonly chunk: Chunk,
     /** Compiles an expression. It is passed in because expressions and statements contain each other. */
     private readonly compileExpression: (node: Expression, context: Context) => Evaluate,
   ) {}

@@ -24,7 +24,7 @@ import {
 } from '../runtime/operators.js';
 import { addressOf } from '../runtime/run-state.js';
 import { fail, LuaError, NATIVE_SITE, raise, siteAt, withPosition } from '../runtime/stack.js';
-import { beforeZero, StringBuilder } from '../runtime/strings.js';
+import { beforeZero, detached, StringBuilder } from '../runtime/strings.js';
 import {
   fieldOf,
   firstOf,
@@ -69,7 +69,7 @@ export const BASE: Members = {
   loadstring: (args) => {
     const source = stringArgument(args, 0);
     const name = stringArgument(args, 1, source);
-    return loaded(() => compileChunk(source, beforeZero(name)));
+    return loaded(() => compileText(source, name));
   },
   pcall,
   xpcall,
@@ -126,10 +126,16 @@ function load(args: Value[]): Result {
     for (;;) {
       const piece = toText(firstOf(call(reader, [], NATIVE_SITE)) ?? '');
       if (piece === undefined) fail('reader function must return a string');
-      if (piece === '') return compileChunk(source.finish(), beforeZero(name));
+      if (piece === '') return compileText(source.finish(), name);
       source.add(piece);
     }
   });
+}
+
+/** A library's variable may keep the function, whose constants must then keep no longer string alive. */
+function compileText(source: string, name: string): LuaFunction {
+  allocateString(source.length + name.length);
+  return compileChunk(detached(source), detached(beforeZero(name)));
 }
 
 function loaded(compile: () => LuaFunction): Result {

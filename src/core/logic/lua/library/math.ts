@@ -4,7 +4,7 @@ import { failOnArgument, intArgument, numberArgument } from '../runtime/argument
 import { allocateString, charge } from '../runtime/meter.js';
 import { scale } from '../runtime/numbers.js';
 import { exp, log, power } from '../runtime/powers.js';
-import { perRun } from '../runtime/run-state.js';
+import { running } from '../runtime/run-state.js';
 import { fail } from '../runtime/stack.js';
 import { type Native, NO_VALUES, type Result, type Value } from '../runtime/values.js';
 import type { Members } from './define.js';
@@ -45,9 +45,8 @@ const fmod = binary((x, y) => {
   return x % y;
 });
 
-/** `seed` gives the seed of `math.random` in a run that does not call `math.randomseed` first. */
+/** `seed` gives the seed of `math.random` if it has no state yet. */
 export function mathLibrary(seed: () => number): Members {
-  const generator = perRun(() => new Rand48(seed));
   return {
     abs: unary(Math.abs),
     acos: unary(Math.acos, 3),
@@ -80,9 +79,9 @@ export function mathLibrary(seed: () => number): Members {
     pi: Math.PI,
     pow: binary(power),
     rad: unary((x) => x * RADIANS_PER_DEGREE),
-    random: (args) => random(generator().fraction(), args),
+    random: (args) => random(nextFraction(seed), args),
     randomseed: (args) => {
-      generator().reseed(intArgument(args, 0));
+      reseed(intArgument(args, 0));
       return NO_VALUES;
     },
     sin: unary(Math.sin, 12),
@@ -113,23 +112,17 @@ function random(fraction: number, args: Value[]): number {
 }
 
 /** POSIX's `lrand48`, which Redis uses, so that a seed gives the same numbers there and here. */
-class Rand48 {
-  private state: bigint | undefined;
+function nextFraction(defaultSeed: () => number): number {
+  charge(12);
+  const previous = running.state.random ?? reseed(defaultSeed());
+  const next = (running.state.random = BigInt.asUintN(48, previous * 0x5deece66dn + 11n));
+  const max = 2 ** 31 - 1;
+  return (Number(next >> 17n) % max) / max;
+}
 
-  constructor(private readonly defaultSeed: () => number) {}
-
-  reseed(seed: number): bigint {
-    charge(12);
-    return (this.state = (BigInt(seed >>> 0) << 16n) | 0x330en);
-  }
-
-  fraction(): number {
-    charge(12);
-    const state = this.state ?? this.reseed(this.defaultSeed());
-    this.state = BigInt.asUintN(48, state * 0x5deece66dn + 11n);
-    const max = 2 ** 31 - 1;
-    return (Number(this.state >> 17n) % max) / max;
-  }
+function reseed(seed: number): bigint {
+  charge(12);
+  return (running.state.random = (BigInt(seed >>> 0) << 16n) | 0x330en);
 }
 
 const DOUBLE = new DataView(new ArrayBuffer(8));

@@ -143,12 +143,12 @@ function findPlain(text: string, needle: string, from: number): number {
 }
 
 function gmatch(args: Value[]): Result {
-  const text = stringArgument(args, 0);
-  const matcher = new Matcher(text, stringArgument(args, 1), false);
+  let [text, pattern] = [stringArgument(args, 0), stringArgument(args, 1)];
+  let matcher = new Matcher(text, pattern, false);
   // The iterator keeps the matcher and its captures alive.
   allocate(1_024);
   let from = 0;
-  return new LuaFunction(() => {
+  const next = (): Result => {
     for (let start = from; start <= text.length; start++) {
       const end = matcher.matchAt(start);
       if (end === NO_MATCH) continue;
@@ -156,6 +156,10 @@ function gmatch(args: Value[]): Result {
       return matcher.captures(start, end, 1);
     }
     return NO_VALUES;
+  };
+  return new LuaFunction(next, NO_VALUES, (replace) => {
+    [text, pattern] = [replace(text), replace(pattern)];
+    matcher = new Matcher(text, pattern, false);
   });
 }
 

@@ -21,7 +21,7 @@ export const SLOT_BYTES = 24;
 const MAX_SHORT_LIST = 32;
 
 // A script runs synchronously, so one account serves all compiled code.
-const account = { meter: undefined as Meter | undefined, work: 0, bytes: 0 };
+const account = { meter: undefined as Meter | undefined, work: 0, bytes: 0, settledBytes: 0 };
 
 /** Charges the meter for all that `action` does. */
 export function withMeter<Outcome>(meter: Meter, action: () => Outcome): Outcome {
@@ -46,6 +46,11 @@ export function charge(work: number): void {
 /** Counts memory that a script could keep alive, and the work of allocating and collecting it. */
 export function allocate(bytes: number): void {
   if ((account.bytes += bytes) >= MAX_UNPAID_BYTES) settle();
+}
+
+/** The difference between two results is what was allocated in between. */
+export function allocatedSoFar(): number {
+  return account.settledBytes + account.bytes;
 }
 
 export function allocateString(length: number): void {
@@ -73,6 +78,7 @@ function settle(): void {
   const { meter, bytes } = account;
   const work = account.work + Math.floor(bytes / 8);
   account.work = account.bytes = 0;
+  account.settledBytes += bytes;
   if (bytes > 0) meter?.allocate(bytes);
   if (work > 0) meter?.charge(work);
 }

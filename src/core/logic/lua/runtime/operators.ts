@@ -2,8 +2,8 @@
 
 import { call, failOnType } from './calls.js';
 import { charge, allocateString, chargeComparison } from './meter.js';
-import { power } from './powers.js';
 import { toNumber, toText } from './numbers.js';
+import { power } from './powers.js';
 import { failAt, NATIVE_SITE, type Site } from './stack.js';
 import {
   type Field,
@@ -16,7 +16,6 @@ import {
   typeName,
   type Value,
 } from './values.js';
-import { releaseWatched } from './watch.js';
 
 /** The tables of the sandbox in which the current script runs. */
 export const environment = { globals: new LuaTable(), stringMetatable: new LuaTable() };
@@ -94,8 +93,7 @@ export function assign(
 }
 
 export function checkWritable(table: LuaTable, site: Site = NATIVE_SITE): void {
-  if (table.isReadOnly && !releaseWatched(table))
-    failAt(site, 'Attempt to modify a readonly table');
+  if (table.isReadOnly) failAt(site, 'Attempt to modify a readonly table');
 }
 
 export function checkKey(key: Value, site: Site = NATIVE_SITE): asserts key is Key {

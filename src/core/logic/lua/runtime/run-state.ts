@@ -1,37 +1,33 @@
-/** State that lasts for one run of a script. Libraries are shared, so they keep their state here. */
+/** The state of the standard libraries. Scripts share the libraries, so the host supplies it for each run. */
 
 import { allocate, charge } from './meter.js';
 
-const states = new Map<() => unknown, unknown>();
-
-/** Returns a function that gives the running script's instance, which is created on first use. */
-export function perRun<State extends object>(create: () => State): () => State {
-  return () => {
-    let state = states.get(create) as State | undefined;
-    if (state === undefined) {
-      state = create();
-      states.set(create, state);
-    }
-    return state;
-  };
+/** A run replaces the settings and never changes them in place, so the host can return to earlier ones. */
+export interface RunState {
+  /** The state of `math.random`. */
+  random?: bigint | undefined;
+  cjson?: object | undefined;
+  /** A host that keeps tables between runs must keep this with them, because an address is a key's hash. */
+  addresses?: Addresses | undefined;
 }
 
-export function clearRunState(): void {
-  if (states.size > 0) states.clear();
+export class Addresses {
+  readonly known = new WeakMap<object, number>();
+  count = 0;
 }
 
-const addresses = perRun(() => new Map<object, number>());
+export const running: { state: RunState } = { state: {} };
 
 /** Numbers tables and functions in the order in which the script first prints or hashes them. */
 export function addressOf(object: object): number {
-  const known = addresses();
+  const addresses = (running.state.addresses ??= new Addresses());
   charge(6);
-  let address = known.get(object);
+  let address = addresses.known.get(object);
   if (address === undefined) {
     charge(12);
     allocate(64);
-    address = known.size + 1;
-    known.set(object, address);
+    address = ++addresses.count;
+    addresses.known.set(object, address);
   }
   return address;
 }

@@ -8,6 +8,8 @@ export interface Chunk {
   readonly name: string;
   /** The form of the name that error messages show. */
   readonly label: string;
+  /** An upper bound for the memory of the compiled code. */
+  readonly sizeBytes: number;
 }
 
 /** A place that calls a function or can fail. */

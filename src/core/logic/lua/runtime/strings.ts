@@ -3,6 +3,8 @@
 import { allocate, charge, allocateString, chargeComparison, STRING_BYTES } from './meter.js';
 
 const PIECES_PER_GROUP = 512;
+/** The engine copies a shorter substring. */
+const MIN_SHARED_LENGTH = 13;
 
 /** Joins its pieces in groups, because a long chain of concatenations burdens the collector. */
 export class StringBuilder {
@@ -29,6 +31,12 @@ export class StringBuilder {
 export function substring(text: string, start: number, end: number): string {
   allocateString(0);
   return text.slice(start, end);
+}
+
+/** Returns an equal string that keeps no longer one alive. The caller counts the copy. */
+export function detached(text: string): string {
+  // The engine must copy the parts of a concatenation before it can cut it.
+  return text.length < MIN_SHARED_LENGTH ? text : ` ${text}`.slice(1);
 }
 
 export function repeat(text: string, count: number): string {

@@ -35,12 +35,16 @@ export interface Prototype {
   readonly isVararg: boolean;
   readonly frameSize: number;
   readonly body: (frame: Frame) => unknown;
+  /** The memory of the whole chunk, whose functions share this object. */
+  readonly source: { readonly sizeBytes: number };
 }
 
 export class LuaFunction {
   constructor(
     readonly code: Prototype | Native,
-    readonly upvalues: readonly unknown[] = NO_VALUES,
+    readonly upvalues: unknown[] = NO_VALUES,
+    /** Replaces the strings that a native function holds by equal ones. */
+    readonly replaceHeld?: (replace: (text: string) => string) => void,
   ) {}
 }
 
@@ -106,6 +110,23 @@ export class LuaTable {
   ) {
     allocate(array === NO_VALUES ? TABLE_BYTES : TABLE_BYTES + arrayBytes(array.length));
     if (fieldCount > 0) this.allocateNodes(fieldCount);
+  }
+
+  /** The memory of the table itself, without that of its keys and values. */
+  get sizeBytes(): number {
+    return (
+      TABLE_BYTES + arrayBytes(this.array.length) + arrayBytes((3 * this.nodes.length) / NODE_SIZE)
+    );
+  }
+
+  /** Replaces each key and value by an equal one. A key whose value is nil is still stored. */
+  replaceEach(replace: (value: Value) => Value): void {
+    const { array, nodes } = this;
+    for (let at = 0; at < array.length; at++) array[at] = replace(array[at]);
+    for (let node = 0; node < nodes.length; node += NODE_SIZE) {
+      nodes[node] = replace(nodes[node]);
+      nodes[node + VALUE] = replace(nodes[node + VALUE]);
+    }
   }
 
   get(key: Value): Value {

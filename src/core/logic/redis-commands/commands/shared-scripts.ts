@@ -17,6 +17,7 @@ import type { ArgumentCursor } from '../model/argument-cursor.js';
 import { hiddenCommand, type Command, type Context } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 import type { Reply } from '../model/reply.js';
+import { keptStateOf } from '../scripting/kept-state.js';
 import { sha1Hex } from '../scripting/sha1.js';
 
 const MiB = 1_024 * 1_024;
@@ -91,6 +92,7 @@ function flush(_args: ArgumentCursor, context: Context): Reply {
     );
     for (const [field] of own) db.edit(key, 'hash', { kind: 'hashRemove', field });
   }
+  keptStateOf(context.node).resetCjson(context.rights, 'scripts');
   const count = flushCountOf(context) + 1;
   db.edit(FLUSHES, 'hash', { kind: 'hashPut', field: owner, value: String(count) });
   return count;

@@ -94,6 +94,10 @@ export class Budget implements Meter {
     return this.#usedWork;
   }
 
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
   /** Whether the unit has used more than the work that needs no progress. */
   get isBeyondFixedBudget(): boolean {
     return this.#usedWork > this.#limits.maxWork;

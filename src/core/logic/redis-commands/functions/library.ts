@@ -1,9 +1,13 @@
 /** A compiled library of functions. */
 
 import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import { compile, LuaFunction, watchValues, type Meter } from '../../lua/index.js';
+import { call, compile, LuaFunction, LuaTable, NATIVE_SITE, type Meter } from '../../lua/index.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
+import type { Context } from '../model/command.js';
 import { asCString, CommandError, replyOfError } from '../model/errors.js';
-import { sharedSandbox } from '../scripting/run.js';
+import type { Reply } from '../model/reply.js';
+import { keptStateOf } from '../scripting/kept-state.js';
+import { runLua, sharedSandbox } from '../scripting/run.js';
 import {
   CompilationMeter,
   MAX_SHEBANG_BYTES,
@@ -11,27 +15,18 @@ import {
   wordsOf,
 } from '../scripting/script.js';
 import { messageOf } from '../scripting/to-reply.js';
-import {
-  INVALID_NAME,
-  register,
-  VALID_NAME,
-  type Declaration,
-  type Registration,
-} from './registration.js';
+import type { TopLevel } from '../scripting/variables.js';
+import { INVALID_NAME, register, VALID_NAME, type Declaration } from './registration.js';
 
-interface Instance {
-  readonly functions: ReadonlyMap<ByteString, Registration>;
-  readonly isIntact: () => boolean;
-}
+const NO_GLOBALS = { KEYS: undefined, ARGV: undefined };
 
 export class Library {
   readonly name: ByteString;
   /** The keys are the names in lower case. */
   readonly functions = new Map<ByteString, Declaration>();
-  /** An upper bound for the memory of the code and of its variables. */
+  /** An upper bound for the memory of the code and of what its top level creates. */
   readonly sizeBytes: number;
   readonly #chunk: LuaFunction;
-  #instance: Instance | undefined;
 
   /** Throws a `CommandError` if the code is invalid or too large. */
   constructor(given: ByteString, outer?: Meter) {
@@ -60,23 +55,31 @@ export class Library {
     this.sizeBytes = meter.sizeBytes;
   }
 
-  /**
-   * Lends a function's callback during a run of the sandbox. Every call finds the variables as the top
-   * level left them (G63), but the top level runs again only after a call has changed one.
-   */
-  use<Result>(key: ByteString, meter: Meter, action: (callback: LuaFunction) => Result): Result {
-    if (this.#instance === undefined) {
-      const functions = register(this.#chunk, meter);
-      const isIntact = watchValues(Array.from(functions.values(), ({ callback }) => callback));
-      this.#instance = { functions, isIntact };
-    }
-    const instance = this.#instance;
-    this.#instance = undefined;
-    try {
-      return action(instance.functions.get(key)!.callback);
-    } finally {
-      if (instance.isIntact()) this.#instance = instance;
-    }
+  /** Calls the function with the user's variables. The remaining arguments begin with the keys. */
+  call(key: ByteString, args: ArgumentCursor, keyCount: number, context: Context): Reply {
+    const { name, flags } = this.functions.get(key)!;
+    const isReadOnly = flags.includes('no-writes');
+    const startBytes = context.allocatedBytes;
+    return keptStateOf(context.node).withVariables(context.rights, this, (variables) => {
+      const main = new LuaFunction(() => {
+        const { callbacks } = (variables.topLevel ??= this.#runTopLevel(context));
+        const lists = [args.take(keyCount), args.rest()].map(
+          (texts) => new LuaTable(texts.map((text) => variables.admit(text))),
+        );
+        return call(callbacks.get(key), lists, NATIVE_SITE);
+      });
+      const invocation = { context, isReadOnly, variables };
+      const reply = runLua(main, name, args.all, () => NO_GLOBALS, invocation);
+      variables.noteCall(context.allocatedBytes - startBytes);
+      return reply;
+    });
+  }
+
+  #runTopLevel(context: Context): TopLevel {
+    const startBytes = context.allocatedBytes;
+    const functions = register(this.#chunk, context);
+    const callbacks = new Map(Array.from(functions, ([key, { callback }]) => [key, callback]));
+    return { chunk: this.#chunk, callbacks, sizeBytes: context.allocatedBytes - startBytes };
   }
 }
 

@@ -20,7 +20,7 @@ export interface Declaration {
   readonly flags: readonly string[];
 }
 
-export interface Registration extends Declaration {
+interface Registration extends Declaration {
   readonly callback: LuaFunction;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The compiled scripts or libraries of one node, by SHA-1. Losing one is harmless, because the gateway
- * keeps the body of a script, and the state has the code of a library.
+ * The compiled scripts or libraries of one node, by SHA-1. A lost one is compiled again: the
+ * gateway keeps the body of a script, and the state has the code of a library.
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
@@ -15,15 +15,23 @@ interface Entry<Script> extends Evictable {
   readonly script: Script;
 }
 
-export function cachePerNode<Script extends Sized>(): (node: object) => CompiledScripts<Script> {
+export function cachePerNode<Script extends Sized>(
+  onEvicted?: (script: Script, node: object) => void,
+): (node: object) => CompiledScripts<Script> {
   const caches = new WeakMap<object, CompiledScripts<Script>>();
-  return (node) => caches.get(node) ?? caches.set(node, new CompiledScripts()).get(node)!;
+  const create = (node: object) => new CompiledScripts<Script>((each) => onEvicted?.(each, node));
+  return (node) => caches.get(node) ?? caches.set(node, create(node)).get(node)!;
 }
 
 class CompiledScripts<Script extends Sized> {
   /** In the order in which eviction examines them. */
   readonly #entries = new Map<ByteString, Entry<Script>>();
+  readonly #onEvicted: (script: Script) => void;
   #sizeBytes = 0;
+
+  constructor(onEvicted: (script: Script) => void) {
+    this.#onEvicted = onEvicted;
+  }
 
   get(sha1: ByteString): Script | undefined {
     const entry = this.#entries.get(sha1);
@@ -36,11 +44,10 @@ class CompiledScripts<Script extends Sized> {
     const entries = this.#entries;
     this.#sizeBytes += script.sizeBytes;
     const excessBytes = this.#sizeBytes - MAX_COMPILED_SCRIPT_BYTES;
-    this.#sizeBytes -= evictUnused(entries, MAX_COMPILED_SCRIPTS, excessBytes, sizeOf);
+    this.#sizeBytes -= evictUnused(entries, MAX_COMPILED_SCRIPTS, excessBytes, (evicted) => {
+      this.#onEvicted(evicted.script);
+      return evicted.script.sizeBytes;
+    });
     entries.set(sha1, { script, isUsed: false });
   }
-}
-
-function sizeOf({ script }: Entry<Sized>): number {
-  return script.sizeBytes;
 }

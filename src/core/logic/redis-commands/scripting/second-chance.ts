@@ -7,20 +7,21 @@ export interface Evictable {
 
 /**
  * Evicts from the front of the map until it has fewer than `maxCount` entries and `excessBytes` are
- * freed. An entry that was used moves to the back instead. Returns the number of bytes freed.
+ * freed. An entry that was used moves to the back instead. `release` gets each evicted entry and
+ * returns its size. The result is the number of bytes freed.
  */
 export function evictUnused<Entry extends Evictable>(
   entries: Map<string, Entry>,
   maxCount: number,
   excessBytes: number,
-  sizeOf: (entry: Entry) => number,
+  release: (entry: Entry) => number,
 ): number {
   let freedBytes = 0;
   for (const [key, entry] of entries) {
     if (entries.size < maxCount && freedBytes >= excessBytes) break;
     entries.delete(key);
     if (entry.isUsed) entries.set(key, entry);
-    else freedBytes += sizeOf(entry);
+    else freedBytes += release(entry);
     entry.isUsed = false;
   }
   return freedBytes;

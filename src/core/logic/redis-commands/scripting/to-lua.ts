@@ -4,18 +4,19 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import { LuaTable, toNumber, type Value } from '../../lua/index.js';
 import type { Context } from '../model/command.js';
 import type { Aggregate, Reply } from '../model/reply.js';
+import type { Variables } from './variables.js';
 
 /** `context.protocol` is the one that the script has chosen with `redis.setresp`. */
-export function valueOfReply(reply: Reply, context: Context): Value {
+export function valueOfReply(reply: Reply, context: Context, variables?: Variables): Value {
   if (typeof reply === 'string') {
     context.noteValue(reply.length);
     context.allocate(32 + reply.length);
-    return reply;
+    return variables?.admit(reply) ?? reply;
   }
   if (typeof reply !== 'object') return Number(reply);
   const isResp3 = context.protocol === 3;
   if (reply === null) return isResp3 ? undefined : false;
-  if (!('kind' in reply)) return valueOfItems('array', reply, context);
+  if (!('kind' in reply)) return valueOfItems('array', reply, context, variables);
   switch (reply.kind) {
     case 'status':
       return tagged('ok', reply.text);
@@ -40,18 +41,23 @@ export function valueOfReply(reply: Reply, context: Context): Value {
       return tagged('verbatim_string', fields);
     }
     case 'push':
-      return valueOfItems('array', reply.items, context);
+      return valueOfItems('array', reply.items, context, variables);
     case 'map':
     case 'set':
-      return valueOfItems(reply.kind, reply.items, context);
+      return valueOfItems(reply.kind, reply.items, context, variables);
     case 'lazy':
-      return valueOfItems(reply.aggregate, [...reply.items], context);
+      return valueOfItems(reply.aggregate, [...reply.items], context, variables);
   }
 }
 
-function valueOfItems(aggregate: Aggregate, items: readonly Reply[], context: Context): LuaTable {
+function valueOfItems(
+  aggregate: Aggregate,
+  items: readonly Reply[],
+  context: Context,
+  variables?: Variables,
+): LuaTable {
   context.charge(1 + 2 * items.length);
-  const values = items.map((item) => valueOfReply(item, context));
+  const values = items.map((item) => valueOfReply(item, context, variables));
   if (context.protocol === 2) return new LuaTable(values);
   // RESP3 has nils, and `#` of a list with nils depends on how the list has grown.
   const table = new LuaTable();

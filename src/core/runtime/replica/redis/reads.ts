@@ -133,6 +133,8 @@ export class Reads {
         postponed.push(waiting);
         continue;
       }
+      // The sweeper may hold the read back without running it.
+      runner.luaState.beginBatch();
       const outcome = sweeper.attempt(waiting, () =>
         runner.run(executor, waiting, stateMachine.appliedIdx),
       );
@@ -144,7 +146,9 @@ export class Reads {
         waiting.needsMemory = outcome.kind === 'executed';
         if (this.#wouldWait(waiting)) postponed.push(waiting);
         else this.#sendBusy(waiting);
-      }
+      } else continue;
+      // The read has no answer yet, so it must leave nothing in a function's variables (G63).
+      runner.luaState.rewind();
     }
     for (const waiting of postponed) this.#keep(waiting);
     sweeper.sweep();

@@ -15,12 +15,19 @@ const NOT_VERIFIED = 'LOADING omnikv is still verifying the password';
 export class UserIndex {
   readonly #stateMachine: Pick<StateMachine, 'access'>;
   readonly #passwords: ChosenPasswords;
+  readonly #onRevoked: (name: ByteString) => void;
   #indexed: AccessState['users'];
   #byName = new Map<ByteString, readonly StoredUser[]>();
   #names = new Map<number, ByteString>();
   #rights = new Map<number, Rights>();
 
-  constructor(stateMachine: Pick<StateMachine, 'access'>, passwords: ChosenPasswords) {
+  /** `onRevoked` is called before a new user of the same name is found. */
+  constructor(
+    stateMachine: Pick<StateMachine, 'access'>,
+    passwords: ChosenPasswords,
+    onRevoked: (name: ByteString) => void,
+  ) {
+    this.#onRevoked = onRevoked;
     this.#stateMachine = stateMachine;
     this.#passwords = passwords;
   }
@@ -63,6 +70,9 @@ export class UserIndex {
     const { users } = this.#stateMachine.access;
     if (users === this.#indexed) return;
     this.#indexed = users;
+    const serials = new Set(users?.map(({ serial }) => serial));
+    for (const [name, passwords] of this.#byName)
+      if (!passwords.some(({ serial }) => serials.has(serial))) this.#onRevoked(name);
     this.#byName = new Map();
     for (const user of users ?? []) {
       this.#byName.set(user.name, [...(this.#byName.get(user.name) ?? []), user]);

@@ -3,7 +3,6 @@
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { SETTINGS_DATABASE } from '../../../kv/model/format-constants.js';
 import { CODE_PREFIX, SHARED } from '../../../kv/redis/libraries.js';
-import { call, LuaFunction, LuaTable, NATIVE_SITE } from '../../../lua/index.js';
 import {
   librariesInPayload,
   libraryRecord,
@@ -19,7 +18,8 @@ import { asCString, CommandError, DiscardError } from '../../model/errors.js';
 import { Glob } from '../../model/glob.js';
 import { errorReply, mapOf, OK, type Reply } from '../../model/reply.js';
 import { checkWriter, isRestricted } from '../../model/rights.js';
-import { keyCountOf, runLua, WRITES_IN_READ } from '../../scripting/run.js';
+import { keptStateOf } from '../../scripting/kept-state.js';
+import { keyCountOf, WRITES_IN_READ } from '../../scripting/run.js';
 import { helpReply, subcommandSyntaxError } from '../streams/replies.js';
 
 export const FUNCTION_HELP = helpReply('FUNCTION', [
@@ -33,7 +33,6 @@ export const FUNCTION_HELP = helpReply('FUNCTION', [
   'RESTORE <payload> [FLUSH|APPEND|REPLACE]',
 ]);
 const QUOTED_BYTES = 1_024;
-const NO_GLOBALS = { KEYS: undefined, ARGV: undefined };
 
 const SUBCOMMANDS: Readonly<Record<string, Command['run']>> = {
   load,
@@ -85,11 +84,7 @@ function callCommand(name: string, access: 'script' | 'read'): Command {
     const keyCount = keyCountOf(args, 'ERR Bad number of keys provided');
     const isReadOnly = declared.flags.includes('no-writes');
     if (access === 'read' && !isReadOnly) throw new CommandError(WRITES_IN_READ);
-    const main = new LuaFunction(() => {
-      const lists = [new LuaTable(args.take(keyCount)), new LuaTable(args.rest())];
-      return library!.use(key, context, (callback) => call(callback, lists, NATIVE_SITE));
-    });
-    return runLua(main, declared.name, args.all, () => NO_GLOBALS, { context, isReadOnly });
+    return library!.call(key, args, keyCount, context);
   };
   return {
     name,
@@ -140,10 +135,11 @@ function flush(args: ArgumentCursor, context: Context): Reply {
   // Test suites flush between tests, also as a reader, so that is allowed while it changes nothing.
   if (new Catalog(context).codes().size > 0) writableCatalog(context).clear();
   if (context.rights.mayWrite && !isRestricted(context.rights)) dropOrphans(context);
+  keptStateOf(context.node).resetCjson(context.rights, 'functions');
   return OK;
 }
 
-/** Drops the libraries of users that no longer exist with the rights under which they loaded them. */
+/** Drops the libraries whose user does not exist, which an import or a revocation below level 9 leaves. */
 function dropOrphans(context: Context): void {
   let cursor = 0;
   do {
