@@ -244,6 +244,8 @@ describe('OmniPaxosConfig.withToml', () => {
       /^node\.toml:7: protocol\.batch_size is given twice; batch_size is already set in node\.toml:5/,
     ],
     ['a key twice in one place', `${FLAT}pid = 3`, /^node\.toml:5: not TOML: /],
+    ['a no-break space', 'pid = 1\npeers =\u00a0[]', /^node\.toml:2: not TOML: .*a no-break space/],
+    ['lines that end in CR', '# a\rpid = 1\r', /^node\.toml:1: not TOML: .*ends in CR/],
     ['no TOML', 'configuration_id = \npid = 1', /^node\.toml:1: not TOML: /],
     [
       'mixed layouts, a key',

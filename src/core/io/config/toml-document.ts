@@ -92,10 +92,17 @@ function parse(text: string, name: string): object {
     const first = String(message).split('\n')[0] ?? '';
     const reason = first.replace(/ at row \d+, col \d+, pos \d+:?$/, '');
     throw configError(
-      [{ place, message: `not TOML: ${reason}` }],
+      [{ place, message: `not TOML: ${reason}${describeInvisible(text, line)}` }],
       ['Each line is key = value, a [table], or a # comment; strings need quotes.'],
     );
   }
+}
+
+/** An editor shows a no-break space as a space, and a lone CR as a line break. */
+function describeInvisible(text: string, lineIdx: unknown): string {
+  const line = typeof lineIdx === 'number' ? (text.split('\n')[lineIdx] ?? '') : '';
+  if (line.includes('\r')) return '; lines must end in LF or CRLF, but this one ends in CR';
+  return line.includes('\u00a0') ? '; the line has a no-break space (U+00A0)' : '';
 }
 
 export interface ReadTomlOptions {
