@@ -9,14 +9,7 @@
 
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  appendFileSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -91,7 +84,7 @@ export class HostNetwork {
     return host;
   }
 
-  /** Adds a host with an empty directory. Every host resolves its name from now on. */
+  /** Adds a host with an empty directory. Every host resolves its name to it from now on. */
   async add(name: string): Promise<IsolatedHost> {
     if (!HOST_NAME.test(name) || this.#hosts.has(name)) throw new Error(`bad host name: ${name}`);
     const host = await this.#boot(name);
@@ -103,7 +96,14 @@ export class HostNetwork {
     ]);
     host.configure('ip', [`address add ${host.address}/24 dev eth0`, 'link set eth0 up']);
     host.configure('nft', [FIREWALL]);
-    appendFileSync(join(this.#root, 'hosts'), `${host.address} ${name}\n`);
+    // A destroyed host may have had the name. The file is mounted, so it must be written in place.
+    const file = join(this.#root, 'hosts');
+    const others = readFileSync(file, 'utf8')
+      .split(/^/m)
+      .filter((line) => !line.endsWith(` ${name}\n`));
+    const text = `${others.join('')}${host.address} ${name}\n`;
+    writeFileSync(file, text, { flag: 'r+' });
+    truncateSync(file, text.length);
     return host;
   }
 

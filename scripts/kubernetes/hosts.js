@@ -42,7 +42,7 @@ export async function install(host, tarball) {
   await on(host, lines.join('\n'), { input: tarball });
 }
 
-/** Starts the nodes on db1 to db3, and the application's gateway. Returns the URL that the guide prints. */
+/** Starts the nodes on db1 to db3, and the application's gateway. Returns the guide's URL. */
 export async function createCluster() {
   const founding = linesOfManual('deploy.md', 'db1$ omnikv init');
   await typeAs('db1', 'db1', founding);
@@ -53,9 +53,11 @@ export async function createCluster() {
     );
   }
   const forGateway = linesOfManual('deploy.md', 'omnikv-redis.service').join('\n');
-  const invitation = await invite('writer shop');
-  const printed = await on(APPLICATION, forGateway.replace('INVITATION', invitation));
-  return printed.split('\n').at(-1);
+  const invitation = await invite('writer app1');
+  await on(APPLICATION, forGateway.replace('INVITATION', invitation));
+  const forUser = linesOfManual('deploy.md', 'access password')[0].replace('db1$', AS_OWNER);
+  const { password } = JSON.parse(await on('db1', `${forUser} --json`));
+  return `redis://shop:${password}@127.0.0.1:6379`;
 }
 
 export async function startLoad(url) {

@@ -96,6 +96,7 @@ function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
     stopAsRoot: [{ kind: 'stopAsRoot', directory: value }],
     stopUnsupervised: [{ kind: 'stopUnsupervised' }],
     startNewNode: [{ kind: 'startNewNode' }],
+    rejoinClients: [{ kind: 'rejoinClients' }],
     keepBackup: [{ kind: 'keepBackup' }],
     startArchiver: [{ kind: 'startArchiver' }],
     upgrade: [{ kind: 'upgrade' }],

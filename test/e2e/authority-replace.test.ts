@@ -46,6 +46,7 @@ it('saves the new key first, and locks out no credential for --yes', async () =>
   const { status, stderr } = await replace('new', '--yes', '--timeout', '3s');
   expect(status).toBe(1);
   expect(stderr).toMatch(/would lock out these credentials:\s+ada$/m);
+  expect(stderr).toContain('verifies the gateway of node 1');
   expect(idIn(safe.path('new'))).not.toBe(idIn(safe.path('old')));
   expect(statSync(safe.path('new', 'ca.key')).mode & 0o777).toBe(0o600);
   expect(await phase()).toBe('both');
@@ -61,7 +62,7 @@ it('names what else would be locked out, and completes with the advised line', a
   await drill.invite('reader', 'bob');
   const asked = await replace('new');
   expect(asked.status).toBe(64);
-  expect(asked.stderr).toMatch(/1 unused invitation[^]*gateway of node 1/);
+  expect(asked.stderr).toMatch(/1 unused invitation[^]*locks out the Redis clients/);
   expect(await phase()).toBe('both');
 
   await paste(db1, advised(asked, '--yes'));

@@ -72,13 +72,14 @@ it("keeps every write in the archive through the loss of its writer's host, and 
   const db1 = await addHost();
   const [db2, db3] = [await addHost(db1.host), await addHost(db1.host)];
   const check = ['entries', PLACE, '--check', '--key-file', 'backup.key'];
-  await admin.ok(...check);
+  const saved = ['--keep-authority', db1.host.path('tls'), '--key-file', 'backup.key'];
+  await admin.ok('rescue', PLACE, ...saved, '--dry-run');
 
   const app = newHost();
   const { invitation } = await db1.host.json('invite', 'writer', 'app1');
   await app.ok('join', String(invitation), '--redis', String(redisPort));
-  const password = readFileSync(app.path('config/gateway.password'), 'utf8').trim();
-  const redis = new Redis(`redis://default:${password}@127.0.0.1:${redisPort!}`);
+  const password = await db1.host.ok(.../access password .*/.exec(PAGE)![0].split(' '));
+  const redis = new Redis(`redis://shop:${password}@127.0.0.1:${redisPort!}`);
   onTestFinished(() => redis.disconnect());
   const load = { isOver: false, count: 0 };
   const writing = (async () => {

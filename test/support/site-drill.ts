@@ -23,10 +23,19 @@ export interface Typed {
   readonly line: string;
 }
 
-/** The commands in the output of `why` or `rescue`, each with the host that its paragraph names. */
-export function commandsIn(text: string, here: Host): Typed[] {
+/**
+ * The commands in the output of `why` or `rescue`, each with the host that its paragraph names.
+ * `clients` has the host of each kind of client that exists.
+ */
+export function commandsIn(
+  text: string,
+  here: Host,
+  clients: Record<string, string> = {},
+): Typed[] {
   return text.split('\n\n').flatMap((paragraph) => {
-    const [, host] = /On (this host|db\d), as the node's user[^\n]*:\n/.exec(paragraph) ?? [];
+    const words = paragraph.replaceAll('\n', ' ');
+    const [, client = ''] = /On the host of ([a-z ]+), as its user/.exec(words) ?? [];
+    const [, host = clients[client]] = /On (this host|db\d), as the node's user/.exec(words) ?? [];
     if (host === undefined) return [];
     const lines = paragraph.match(/(?<=^ {2}).*/gm)!;
     return lines.map((line) => ({ host: host === 'this host' ? here.name : host, line }));

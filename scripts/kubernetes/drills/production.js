@@ -59,10 +59,7 @@ async function replaceHost(survivor, tarball) {
   const { invitation } = JSON.parse(await on(survivor, `${AS_OWNER} ${command} --json`));
   const lines = linesOfManual('emergency.md', 'invite node --replace');
   await typeAs(SPARE, SPARE, lines, (line) => line.replace('INVITATION', invitation));
-  for (const step of ['rotate', 'switch --yes', 'finish --yes'])
-    await until(`authority ${step}`, () =>
-      on(survivor, `${AS_OWNER} omnikv authority ${step} --json`),
-    );
+  await on(survivor, `${AS_OWNER} omnikv authority replace --save new-tls --yes --timeout 3m`);
 }
 
 function restore(keyFile) {
@@ -86,9 +83,11 @@ export async function* production() {
   for (const host of NODE_HOSTS) await prepareHost(host, tarball);
   const url = await createCluster();
   for (const host of NODE_HOSTS) await untilWell(host);
-  await asAdmin('--check --key-file');
+  const saved = await on('db1', 'sudo tar -C /var/lib/omnikv -c tls | base64');
+  await on(APPLICATION, 'base64 -d | tar -C ~/saved -x', { input: saved });
+  await asAdmin('--dry-run');
   const jobs = await startLoad(url);
-  yield 'the guide leads to three nodes, a Redis URL and an archive that the saved key reads';
+  yield 'the guide leads to three nodes, a Redis URL and a rehearsal with the saved files';
 
   const lost = await findWriter();
   const survivors = NODE_HOSTS.filter((host) => host !== lost);

@@ -55,7 +55,8 @@ function placeOf({ place }: Line, { supervisor }: Audience): string {
   return supervisor === 'container' ? 'on the host of this container' : 'on this host';
 }
 
-function userOf({ needsSudo, place }: Line, { supervisor }: Audience): string {
+function userOf({ needsSudo, isForClient, place }: Line, { supervisor }: Audience): string {
+  if (isForClient === true) return 'as its user and in its directory';
   if (needsSudo === true) return 'as a user who may use sudo';
   if (supervisor === 'kubernetes') return 'as a user who may manage them with kubectl';
   if (supervisor === 'container') return 'as a user who may use docker';

@@ -1,7 +1,6 @@
 /** Describes the certificate authority and its rotation. */
 
 import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { AuthorityOverview, StepReport } from '../../core/management/admin/index.js';
 import { keyHolderProblem } from '../../core/management/admin/findings/readings/authority.js';
 import { counted } from '../terminal/counted.js';
@@ -41,17 +40,16 @@ export function nextRotationStep(overview: AuthorityOverview): Advice | undefine
     : advice`next: ${omnikv`authority switch`}`;
 }
 
-/** What a switch would lock out. `gateways` are the nodes whose Redis clients verify the authority. */
+/** What a switch would lock out. */
 export function describeLockouts(
   { clientsBehind, unusedInvitationCount }: AuthorityOverview,
-  gateways: readonly number[],
+  hasVerifiedGateway: boolean,
 ): string[] {
   return [
     clientsBehind.length > 0 && `the switch locks out ${clientsBehind.join(', ')}`,
     unusedInvitationCount > 0 &&
       `the switch withdraws ${counted(unusedInvitationCount, 'unused invitation')}`,
-    gateways.length > 0 &&
-      `the switch locks out each Redis client that verifies the gateway of ${nodeList(gateways)}, unless it has the node's tls/ca.pem, which now holds both authorities`,
+    hasVerifiedGateway && 'the switch locks out the Redis clients that lack the new tls/ca.pem',
   ].filter((fact) => typeof fact === 'string');
 }
 

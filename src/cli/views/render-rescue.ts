@@ -1,14 +1,22 @@
 /** What `rescue` says before and after the change. */
 
 import { advice, omnikv, START_NEW_NODE, startNodes } from '../../core/base/advice/index.js';
+import { ARCHIVE_WARNING_MS } from '../../core/base/limits.js';
 import { formatDuration } from '../../core/base/text.js';
 import { nodesWithHosts } from '../../core/management/admin/index.js';
 import { formatTime } from '../../core/tools/archive/index.js';
 import type { RestoreReport } from '../../core/tools/backup/index.js';
-import type { Proposal, RescueRecord, Restored } from '../../core/tools/rescue/index.js';
+import type {
+  Proposal,
+  Rehearsal,
+  RescueRecord,
+  Restored,
+  Sources,
+} from '../../core/tools/rescue/index.js';
+import { counted } from '../terminal/counted.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { joinAgain } from './lost-hosts.js';
-import { printSteps, renderSteps } from './recovery-steps.js';
+import { printSteps, renderSteps, type RecoveryStep } from './recovery-steps.js';
 import { describeAbandonment } from './render-abandonment.js';
 import { noteAgeing } from './render-ageing.js';
 import { notePredecessors } from './render-predecessors.js';
@@ -23,8 +31,8 @@ export function describeProposal(
     const survivors = nodesWithHosts(proposal.abandonment.survivors, hosts);
     return { facts: [facts, warning], question: `Go on with ${survivors} as the same cluster?` };
   }
-  const { loss, sources, nodeCount } = proposal;
-  const { ends, path, copied, skipped, hasArchive } = sources;
+  const { loss, sources, nodeCount, isAuthorityNew } = proposal;
+  const { copied, skipped, hasArchive } = sources;
   const name = (pids: readonly number[]): string => nodesWithHosts(pids, hosts);
   const isOneMachine = loss !== undefined && loss.silentMs === undefined && nodeCount > 1;
   const silence = loss?.silentMs === undefined ? '' : ` for ${formatDuration(loss.silentMs)}`;
@@ -40,19 +48,7 @@ export function describeProposal(
     loss &&
       loss.accepting.length > 0 &&
       `Connections to ${name(loss.accepting)} are accepted but not answered, which may mean a frozen or overloaded node, or a proxy. If enough nodes recover, nothing is lost.`,
-    ...ends.map(({ path: source, endIdx, timeMs }) => {
-      const time = timeMs === undefined ? '' : `, at ${formatTime(timeMs)}`;
-      return `${source} ends at index ${endIdx}${time}${source === path ? ', and is used' : ''}.`;
-    }),
-    ends.length === 0 && `The backup ${path} is used.`,
-    ...copied.map(
-      (archive) =>
-        `A named archive stands in for ${archive}. No report of the archiver reaches beyond it, but a copy must have been made after the loss.`,
-    ),
-    ...skipped.map(
-      ({ name: source, problem, isPartial }) =>
-        `The rescue leaves out ${isPartial ? 'the end of ' : ''}${source}: ${problem}.`,
-    ),
+    ...describeSources(sources),
     loss && !hasArchive && skipped.length === 0 && 'No archive of this cluster is known.',
     loss?.isAnyRunning === false &&
       !isOneMachine &&
@@ -63,16 +59,35 @@ export function describeProposal(
     loss &&
       !isOneMachine &&
       loss.survivors.length > 1 &&
-      'The other survivors retire, and must be added again.',
+      `The other survivors ${isAuthorityNew ? 'must be stopped and' : 'retire, and must be'} added again.`,
     isOneMachine &&
       hasArchive &&
       'The archive continues below the same location. Restart its archiver afterwards, unless --backup keeps that running.',
-    'Users, passwords and certificates stay valid, also those that were revoked later. Never do this after an intrusion.',
+    `${isAuthorityNew ? 'Users and passwords' : 'Users, passwords and certificates'} stay valid, also those that were revoked later. Never do this after an intrusion.`,
+    isAuthorityNew && 'The authority is new, so every client with a certificate must join again.',
     !isOneMachine &&
       'If the missing hosts are only cut off, they may still serve: make sure that they are off, and that nobody runs this there.',
   ].filter((fact) => typeof fact === 'string');
   const layout = nodeCount > 1 ? `of ${nodeCount} nodes in this directory` : 'on this host alone';
   return { facts, question: `Go on as a new cluster ${layout}?` };
+}
+
+function describeSources({ ends, path, copied, skipped }: Sources): readonly string[] {
+  return [
+    ...ends.map(({ path: source, endIdx, timeMs }) => {
+      const time = timeMs === undefined ? '' : `, at ${formatTime(timeMs)}`;
+      return `${source} ends at index ${endIdx}${time}${source === path ? ', and is used' : ''}.`;
+    }),
+    ...(ends.length === 0 ? [`The backup ${path} is used.`] : []),
+    ...copied.map(
+      (archive) =>
+        `A named archive stands in for ${archive}. No report of the archiver reaches beyond it, but a copy must have been made after the loss.`,
+    ),
+    ...skipped.map(
+      ({ name: source, problem, isPartial }) =>
+        `The rescue leaves out ${isPartial ? 'the end of ' : ''}${source}: ${problem}.`,
+    ),
+  ];
 }
 
 /** Prints the notes, and returns the fields of the command's JSON result. */
@@ -83,6 +98,7 @@ export function renderRestored(output: Output, directory: string, outcome: Resto
   for (const warning of record.warnings) output.warn(warning);
   if (report === undefined) noteEarlierRun(output, record);
   else noteChanges(output, report);
+  if (record.invitations !== undefined) noteNewAuthority(output);
   if (movedTo !== undefined) output.note(`the old data is in ${movedTo}`);
   if (restart === 'withContainer') output.note('the container now restarts with the new node');
   if (restart === 'byOperator' && nodeCount > 1)
@@ -107,22 +123,88 @@ function noteChanges(output: Output, report: RestoreReport): void {
   if (authorityMatch !== undefined) notePredecessors(output, report);
   if (authorityMatch === 'other' || authorityMatch === 'unknown') {
     const doubt = authorityMatch === 'other' ? 'is not' : 'may not be';
-    output.warn(`the kept authority ${doubt} the one that the old cluster used last`);
-  }
-  if (state.oldAccess.grants.length > 0) {
+    output.warn(
+      advice`the kept authority ${doubt} the one that the old cluster used last; invite each client again that cannot follow, after ${omnikv`access revoke NAME`}`,
+    );
+  } else if (authorityMatch === 'same' && state.oldAccess.grants.length > 0) {
     output.note(
       advice`gateways and archivers follow by themselves, and other clients with certificates must renew them; to see which have: ${omnikv`status`}`,
     );
   }
 }
 
-/** Prints the commands that give the cluster its spare nodes back, and returns them for the JSON. */
-export function renderRebuilding(output: Output, others: RescueRecord['others'], areGone = false) {
-  const text = 'Keep the lost hosts off until they are added again, each as a new node.';
+function noteNewAuthority(output: Output): void {
+  output.warn('the old nodes cannot verify the new authority, so they will not stop by themselves');
+  output.note(
+    "save the new tls/ in place of the old copy, and give tls/ca.pem to each Redis client that verifies a node's gateway",
+  );
+}
+
+/**
+ * Prints the commands that give the cluster its clients and its spare nodes back, and returns them for
+ * the JSON.
+ */
+export function renderRebuilding(
+  output: Output,
+  { others, invitations = [] }: Pick<RescueRecord, 'others' | 'invitations'>,
+  areGone = false,
+) {
+  const names = invitations.map(([, name]) => name).join(', ');
+  const clients: RecoveryStep[] = [
+    {
+      text: `These clients must join again: ${names}. Invite them once the node runs.`,
+      actions: invitations.map((words) => omnikv`invite ${words}`),
+    },
+    {
+      text: 'Each client redeems its own invitation. Restart the programs that use its client.pem afterwards.',
+      actions: [{ kind: 'rejoinClients' }],
+    },
+  ];
+  const hosts: RecoveryStep = {
+    text: 'Keep the lost hosts off until they are added again, each as a new node.',
+    actions: [joinAgain(others, areGone)],
+  };
   const steps = renderSteps(
-    others.length === 0 ? [] : [{ text, actions: [joinAgain(others, areGone)] }],
+    [...(invitations.length > 0 ? clients : []), ...(others.length > 0 ? [hosts] : [])],
     output.audience,
   );
   printSteps(output, steps);
   return steps;
+}
+
+const AUTHORITIES: Readonly<Record<Rehearsal['authority'], string>> = {
+  current: "the saved tls/ is the cluster's",
+  retiring: "the saved tls/ is the cluster's, but only until the open rotation finishes",
+  retired: 'the saved tls/ is from before a rotation',
+  other: "the saved tls/ is not known to be the cluster's",
+  new: 'the authority would be new, so every client with a certificate would have to join again',
+};
+
+/** `advertised` is the address that the rescue would use, if it was given. Returns the JSON's fields. */
+export function renderRehearsal(
+  output: Output,
+  rehearsal: Rehearsal,
+  advertised: string | undefined,
+): JsonObject {
+  const { sources, keyCount, lagMs, durationMs, addresses, authority } = rehearsal;
+  const keys = counted(keyCount, 'key');
+  output.line(`restored and verified ${keys} of ${sources.path} in ${formatDuration(durationMs)}`);
+  if (lagMs !== undefined) output.line(`its data ends ${formatDuration(lagMs)} before it was read`);
+  output.line(AUTHORITIES[authority]);
+  for (const warning of rehearsal.warnings) output.warn(warning);
+  for (const { name, problem } of sources.skipped) output.warn(`${name} is left out: ${problem}`);
+  // The archive of an idle cluster advances only once in that time.
+  if (sources.hasArchive && (lagMs ?? 0) > 2 * ARCHIVE_WARNING_MS)
+    output.warn('a rescue would lose all later writes; if the cluster runs, check its archiver');
+  if (advertised !== undefined && addresses.length > 0 && !addresses.includes(advertised))
+    output.warn(`clients would not look for ${advertised}, but only for ${addresses.join(', ')}`);
+  return {
+    outcome: 'rehearsed',
+    source: sources.path,
+    skipped: sources.skipped.map(({ name }) => name),
+    keyCount,
+    lagMs: lagMs ?? null,
+    durationMs: Math.round(durationMs),
+    authority,
+  };
 }

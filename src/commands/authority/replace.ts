@@ -27,16 +27,27 @@ import {
 import { workingDirectory } from '../../core/io/platform/surroundings.js';
 import type { PublicAuthority } from '../../core/logic/kv/model/authority.js';
 import { isIssuedByCluster } from '../../core/logic/wire/node-status.js';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import {
   collectStatus,
   readAuthorityOverview,
   readRetiring,
   replaceAuthority,
   type AuthorityOverview,
+  type StepReport,
 } from '../../core/management/admin/index.js';
 import type { LocalCluster } from '../../core/management/cluster/index.js';
 import { writeOutput } from '../../core/tools/files/index.js';
 import { chunksOf } from '../../core/tools/object-store/store.js';
+import type { Client } from '../../core/runtime/client/index.js';
+
+interface Choices {
+  /** Undefined for standard output. */
+  readonly directory: string | undefined;
+  readonly yes: boolean;
+  readonly force: boolean;
+  readonly timeout: number;
+}
 
 export default class AuthorityReplace extends StoreCommand {
   static override summary = 'Rotate the authority in one command, and save the new tls/.';
@@ -71,28 +82,7 @@ export default class AuthorityReplace extends StoreCommand {
     try {
       const first = await readAuthorityOverview(client);
       if (directory !== undefined) requireFree(directory, first, cluster);
-      const report = await replaceAuthority(client, {
-        timeoutMs: flags.timeout,
-        isForced: flags.force,
-        // A progress line would overwrite the questions.
-        onStep: (step) => output.note(step),
-        save: (next) => this.#save(cluster, next, directory),
-        confirmSwitch: async (overview, hasBegun) => {
-          const gateways = await verifiedGateways(cluster);
-          const facts = describeLockouts(overview, gateways);
-          for (const fact of facts) output.note(fact);
-          if (flags.yes && hasBegun && gateways.length > 0 && !flags.force) throw lacksTrust();
-          if (flags.yes || (facts.length === 0 && canAsk(output))) return;
-          await this.#confirm('Switch to the new authority?', 'nothing was switched');
-        },
-        confirmFinish: async (overview) => {
-          if (overview.isInherited) noteRetiringAfterSwitch(output, await readRetiring(client));
-          for (const fact of describeFinish(overview)) output.note(fact);
-          if (flags.yes) return;
-          const question = 'Check your applications. Retire the old authority for good?';
-          await this.#confirm(question, 'the old authority is not retired', true);
-        },
-      });
+      const report = await this.#replace(client, cluster, { ...flags, directory });
       const line = 'the authority is replaced: no node trusts the old one or has its key';
       if (directory === undefined) output.note(line);
       else output.line(line);
@@ -103,6 +93,40 @@ export default class AuthorityReplace extends StoreCommand {
     } finally {
       client.close();
     }
+  }
+
+  #replace(client: Client, cluster: LocalCluster, flags: Choices): Promise<StepReport> {
+    const { output } = this;
+    let gateways: readonly number[] = [];
+    return replaceAuthority(client, {
+      timeoutMs: flags.timeout,
+      isForced: flags.force,
+      // A progress line would overwrite the questions.
+      onStep: (step) => output.note(step),
+      save: async (next) => {
+        await this.#save(cluster, next, flags.directory);
+        // A command that stops for a credential must have named the Redis clients too.
+        gateways = await verifiedGateways(cluster);
+        if (gateways.length === 0) return;
+        output.note(
+          `give a node's tls/ca.pem, which now holds both authorities, to each Redis client that verifies the gateway of ${nodeList(gateways)}`,
+        );
+      },
+      confirmSwitch: async (overview, hasBegun) => {
+        const facts = describeLockouts(overview, gateways.length > 0);
+        for (const fact of facts) output.note(fact);
+        if (flags.yes && hasBegun && gateways.length > 0 && !flags.force) throw lacksTrust();
+        if (flags.yes || (facts.length === 0 && canAsk(output))) return;
+        await this.#confirm('Switch to the new authority?', 'nothing was switched');
+      },
+      confirmFinish: async (overview) => {
+        if (overview.isInherited) noteRetiringAfterSwitch(output, await readRetiring(client));
+        for (const fact of describeFinish(overview)) output.note(fact);
+        if (flags.yes) return;
+        const question = 'Check your applications. Retire the old authority for good?';
+        await this.#confirm(question, 'the old authority is not retired', true);
+      },
+    });
   }
 
   /** Returns undefined for standard output. */

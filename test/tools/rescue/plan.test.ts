@@ -73,6 +73,9 @@ it('the question tells a refused connection from one that a frozen node has acce
   const nodes = survey.nodes.map((node, at) => ({ ...node, connection: connections[at] }));
   const loss = planRescue({ ...survey, nodes }, SILENCE_MS) as Loss;
   const sources = { ends: [], path: 'backup', hasArchive: false, copied: [], skipped: [] };
-  const { facts } = describeProposal({ kind: 'restore', loss, sources, nodeCount: 1 }, new Map());
+  const { facts } = describeProposal(
+    { kind: 'restore', loss, sources, nodeCount: 1, isAuthorityNew: false },
+    new Map(),
+  );
   expect(facts.join()).toMatch(/node 2 are refused.*node 3 are accepted but not answered/);
 });

@@ -75,6 +75,7 @@ export const PLAIN_ACTIONS = [
   'useLocalDisk',
   'stopUnsupervised',
   'rejoin',
+  'rejoinClients',
 ] as const;
 
 export interface PlainAction {

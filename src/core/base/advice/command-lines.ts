@@ -15,6 +15,8 @@ export interface Line {
   readonly isProse?: boolean;
   /** The command with which a line of prose ends. */
   readonly command?: string;
+  /** Set if the line runs as a client's user and in its directory. */
+  readonly isForClient?: boolean;
   /** Set if the line uses sudo, which a node's own account may not. */
   readonly needsSudo?: boolean;
 }

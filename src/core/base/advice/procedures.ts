@@ -86,6 +86,24 @@ export function joinAgain(
   ];
 }
 
+/** Lets clients that have a directory redeem new invitations. A gateway keeps its port and password. */
+export function rejoinClients({ supervisor }: Audience): readonly Line[] {
+  const join = 'omnikv join INVITATION --force';
+  const [place, isForClient] = ['on the host of a gateway', true];
+  const other = { text: join, place: 'on the host of any other client', isForClient };
+  if (supervisor === 'kubernetes') {
+    const text =
+      "replace client.pem in each client's Secret, as in docs/operate/kubernetes.md, and restart its pods";
+    return [prose(text)];
+  }
+  if (supervisor !== 'systemd') return [{ text: `${join} --redis`, place, isForClient }, other];
+  const forUnit = [
+    `sudo -u omnikv ${join} --redis --no-start --dir /var/lib/omnikv-redis`,
+    'sudo systemctl restart omnikv-redis',
+  ];
+  return [...forUnit.map((text) => ({ text, place, needsSudo: true })), other];
+}
+
 /**
  * The node does not know how long the archive keeps its past, and a default could delete some of it.
  * Nor does it know whether the archiver's host still exists, so the first line does not need that host.

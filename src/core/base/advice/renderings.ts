@@ -45,6 +45,7 @@ import {
   copyArchive,
   joinAgain,
   joinHost,
+  rejoinClients,
   rescueOn,
   startArchiver,
   undo,
@@ -200,6 +201,7 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
     program: () =>
       prose('start a node with a new id and an empty directory, and add it with reconfigure()'),
   },
+  rejoinClients: everyone((_: Action, audience) => rejoinClients(audience)),
   ignoreSuccessor: {
     ...everyone(({ clusterId }: IgnoreSuccessorAction) =>
       prose(

@@ -11,7 +11,7 @@ import { command, onAnotherHost, prose, withoutFlag, type Line } from './command
 const CAN_LOSE_DATA: readonly string[] = [
   ...['skip-unreadable', 'skip-unsupported', 'take-over', 'force', 'replace', 'discard'],
   ...['allow-changes', 'at', 'before', 'clock', 'history', 'cluster'],
-  ...['no-keep-jobs', 'skip-archive'],
+  ...['no-keep-jobs', 'skip-archive', 'new-authority'],
 ];
 
 /** Several commands share some advice, and not all of them have the flag that it proposes. */

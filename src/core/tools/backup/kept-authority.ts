@@ -1,8 +1,9 @@
 /**
- * Checks the authority that `restore --keep-authority` is given. A stale copy of `tls/` would
+ * Checks the authority that a restore or a rescue is to keep. A stale copy of `tls/` would
  * otherwise give a retired key its power back, without a word (N45).
  */
 
+import type { Advice } from '../../base/advice/index.js';
 import { OmnikvError } from '../../base/errors.js';
 import { describeAuthority, firstNameOf, type Authority } from '../../io/certificates/index.js';
 import type { Grant } from '../../logic/kv/model/access.js';
@@ -19,6 +20,8 @@ export interface KeptAuthorityOptions {
   readonly source: Pick<StateSource, 'parts'>;
   /** The certificate authority of the new cluster. Default: a new one. */
   readonly authority?: Authority | undefined;
+  /** How the caller's user gets a new authority, if not as in `restore`. */
+  readonly withoutAuthority?: Advice | undefined;
   /** From the latest state of the source's cluster, if that is later than the source. */
   readonly latestAuthority?: AuthorityState | undefined;
   /**
@@ -48,11 +51,11 @@ export function checkKeptAuthority(options: KeptAuthorityOptions): KeptAuthority
   }
   const { id, name } = describeAuthority(options.authority.certificate);
   if (all.has(id)) {
-    const message = `--keep-authority names the authority "${name}", which a rotation has retired; former hosts may have its key`;
+    const message = `the saved tls/ has the authority "${name}", which a rotation has retired; former hosts may have its key`;
     throw new OmnikvError('OMNIKV_NO_CREDENTIALS', message, {
       suggestions: [
-        'Name a copy of tls/ that was made after the last rotation had finished.',
-        'Omit --keep-authority to get a new authority.',
+        'Use the copy of tls/ from the last rotation, with which the clients keep working.',
+        options.withoutAuthority ?? 'Omit --keep-authority to get a new authority.',
       ],
     });
   }

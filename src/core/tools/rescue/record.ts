@@ -37,6 +37,8 @@ const RECORD = z.object({
   movedTo: z.optional(z.string()),
   /** The old cluster's members on other hosts. */
   others: z.readonly(z.array(z.object({ address: z.string(), zone: z.optional(z.string()) }))),
+  /** Set if the authority is new. Each item has the arguments that invite one dropped client again. */
+  invitations: z.optional(z.readonly(z.array(TEXTS))),
   /** False if a supervisor or the operator starts the nodes. */
   isStartedByCommand: z.boolean(),
 });

@@ -34,6 +34,14 @@ export interface Situation {
 
 export const TAKE_OVER = advice`If that host is lost too, keep it off, and run: ${again({ 'take-over': true })}`;
 
+export function withNewAuthority(command: Advice): Advice {
+  return advice`Without the current tls/, every client with a certificate must join again, but the data and the Redis users stay. For that, give the same input to: ${command}`;
+}
+
+export const WITH_NEW_AUTHORITY = withNewAuthority(
+  again({ 'keep-authority': false, 'new-authority': true }),
+);
+
 export function notRescued(reason: string, ...suggestions: readonly Advice[]): OmnikvError {
   return new OmnikvError('OMNIKV_NOT_RESCUED', `nothing was changed: ${reason}`, { suggestions });
 }
@@ -130,7 +138,8 @@ function rescueSuccessor(
   const place = {
     listen: formatEndpoint(network.listen),
     advertise: formatEndpoint(network.advertise),
-    'keep-authority': options.authority ? undefined : dirname(layout.authorityFile),
+    'keep-authority':
+      options.authority || options.isAuthorityNew ? undefined : dirname(layout.authorityFile),
     dir,
   };
   return [

@@ -10,15 +10,17 @@ import type { NetworkConfig } from '../../io/config/network-config.js';
 import type { NodeConfig } from '../../io/config/node-config.js';
 import { placementOf } from '../../io/config/placement.js';
 import { renderNodeFile } from '../../io/config/templates.js';
+import { enrolmentOffer } from '../../io/founding/index.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
 import { epochMs } from '../../io/platform/node/real-time.js';
 import { writeFileAtomically } from '../../management/cluster/directory/cluster-files.js';
+import { prefixesOf, type Grant } from '../../logic/kv/model/access.js';
 import type { RescueHold } from '../../management/cluster/index.js';
 import { restoreCluster } from '../backup/restore-cluster.js';
 import { grantsOf, usersOf, type StateSource } from '../backup/state-source.js';
 import type { Restart, Restored, Sources } from './options.js';
 import { writeRecord, type RescueRecord } from './record.js';
-import { notRescued } from './refusals.js';
+import { notRescued, WITH_NEW_AUTHORITY } from './refusals.js';
 
 export interface Replacement {
   readonly layout: ClusterLayout;
@@ -30,7 +32,7 @@ export interface Replacement {
     readonly network: NetworkConfig | undefined;
   }[];
   /** Undefined for a cluster that has never had a port. */
-  readonly authority: Authority | undefined;
+  readonly authority: Authority | 'new' | undefined;
   readonly others: RescueRecord['others'];
   readonly restart: Restart;
   readonly signal: AbortSignal | undefined;
@@ -49,15 +51,18 @@ export async function replaceNodes(
   { source, sources, warnings }: Loaded,
   { layout, oldClusterId, nodes, authority, others, restart, signal, check }: Replacement,
 ): Promise<Restored> {
+  const isAuthorityNew = authority === 'new';
   const report = await restoreCluster({
     users: usersOf(source),
-    grants: grantsOf(source),
+    // No client could renew its certificate, and a kept credential would only block its name.
+    grants: isAuthorityNew ? undefined : grantsOf(source),
     source,
     directory: hold.staged.directory,
     nodeCount: nodes.length,
     mode: 'new',
     network: nodes[0]!.network,
-    authority,
+    authority: isAuthorityNew ? undefined : authority,
+    withoutAuthority: WITH_NEW_AUTHORITY,
     replacesSource: true,
     signal,
   });
@@ -78,6 +83,7 @@ export async function replaceNodes(
     skipped: sources.skipped.map(({ name }) => name),
     warnings,
     others,
+    invitations: isAuthorityNew ? invitationsFor(grantsOf(source)) : undefined,
     isStartedByCommand: restart === 'byCommand',
   };
   await check();
@@ -87,6 +93,16 @@ export async function replaceNodes(
     writeRecord(hold.staged, { ...record, movedTo: oldClusterId && aside });
   });
   return { kind: 'restored', record: { ...record, movedTo }, report, restart };
+}
+
+/** A client with the nodes' token enrols again by itself. */
+function invitationsFor(grants: readonly Grant[]): readonly (readonly string[])[] {
+  return grants
+    .filter(({ name }) => enrolmentOffer(name) === undefined)
+    .map((grant) => {
+      const prefixes = prefixesOf(grant).filter((prefix) => prefix !== '');
+      return [grant.role, grant.name, ...prefixes.map((prefix) => `--prefix=${prefix}`)];
+    });
 }
 
 function clusterIdIn({ clusterFile: path }: ClusterLayout): string | undefined {

@@ -1,6 +1,6 @@
 /** `omnikv rescue` in a directory without a node, from a backup, an archive or copies of nodes. */
 
-import { advice, again, omnikv } from '../../base/advice/index.js';
+import { again } from '../../base/advice/index.js';
 import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
@@ -8,19 +8,28 @@ import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js
 import { probeAddress } from '../../io/transport/port/probe.js';
 import { requireSwappable, RescueHold } from '../../management/cluster/index.js';
 import { stopIfAborted } from '../backup/ended.js';
+import { checkKeptAuthority } from '../backup/kept-authority.js';
 import type { StateSource } from '../backup/state-source.js';
 import { ArchiverReports } from './archiver-reports.js';
 import { restartOfEmpty } from './local-node.js';
 import { PROBE_TIMEOUT_MS } from './member-watch.js';
 import { namedSources, type RescueOptions, type Restored } from './options.js';
 import { planRescue } from './plan.js';
-import { nothingReadable, notRescued, refusalOf, rescueOn, type Situation } from './refusals.js';
+import {
+  nothingReadable,
+  notRescued,
+  refusalOf,
+  rescueOn,
+  WITH_NEW_AUTHORITY,
+  withNewAuthority,
+  type Situation,
+} from './refusals.js';
 import { replaceNodes } from './replace-nodes.js';
 import { RescueSources } from './sources.js';
 
 const POLL_MS = 1_000;
 /** Without a node, nothing is known about the members until a source has been read. */
-const NO_MEMBERS = {
+export const NO_MEMBERS = {
   membership: { members: [], readQuorumSize: 1, writeQuorumSize: 1 },
   hasLeader: false,
   nodes: [],
@@ -37,44 +46,25 @@ export async function rescueEmpty(
   layout: ClusterLayout,
   options: EmptyRescueOptions,
 ): Promise<Restored> {
-  const { archive, from, network, authority, operator, signal } = options;
-  if ((archive === undefined && from.length === 0) || !network || !authority)
-    throw incomplete(layout, options);
+  const { network, isAuthorityNew, operator, signal } = options;
+  requireInputs(layout, options, { needsAddress: true });
   requireSwappable(layout.directory, {
     nodeCount: 1,
     hasAuthority: true,
     sources: namedSources(options),
   });
-  const reports = new ArchiverReports(nowMs);
-  const found = await RescueSources.open({ ...options, reports, ignored: [], areNeeded: true });
-  const situation = (): Situation => ({
-    options,
-    layout,
-    hosts: new Map(),
-    unreadable: found.unreadable,
-  });
-  const requireReadable = (): void => {
-    if (found.unreadable.length > 0 && !options.skipsUnreadable)
-      throw refusalOf({ kind: 'lacksSource' }, situation());
-  };
-  await found.poll();
-  await found.choose([]);
-  requireReadable();
-  // The archiver may store its last entries during the silence, so the state is loaded after it.
-  await awaitQuiet(found, situation());
-  const choice = await found.choose([]);
-  if (choice === undefined) throw nothingReadable();
-  operator.onStep(`reading ${choice.path}`);
-  const { source, warnings } = await choice.load();
+  const { found, source, sources, warnings } = await loadNewest(layout, options, awaitQuiet);
   try {
-    requireReadable();
+    // The operator learns of a retired authority before the question.
+    checkKeptAuthority({ ...options, source, withoutAuthority: WITH_NEW_AUTHORITY });
     const addresses = addressesIn(source);
-    const check = (): Promise<void> => requireSilence(found, addresses, situation());
+    const check = () => requireSilence(found, addresses, situationOf(found, layout, options));
     await check();
-    const sources = found.describe(choice);
-    await operator.confirm({ kind: 'restore', loss: undefined, sources, nodeCount: 1 });
-    const own = formatEndpoint(network.advertise);
+    const proposal = { loss: undefined, sources, nodeCount: 1, isAuthorityNew };
+    await operator.confirm({ kind: 'restore', ...proposal });
+    const own = formatEndpoint(network!.advertise);
     const others = addresses.flatMap((address) => (address === own ? [] : { address }));
+    const authority = options.authority ?? ('new' as const);
     const place = { layout, oldClusterId: undefined, nodes: [{ network }], authority, others };
     const target = { ...place, restart: restartOfEmpty(layout), signal, check };
     const hold = await RescueHold.take(layout.directory);
@@ -86,8 +76,49 @@ export async function rescueEmpty(
   }
 }
 
+/**
+ * Opens and checks the sources, and loads the newest. A rehearsal shares this, so that it fails wherever
+ * the rescue would. `settle` throws if the archives forbid a rescue. The caller closes the source.
+ */
+export async function loadNewest(
+  layout: ClusterLayout,
+  options: EmptyRescueOptions,
+  settle: (sources: RescueSources, situation: Situation) => Promise<void>,
+) {
+  const reports = new ArchiverReports(nowMs);
+  const found = await RescueSources.open({ ...options, reports, ignored: [], areNeeded: true });
+  const requireReadable = (): void => {
+    if (found.unreadable.length > 0 && !options.skipsUnreadable)
+      throw refusalOf({ kind: 'lacksSource' }, situationOf(found, layout, options));
+  };
+  await found.poll();
+  await found.choose([]);
+  requireReadable();
+  // The archiver may store its last entries during the silence, so the state is loaded after it.
+  await settle(found, situationOf(found, layout, options));
+  const choice = await found.choose([]);
+  if (choice === undefined) throw nothingReadable();
+  options.operator.onStep(`reading ${choice.path}`);
+  const { source, warnings } = await choice.load();
+  try {
+    requireReadable();
+  } catch (error) {
+    source.close();
+    throw error;
+  }
+  return { found, source, sources: found.describe(choice), warnings };
+}
+
+function situationOf(
+  found: RescueSources,
+  layout: ClusterLayout,
+  options: RescueOptions,
+): Situation {
+  return { options, layout, hosts: new Map(), unreadable: found.unreadable };
+}
+
 /** The addresses of the members, as the source last knew them. */
-function addressesIn(source: StateSource): readonly string[] {
+export function addressesIn(source: StateSource): readonly string[] {
   const [head] = source.parts();
   if (head?.kind !== 'head') return [];
   const isMember = (pid: number): boolean => head.configuration?.members.includes(pid) !== false;
@@ -133,37 +164,33 @@ async function requireSilence(
   if (plan.kind !== 'restore') throw refusalOf(plan, situation);
 }
 
-function incomplete({ directory }: ClusterLayout, options: RescueOptions): OmnikvError {
-  const { archive, from, network, authority } = options;
-  const lacksSource = archive === undefined && from.length === 0;
+export function requireInputs(
+  { directory }: ClusterLayout,
+  options: RescueOptions,
+  { needsAddress }: { readonly needsAddress: boolean },
+): void {
+  const lacksSource = namedSources(options).length === 0;
+  const lacksAddress = needsAddress && options.network === undefined;
+  const lacksAuthority = options.authority === undefined && !options.isAuthorityNew;
   const needs = [
     lacksSource && 'an archive or a backup file',
-    !network && "this host's address, as --advertise",
-    !authority && 'the saved tls/, as --keep-authority DIR or with --stdin',
-  ]
-    .filter(Boolean)
-    .join('; and ');
-  const flags = {
-    advertise: network ? undefined : 'HOST',
-    'keep-authority': authority ? undefined : 'DIR',
-  };
-  const sources = [
-    ...(lacksSource ? ['ARCHIVE'] : archive === undefined ? [] : [archive]),
-    ...from.flatMap((path) => ['--from', path]),
-  ];
-  const address = network
-    ? ['--listen', formatEndpoint(network.listen), '--advertise', formatEndpoint(network.advertise)]
-    : ['--listen', 'HOST'];
-  const restore = advice`Without the saved tls/, a restore creates a cluster that every client must join again: ${omnikv`restore ${sources} --nodes 1 ${address} --keep-users`}`;
-  return new OmnikvError(
-    'OMNIKV_USAGE',
-    `${directory} has no node, so a rescue here needs ${needs}`,
-    {
-      suggestions: [
-        'If a node has survived, run the command in its cluster directory.',
-        again(flags, lacksSource ? { args: ['ARCHIVE'] } : {}),
-        ...(authority ? [] : [restore]),
-      ],
-    },
-  );
+    lacksAddress && "this host's address, as --advertise",
+    lacksAuthority && 'the saved tls/, as --keep-authority DIR or with --stdin',
+  ].filter(Boolean);
+  if (needs.length === 0) return;
+  const advertise = lacksAddress ? 'HOST' : undefined;
+  const args = lacksSource ? { args: ['ARCHIVE'] } : {};
+  const subject = needsAddress
+    ? `${directory} has no node, so a rescue here`
+    : "a rehearsal uses none of a node's files, so it";
+  const renewing = again({ advertise, 'new-authority': true }, args);
+  throw new OmnikvError('OMNIKV_USAGE', `${subject} needs ${needs.join('; and ')}`, {
+    suggestions: [
+      ...(needsAddress
+        ? ['If a node has survived, run the command in its cluster directory.']
+        : []),
+      again({ advertise, 'keep-authority': lacksAuthority ? 'DIR' : undefined }, args),
+      ...(lacksAuthority ? [withNewAuthority(renewing)] : []),
+    ],
+  });
 }
