@@ -137,7 +137,8 @@ describe.each(Object.keys(audiencesOf('')))('for the audience %s', (name) => {
       ]);
       expect(of('rescue')).toHaveLength(1);
       for (const { flags } of parsed) {
-        expect([undefined, value]).toContain(flags.dir);
+        // The unit of a client's gateway has a directory of its own.
+        expect([undefined, value, '/var/lib/omnikv-redis']).toContain(flags.dir);
         expect([undefined, audience.cluster?.[1]]).toContain(flags.url);
       }
       const isNamed = of('put').some(({ flags }) => (flags.dir ?? flags.url) !== undefined);

@@ -1,7 +1,13 @@
 /** Describes the certificate authority and its rotation. */
 
 import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
-import type { AuthorityOverview, StepReport } from '../../core/management/admin/index.js';
+import { isIssuedByCluster } from '../../core/logic/wire/node-status.js';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import type {
+  AuthorityOverview,
+  ClusterStatus,
+  StepReport,
+} from '../../core/management/admin/index.js';
 import { keyHolderProblem } from '../../core/management/admin/findings/readings/authority.js';
 import { counted } from '../terminal/counted.js';
 import type { JsonObject, Output } from '../terminal/output.js';
@@ -38,6 +44,22 @@ export function nextRotationStep(overview: AuthorityOverview): Advice | undefine
   return clientsBehind.length > 0
     ? advice`waiting for ${clientsBehind.join(', ')}; a gateway or an archiver renews by itself within seconds, and any other client needs this in its directory: ${elsewhere(omnikv`authority renew`)}`
     : advice`next: ${omnikv`authority switch`}`;
+}
+
+/** The nodes whose gateways present a certificate of the cluster's authority, or may do so when they run. */
+export function verifiedGateways({ nodes }: ClusterStatus): readonly number[] {
+  return nodes.flatMap(({ pid, status }) => {
+    if (status !== undefined && status.redis === undefined) return [];
+    const report = status?.redis?.report;
+    return report === undefined || isIssuedByCluster(report) ? pid : [];
+  });
+}
+
+export function noteVerifiedGateways(output: Output, pids: readonly number[]): void {
+  if (pids.length === 0) return;
+  output.note(
+    `give a node's tls/ca.pem, which now holds both authorities, to each Redis client that verifies the gateway of ${nodeList(pids)}`,
+  );
 }
 
 /** What a switch would lock out. */

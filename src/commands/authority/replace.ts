@@ -1,5 +1,5 @@
-import { existsSync, realpathSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
+import { Readable } from 'node:stream';
 
 import { boolean, string } from '@oclif/core/flags';
 import { advice, again, omnikv } from '../../core/base/advice/index.js';
@@ -13,32 +13,27 @@ import {
   describeFinish,
   describeLockouts,
   noteFinished,
+  noteVerifiedGateways,
+  verifiedGateways,
 } from '../../cli/views/render-authority.js';
 import { noteRetiringAfterSwitch } from '../../cli/views/render-retiring.js';
 import { OmnikvError } from '../../core/base/errors.js';
-import {
-  AuthorityDirectory,
-  holdsOtherAuthority,
-  isOwnAuthority,
-  keyIdOf,
-  prepareAuthorityCopy,
-  saveAuthority,
-} from '../../core/io/certificates/index.js';
 import { workingDirectory } from '../../core/io/platform/surroundings.js';
 import type { PublicAuthority } from '../../core/logic/kv/model/authority.js';
-import { isIssuedByCluster } from '../../core/logic/wire/node-status.js';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import {
   collectStatus,
   readAuthorityOverview,
   readRetiring,
   replaceAuthority,
-  type AuthorityOverview,
   type StepReport,
 } from '../../core/management/admin/index.js';
-import type { LocalCluster } from '../../core/management/cluster/index.js';
+import {
+  readOwnAuthority,
+  requireFreeForCopy,
+  saveAuthority,
+  type LocalCluster,
+} from '../../core/management/cluster/index.js';
 import { writeOutput } from '../../core/tools/files/index.js';
-import { chunksOf } from '../../core/tools/object-store/store.js';
 import type { Client } from '../../core/runtime/client/index.js';
 
 interface Choices {
@@ -80,8 +75,8 @@ export default class AuthorityReplace extends StoreCommand {
     // Each step can be repeated, so Ctrl-C may end the process at once, also at a question.
     const client = await this.openReader(flags);
     try {
-      const first = await readAuthorityOverview(client);
-      if (directory !== undefined) requireFree(directory, first, cluster);
+      const { phase } = await readAuthorityOverview(client);
+      if (directory !== undefined) requireFreeForCopy(directory, phase, cluster);
       const report = await this.#replace(client, cluster, { ...flags, directory });
       const line = 'the authority is replaced: no node trusts the old one or has its key';
       if (directory === undefined) output.note(line);
@@ -106,11 +101,8 @@ export default class AuthorityReplace extends StoreCommand {
       save: async (next) => {
         await this.#save(cluster, next, flags.directory);
         // A command that stops for a credential must have named the Redis clients too.
-        gateways = await verifiedGateways(cluster);
-        if (gateways.length === 0) return;
-        output.note(
-          `give a node's tls/ca.pem, which now holds both authorities, to each Redis client that verifies the gateway of ${nodeList(gateways)}`,
-        );
+        gateways = verifiedGateways(await collectStatus(cluster));
+        noteVerifiedGateways(output, gateways);
       },
       confirmSwitch: async (overview, hasBegun) => {
         const facts = describeLockouts(overview, gateways.length > 0);
@@ -139,20 +131,13 @@ export default class AuthorityReplace extends StoreCommand {
   }
 
   async #save(cluster: LocalCluster, next: PublicAuthority, directory: string | undefined) {
-    const { layout, clusterId, fileSystem } = cluster;
-    const own = new AuthorityDirectory({ layout, clusterId, fileSystem, keyIdOf, isOwnAuthority });
-    const { certificate, id } = next;
-    const privateKey = own.keyOf(id);
-    if (privateKey === undefined) {
-      throw new OmnikvError('OMNIKV_NO_CREDENTIALS', `${own.path} lacks the new authority's key`, {
-        suggestions: ['Continue with the same command on the host of a running member.'],
-      });
-    }
+    const authority = readOwnAuthority(cluster, next);
     if (directory === undefined) {
-      await writeOutput('-', chunksOf(Buffer.from(certificate + privateKey)), { isBinary: false });
+      const text = Buffer.from(authority.certificate + authority.privateKey);
+      await writeOutput('-', Readable.from([text]), { isBinary: false });
       return;
     }
-    saveAuthority(directory, { certificate, privateKey });
+    saveAuthority(directory, authority);
     this.output.note(`saved the new authority in ${directory}`);
     await warnIfPublishable(this.output, resolve(directory, 'ca.key'), 'authority');
   }
@@ -169,31 +154,6 @@ export default class AuthorityReplace extends StoreCommand {
       suggestions: [advice`To continue the rotation: ${again()}`, ...back],
     });
   }
-}
-
-/** An earlier copy is never overwritten, because a rescue needs it until the rotation has finished. */
-function requireFree(directory: string, open: AuthorityOverview, { layout }: LocalCluster): void {
-  const own = dirname(layout.authorityFile);
-  const isOwn = [directory, own].every(existsSync) && realpathSync(directory) === realpathSync(own);
-  if (isOwn || holdsOtherAuthority(directory, open.phase?.next?.id)) {
-    const { phase } = open;
-    const isDone = phase?.name === 'finished' && !holdsOtherAuthority(directory, phase.current.id);
-    const content = isDone ? 'the authority of the last, finished rotation' : 'a ca.pem or ca.key';
-    throw new OmnikvError('OMNIKV_USAGE', `nothing was changed: ${directory} holds ${content}`, {
-      suggestions: [advice`To rotate, name a new directory: ${again({ save: 'DIR' })}`],
-    });
-  }
-  prepareAuthorityCopy(directory);
-}
-
-/** The nodes whose gateways present a certificate of the cluster's authority, or may do so when they run. */
-async function verifiedGateways(cluster: LocalCluster): Promise<readonly number[]> {
-  const { nodes } = await collectStatus(cluster);
-  return nodes.flatMap(({ pid, status }) => {
-    if (status !== undefined && status.redis === undefined) return [];
-    const report = status?.redis?.report;
-    return report === undefined || isIssuedByCluster(report) ? pid : [];
-  });
 }
 
 /** No Redis client can have a file that this very command has created, whatever `--yes` says. */
