@@ -8,7 +8,7 @@ export default class Recover extends ClusterCommand {
   static override summary = 'Start nodes that are down, and wait until they catch up.';
   static override description =
     'Reports how many entries a node read from its disk and from its peers. Without a quorum it exits once the ' +
-    'node is up, and says what is missing. It also starts the archiver of --backup, if that is down.';
+    'node is up, and says what is missing. It also starts the archiver of --backup, if that is down, and fails if it cannot work.';
   static override examples = ['<%= config.bin %> recover 2', '<%= config.bin %> recover'];
   static override args = {
     nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (down)' }),
@@ -31,6 +31,7 @@ export default class Recover extends ClusterCommand {
       notePaused(this.output, paused);
     }
     const start = { hasLeader: report.leader !== undefined, timeoutMs: flags.timeout };
-    renderRecover(this.output, report, await ensureArchiver(this.output, cluster, start));
+    const { render, failure } = await ensureArchiver(this.output, cluster, start);
+    renderRecover(this.output, report, render, failure);
   }
 }

@@ -26,7 +26,7 @@ import {
 } from '../cli/gateway-port.js';
 import { noteNoneDown, renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { adviceOf, errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
+import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { allPids, nodesThatAre } from '../core/management/admin/index.js';
 import {
@@ -138,12 +138,10 @@ export default class Start extends ClusterCommand {
     );
     const gateway = await this.#beside('the Redis gateway is not', startGateway()).catch(failed);
     const hasLeader = report.leader !== undefined;
-    let noBackup: OmnikvError | undefined;
-    const onNoBackup = (error: OmnikvError): void => void (noBackup = withoutBackup(error));
-    const starting = ensureArchiver(this.output, cluster, { ...archiver, hasLeader, onNoBackup });
-    const renderArchiver = await this.#beside('that backup is not', starting);
-    const more = () => ({ ...renderGatewayStart(this.output, gateway), ...renderArchiver() });
-    renderStart(this.output, report, more, noBackup);
+    const starting = ensureArchiver(this.output, cluster, { ...archiver, hasLeader });
+    const { render, failure } = await this.#beside('that backup is not', starting);
+    const more = () => ({ ...renderGatewayStart(this.output, gateway), ...render() });
+    renderStart(this.output, report, more, failure);
     if (report.nodes.some(({ outcome }) => outcome === 'started')) this.#noteNextSteps(isNew);
   }
 
@@ -172,9 +170,9 @@ export default class Start extends ClusterCommand {
       throw usageError('backup', 'for the foreground, use --follow');
     if (flags.foreground) throw usageError('redis', 'for the foreground, use omnikv redis');
     const gateway = renderGatewayStart(this.output, await startGateway());
-    const render =
+    const ensured =
       isWanted && (await ensureArchiver(this.output, this.findCluster(flags), archiver));
-    this.output.success({ ...gateway, ...(render && render()) });
+    this.output.success({ ...gateway, ...(ensured && ensured.render()) });
   }
 
   async #startNodes(
@@ -229,8 +227,8 @@ export default class Start extends ClusterCommand {
 
   /** Never rejects, because the nodes decide how the command ends. */
   async #tryArchiver(cluster: Cluster, archiver: ArchiverStart): Promise<void> {
-    await ensureArchiver(this.output, cluster, archiver).then(
-      (render) => render(),
+    await ensureArchiver(this.output, cluster, { ...archiver, onlyWarns: true }).then(
+      ({ render }) => render(),
       (error: unknown) => this.output.warn(`the backup has a problem: ${reasonOf(error)}`),
     );
   }
@@ -307,9 +305,4 @@ export default class Start extends ClusterCommand {
     });
     this.interruption.end();
   }
-}
-
-function withoutBackup(cause: OmnikvError): OmnikvError {
-  const message = `the cluster serves, but it has no backup: ${cause.message}`;
-  return new OmnikvError('OMNIKV_PARTLY_DONE', message, { suggestions: adviceOf(cause), cause });
 }

@@ -1,6 +1,6 @@
 /**
  * The part that the archiver has in start, recover, restart and stop. Its failure never keeps a command
- * from its nodes, and changes the exit status only of `start`, and of a command that names the backup (Y64).
+ * from its nodes (Y64). If the directory is left without a working archiver, the command fails afterwards.
  */
 
 import { advice, launch, omnikv, startNodes, type Advice } from '../../core/base/advice/index.js';
@@ -31,20 +31,26 @@ export interface ArchiverStart {
   readonly isNamed?: boolean;
   readonly isRestart?: boolean;
   readonly isForeground?: boolean;
-  /** Gets the error, in place of a warning, if the archiver cannot work. An outage of the store is no such error. */
-  readonly onNoBackup?: (error: OmnikvError) => void;
-  /** Without a leader, there is nothing to wait for. */
+  /** Set if the command has failed already or goes on running, so that a warning is all it can give. */
+  readonly onlyWarns?: boolean;
+  /** Without a leader, only the archiver's settings can be checked. */
   readonly hasLeader: boolean;
   readonly timeoutMs: number;
 }
 
-/** Prints what happened, and returns the fields for the command's JSON result. */
-export type RenderArchiver = () => JsonObject;
+export interface EnsuredArchiver {
+  /** Prints what happened, and returns the fields for the command's JSON result. */
+  readonly render: () => JsonObject;
+  /** Set if the archiver cannot work. An outage of the store is no such failure. */
+  readonly failure?: OmnikvError;
+}
+
+export const NO_ARCHIVER: EnsuredArchiver = { render: () => ({}) };
 
 /** A command that is not about the backup waits only this long for news of it. */
 const BRIEF_WAIT_MS = 2_000;
 
-/** `start` waits this long to learn whether the archiver can work. Another writer renews its lease within that time. */
+/** A command waits this long to learn whether the archiver can work. Another writer renews its lease within that time. */
 const OPEN_MS = 15_000;
 
 const CHECKING = "checking the backup's settings";
@@ -65,24 +71,36 @@ export async function ensureArchiver(
   output: Output,
   cluster: Cluster,
   start: ArchiverStart,
-): Promise<RenderArchiver> {
+): Promise<EnsuredArchiver> {
   const { flags, isNamed = false } = start;
-  if (flags === undefined && !isBackupConfigured(cluster)) return () => ({});
+  if (flags === undefined && !isBackupConfigured(cluster)) return NO_ARCHIVER;
   try {
     const started = await (flags
       ? turnOn(output, cluster, flags, start)
       : startAndAwait(output, cluster, start));
     const location = (await configuredLocation(cluster)) ?? null;
-    return () => render(output, started, location);
+    return { render: () => render(output, started, location) };
   } catch (error) {
     if (!(error instanceof OmnikvError) || flags !== undefined || isNamed) throw error;
-    const { onNoBackup } = start;
-    onNoBackup?.(error);
-    return () => {
-      if (!onNoBackup) warn(output, `the backup has a problem: ${error.message}`, adviceOf(error));
-      return { backup: { outcome: 'failed', problem: error.message } };
+    const json = { backup: { outcome: 'failed', problem: error.message } };
+    // A restart keeps a working archiver if its successor could not work.
+    const kept = start.isRestart === true ? await findArchiver(cluster) : undefined;
+    if (start.onlyWarns !== true && (kept === undefined || kept.state === 'failing'))
+      return { render: () => json, failure: withoutBackup(error, start.hasLeader) };
+    const warnAndReport = () => {
+      warn(output, `the backup has a problem: ${error.message}`, adviceOf(error));
+      return json;
     };
+    return { render: warnAndReport };
   }
+}
+
+function withoutBackup(cause: OmnikvError, hasLeader: boolean): OmnikvError {
+  const state = hasLeader
+    ? 'the cluster serves, but it'
+    : 'the nodes have started, but the cluster';
+  const message = `${state} has no backup: ${cause.message}`;
+  return new OmnikvError('OMNIKV_PARTLY_DONE', message, { suggestions: adviceOf(cause), cause });
 }
 
 /** Settings with which the archiver fails do not replace the earlier ones. */
@@ -141,14 +159,17 @@ async function startAndAwait(
     await runStep(output, CHECKING, () => requireReplaceable(cluster, running));
   }
   const waitMs = namesBackup ? timeoutMs : BRIEF_WAIT_MS;
-  const openMs = hasLeader && start.onNoBackup !== undefined ? Math.min(timeoutMs, OPEN_MS) : 0;
+  const openMs = start.onlyWarns === true ? 0 : Math.min(timeoutMs, OPEN_MS);
   const started = await runStep(output, 'starting the archiver', async () => {
     // This terminal may have the variables that a failing archiver lacks.
     const { outcome } = await (isRestart || isFailing ? restartArchiver : startArchiver)(
       cluster,
       start,
     );
-    return { ...(await awaitArchiver(cluster, hasLeader ? waitMs : 0, openMs)), outcome };
+    return {
+      ...(await awaitArchiver(cluster, hasLeader ? waitMs : 0, openMs, hasLeader)),
+      outcome,
+    };
   });
   if (started.state !== 'failing' || started.failure === undefined) return started;
   const { code, message, suggestions, advice: given = suggestions } = started.failure;

@@ -34,7 +34,10 @@ export function renderStart(
     } else noteUntouched(output, node);
   }
   renderCluster(output, report);
-  const answer = { ...reportToJson(report), ...more() };
+  conclude(output, { ...reportToJson(report), ...more() }, failure);
+}
+
+function conclude(output: Output, answer: JsonObject, failure: OmnikvError | undefined): void {
   if (failure !== undefined) throw new AnsweredError(failure, answer);
   output.success(answer);
 }
@@ -43,6 +46,7 @@ export function renderRecover(
   output: Output,
   report: RecoverReport,
   more: () => JsonObject = () => ({}),
+  failure?: OmnikvError,
 ): void {
   for (const node of report.nodes) {
     if (node.outcome !== 'recovered') {
@@ -59,7 +63,7 @@ export function renderRecover(
     }
   }
   renderCluster(output, report);
-  output.success({ ...reportToJson(report), ...more() });
+  conclude(output, { ...reportToJson(report), ...more() }, failure);
 }
 
 /** Returns a text such as "842 entries from its disk, 13 from the others". */

@@ -97,7 +97,7 @@ export class ArchiveKeeper {
     const credentials = await credentialsTextOf(config);
     const { key, variables } = await checkBackup(cluster.layout, config);
     while (!(await this.#hasQuorum())) {
-      this.#report({ state: 'waiting' });
+      this.#report({ state: 'waiting', isChecked: true });
       if (!(await pause(10 * POLL_MS, signal))) return;
     }
     if (this.#progress.state === 'waiting') this.#report({ state: 'starting' });

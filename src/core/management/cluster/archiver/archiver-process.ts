@@ -56,12 +56,14 @@ export async function restartArchiver(
 
 /**
  * Waits until the archiver has caught up, stands by or has a problem, or until the time is over. One that
- * has yet to open its archive gets `openMs`, if that is longer.
+ * has yet to open its archive gets `openMs`, if that is longer. Without a leader it cannot do that, so the
+ * check of its settings takes its place.
  */
 export async function awaitArchiver(
   cluster: PlacedCluster,
   timeoutMs: number,
   openMs = 0,
+  hasLeader = true,
 ): Promise<ArchiverRecord> {
   for (const sinceMs = nowMs(); ;) {
     const record = await findArchiver(cluster);
@@ -69,7 +71,10 @@ export async function awaitArchiver(
       throw new OmnikvError('OMNIKV_IO', 'the archiver has exited', {
         suggestions: [omnikv`logs backup`],
       });
-    const limitMs = record.isOpen === true ? timeoutMs : Math.max(timeoutMs, openMs);
+    const isChecked = record.isChecked === true || record.state !== 'waiting';
+    const limitMs = (hasLeader ? record.isOpen === true : isChecked)
+      ? timeoutMs
+      : Math.max(timeoutMs, openMs);
     if (!isPending(record) || nowMs() - sinceMs >= limitMs) return record;
     await sleep(POLL_MS);
   }
