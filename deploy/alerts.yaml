@@ -231,7 +231,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind. Run omnikv status. If the archiver's pod is on a lost machine, keep that off, and run kubectl delete pod RELEASE-backup-0 --force.
+          summary: The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind. Run omnikv status.
 
       - alert: OmnikvArchiveMissing
         expr: max by (job) (omnikv_archive_expected) == 1 unless on (job) omnikv_backup_age_seconds{kind="archive"}
@@ -269,12 +269,38 @@ groups:
           summary: The archive of {{ $labels.job }} has a new gap. Run omnikv entries ARCHIVE.
 
       - alert: OmnikvRedisUnavailable
-        expr: max by (job) (omnikv_redis_is_ready) == 0
+        # A gateway that was stopped, or whose host is gone, has no series.
+        expr: >-
+          max by (job) (omnikv_redis_is_ready) == 0
+          or (max by (job) (omnikv_redis_expected) == 1 unless on (job) omnikv_redis_is_ready)
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: No Redis gateway of {{ $labels.job }} serves. Run omnikv status.
+          summary: No Redis gateway of {{ $labels.job }} serves. Run omnikv status. If the gateways are gone for good, run omnikv redis --forget.
+
+      - alert: OmnikvQueueStuck
+        # The leader has already waited for five minutes. The range bridges a change of the leader.
+        expr: max by (job, library, db, queue) (max_over_time(omnikv_queues_stuck[2m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: No worker has taken the due jobs of {{ or $labels.queue "a queue" }} ({{ $labels.library }}, database {{ $labels.db }}) in {{ $labels.job }} for five minutes. Run omnikv queues. Start a worker, or pause or empty the queue.
+
+      - alert: OmnikvFlushed
+        expr: time() - max by (job, db) (omnikv_flush_timestamp_seconds) < 3600
+        labels:
+          severity: critical
+        annotations:
+          summary: Database {{ $labels.db }} of {{ $labels.job }} was flushed {{ $value | humanizeDuration }} ago. To take that back, run omnikv undo. This alert ends after an hour, or with omnikv undo --forget, after which no earlier flush can be undone from the nodes.
+
+      - alert: OmnikvFormerHostHasKey
+        expr: max by (job) (omnikv_former_host_has_key) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A host that has left {{ $labels.job }} had the key of its certificate authority, and can still act as a node. On a node's host, run omnikv authority replace --save DIR.
 
       - alert: OmnikvRedisGatewayNotReady
         expr: omnikv_redis_is_ready == 0

@@ -1,11 +1,16 @@
 import { resolve } from 'node:path';
 
-import { string } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { boolean, string } from '@oclif/core/flags';
+import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { portFlag } from '../cli/base/flags.js';
 import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
 import { describeAddress } from '../cli/redis-gateway.js';
-import type { GatewayAddress } from '../core/management/cluster/index.js';
+import { forgetGateways } from '../core/management/admin/index.js';
+import {
+  gatewayDirectoryOf,
+  isGatewayConfigured,
+  type GatewayAddress,
+} from '../core/management/cluster/index.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { runGateway } from '../core/services/redis-gateway/index.js';
 
@@ -28,10 +33,18 @@ export default class Redis extends ClusterCommand {
       helpValue: 'HOST:PORT',
     }),
     socket: string({ description: 'listen here instead of on run/redis.sock', helpValue: 'PATH' }),
+    forget: boolean({
+      description: 'serve nothing, but end the alerts about the gateways that are gone',
+      exclusive: ['port', 'listen', 'http', 'socket'],
+    }),
   };
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Redis);
+    if (flags.forget) {
+      await this.#forget(flags);
+      return;
+    }
     const { output, interruption } = this;
     const absolute = (path: string | undefined) => path && resolve(workingDirectory(), path);
     // Without a listener, SIGUSR1 would open a debugger port to every user of the machine.
@@ -56,5 +69,20 @@ export default class Redis extends ClusterCommand {
       port: served?.port ?? null,
       url: served?.url,
     });
+  }
+
+  async #forget(flags: DirectoryFlags): Promise<void> {
+    const cluster = this.reachCluster(flags);
+    await this.step('telling the cluster', async () => {
+      const client = await cluster.connect();
+      await forgetGateways(client).finally(() => client.close());
+    });
+    this.output.line('the cluster expects only the Redis gateways that still run');
+    const directory = gatewayDirectoryOf(cluster);
+    if (directory !== undefined && isGatewayConfigured(directory))
+      this.output.note(
+        'to give up the gateway of this directory too, stop it and remove config/redis.toml',
+      );
+    this.output.success({ forgotten: true });
   }
 }

@@ -570,6 +570,11 @@ export const INTERNAL_LIMITS: Readonly<Record<string, Table>> = {
       'It fetches others from the shared scripts, or answers `NOSCRIPT`',
     ],
     [
+      'Job queues in the metrics',
+      `${count(limits.MAX_WATCHED_QUEUES)}, of which \`queue_names\` names ${count(limits.MAX_NAMED_QUEUES)}`,
+      'Further queues are neither counted nor checked for progress',
+    ],
+    [
       'Named clients that a gateway shares',
       `${size(namedClients.MAX_NAMED_CLIENT_BYTES)} of lines`,
       'Other gateways do not list the rest',

@@ -95,9 +95,18 @@ describe('with start', () => {
     await untilArchiver(cluster, 'failing');
     await untilMetric(cluster, 'failing');
     const { status, stdout, stderr } = await cluster.run(['status']);
-    expect(status).toBe(0);
+    expect(status).toBe(3);
     expect(stdout).not.toContain('all well');
     expect(stderr).toContain('cannot read the key file');
+    for (const words of [['start', '--no-wait'], ['recover'], ['restart']]) {
+      await cluster.ok('stop');
+      const failure = (await cluster.json(...words)).error;
+      expect(failure, words[0]).toMatchObject({
+        code: 'OMNIKV_PARTLY_DONE',
+        message: expect.stringContaining('key file'),
+      });
+      await cluster.ok('wait');
+    }
     renameSync(`${key}.away`, key);
     await untilArchiver(cluster, 'running');
   });
@@ -106,7 +115,10 @@ describe('with start', () => {
     process.kill(await untilArchiver(cluster, 'running'), 'SIGKILL');
     await untilArchiver(cluster, 'down');
     await untilMetric(cluster, 'down');
-    expect((await cluster.run(['status'])).stderr).toContain('omnikv start backup');
+    expect(await cluster.run(['status'])).toMatchObject({
+      status: 3,
+      stderr: expect.stringContaining('omnikv start backup'),
+    });
     await cluster.ok('recover');
     const recovered = await untilArchiver(cluster, 'running');
     await untilMetric(cluster, 'running');

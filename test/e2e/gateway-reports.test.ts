@@ -7,7 +7,7 @@ import { freePorts } from '../../bench/ports.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
-it('a gateway is listed while it runs, and both ends say so if a restore locks it out', async () => {
+it('a gateway is listed while it runs and missed after it stops, and both ends say so if a restore locks it out', async () => {
   const [cluster, application] = [new TempCluster(), new TempCluster()];
   onTestFinished(async () => {
     await application.run(['stop']);
@@ -31,8 +31,21 @@ it('a gateway is listed while it runs, and both ends say so if a restore locks i
 
   await application.ok('stop');
   await shows(status, /"gateways":\[\]/);
+  expect(await application.json('status')).toMatchObject({ status: 3, health: 'degraded' });
+  await cluster.ok('restart');
+  await shows(() => cluster.ok('metrics'), /^omnikv_redis_expected 1$/m);
+  await shows(status, /"id":"gatewayMissing"/);
+  expect(await cluster.run(['status'])).toMatchObject({
+    status: 3,
+    stderr: expect.stringContaining('omnikv redis --forget'),
+  });
+  expect((await application.json('redis', '--forget')).error?.code).toBe('OMNIKV_FORBIDDEN');
+  await cluster.ok('redis', '--forget');
+  await cluster.ok('status');
+  expect(await cluster.ok('metrics')).toContain('\nomnikv_redis_expected 0\n');
 
   await application.ok('start');
+  await shows(() => cluster.ok('metrics'), /^omnikv_redis_expected 1$/m);
   await cluster.ok('backup', 'all.omnikv');
   await cluster.ok('stop');
   await cluster.ok('restore', 'all.omnikv', '--force', ...node);
@@ -40,5 +53,6 @@ it('a gateway is listed while it runs, and both ends say so if a restore locks i
   await shows(readiness, /locked out/);
   await shows(status, /is locked out: its certificate \(writer shop\)/);
   expect(await cluster.json('status')).toMatchObject({ status: 0, health: 'healthy' });
+  expect(await cluster.ok('metrics')).toContain('\nomnikv_redis_expected 0\n');
   expect(readFileSync(application.path('logs', 'redis.log'), 'utf8')).toContain('"locked-out"');
 }, 120_000);

@@ -16,6 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { Redis } from 'ioredis';
 
 import { flagsFor } from '../../src/core/io/platform/memory/start-flags.js';
 import { ROOT } from '../style/sources.js';
@@ -63,6 +64,12 @@ beforeAll(async () => {
   await cluster.ok('quota', '1MiB');
   await cluster.ok('put', 'secret-key', 'secret-value');
   await cluster.ok('get', 'secret-key');
+  const redis = new Redis({ path: cluster.path('run', 'redis.sock'), db: 1 });
+  const job = { class: 'Work', args: [], jid: '1', queue: 'secret-queue', enqueued_at: 1 };
+  await redis.set('a', 1);
+  await redis.flushdb();
+  await redis.lpush('queue:secret-queue', JSON.stringify(job));
+  redis.disconnect();
   await cluster.ok('wait', '--for', 'synced');
   await cluster.ok('backup', 'once.omnikv');
 });
@@ -100,10 +107,15 @@ describe('the metrics', () => {
     expect(wanted.size).toBeGreaterThan(15);
     expect(texts.join('')).not.toContain('secret');
     const total = (series: string) => texts.reduce((sum, text) => sum + valueOf(text, series), 0);
-    expect(total('omnikv_keys')).toBe(3);
+    expect(total('omnikv_keys')).toBe(6);
     expect(total('omnikv_requests_total{kind="write"}')).toBeGreaterThanOrEqual(2);
     expect(total('omnikv_request_duration_seconds_count{kind="read"}')).toBeGreaterThanOrEqual(1);
     expect(total('omnikv_log_sync_duration_seconds_count')).toBeGreaterThanOrEqual(6);
+  });
+
+  it('count a queue once in the cluster', () => {
+    const waiting = texts.join('').match(/^omnikv_queue_jobs.*"waiting".*/gm);
+    expect(waiting).toEqual(['omnikv_queue_jobs{library="sidekiq",db="1",state="waiting"} 1']);
   });
 
   it('are all in docs/reference/metrics.md', () => {

@@ -36,7 +36,8 @@ import { OMNIKV, RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
-const tested = new Set<string>();
+/** queue-alerts.test.ts has the faults of these, one of which takes five minutes. */
+const tested = new Set(['OmnikvQueueStuck', 'OmnikvFlushed', 'OmnikvFormerHostHasKey']);
 let cluster: TempCluster;
 let rules: AlertRules;
 

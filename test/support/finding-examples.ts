@@ -159,6 +159,8 @@ export const EXAMPLES: Readonly<Record<FindingId, ClusterStatus>> = {
   ),
   archiverAssertionFailed: allSay(archive({ assertionFailureCount: 1 })),
   gatewayNotReady: allSay({ redis: { id: 'g' } }),
+  gatewayMissing: allSay({ expectsGateway: true, reportedGateways: [], uptimeMs: DAY_MS }),
+  queuesStuck: allSay({ stuckQueueCount: 2 }),
   gatewayRejectsClients: withGateway({ clientCount: 100, rejectedConnectionCount: 1 }),
   gatewayAlmostFull: withGateway({ clientCount: 81 }),
   certificateExpired: withGateway({ certificateExpiresAtEpochMs: -1 }),

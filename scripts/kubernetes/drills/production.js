@@ -46,7 +46,7 @@ async function prepareHost(host, tarball) {
 }
 
 async function findWriter() {
-  const { archive } = JSON.parse(await on('db1', `${AS_OWNER} omnikv status --json`));
+  const { archive } = JSON.parse(await on('db1', `${AS_OWNER} omnikv status --json || true`));
   return archive.location.host;
 }
 

@@ -33,7 +33,7 @@ export async function* systemd() {
   const untilWell = () =>
     until('three nodes and their archive', async () => {
       await on('db2', `${AS_OWNER} omnikv wait --for synced`);
-      return /archive: had every write/.test(await on('db2', `${AS_OWNER} omnikv status`));
+      return /archive: had every write/.test(await on('db2', `${AS_OWNER} omnikv status || true`));
     });
   await untilWell();
   yield 'three nodes, a gateway beside the application and an archiver run as units';

@@ -13,6 +13,7 @@ export * from './limits/log.js';
 export * from './limits/membership.js';
 export * from './limits/process.js';
 export * from './limits/protocol.js';
+export * from './limits/queue-metrics.js';
 export * from './limits/redis-execution.js';
 export * from './limits/redis-gateway.js';
 export * from './limits/requests.js';

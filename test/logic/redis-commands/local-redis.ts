@@ -21,6 +21,7 @@ import {
   DEFAULT_REDIS_WORK_LIMIT,
   MAX_REDIS_ALLOCATED_BYTES,
 } from '../../../src/core/base/limits.js';
+import type { EventListener } from '../../../src/core/logic/redis-commands/execution/unit-context.js';
 
 export function unitOf(commands: readonly (readonly string[])[], more: Partial<Unit> = {}): Unit {
   const isTransaction = commands.length > 1;
@@ -64,6 +65,7 @@ export class LocalRedis {
     throw error;
   };
   noteUse: (db: number, key: string) => void = () => undefined;
+  onEvent: EventListener | undefined;
   #randomCount = 0;
 
   constructor() {
@@ -132,6 +134,7 @@ export class LocalRedis {
       freeSpace,
       node: this,
       noteUse: this.noteUse,
+      onEvent: this.onEvent,
       random: () => (hashKey(String(this.#randomCount++)) >>> 0) / 2 ** 32,
       onBug: this.onBug,
     });

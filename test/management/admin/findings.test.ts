@@ -27,6 +27,7 @@ import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { healthOf } from '../../../src/page/draw/health.js';
 import {
   allSay,
+  DAY_MS,
   EXAMPLES,
   inZones,
   thirdIs,
@@ -51,6 +52,7 @@ describe('the table of conditions', () => {
   const ALERTS_OVER_TIME = [
     'OmnikvArchiveGap',
     'OmnikvBackupOld',
+    'OmnikvFlushed',
     'OmnikvFrequentLeaderChanges',
     'OmnikvRedisGatewayRestarts',
     'OmnikvRedisLoginsFail',
@@ -107,6 +109,43 @@ describe.each(Object.entries(EXAMPLES))('a cluster with the condition %s', (id, 
   it('names commands only as actions', () => {
     const prose = finding.actions.flatMap(partsOf).filter((part) => typeof part === 'string');
     for (const text of [finding.sentence, ...prose]) expect(text).not.toMatch(/omnikv [a-z]/);
+  });
+});
+
+describe('healthy nodes', () => {
+  const exitOf = (status: ClusterStatus) => [
+    statusToJson(status).health,
+    healthError(status, findingsOf(status), undefined)?.exit ?? 0,
+  ];
+  const expecting = { expectsGateway: true, reportedGateways: [], uptimeMs: DAY_MS } as const;
+  const stopped = {
+    id: 'a',
+    credential: 'a',
+    host: 'app',
+    ageMs: 0,
+    isStopped: true,
+    report: undefined,
+  };
+  const { report } = withGateway({}).nodes[0]!.status!.redis!;
+
+  it.each([
+    ['a gateway of the nodes', EXAMPLES.gatewayNotReady],
+    ['the last gateway', allSay({ ...expecting, reportedGateways: [stopped] })],
+    ['the gateway of this directory', { ...three(), isOwnGatewayDown: true }],
+    ['the archiver', EXAMPLES.archiverDown],
+  ])('are degraded without %s', (_, status) => {
+    expect(exitOf(status)).toEqual(['degraded', 3]);
+  });
+
+  it.each([
+    [
+      'another gateway serves',
+      { reportedGateways: [stopped, { ...stopped, id: 'b', isStopped: false, report }] },
+    ],
+    ['the nodes have just started', { uptimeMs: 1_000 }],
+    ['the credential is shown no gateways', { reportedGateways: undefined }],
+  ])('miss no gateway if %s', (_, fields) => {
+    expect(exitOf(allSay({ ...expecting, ...fields }))).toEqual(['healthy', 0]);
   });
 });
 

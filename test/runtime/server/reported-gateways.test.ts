@@ -32,6 +32,23 @@ describe('a gateway beside an application', () => {
     expect(shown(node)).toEqual([]);
   });
 
+  it('is forgotten on request if it stays silent, even if another has renewed the expectation', () => {
+    let expectation = '';
+    const onReady = () => void (expectation ||= 'yes 1');
+    const node = new ReportedGateways(clock, { current: () => expectation, onReady });
+    node.record('first', running);
+    nowMs += 60_000;
+    expect(shown(node)).toMatchObject([{ credential: 'first', state: 'down' }]);
+    expectation = 'no 2';
+    expect(shown(node)).toEqual([]);
+    expectation = 'yes 3';
+    node.record('dead', running);
+    nowMs += 60_000;
+    node.record('live', running);
+    expectation = 'yes 4';
+    expect(shown(node)).toMatchObject([{ credential: 'live', state: 'ready' }]);
+  });
+
   it('is shown as the node that heard from it last knows it', () => {
     const [near, far] = [new ReportedGateways(clock), new ReportedGateways(clock)];
     far.record('shop', running);

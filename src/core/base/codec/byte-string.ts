@@ -78,3 +78,8 @@ function isAscii(text: string): boolean {
   for (let at = 0; at < text.length; at++) bits |= text.charCodeAt(at);
   return bits < 0x80;
 }
+
+/** Copies bytes that are kept for long, because a slice keeps the whole string alive that it was cut from. */
+export function copyOf(bytes: ByteString): ByteString {
+  return readByteString(arrayOfBytes(bytes));
+}

@@ -115,6 +115,7 @@ export const SERVER_SETTINGS: NodeSettings<ServerOptions> = {
     ...serverKey('http', 'listen'),
     ...textWhere(ALLOWED_HTTP_ADDRESS, (text) => parseHttpAddress(text) !== undefined),
   },
+  queueNames: { ...serverKey('http', 'queue_names'), ...SWITCH },
   redisWorkLimit: {
     ...serverKey('redis', 'work_limit'),
     ...whole(REDIS_TRIAL_WORK, MAX_REDIS_WORK_LIMIT),

@@ -29,6 +29,7 @@ export interface ServerOptions {
   readonly keepForUndoBytes?: number | undefined;
   readonly allowNetworkDisk?: boolean | undefined;
   readonly httpListen?: string | undefined;
+  readonly queueNames?: boolean | undefined;
   readonly listen?: string | undefined;
   readonly advertise?: string | undefined;
   readonly zone?: string | undefined;

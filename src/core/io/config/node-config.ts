@@ -47,6 +47,8 @@ export interface NodeConfig {
   readonly leaderZone?: string | undefined;
   /** Where the node serves metrics and health checks, if anywhere. */
   readonly http: HttpAddress | undefined;
+  /** Whether the metrics name the job queues. */
+  readonly showsQueueNames?: true | undefined;
   /** The work that one Redis command, script or EXEC may do. Undefined for the default. */
   readonly redisWorkLimit?: number | undefined;
   /** The absolute path of the node's log file (Z8). */
@@ -82,6 +84,7 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
     sync: file.server.sync ?? 'always',
     network: listen === undefined ? undefined : parseNetwork(listen, advertise),
     http: httpListen === undefined ? undefined : parseHttpAddress(httpListen),
+    showsQueueNames: file.server.queueNames === true || undefined,
     redisWorkLimit: file.server.redisWorkLimit,
     keptLogBytes: file.server.keepForArchiveBytes,
     keepForUndoMs: file.server.keepForUndoMs,

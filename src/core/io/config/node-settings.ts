@@ -76,6 +76,7 @@ function valuesOf(config: NodeConfig): Record<Option, SettingValue | undefined> 
     advertise: network && formatEndpoint(network.advertise),
     zone: config.zone,
     httpListen: http && formatEndpoint(tcpEndpoint(http.host, http.port)),
+    queueNames: config.showsQueueNames ?? false,
     redisWorkLimit: config.redisWorkLimit ?? DEFAULT_REDIS_WORK_LIMIT,
   };
 }

@@ -104,6 +104,7 @@ function settingsOf(config: NodeConfig) {
     keep_for_archive_bytes: config.keptLogBytes?.toString(),
     keep_for_undo_ms: config.keepForUndoMs?.toString(),
     keep_for_undo_bytes: config.keepForUndoBytes?.toString(),
+    queue_names: config.showsQueueNames?.toString(),
     work_limit: redisWorkLimit?.toString(),
   };
 }

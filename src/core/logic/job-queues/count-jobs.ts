@@ -77,6 +77,11 @@ export async function countJobs(
   return { counts, stores };
 }
 
+/** The jobs that a worker could run now. */
+export function backlogOf({ waitingCount, overdueCount }: JobCounts): number {
+  return waitingCount + (overdueCount ?? 0);
+}
+
 /** Reads the facts that cost more than the counts, and that do not decide a queue's rank. */
 export async function detailsOf(
   queue: JobQueue,

@@ -1,6 +1,7 @@
 /** Knows how BullMQ, Bull, Celery, Sidekiq, RQ and Laravel store their jobs. */
 
 export {
+  backlogOf,
   countJobs,
   detailsOf,
   type CountedQueue,
@@ -13,7 +14,9 @@ export type { Carrier, Guard, Job, JobKeys, Obstacle, StoredJob, Write } from '.
 export { commonestFailure, type CommonFailure } from './failure-reasons.js';
 export type { KeyReader, MessageReader } from './model/key-reader.js';
 export { timeFieldsOfJob } from './bull/queues.js';
+export { stateKeys, stringIn, type RunRead } from './state-keys.js';
 export {
+  addQueue,
   groupByOwner,
   keysOfQueue,
   ownersOf,

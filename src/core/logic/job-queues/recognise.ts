@@ -55,7 +55,7 @@ export function groupByOwner<Key extends Candidate>(
 }
 
 /** Two keys of one queue can each prove different stores, so a queue keeps those that it had. */
-function addQueue(queues: Map<ByteString, JobQueue>, queue: JobQueue): void {
+export function addQueue(queues: Map<ByteString, JobQueue>, queue: JobQueue): void {
   const old = queues.get(queue.name);
   const stores = old?.library === queue.library ? [...old.stores, ...queue.stores] : queue.stores;
   const byKey = new Map(stores.map((store) => [store.key, store]));

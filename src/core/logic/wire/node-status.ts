@@ -94,6 +94,10 @@ export interface NodeStatus {
   readonly redis?: GatewayStatus | undefined;
   /** Absent for a credential with a prefix. */
   readonly reportedGateways?: readonly ReportedGateway[] | undefined;
+  /** @internal Set if a gateway has served, and no admin has given the gateways up since. */
+  readonly expectsGateway?: true | undefined;
+  /** @internal Only a leader whose metrics are being scraped knows this. Absent for a credential with a prefix. */
+  readonly stuckQueueCount?: number | undefined;
   /** A credential with a prefix sees only its own gateways (G90). */
   readonly clientTraffic: readonly ReportedTraffic[];
   /** The assertions that have failed since the node started (G76). */

@@ -89,3 +89,4 @@ export { findingsOf, hasRetired, summaryOf } from './findings/findings.js';
 export { archiveLines } from './status/archive-health.js';
 export { backupNotes } from './status/backup-overview.js';
 export { nodesThatAre } from './nodes/node-contact.js';
+export { forgetGateways } from './status/forget-gateways.js';

@@ -9,6 +9,7 @@ import { knownMembership, networkOf } from './directory/cluster-network.js';
 import { connectToCluster } from './directory/connect-to-cluster.js';
 import { isRemote, type ClusterLocation, type RemoteCluster } from './directory/find-cluster.js';
 import { manage, type LocalCluster } from './processes/local-cluster.js';
+import { findGateway, gatewayDirectoryOf, isGatewayConfigured } from './redis/gateway-record.js';
 
 export type ReachedCluster = LocalCluster | (RemoteCluster & ManagedCluster);
 
@@ -27,6 +28,10 @@ export function reach(location: ClusterLocation): ReachedCluster {
     detailsOf: noLocalNode,
     updateLinks: noLocalNode,
     readLinks: () => NO_LINKS,
+    isOwnGatewayDown: async () => {
+      const own = gatewayDirectoryOf(location);
+      return own !== undefined && isGatewayConfigured(own) && !(await findGateway(own));
+    },
     storedMembership: async () => {
       const unknown = membershipOf({ configurationId: 1, pid: 1, peers: [] });
       return await Promise.resolve(knownMembership(location) ?? unknown);

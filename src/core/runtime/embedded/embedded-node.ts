@@ -523,7 +523,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
         Promise.reject(
           new OmnikvError('OMNIKV_WRONG_MACHINE', 'only the key-value store has invitations'),
         ),
-      metrics: () => '',
+      metrics: () => Promise.resolve(''),
       describeEvents: () => '[]',
       newDownload: () => new SnapshotDownload(dataPathOf(this.#parts.settings), nodeScheduler),
       exceedsQuota: () => false,

@@ -1,7 +1,8 @@
 /** Repeats the search for queues while a page asks for them, and records how the first ones change. */
 
 import { ALL_DATABASES, type Exchange } from '../../tools/redis-transfer/index.js';
-import { backlogOf, QueueFinder, type Queue } from '../../tools/survey/index.js';
+import { backlogOf } from '../../logic/job-queues/index.js';
+import { QueueFinder, type Queue } from '../../tools/survey/index.js';
 import type { Point, QueueListing, QueueRow } from './key-listing.js';
 import { previewOf } from './redis-keys.js';
 

@@ -36,6 +36,7 @@ import { belongsToReplacement } from '../../logic/kv/redis/replacement.js';
 import { expiriesOf, piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
 import { ageingOf, FieldCounts, NO_AGEING, type Ageing } from './ageing.js';
 import type { StatePart } from './state-source.js';
+import { isExpectationKey } from '../../logic/kv/expectations.js';
 
 export interface RestoredStateOptions {
   readonly clusterId: string;
@@ -92,7 +93,7 @@ export class RestoredState {
         if (part.db >= REDIS_DATABASES && part.db !== SETTINGS_DATABASE) return undefined;
         for (const expiry of expiriesOf(part)) this.#countExpiry(expiry);
         this.fields.add(part, ({ expiry }) => isDue(expiry, this.ageing.logMs));
-        return part.db === SETTINGS_DATABASE ? withoutPredecessors(part) : part;
+        return part.db === SETTINGS_DATABASE ? withoutClusterSettings(part) : part;
       case 'fragment':
         return undefined;
       case 'stagedRows':
@@ -161,9 +162,12 @@ function withLevelFor(
   return { nowMs: 0, wallMs: 0, quotaBytes: undefined, ...coordination, level };
 }
 
-function withoutPredecessors(part: RedisKeysPart): RedisKeysPart | undefined {
+/** These settings describe the old cluster and its surroundings, and not its data. */
+function withoutClusterSettings(part: RedisKeysPart): RedisKeysPart | undefined {
   const all = [...piecesOf(part)];
-  const pieces = all.filter(({ key }) => key !== PREDECESSORS_SETTING && key !== CONTACTS_SETTING);
+  const pieces = all.filter(
+    ({ key }) => key !== PREDECESSORS_SETTING && key !== CONTACTS_SETTING && !isExpectationKey(key),
+  );
   if (pieces.length === all.length) return part;
   return pieces.length === 0 ? undefined : { ...part, pieces };
 }

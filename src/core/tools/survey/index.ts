@@ -4,4 +4,4 @@ export { readElements, readPage, type Element } from './elements.js';
 export { KeySurvey, type PrefixUsage } from './key-survey.js';
 export { measureKeys, walkKeys, type MeasuredKey } from './measure-keys.js';
 export { QueueFinder, type QueueReading } from './queue-finder.js';
-export { backlogOf, type Queue, type QueuePart } from './queue-rows.js';
+export type { Queue, QueuePart } from './queue-rows.js';

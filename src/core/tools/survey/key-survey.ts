@@ -5,12 +5,7 @@
  * the smallest branches, whose keys still count in their parents.
  */
 
-import {
-  arrayOfBytes,
-  readByteString,
-  textOfBytes,
-  type ByteString,
-} from '../../base/codec/byte-string.js';
+import { copyOf, textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
 import type { MeasuredKey } from './measure-keys.js';
 
 export interface PrefixUsage {
@@ -133,9 +128,4 @@ function prune(siblings: readonly Branch[], budget: number): number {
     count += kept.size + prune([...kept.values()], share - kept.size);
   }
   return count;
-}
-
-/** A name is a slice, which would keep its whole reply alive. */
-export function copyOf(name: ByteString): ByteString {
-  return readByteString(arrayOfBytes(name));
 }

@@ -3,7 +3,7 @@
  * caller sets the pace, and the cluster does no work for it between the calls.
  */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
+import { copyOf, type ByteString } from '../../base/codec/byte-string.js';
 import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import { thinOut, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
 import {
@@ -19,7 +19,6 @@ import {
   type MessageReader,
 } from '../../logic/job-queues/index.js';
 import type { Exchange } from '../redis-transfer/index.js';
-import { copyOf } from './key-survey.js';
 import { QueueOwners } from './queue-owners.js';
 import { compareQueues, rowOfQueue, rowsOfOthers, type Queue } from './queue-rows.js';
 

@@ -2,14 +2,15 @@
 
 import { compareBytes, type ByteString } from '../../base/codec/byte-string.js';
 import { shapeOf, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
-import type {
-  CommonFailure,
-  CountedQueue,
-  JobCounts,
-  JobQueue,
-  JobState,
-  LibraryName,
-  QueueDetails,
+import {
+  backlogOf,
+  type CommonFailure,
+  type CountedQueue,
+  type JobCounts,
+  type JobQueue,
+  type JobState,
+  type LibraryName,
+  type QueueDetails,
 } from '../../logic/job-queues/index.js';
 
 export interface QueuePart extends Pick<QueueKey, 'key' | 'type'> {
@@ -104,11 +105,6 @@ export function compareQueues(a: Queue, b: Queue): number {
     a.db - b.db ||
     compareBytes(a.name, b.name)
   );
-}
-
-/** The jobs that a worker could run now. */
-export function backlogOf({ waitingCount, overdueCount }: JobCounts): number {
-  return waitingCount + (overdueCount ?? 0);
 }
 
 function urgencyOf(queue: Queue): number {

@@ -1,7 +1,7 @@
 /** Says what an undo would do to the jobs of each queue. The workers may change that until the exchange. */
 
-import { carrierOf, type Job } from '../../logic/job-queues/index.js';
-import { hasKey, stringIn } from './job-keys.js';
+import { carrierOf, stringIn, type Job } from '../../logic/job-queues/index.js';
+import { hasKey } from './job-keys.js';
 import { hashOf, queueIdOf, type Listing, type QueuePlace } from './list-jobs.js';
 import type { OldResults } from './old-results.js';
 import { identityOf, sortJobs, type NewerJob, type Restored } from './sort-jobs.js';

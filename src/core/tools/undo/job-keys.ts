@@ -6,10 +6,10 @@ import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
 import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
 import { timeLeftMs } from '../../logic/kv/model/expiry.js';
 import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
-import type { CollectionOf, CollectionType } from '../../logic/kv/redis/model/effect.js';
-import { isCollection, isString } from '../../logic/kv/redis/model/values.js';
-import { bytesOfValue, nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
-import type { Candidate, JobKeys } from '../../logic/job-queues/index.js';
+import type { CollectionType } from '../../logic/kv/redis/model/effect.js';
+import { isCollection } from '../../logic/kv/redis/model/values.js';
+import { nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
+import { stateKeys, stringIn, type Candidate, type JobKeys } from '../../logic/job-queues/index.js';
 import {
   clusterKeys,
   DatabaseReader,
@@ -33,13 +33,6 @@ export function hasKey({ store }: State, db: number, key: ByteString): boolean {
   );
 }
 
-export function stringIn({ store }: State, db: number, key: ByteString): ByteString | undefined {
-  const [value, name] = [store.redis.database(db).get(key)?.value, nativeKeyOf(db, key)];
-  if (isString(value)) return value.slice();
-  const native = name === undefined ? undefined : store.get(name);
-  return native && bytesOfValue(native.value);
-}
-
 /** The key must exist. */
 export function ttlIn({ store, nowMs }: State, db: number, key: ByteString): number | undefined {
   const entry = store.redis.database(db).get(key);
@@ -49,10 +42,6 @@ export function ttlIn({ store, nowMs }: State, db: number, key: ByteString): num
 /** The answers depend only on the state, and not on the time, so a repeated command finds the same jobs. */
 export function keysOfState(state: State, db: number): JobKeys {
   const database = state.store.redis.database(db);
-  const find = <Type extends CollectionType>(key: ByteString, type: Type) => {
-    const value = database.get(key)?.value;
-    return isCollection(value) && value.type === type ? (value as CollectionOf<Type>) : undefined;
-  };
   const names = new Map<CollectionType, ByteString[]>();
   for (const key of database.page(0, Infinity).items) {
     const { value } = database.get(key)!;
@@ -61,18 +50,6 @@ export function keysOfState(state: State, db: number): JobKeys {
     names.get(value.type)!.push(key);
   }
   const namesOf = (type: CollectionType): ByteString[] => names.get(type) ?? [];
-  const range = (key: ByteString, type: 'list' | 'zset', first: number, last: number) => {
-    const size = find(key, type)?.size ?? 0;
-    const from = Math.max(0, first < 0 ? size + first : first);
-    const to = Math.min(size, (last < 0 ? size + last : last) + 1);
-    if (from >= to) return [];
-    return type === 'list'
-      ? Array.from(find(key, type)!.range(from, to), (value) => ({ value }))
-      : Array.from(find(key, type)!.range(from, to), ({ member, score }) => ({
-          value: member,
-          score,
-        }));
-  };
   return {
     db,
     candidates: promising(() =>
@@ -87,20 +64,7 @@ export function keysOfState(state: State, db: number): JobKeys {
         : (stringIn(state, db, key) ?? '').length <= MAX_PORTABLE_BYTES;
     }),
     scan: () => scanState(state, db),
-    length: promising((key, type) => find(key, type)?.size ?? 0),
-    range: promising(range),
-    countUpTo: promising(
-      (key, max) => find(key, 'zset')?.countBefore((score) => score <= max) ?? 0,
-    ),
-    fields: promising((key, fields) => {
-      const hash = find(key, 'hash');
-      return fields.map((field) => hash?.get(field));
-    }),
-    values: promising((key) =>
-      Array.from(find(key, 'hash')?.entries() ?? [], ([, value]) => value),
-    ),
-    members: promising((key) => [...(find(key, 'set')?.members() ?? [])]),
-    string: promising((key) => stringIn(state, db, key)),
+    ...stateKeys(state, db, (read) => Promise.resolve(read())),
   };
 }
 

@@ -7,8 +7,8 @@ import { createHash } from 'node:crypto';
 
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { isCollection } from '../../logic/kv/redis/model/values.js';
-import type { Job } from '../../logic/job-queues/index.js';
-import { keysOfState, stringIn, ttlIn, type State } from './job-keys.js';
+import { stringIn, type Job } from '../../logic/job-queues/index.js';
+import { keysOfState, ttlIn, type State } from './job-keys.js';
 import { listJobs, type Counter, type Listing } from './list-jobs.js';
 import { findOwnKeys, type KeyName } from './own-keys.js';
 import { sortJobs, type Fate, type NewerJob, type Restored } from './sort-jobs.js';

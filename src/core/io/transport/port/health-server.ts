@@ -1,5 +1,6 @@
 /**
- * Serves `/metrics`, `/livez` and `/readyz` over plain HTTP. No response contains a key or a value.
+ * Serves `/metrics`, `/livez` and `/readyz` over plain HTTP. No response contains a value, and only
+ * the setting `queue_names` shows parts of keys.
  *
  * `/livez` succeeds whenever the event loop runs. It ignores the leader, the quorum and the disk,
  * because restarting the node would repair none of them and would prolong an outage.
@@ -14,7 +15,7 @@ import { AddressWait, bind } from './bind.js';
 
 export interface HealthSource {
   /** Returns the metrics in the Prometheus text format. */
-  metrics(): string;
+  metrics(): string | Promise<string>;
   /** Returns why the node should get no requests now, or undefined if it is ready. */
   whyNotReady(): string | undefined;
 }
@@ -43,7 +44,7 @@ export async function serveHealth(
       requestTimeout: REQUEST_TIMEOUT_MS,
       connectionsCheckingInterval: REQUEST_TIMEOUT_MS,
     },
-    (request, response) => respond(source, request, response),
+    (request, response) => void respond(source, request, response),
   );
   server.maxConnections = MAX_CONNECTIONS;
   server.timeout = REQUEST_TIMEOUT_MS;
@@ -70,7 +71,11 @@ export async function serveHealth(
   };
 }
 
-function respond(source: HealthSource, request: IncomingMessage, response: ServerResponse): void {
+async function respond(
+  source: HealthSource,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const send = (status: number, text: string, type = 'text/plain; charset=utf-8'): void => {
     // One request per connection, so that idle or pipelining clients cannot occupy the server.
     response.writeHead(status, { 'Content-Type': type, Connection: 'close' }).end(text);
@@ -85,7 +90,7 @@ function respond(source: HealthSource, request: IncomingMessage, response: Serve
     return;
   }
   const [path] = (request.url ?? '').split('?');
-  if (path === '/metrics') send(200, source.metrics(), METRICS_TYPE);
+  if (path === '/metrics') send(200, await source.metrics(), METRICS_TYPE);
   else if (path === '/livez') send(200, 'ok\n');
   else if (path === '/readyz') {
     const reason = source.whyNotReady();

@@ -112,6 +112,13 @@ export function bullQueue(name: ByteString): JobQueue {
       const second = await unlockedJobs(name, key, MAX_EXAMINED_LOCKS, keys);
       return second.filter((attempt) => first.has(attempt)).length;
     },
+    async isWorkedOn(_nowMs, keys) {
+      const newest = await keys.range(`${name}:active`, 'list', 0, MAX_EXAMINED_LOCKS - 1);
+      // The counter of a rate limit expires when its period ends.
+      const leases = [`${name}:limiter`, ...newest.map(({ value }) => `${name}:${value}:lock`)];
+      for (const key of leases) if ((await keys.string(key)) !== undefined) return true;
+      return false;
+    },
     async lastFailures(count, keys) {
       const last = await keys.range(`${name}:failed`, 'zset', -count, -1);
       return await Promise.all(

@@ -16,6 +16,9 @@ export const BINDINGS = '_kombu.binding.';
 const CONTROL_EXCHANGE = /^celeryev$|\.pidbox$/;
 /** The name of a list that may be a step of priority, with a separator of up to four bytes. */
 const WITH_STEP = /^(.+?)([^A-Za-z\d)\]}\x80-\xff]{1,4})([1-9])$/s;
+/** By default, Celery delivers a message again if its worker has not acknowledged it in this time. */
+const VISIBILITY_TIMEOUT_MS = 3_600_000;
+const MAX_EXAMINED_UNACKED = 1_000;
 
 interface Message {
   readonly id: ByteString;
@@ -72,22 +75,51 @@ export function celeryQueue(name: ByteString, separator?: ByteString): JobQueue 
     separator === undefined
       ? []
       : STEPS.map((step) => list(`${name}${separator}${step}`, `priority ${step}`));
+  const stores = [list(name, 'list'), ...steps];
   return {
     library: 'Celery',
     name,
-    stores: [list(name, 'list'), ...steps],
+    stores,
+    isWorkedOn: (nowMs, keys) => hasFetchedMessage(name, stores, nowMs, keys),
     bookkeeping: [],
     idOf: (element) => messageOf(parsePayload(element))?.id,
   };
 }
 
+/**
+ * Whether a worker holds a message with the route of those that wait. Celery has no heartbeat in its
+ * keys, so the visibility timeout serves as the lease.
+ */
+async function hasFetchedMessage(
+  name: ByteString,
+  stores: readonly JobStore[],
+  nowMs: number,
+  keys: KeyReader,
+): Promise<boolean> {
+  const [element] = (await Promise.all(stores.map((store) => endsOf(store, keys)))).flat();
+  const waiting = messageOf(parsePayload(element));
+  if (waiting === undefined) return false;
+  const { exchange, routingKey } = waiting;
+  const prefix = name.endsWith(routingKey) ? name.slice(0, name.length - routingKey.length) : '';
+  const newest = await keys.range(`${prefix}unacked_index`, 'zset', -MAX_EXAMINED_UNACKED, -1);
+  for (const { value: tag, score = 0 } of newest) {
+    if (nowMs - 1_000 * score >= VISIBILITY_TIMEOUT_MS) continue;
+    const held = await unackedMessage(`${prefix}unacked`, tag, keys);
+    if (held?.exchange === exchange && held.routingKey === routingKey) return true;
+  }
+  return false;
+}
+
+async function unackedMessage(hash: ByteString, tag: ByteString, keys: KeyReader) {
+  const [entry] = await keys.fields(hash, [tag]);
+  return messageOf(objectOf(parsePayload(entry)[0]));
+}
+
 /** The index has the tag of each message, and the hash has `[message, exchange, routing key]` under it. */
 async function unackedAt(index: Candidate, keys: KeyReader): Promise<JobQueue | undefined> {
   const name = index.key.slice(0, -'_index'.length);
-  const idOf = async (tag: ByteString, reader: KeyReader) => {
-    const [entry] = await reader.fields(name, [tag]);
-    return messageOf(objectOf(parsePayload(entry)[0]))?.id;
-  };
+  const idOf = async (tag: ByteString, reader: KeyReader) =>
+    (await unackedMessage(name, tag, reader))?.id;
   const ids = await Promise.all((await endsOf(index, keys)).map((tag) => idOf(tag, keys)));
   if (ids.every((id) => id === undefined)) return undefined;
   const store: JobStore = { key: index.key, type: 'zset', name: 'reserved', state: 'running' };

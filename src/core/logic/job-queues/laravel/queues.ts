@@ -5,7 +5,14 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Candidate, JobQueue } from '../model/declaration.js';
-import { bytesIn, countExpired, endsOf, numberIn, parsePayload } from '../model/elements.js';
+import {
+  bytesIn,
+  countExpired,
+  endsOf,
+  hasLease,
+  numberIn,
+  parsePayload,
+} from '../model/elements.js';
 import type { KeyReader } from '../model/key-reader.js';
 
 const NOTIFY = ':notify';
@@ -42,6 +49,7 @@ function laravelQueue(name: ByteString): JobQueue {
     bookkeeping: [{ key: name + NOTIFY, type: 'list', name: 'notify' }],
     idOf,
     countStalled: countExpired,
+    isWorkedOn: (nowMs, keys) => hasLease(`${name}:reserved`, nowMs, keys),
     // Older versions record no time.
     readyAtMs(element) {
       const { createdAt, delay } = parsePayload(element);

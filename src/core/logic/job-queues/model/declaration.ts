@@ -68,6 +68,8 @@ export interface JobQueue {
   readonly countRunning?: (keys: KeyReader) => Promise<number>;
   /** Counts the jobs of a running store whose worker has let its lock or its lease expire. */
   readonly countStalled?: (store: JobStore, nowMs: number, keys: KeyReader) => Promise<number>;
+  /** Whether a worker that is probably alive holds one of the queue's jobs, or waits for a rate limit. */
+  readonly isWorkedOn?: (nowMs: number, keys: KeyReader) => Promise<boolean>;
   /** Returns at most `count` of the latest failures, in any order. */
   readonly lastFailures?: (count: number, keys: MessageReader) => Promise<readonly Failure[]>;
   readonly countFailedSince?: (sinceMs: number, keys: KeyReader) => Promise<number>;

@@ -27,6 +27,13 @@ export async function countExpired(
   return Math.max(0, ended - endless);
 }
 
+/** Whether a sorted set has a member that `countExpired` does not count. */
+export async function hasLease(key: ByteString, nowMs: number, keys: KeyReader): Promise<boolean> {
+  return (
+    (await keys.length(key, 'zset')) > (await countExpired({ key, type: 'zset' }, nowMs, keys))
+  );
+}
+
 /** Returns an empty object for anything but a JSON object or array. */
 export function parsePayload(bytes: ByteString | undefined): Payload {
   if (bytes === undefined || !/^[[{]/.test(bytes)) return {};

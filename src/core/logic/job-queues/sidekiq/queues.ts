@@ -46,6 +46,7 @@ export async function recogniseSidekiq(
     stores: [{ key, type: 'list', name: 'queue', state: 'waiting' }],
     readyAtMs: (element) => unixMsIn(parsePayload(element).enqueued_at),
     countRunning: (reader) => countRunning(namespace, queue, reader),
+    isWorkedOn: async (_nowMs, reader) => (await countRunning(namespace, queue, reader)) > 0,
   };
 }
 

@@ -149,6 +149,12 @@ export const HIDDEN = {
   /** Turns classes of events on. `replace` also turns all others off. */
   setNotifyFlags: write('omnikv.setnotify', takes<[mode: 'add' | 'replace', letters: Bytes]>(3), done),
 
+  // What the cluster expects to go on working
+
+  /** Stores a setting of `EXPECTATIONS`. A node sends it to the leader. */
+  expect: write('omnikv.expect', takes<[key: string, value: Bytes]>(3), done),
+  forgetGateways: write('omnikv.forgetgateways', NO_ARGUMENTS, done),
+
   // Feature levels. Only the gateways and the command line of 0.10.0 send these.
 
   /** Returns the level that every cluster reaches without an admin. */

@@ -1,4 +1,4 @@
-/** The commands behind CONFIG GET and CONFIG SET of the stored settings. */
+/** The commands behind CONFIG GET and CONFIG SET of the stored settings, and those of the expectations. */
 
 import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
@@ -6,7 +6,7 @@ import { hiddenCommand, type Command, type Context } from '../model/command.js';
 import { syntaxError } from '../model/errors.js';
 import { formatEventFlags, parseEventFlags } from '../model/notifications.js';
 import { OK, type Reply } from '../model/reply.js';
-import { checkWriter } from '../model/rights.js';
+import { checkAdmin, checkWriter } from '../model/rights.js';
 import {
   findStoredSetting,
   STORED_SETTINGS,
@@ -14,6 +14,7 @@ import {
 } from '../model/stored-settings.js';
 import { checkAllKeys } from './statistics.js';
 import { coversAll } from '../../kv/model/prefixes.js';
+import { EXPECTATIONS, formatGatewayExpectation, isExpectationKey } from '../../kv/expectations.js';
 
 const NOTIFY_SETTING = STORED_SETTINGS.eventFlags.key;
 
@@ -53,7 +54,23 @@ function setFlags(args: ArgumentCursor, context: Context): Reply {
   return OK;
 }
 
+function expect(args: ArgumentCursor, context: Context): Reply {
+  checkAdmin(context.rights);
+  const key = args.next();
+  if (!isExpectationKey(key)) throw syntaxError();
+  context.setSetting(key, args.next());
+  return OK;
+}
+
+function forgetGateways(_args: ArgumentCursor, context: Context): Reply {
+  checkAdmin(context.rights);
+  context.setSetting(EXPECTATIONS.gateways, formatGatewayExpectation(false, context.wallMs));
+  return OK;
+}
+
 export const SETTING_COMMANDS: readonly Command[] = [
+  hiddenCommand(HIDDEN.expect, expect),
+  hiddenCommand(HIDDEN.forgetGateways, forgetGateways, { audited: true }),
   hiddenCommand(HIDDEN.getSetting, get),
   hiddenCommand(HIDDEN.setSetting, set, { audited: true }),
   hiddenCommand(HIDDEN.getNotifyFlags, (_args, context) => flagsOf(context)),

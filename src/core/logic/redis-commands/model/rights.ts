@@ -67,6 +67,10 @@ export function checkWriter({ mayWrite }: Rights): void {
   if (!mayWrite) throw noPermission('has the role reader, and this command needs the role writer');
 }
 
+export function checkAdmin({ isAdmin }: Rights): void {
+  if (isAdmin !== true) throw new DiscardError('NOPERM this needs the role admin');
+}
+
 export function checkFlush({ isFlushDenied }: Rights): void {
   if (isFlushDenied === true)
     throw noPermission('has --no-flush, and may not empty or swap a database');

@@ -111,6 +111,8 @@ export const CONDITIONS = {
   archiverAssertionFailed: { severity: 'note',   read: archives.assertionFailed,         alerts: ['OmnikvAssertionFailed'] },
 
   gatewayNotReady:       { severity: 'warning',  read: gateways.notReady,                alerts: ['OmnikvRedisGatewayNotReady', 'OmnikvRedisUnavailable'] },
+  gatewayMissing:        { severity: 'critical', read: gateways.missing,                 alerts: ['OmnikvRedisUnavailable'] },
+  queuesStuck:           { severity: 'critical', read: gateways.queuesStuck,             alerts: ['OmnikvQueueStuck'] },
   gatewayRejectsClients: { severity: 'critical', read: gateways.rejectsClients,          alerts: ['OmnikvRedisRejectsClients'] },
   gatewayAlmostFull:     { severity: 'warning',  read: gateways.connectionsAlmostUsed,   alerts: ['OmnikvRedisConnectionsAlmostUsed'] },
   certificateExpired:    { severity: 'critical', read: gateways.certificate('expired'),  alerts: ['OmnikvRedisCertificateExpired'] },
@@ -118,7 +120,7 @@ export const CONDITIONS = {
   gatewayAssertionFailed: { severity: 'warning', read: gateways.assertionFailed,         alerts: ['OmnikvAssertionFailed'] },
   clientLockedOut:       { severity: 'warning',  read: reports.lockedOut,                alerts: ['OmnikvClientLockedOut'] },
 
-  formerHostHasKey:      { severity: 'warning',  read: authority.formerHostHasKey,       alerts: { none: 'Every planned replacement causes it, and only an admin knows where the old disk is.' } },
+  formerHostHasKey:      { severity: 'warning',  read: authority.formerHostHasKey,       alerts: ['OmnikvFormerHostHasKey'] },
   rotationStuck:         { severity: 'warning',  read: authority.rotationStuck,          alerts: ROTATION },
   rotationOverdue:       { severity: 'warning',  read: authority.rotationOverdue,        alerts: ROTATION },
   zoneRisksWrites:       { severity: 'warning',  read: placement.zoneRisksWrites,        alerts: ['OmnikvZoneLossRisksWrites'] },

@@ -13,7 +13,7 @@ import {
   quorumSize,
   type ClusterOverview,
 } from '../status/cluster-overview.js';
-import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
+import type { ClusterHealth, ClusterStatus, NodeView } from '../status/cluster-status.js';
 import {
   CONDITIONS,
   type Condition,
@@ -23,7 +23,8 @@ import {
 } from './conditions.js';
 import type { Occurrence } from './readings/reading.js';
 
-export interface Finding extends Required<Occurrence> {
+export interface Finding
+  extends Required<Omit<Occurrence, 'isServiceDown'>>, Pick<Occurrence, 'isServiceDown'> {
   readonly id: FindingId;
   readonly severity: Severity;
   readonly impact: Impact | undefined;
@@ -37,15 +38,25 @@ export function findingsOf(status: ClusterStatus, overview = overviewOf(status))
   const isSuperseded = leader === undefined && status.nodes.some(hasRetired);
   return (Object.keys(CONDITIONS) as FindingId[]).flatMap((id) => {
     const { severity, impact, read }: Condition = CONDITIONS[id];
-    return read(facts).map(({ nodes = [], sentence, details = [], actions = [] }) => {
+    return read(facts).map(({ nodes = [], sentence, details = [], actions = [], ...rest }) => {
       const advice = isSuperseded && id !== 'nodeDied' ? [] : actions;
-      return { id, severity, impact, nodes, sentence, details, actions: advice };
+      return { id, severity, impact, nodes, sentence, details, actions: advice, ...rest };
     });
   });
 }
 
 export function hasRetired({ failure }: Pick<NodeView, 'failure'>): boolean {
   return failure?.code === 'OMNIKV_CLUSTER_REPLACED';
+}
+
+/** The health that `status` reports. Healthy nodes do not suffice without the services beside them. */
+export function reportedHealthOf(
+  { health }: ClusterStatus,
+  findings: readonly Finding[],
+): ClusterHealth {
+  return health === 'healthy' && findings.some(({ isServiceDown }) => isServiceDown)
+    ? 'degraded'
+    : health;
 }
 
 export function isAllWell(findings: readonly Pick<Finding, 'severity'>[]): boolean {

@@ -13,7 +13,7 @@ import { isStale } from '../status/staleness.js';
 import { authorityOf } from '../status/authority-status.js';
 import { storeOf } from '../status/store-usage.js';
 import { symptomsOf } from '../status/symptoms.js';
-import { findingsOf, findingToJson, summaryOf } from './findings.js';
+import { findingsOf, findingToJson, reportedHealthOf, summaryOf } from './findings.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -30,7 +30,7 @@ export function statusToJson(status: ClusterStatus, audience?: Audience): Json {
     summary: summaryOf(overview, findings),
     findings: findings.map((finding) => findingToJson(finding, audience)),
     clusterId: status.clusterId,
-    health: status.health,
+    health: reportedHealthOf(status, findings),
     isStale: isStale(status),
     leader: status.leader ?? null,
     runningCount: status.runningCount,

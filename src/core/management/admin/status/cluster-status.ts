@@ -51,6 +51,7 @@ export interface NodeView extends NodeDetails {
 /**
  * `degraded` means that a leader serves, but some member is down, unresponsive, cut off from
  * another member, out of disk space, stalled in a sync, or in a different state than the others.
+ * `reportedHealthOf` also considers the gateways and the archiver.
  */
 export type ClusterHealth = 'healthy' | 'degraded' | 'noQuorum';
 
@@ -75,6 +76,8 @@ export interface ClusterStatus {
   readonly difference?: Difference | undefined;
   /** Set if this host's directory has a backup. */
   readonly archiver?: LocalArchiver | undefined;
+  /** Set if this host's directory has no nodes, and its configured gateway does not run. */
+  readonly isOwnGatewayDown?: boolean | undefined;
 }
 
 export async function collectStatus(
@@ -149,6 +152,7 @@ export async function describeAnswers(
     nodes,
     difference: differing && differenceOf(differing),
     archiver: await cluster.localArchiver?.(),
+    isOwnGatewayDown: await cluster.isOwnGatewayDown?.(),
   };
 }
 

@@ -22,6 +22,8 @@ export class FlushRecorder {
   readonly #files: UndoFiles;
   readonly #stateMachine: StateMachine;
   readonly #wallMs: () => number;
+  /** By database. The files lack a flush if they keep nothing for an undo. */
+  readonly #lastFlushes = new Map<number, { readonly index: number; readonly timeMs: number }>();
   #pending: Pending | undefined;
 
   constructor(files: UndoFiles, stateMachine: StateMachine, wallMs: () => number) {
@@ -58,8 +60,13 @@ export class FlushRecorder {
     this.#pending = undefined;
     for (const [change, databases] of pending.databases) {
       const flush = change === 'flushed' ? pending : undefined;
+      const index = this.#stateMachine.appliedIdx - 1;
+      for (const db of databases) {
+        if (flush?.timeMs !== undefined) this.#lastFlushes.set(db, { index, timeMs: flush.timeMs });
+        else if (change === 'replaced') this.#lastFlushes.delete(db);
+      }
       this.#files.add({
-        index: this.#stateMachine.appliedIdx - 1,
+        index,
         timeMs: pending.timeMs ?? this.#wallMs(),
         change,
         databases: [...databases].sort((a, b) => a - b),
@@ -73,8 +80,17 @@ export class FlushRecorder {
     }
   }
 
+  /** Returns the time of each database's last flush, unless it was replaced since or the flush was forgotten. */
+  openFlushes(): ReadonlyMap<number, number> {
+    const forgottenIdx = forgottenFlushIdxOf(this.#stateMachine);
+    const open = [...this.#lastFlushes].filter(([, { index }]) => index >= forgottenIdx);
+    return new Map(open.map(([db, { timeMs }]) => [db, timeMs]));
+  }
+
   onLoaded(appliedIdx: number): void {
     this.#pending = undefined;
+    // The snapshot may hide an undo.
+    this.#lastFlushes.clear();
     this.#files.snapshotLoaded(appliedIdx);
   }
 

@@ -10,6 +10,7 @@ import type {
   ReportedGateway,
 } from '../../../logic/wire/node-status.js';
 import { MAX_REPORT_AGE_MS } from './gateway-health.js';
+import { hasForgottenGateways } from '../../../logic/kv/expectations.js';
 
 const KEPT_MS = 3_600_000;
 const MAX_GATEWAYS = 256;
@@ -18,6 +19,7 @@ const MAX_PER_CREDENTIAL = 128;
 interface Entry extends GatewayNotice {
   readonly credential: string;
   readonly atMs: number;
+  readonly expectation: string;
   assertionFailureCount: number | undefined;
 }
 
@@ -25,13 +27,21 @@ function idOf(credential: string, { host, place }: Pick<GatewayNotice, 'host' | 
   return `${credential}@${host}/${place}`;
 }
 
+export interface GatewayExpectation {
+  /** The stored expectation of a gateway. It shows when an admin has forgotten the silent gateways. */
+  readonly current: () => string;
+  readonly onReady: () => void;
+}
+
 export class ReportedGateways {
   readonly #clock: Clock;
+  readonly #expectation: GatewayExpectation | undefined;
   /** Oldest report first. */
   readonly #entries = new Map<string, Entry>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, expectation?: GatewayExpectation) {
     this.#clock = clock;
+    this.#expectation = expectation;
   }
 
   /** `credential` is the sender's authenticated name, so a sender can replace only its own reports. */
@@ -43,8 +53,10 @@ export class ReportedGateways {
         ...notice,
         credential,
         atMs: this.#clock.nowMs(),
+        expectation: this.#expectation?.current() ?? '',
         assertionFailureCount,
       });
+    if (notice.report?.state === 'ready') this.#expectation?.onReady();
   }
 
   recordAssertions(credential: string, notice: AssertionNotice): void {
@@ -79,7 +91,10 @@ export class ReportedGateways {
   }
 
   #expire(): void {
-    for (const [id, { atMs }] of this.#entries)
-      if (this.#clock.nowMs() - atMs >= KEPT_MS) this.#entries.delete(id);
+    const current = this.#expectation?.current() ?? '';
+    for (const [id, { atMs, expectation }] of this.#entries) {
+      const keptMs = hasForgottenGateways(expectation, current) ? MAX_REPORT_AGE_MS : KEPT_MS;
+      if (this.#clock.nowMs() - atMs >= keptMs) this.#entries.delete(id);
+    }
   }
 }

@@ -26,6 +26,7 @@ import { machine } from '../../../io/platform/machine.js';
 import { sleep } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import type { GatewayServer } from './gateway-server.js';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
 
 export interface DirectoryGatewayOptions {
   readonly cluster: Cluster;
@@ -44,10 +45,11 @@ export interface DirectoryGatewayOptions {
 export async function serveDirectory(options: DirectoryGatewayOptions): Promise<void> {
   const { cluster, server } = options;
   const ending = new AbortController();
+  const directory = cluster.pids.length > 0 ? cluster.layout : undefined;
   let reporting: Promise<void> | undefined;
   try {
-    options.onReady(await publish(options));
-    reporting = server.report(ending.signal, cluster.pids.length > 0 ? cluster.layout : undefined);
+    options.onReady(await publish(options, directory));
+    reporting = server.report(ending.signal, directory);
     await watchFiles(options);
   } finally {
     ending.abort();
@@ -57,7 +59,11 @@ export async function serveDirectory(options: DirectoryGatewayOptions): Promise<
   }
 }
 
-async function publish(options: DirectoryGatewayOptions): Promise<GatewayRecord> {
+/** `reportTo` gets the first report, before the record lets a command go on. */
+async function publish(
+  options: DirectoryGatewayOptions,
+  reportTo?: ClusterLayout,
+): Promise<GatewayRecord> {
   const { cluster, server, isManaged, isSupervised } = options;
   const name = `${cluster.layout.gatewayName}.sock`;
   return await withCliLock(cluster, {}, async () => {
@@ -81,6 +87,7 @@ async function publish(options: DirectoryGatewayOptions): Promise<GatewayRecord>
       isManaged,
       isSupervised,
     };
+    if (reportTo !== undefined) await server.reportStart(reportTo);
     writeGatewayRecord(cluster, record);
     return record;
   });

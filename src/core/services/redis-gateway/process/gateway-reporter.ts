@@ -53,9 +53,14 @@ export class GatewayReporter implements HealthSource {
     this.#options = options;
   }
 
+  /** Says that the gateway runs, but has not reached a quorum yet. */
+  async reportStart(sink: ReportSink): Promise<void> {
+    await sink(this.#measure(false));
+  }
+
   /** Reports until `signal` aborts. The sink is idle once the promise has resolved. */
   async run(sink: ReportSink, signal: AbortSignal): Promise<void> {
-    await sink(this.#measure(false));
+    await this.reportStart(sink);
     while (!signal.aborted) {
       await sink(this.#measure(await this.#reachesQuorum(signal)));
       await sleep(INTERVAL_MS, signal).catch(() => undefined);

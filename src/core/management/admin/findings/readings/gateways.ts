@@ -1,12 +1,16 @@
-/** Readings of the Redis gateways. */
+/** Readings of the Redis gateways, and of the job queues that they serve. */
 
-import { omnikv, type Advice } from '../../../../base/advice/index.js';
+import { advice, omnikv, type Advice } from '../../../../base/advice/index.js';
 import type { GatewayOverview } from '../../status/gateway-overview.js';
 import type { Reading } from './reading.js';
 
 /** The alert `OmnikvRedisConnectionsAlmostUsed` has the same threshold. */
 const HIGH_CONNECTION_SHARE = 0.8;
 
+/** A gateway finds a restarted node within this time. */
+const RECONNECT_MS = 15_000;
+
+const FORGET = advice`if it is gone for good: ${omnikv`redis --forget`}`;
 const FREE_CONNECTIONS =
   'look for an application that leaks connections with CLIENT LIST on an open one, or add a gateway';
 
@@ -35,7 +39,36 @@ export const notReady: Reading = ({ overview: { gateways = [] } }) => {
     return state === 'down' && !isRemote && restartCount === undefined;
   });
   const nodes = all.flatMap(({ pids }) => pids);
-  return [{ nodes, sentence, actions: canStart ? [omnikv`start redis`] : [] }];
+  const isSilent = all.some(({ state, pids }) => state === 'down' && pids.length === 0);
+  const actions = [...(canStart ? [omnikv`start redis`] : []), ...(isSilent ? [FORGET] : [])];
+  return [{ nodes, sentence, actions, isServiceDown: all.some(({ state }) => state === 'down') }];
+};
+
+/** A gateway that has stopped cleanly is in no node's list. */
+export const missing: Reading = ({ status, overview: { gateways = [] }, leader }) => {
+  if (leader === undefined) return [];
+  if (status.isOwnGatewayDown === true) {
+    const sentence = 'the Redis gateway of this directory is down';
+    return [{ sentence, actions: [omnikv`start redis`], isServiceDown: true }];
+  }
+  const answers = status.nodes
+    .filter(({ standing }) => standing === 'member')
+    .map((node) => node.status);
+  // A node that does not answer may have a gateway, and a credential with a prefix is shown none.
+  const isKnown =
+    answers.every((node) => node?.reportedGateways !== undefined) &&
+    answers.some((node) => node!.uptimeMs >= RECONNECT_MS);
+  const isExpected = answers.some((node) => node?.pid === leader.pid && node.expectsGateway);
+  if (!isKnown || !isExpected || gateways.length > 0) return [];
+  const actions = [advice`start the gateway again on its host, or ${FORGET}`];
+  return [{ sentence: 'no Redis gateway runs any more', actions, isServiceDown: true }];
+};
+
+export const queuesStuck: Reading = ({ status, leader }) => {
+  const count = status.nodes.find(({ pid }) => pid === leader?.pid)?.status?.stuckQueueCount ?? 0;
+  if (count === 0) return [];
+  const subject = count === 1 ? 'a job queue has' : `${count} job queues have`;
+  return [{ sentence: `${subject} due jobs that no worker takes`, actions: [omnikv`queues`] }];
 };
 
 function connectionShareOf({ clientCount = 0, maxClientCount }: GatewayOverview): number {

@@ -23,6 +23,8 @@ export interface Occurrence {
   /** Lines that say the same at length, such as one for each node. */
   readonly details?: readonly string[];
   readonly actions?: readonly Advice[];
+  /** Set if a gateway or an archiver that should work does not, which makes the cluster degraded. */
+  readonly isServiceDown?: boolean;
 }
 
 export type Reading = (facts: Facts) => readonly Occurrence[];

@@ -1,0 +1,20 @@
+/** Ends the cluster's expectation of a Redis gateway. The next gateway that serves renews it. */
+
+import { OmnikvError } from '../../../base/errors.js';
+import { answerOf, RejectionError } from '../../../logic/redis-commands/batch/answers.js';
+import { encodeBatch, ownUnit } from '../../../logic/redis-commands/batch/batch.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
+import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
+import type { Client } from '../../../runtime/client/index.js';
+
+export async function forgetGateways(client: Client): Promise<void> {
+  const batch = encodeBatch([ownUnit([HIDDEN.forgetGateways.encode([])])]);
+  const { results } = await client.send({ kind: 'redis', batch });
+  const answer = answerOf(decodeResults(results).results[0]!);
+  if (answer instanceof RejectionError && answer.code === 'NOPERM')
+    throw new OmnikvError(
+      'OMNIKV_FORBIDDEN',
+      'only an admin can make the cluster forget its gateways',
+    );
+  HIDDEN.forgetGateways.decode(answer);
+}

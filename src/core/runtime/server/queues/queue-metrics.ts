@@ -1,0 +1,95 @@
+/** The series of the job queues. Each queue counts in one series of a metric, so any sum is right. */
+
+import { textOfBytes } from '../../../base/codec/byte-string.js';
+import { MAX_NAMED_QUEUES } from '../../../base/limits.js';
+import { printable } from '../../../base/text.js';
+import { backlogOf } from '../../../logic/job-queues/index.js';
+import type { Exposition, Labels } from '../monitor/exposition.js';
+import type { QueueFigures } from './measure-queue.js';
+
+const MAX_LABEL_LENGTH = 200;
+
+/** No job is in two states. A figure is null if the library does not record it. */
+const STATES: Readonly<Record<string, (queue: QueueFigures) => number | null>> = {
+  waiting: ({ waitingCount }) => waitingCount,
+  active: ({ runningCount, stalledCount }) =>
+    runningCount && Math.max(0, runningCount - (stalledCount ?? 0)),
+  stalled: ({ stalledCount }) => stalledCount,
+  delayed: ({ delayedCount }) => delayedCount,
+  failed: ({ failedCount }) => failedCount,
+};
+
+/** Stuck queues come first. The others keep their names as far as possible, so that their series go on. */
+export function chooseNamed(
+  queues: readonly QueueFigures[],
+  earlier: readonly QueueFigures[],
+): readonly QueueFigures[] {
+  const idOf = ({ db, name }: QueueFigures): string => `${db} ${name}`;
+  const named = new Set(earlier.map(idOf));
+  const rankOf = (queue: QueueFigures): number =>
+    queue.isStuck ? 0 : named.has(idOf(queue)) ? 1 : 2;
+  return queues.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, MAX_NAMED_QUEUES);
+}
+
+export function writeQueueMetrics(
+  out: Exposition,
+  queues: readonly QueueFigures[],
+  named: readonly QueueFigures[],
+): void {
+  const names = new Map(named.map((queue) => [queue, labelOf(queue)]));
+  const groups = new Map<string, QueueFigures[]>();
+  for (const queue of queues) {
+    const id = `${queue.library} ${queue.db} ${names.get(queue) ?? ''}`;
+    if (!groups.get(id)?.push(queue)) groups.set(id, [queue]);
+  }
+  const each = (valueOf: (group: readonly QueueFigures[]) => number | undefined, more?: Labels) =>
+    Array.from(groups.values(), (group) => {
+      const [{ library, db }, queue] = [group[0]!, names.get(group[0]!)];
+      const labels = { library: library.toLowerCase(), db, ...(queue && { queue }), ...more };
+      return [labels, valueOf(group)] as const;
+    });
+  out.gauge(
+    'omnikv_queues',
+    'Job queues that the leader has recognised.',
+    each((group) => group.length),
+  );
+  out.gauge(
+    'omnikv_queues_stuck',
+    'Queues whose workers have taken none of their due jobs for five minutes.',
+    each((group) => group.filter(({ isStuck }) => isStuck).length),
+  );
+  out.gauge(
+    'omnikv_queue_jobs',
+    'Jobs in each state that the library records.',
+    Object.entries(STATES).flatMap(([state, countOf]) =>
+      each((group) => combine(group.map(countOf), (a, b) => a + b), { state }),
+    ),
+  );
+  out.gauge(
+    'omnikv_queue_oldest_due_age_seconds',
+    'How long the oldest due job has been ready to run, or 0 if no job is due.',
+    each((group) => {
+      const due = group.filter((queue) => backlogOf(queue) > 0);
+      // Celery records no times, so it has no series even while its queues are empty.
+      if (due.length === 0) return group[0]!.library === 'Celery' ? undefined : 0;
+      const ageMs = combine(
+        due.map(({ oldestAgeMs }) => oldestAgeMs),
+        (a, b) => Math.max(a, b),
+      );
+      return ageMs && ageMs / 1_000;
+    }),
+  );
+}
+
+/** Names that are equal in this form share their series. */
+function labelOf({ name }: QueueFigures): string {
+  return printable((textOfBytes(name) ?? name).slice(0, MAX_LABEL_LENGTH));
+}
+
+function combine(
+  values: readonly (number | null)[],
+  add: (a: number, b: number) => number,
+): number | undefined {
+  const known = values.filter((value) => value !== null);
+  return known.length === 0 ? undefined : known.reduce(add);
+}
