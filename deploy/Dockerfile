@@ -17,8 +17,8 @@ WORKDIR /opt/omnikv
 COPY LICENSE package.json ./
 COPY bin bin
 COPY templates templates
-# `omnikv explain` reads this page.
-COPY docs/reference/glossary.md docs/reference/glossary.md
+# `omnikv explain` reads this file.
+COPY src/cli/glossary.md src/cli/glossary.md
 COPY --from=build /build/oclif.manifest.json ./
 COPY --from=build /build/dist dist
 RUN ln -s /opt/omnikv/bin/run.js /usr/local/bin/omnikv && install -d -o 10001 -g 10001 -m 700 /var/lib/omnikv

@@ -155,7 +155,7 @@ function render() {
     '# Commands',
     `All ${grouped.length} commands of \`omnikv\`, grouped by task. ` +
       'A test runs every example. ' +
-      'The terms are explained in the [glossary](glossary.md), and by `omnikv explain WORD`.',
+      '`omnikv explain WORD` explains a term.',
     contents(),
     '## Common options',
     sharedTable(),

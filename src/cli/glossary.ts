@@ -1,5 +1,5 @@
 /**
- * Parses docs/reference/glossary.md, the only definition of the terms, for `omnikv explain`.
+ * Parses src/cli/glossary.md, the only definition of the terms, for `omnikv explain`.
  *
  * An entry is a `## word` heading, a paragraph that begins with a short sentence, and a list with
  * the items "Seen in" and "Elsewhere". Text in backticks in that list is an alias of the entry,
@@ -9,7 +9,7 @@
 import { readFileSync } from 'node:fs';
 import { packagePath } from '../core/base/package-path.js';
 
-const PAGE = packagePath('docs/reference/glossary.md');
+const PAGE = packagePath('src/cli/glossary.md');
 
 /** A ballot as `top` shows it (4@1) or as logs do (c1.n4.p0@1). */
 const BALLOT = /^(?:c\d+\.n)?\d+(?:\.p\d+)?@\d+$/;
@@ -59,8 +59,8 @@ export function toLookupKey(text: string): string {
 }
 
 /**
- * Finds an entry by its word first, then by an alias. For example, "round" finds omnikv's own term,
- * not the entry that the paper calls a round.
+ * Finds an entry by its word first, then by an alias. An alias therefore never hides another
+ * entry.
  */
 export function findEntry(
   text: string,

@@ -1,4 +1,4 @@
-/** Lookups of `omnikv explain` in docs/reference/glossary.md, which must define every term on the screens. */
+/** Lookups of `omnikv explain` in src/cli/glossary.md, which must define every term on the screens. */
 
 import { describe, expect, it } from 'vitest';
 import { drawCluster } from '../../src/cli/views/draw-cluster.js';

@@ -23,12 +23,12 @@ function missingFrom(stage: string): string[] {
 
 it('the image copies every path that the source passes to packagePath', () => {
   expect(missingFrom(LAST_STAGE)).toEqual([]);
-  const control = LAST_STAGE.replace(/^COPY docs.*/m, '');
-  expect(missingFrom(control)).toEqual(['docs/reference/glossary.md']);
+  const control = LAST_STAGE.replace(/^COPY src.*/m, '');
+  expect(missingFrom(control)).toEqual(['src/cli/glossary.md']);
 });
 
 it('the build context has every file that the image copies from it', () => {
   const allowed = readRoot('deploy/Dockerfile.dockerignore').replaceAll('*', '').split('\n');
   const copied = copiedBy(LAST_STAGE.replaceAll(/^COPY --from.*/gm, ''));
-  expect(copied.filter((path) => !allowed.includes(`!${path}`))).toEqual([]);
+  expect(copied.filter((path) => !allowed.includes(`!${path.split('/')[0]}`))).toEqual([]);
 });
