@@ -12,7 +12,7 @@ import {
 import { counted } from '../cli/terminal/counted.js';
 import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.js';
 import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.js';
-import { warnIfPublishable } from '../cli/base/publish-guard.js';
+import { guardArchive, guardNewFile, hidePath } from '../cli/base/publish-guard.js';
 import { keyFileFlag, keyOf, noEncryptFlag, type KeyFileFlags } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { parseRetention, parseSize } from '../cli/base/units.js';
@@ -155,6 +155,7 @@ export default class Backup extends ClusterCommand {
     const cluster = this.reachCluster(flags);
     const file = isPiped ? args.file : resolveLocation(args.file);
     const key = await writingKey(await keyOf(flags), flags, cluster.layout, file);
+    if (!isPiped && !isBucketUrl(file)) await guardNewFile(this.output, file);
     const { interruption } = this;
     interruption.begin();
     const report = await this.step('taking a backup', async () => {
@@ -178,7 +179,6 @@ export default class Backup extends ClusterCommand {
       this.output.line(
         `${args.file}: ${summary}${/\.gz(?:\.age)?$/.test(file) ? ' before compression' : ''}`,
       );
-    if (!isPiped && key === undefined) await this.#guard(file, 'data');
     this.output.success({ ...report });
   }
 
@@ -239,9 +239,11 @@ export default class Backup extends ClusterCommand {
       timeoutMs: flags.timeout,
       signal: this.interruption.signal,
       onEvent: (event) => renderArchiveEvent(this.output, event),
+      // Only an opened archive is known to be omnikv's, and not a folder of the user's.
+      onOpen: () => void (isBucketUrl(directory) || hidePath(this.output, directory)),
       onClusterError: 'enrolment' in source ? outageIfLockedOut : undefined,
     };
-    if (options.key === undefined) await this.#guard(directory, 'archive');
+    if (!isBucketUrl(directory)) await guardArchive(directory);
     const logger = {
       info: (event: string) => this.output.note(CREDENTIAL_NOTES[event] ?? event),
       warn: (_event: string, fields = {}) =>
@@ -252,10 +254,6 @@ export default class Backup extends ClusterCommand {
       continueArchive(cluster, { ...options, signal }),
     ).finally(() => this.interruption.end());
     this.output.success({ directory });
-  }
-
-  async #guard(location: string, kind: 'data' | 'archive'): Promise<void> {
-    if (!isBucketUrl(location)) await warnIfPublishable(this.output, location, kind);
   }
 
   /** As for `run --members`, the parents of the directory are not searched. */

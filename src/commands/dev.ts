@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, integer, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { warnIfPublishable } from '../cli/base/publish-guard.js';
+import { warnOfCluster } from '../cli/base/publish-guard.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { clusterModeFlag } from '../cli/base/gateway-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
@@ -148,7 +148,7 @@ export default class Dev extends BaseCommand {
       },
       async (server) => {
         if (flags.dir !== undefined)
-          await warnIfPublishable(this.#notes, server.cluster.layout.directory, 'cluster');
+          await warnOfCluster(this.#notes, server.cluster.layout.directory);
         this.#announce(server, { isServer, isTemporary: flags.dir === undefined });
         await this.#during(server, faults, () =>
           isServer ? this.#awaitEnd(server) : this.#runCommand(server, command),

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { string as argument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { warnIfPublishable } from '../cli/base/publish-guard.js';
+import { guardNewCluster, warnOfCluster } from '../cli/base/publish-guard.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
@@ -81,6 +81,7 @@ export default class Join extends BaseCommand {
     if (!hasRedis && flags['cluster-mode'])
       throw usageError('join', '--cluster-mode needs --redis');
     const host = { isNode: network !== undefined, mayStart: flags.start };
+    await guardNewCluster(directory, host.isNode ? 'host' : 'client');
     const plan = hasRedis ? await planGateway(directory, wantedPortOf(flags), host) : undefined;
     const report = await this.step('redeeming the invitation', (onStep) => {
       return joinCluster({
@@ -97,7 +98,7 @@ export default class Join extends BaseCommand {
     if (warning !== undefined) this.output.note(warning);
     if (network !== undefined) warnOfTakenAddress(this.output, report, network);
     const joined = renderJoin(this.output, report);
-    await warnIfPublishable(this.output, report.directory, 'cluster');
+    await warnOfCluster(this.output, report.directory);
     this.output.success({ ...joined, ...(await setUpGateway(this.output, report, plan)) });
   }
 }

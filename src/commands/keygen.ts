@@ -1,6 +1,6 @@
 import { string } from '@oclif/core/args';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { warnIfPublishable } from '../cli/base/publish-guard.js';
+import { guardNewFile } from '../cli/base/publish-guard.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { printable } from '../core/base/text.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
@@ -30,10 +30,10 @@ export default class Keygen extends BaseCommand {
     if (isPiped && this.output.isJson) {
       throw usageError('keygen', 'the key and --json cannot both use standard output');
     }
+    if (!isPiped) await guardNewFile(this.output, file);
     const publicKey = await createKeyFile(file);
     if (!isPiped) this.output.line(`a new key in ${printable(file)}`);
     this.output.note('keep a copy elsewhere: nothing that it encrypts can be restored without it');
-    if (!isPiped) await warnIfPublishable(this.output, file, 'key');
     this.output.success({ file, publicKey });
   }
 }

@@ -7,7 +7,7 @@ import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.js';
 import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.js';
 import { archiveRoleIn, warnOfOldArchive } from '../cli/backup/old-archive.js';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { warnIfPublishable } from '../cli/base/publish-guard.js';
+import { warnOfCluster } from '../cli/base/publish-guard.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
@@ -148,7 +148,7 @@ export default class Restore extends BaseCommand {
     const access = { ...kept, ...report.holders, authorityMatch, droppedNext };
     const fields = report.archived && noteMoment(this.output, report.archived);
     const shown = this.#show(report.made, report.node, access, isAwaited);
-    await warnIfPublishable(this.output, report.made.directory, 'cluster');
+    await warnOfCluster(this.output, report.made.directory);
     this.output.success({ ...shown, ...fields, sources: report.ends.map(sourceEndToJson) });
   }
 

@@ -25,6 +25,7 @@ import {
   wantedPortOf,
 } from '../cli/gateway-port.js';
 import { noteNoneDown, renderStart } from '../cli/views/render-report.js';
+import { warnOfCluster } from '../cli/base/publish-guard.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
@@ -265,6 +266,7 @@ export default class Start extends ClusterCommand {
     const text = `this directory was empty: made a cluster of ${made.pids.length} nodes in it`;
     if (this.output.isJson) this.output.note(text);
     else this.output.prose(text);
+    await warnOfCluster(this.output, made.directory);
     return true;
   }
 

@@ -308,16 +308,16 @@ it('keeps an inherited secret through wrong settings, and takes a pasted one fro
   await untilArchiver(cluster, 'running');
 });
 
-it.each([
-  ['a missing parent', 'backups/shop', 'dist\n', true],
-  ['a .gitignore with CRLF', 'archive', 'dist\r\n\r\nbuild\r\n', true],
-  ['an ignored directory', 'backups/shop', 'backups/\n', false],
-])('warns only if git would add the archive: %s', async (_, place, ignored, isWarned) => {
+it('hides from git an archive whose parent was missing', async () => {
   const cluster = newCluster();
-  execFileSync('git', ['init', '--quiet', cluster.root]);
-  writeFileSync(cluster.path('../.gitignore'), ignored);
-  const { stderr } = await cluster.run(['init', '--nodes', '1', '--backup', `../${place}`]);
-  expect(stderr.includes('git does not ignore')).toBe(isWarned);
+  const git = (...words: string[]) => execFileSync('git', words, { cwd: cluster.root }).toString();
+  git('init', '--quiet');
+  writeFileSync(cluster.path('../.gitignore'), 'dist\r\n\r\nbuild\r\n');
+  await cluster.ok('init', '--nodes', '1', '--backup', '../backups/shop');
+  await cluster.ok('start');
+  await untilArchiver(cluster, 'running');
+  expect(git('ls-files', '--others')).toContain('.snapshot');
+  expect(git('ls-files', '--others', '--exclude-standard')).not.toContain('backups/shop');
 });
 
 it.each([

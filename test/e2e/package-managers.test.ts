@@ -7,7 +7,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
-import { warnIfPublishable } from '../../src/cli/base/publish-guard.js';
+import { guardNewCluster } from '../../src/cli/base/publish-guard.js';
 import { packagePath } from '../../src/core/base/package-path.js';
 import { packCopy, runAsUser } from '../support/installed-omnikv.js';
 
@@ -107,6 +107,7 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
 
   it('packs no file of a cluster in a subdirectory', async () => {
     const [port] = await freePorts(1);
+    writeManifest();
     await run(`${exec} omnikv init --dir var/kv --nodes 1 --listen 127.0.0.1:${port}`);
     for (const file of ['config/app.json', 'replaced-1.omnikv']) write(`var/kv/${file}`, '{}');
     for (const more of [
@@ -121,29 +122,27 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
     }
   });
 
-  if (name === 'yarn') {
-    it.each([
-      [['data/**'], true],
-      [['**/*'], true],
-      [['*'], true],
-      [['*.pem'], true],
-      [['tls/ca.key'], true],
-      [['data/**', '!data/node1'], true],
-      [['!data/node1/**', 'data/**'], false],
-      [['data', 'tls/'], false],
-      [['data/*.csv', 'config/*.json'], false],
-    ])('is warned exactly if the files %j pack keys or data', async (files, isPacked) => {
-      writeManifest({ files });
-      await run(pack);
-      const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
-      expect(/^package\/(?:data\/node1\/|tls\/(?:ca\.key|client\.pem))/m.test(listing)).toBe(
-        isPacked,
-      );
-      const warnings: unknown[] = [];
-      await warnIfPublishable({ warn: (text) => void warnings.push(text) }, project, 'cluster');
-      expect(warnings).toEqual(isPacked ? [expect.stringMatching(/^Yarn/)] : []);
-    });
-  }
+  it('packs no key or backup file', async () => {
+    write('var/app.json', '{}');
+    for (const file of ['a.key', 'var/b[1].key']) await run(`${exec} omnikv keygen ${file}`);
+    writeManifest();
+    await run(pack);
+    const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+    expect(listing).toContain('var/app.json');
+    expect(listing).not.toContain('.key');
+  });
+
+  it.each([
+    [['data/**', '!data/node*/**']],
+    [['data', 'tls', '!data/node*/**', '!tls/ca.key']],
+    [['data/*.csv', 'config/*.json', 'node1', 'log']],
+  ])('packs no keys or data with the files %j, which init accepts', async (files) => {
+    writeManifest({ files });
+    await guardNewCluster(project, 'host');
+    await run(pack);
+    const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+    expect(listing).not.toMatch(/^package\/(?:data\/node1\/|tls\/ca\.key)/m);
+  });
 
   if (name !== 'bun') return;
 

@@ -1,7 +1,7 @@
 /** `omnikv undo` finds the flush in an archive, takes back only that, and never guesses for a script. */
 
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, mkdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, symlinkSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { commandLine } from '../../src/core/base/text.js';
@@ -190,25 +190,25 @@ it('sets all databases back to a time', async () => {
   expect([redis(0, 'GET', 'later'), redis(5, 'EXISTS', 'new')]).toEqual(['1', '0']);
 });
 
-it('keygen, the undo and the backups warn only about a file that git would add', async () => {
-  const warns = async (...words: string[]) =>
-    (await cluster.run(words)).stderr.includes('git does not ignore');
-  expect(await warns('keygen', 'outside.key')).toBe(false);
-  spawnSync('git', ['init', '-q'], { cwd: cluster.directory, env: cliEnvironment() });
-  appendFileSync(cluster.path('.gitignore'), 'ignored.key\n');
-  expect(await warns('keygen', 'ignored.key')).toBe(false);
-  expect(await warns('keygen', 'backup.key')).toBe(true);
+it('git adds no file of keygen, the undo or the backups, but an export', async () => {
+  const git = (...words: string[]) =>
+    spawnSync('git', words, { cwd: cluster.directory, env: cliEnvironment(), encoding: 'utf8' });
+  const added = () => git('ls-files', '--others', '--exclude-standard').stdout.split('\n');
+  git('init', '-q');
+  const before = added();
+  await cluster.ok('keygen', 'backup.key');
   mkdirSync(cluster.path('out'));
   const { changes } = await cluster.json('entries', 'archive', '--flushes');
   const undo = [...UNDO, '--before', String((changes as { index: number }[])[0]!.index), '--yes'];
-  expect(await warns(...undo)).toBe(false);
-  expect(await warns(...undo, '--save', 'out')).toBe(true);
-  expect(await warns('backup', 'plain.omnikv')).toBe(true);
-  expect(await warns('backup', 'encrypted.omnikv', '--key-file', 'backup.key')).toBe(false);
-  appendFileSync(cluster.path('.gitignore'), 'ignored/\n');
-  for (const name of ['ignored', 'added']) {
-    const other = new ArchiverProcess(cluster.path(name), ['--dir', cluster.directory]);
-    await other.upToDate().finally(() => other.stop());
-    expect(other.output.includes('git does not ignore'), name).toBe(name === 'added');
-  }
+  await cluster.ok(...undo);
+  await cluster.ok(...undo, '--save', 'out');
+  await cluster.ok('backup', 'plain.omnikv');
+  await cluster.ok('backup', 'encrypted.omnikv', '--key-file', 'backup.key');
+  await cluster.ok('export', '--output', 'mine.jsonl');
+  const other = new ArchiverProcess(cluster.path('other'), ['--dir', cluster.directory]);
+  await other.upToDate().finally(() => other.stop());
+  expect(added().filter((name) => !before.includes(name))).toEqual([
+    'mine.jsonl',
+    'out/.gitignore',
+  ]);
 });

@@ -19,7 +19,7 @@ describe('README.md', () => {
   afterAll(async () => await cluster.dispose());
 
   it.each(consoleExamples('README.md'))('$command', async (example) => {
-    expect(await expectExample(cluster, example)).not.toContain('could publish');
+    expect(await expectExample(cluster, example)).not.toContain('would publish');
   });
 
   it('leaves nothing running', () => expect(cluster.livingProcesses()).toEqual([]));

@@ -116,7 +116,7 @@ async function turnOn(
   const change = await runStep(output, CHECKING, () =>
     prepareBackup(output, cluster, flags, running),
   );
-  const isChanged = await change.apply();
+  const isChanged = change.apply();
   const started = await startAndAwait(output, cluster, { ...start, isRestart: isChanged }).catch(
     async (error: unknown) => {
       if (!isChanged) throw error;

@@ -28,12 +28,12 @@ import {
   resolveLocation,
   type EncryptionKey,
 } from '../../core/tools/object-store/index.js';
-import { warnIfPublishable } from '../base/publish-guard.js';
+import { guardArchive } from '../base/publish-guard.js';
 import type { Output } from '../terminal/output.js';
 
 export interface BackupChange {
-  /** Resolves to false if the file has these settings already. */
-  readonly apply: () => Promise<boolean>;
+  /** Returns false if the file has these settings already. */
+  readonly apply: () => boolean;
   readonly revert: () => void;
 }
 
@@ -49,10 +49,10 @@ export async function prepareBackup(
   if (running === undefined || isDeepStrictEqual(old, config))
     await requireValidBackup(cluster, config);
   else await requireReplaceable(cluster, running, config);
-  const apply = async (): Promise<boolean> => {
+  if (!isBucketUrl(config.location) && config.location !== old?.location)
+    await guardArchive(config.location);
+  const apply = (): boolean => {
     if (!storeBackupConfig(cluster, config)) return false;
-    if (!isBucketUrl(config.location) && config.keyFile === undefined)
-      await warnIfPublishable(output, config.location, 'archive');
     if (usesEnvironment(config) && process.env.AWS_SECRET_ACCESS_KEY)
       output.warn(
         'omnikv does not store AWS_SECRET_ACCESS_KEY, so every start needs it again, unless --backup-credentials-file names a file that has it',

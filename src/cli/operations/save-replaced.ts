@@ -17,7 +17,7 @@ import {
   resolveLocation,
   type EncryptionKey,
 } from '../../core/tools/object-store/index.js';
-import { warnIfPublishable } from '../base/publish-guard.js';
+import { hidePath } from '../base/publish-guard.js';
 import { bucketFlagWords } from '../base/bucket-flags.js';
 import type { SaveFlags } from '../base/import-flags.js';
 import type { KeyFileFlags } from '../base/key-file-flag.js';
@@ -89,7 +89,7 @@ async function saveReplaced(id: string, context: SaveContext): Promise<Saved> {
   // An empty file is the usual result of an undo, whose last line names the file anyway.
   else if (context.name !== 'undo')
     output.line(`no key was overwritten or removed, so ${printable(file)} holds none`);
-  if (!isBucketUrl(file)) await warnIfPublishable(output, file, 'data');
+  if (!isBucketUrl(file)) await hidePath(output, file);
   return { saved, file };
 }
 

@@ -20,7 +20,7 @@ import {
   type Rest,
 } from '../../core/tools/undo/index.js';
 import { applyBucketFlags } from '../base/bucket-flags.js';
-import { warnIfPublishable } from '../base/publish-guard.js';
+import { hidePath } from '../base/publish-guard.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { ask, canAsk } from '../terminal/ask.js';
 import { counted } from '../terminal/counted.js';
@@ -189,7 +189,7 @@ async function saveRest(
     await saveBackup(file, (await selectedKeysIn(state, databases)).chunks, { key, signal });
   });
   output.line(`saved the jobs that were not carried in ${printable(file)}`);
-  if (!isBucketUrl(file)) await warnIfPublishable(output, file, 'data');
+  if (!isBucketUrl(file)) await hidePath(output, file);
   if (pendingCount > 0)
     output.note(
       `that file includes ${counted(pendingCount, 'job')} that a later run would carry, so use it only if the carrying cannot be finished`,

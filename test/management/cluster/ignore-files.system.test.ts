@@ -1,6 +1,8 @@
 /** test/e2e/package-managers.test.ts checks what the real tools pack. */
 
+import { execFileSync } from 'node:child_process';
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -13,10 +15,16 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { warnIfPublishable } from '../../../src/cli/base/publish-guard.js';
+import {
+  guardArchive,
+  guardNewCluster,
+  guardNewFile,
+  hidePath,
+} from '../../../src/cli/base/publish-guard.js';
 import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 import {
+  ignorePath,
   refreshIgnoreFiles,
   removeIgnoreFiles,
   writeIgnoreFiles,
@@ -40,16 +48,18 @@ const listing = (...files: string[]) => ({
   'package.json': JSON.stringify({ name: 'shop', files }),
 });
 
-async function warningsFor(
-  path: string,
-  kind: Parameters<typeof warnIfPublishable>[2],
-): Promise<string[]> {
-  const warnings: string[] = [];
-  await warnIfPublishable({ warn: (text) => void warnings.push(text as string) }, path, kind);
-  return warnings;
+const SILENT = { warn: () => expect.unreachable() };
+
+/** Returns what `git add -A` would take, without the ignore files. */
+function added(directory: string): string[] {
+  const git = (...words: string[]) =>
+    execFileSync('git', words, { cwd: directory, encoding: 'utf8', stdio: 'pipe' });
+  git('init', '--quiet');
+  const names = git('ls-files', '--others', '--exclude-standard', '-z').split('\0');
+  return names.filter((name) => name !== '' && !name.endsWith('ignore'));
 }
 
-it("adds its patterns once to the user's files, and creates no file that would turn one off", async () => {
+it("adds its patterns once to the user's files, and creates no file that would turn one off", () => {
   const own = ['.dockerignore', 'Dockerfile.dockerignore', 'config/.npmignore', 'tls/.gitignore'];
   const place = project({
     ...PACKAGE,
@@ -65,7 +75,6 @@ it("adds its patterns once to the user's files, and creates no file that would t
   expect(place.read('tls/.gitignore')).toContain('\n/ca.key\n');
   const paths = readdirSync(place.directory, { recursive: true, encoding: 'utf8' });
   expect(paths.filter((path) => path.endsWith('.npmignore'))).toEqual(['config/.npmignore']);
-  expect(await warningsFor(place.directory, 'cluster')).toEqual([]);
 });
 
 it("adds the patterns of a later release, and respects the user's edits", () => {
@@ -77,15 +86,14 @@ it("adds the patterns of a later release, and respects the user's edits", () => 
   expect(readdirSync(place.directory)).toEqual(['.gitignore']);
 });
 
-it('hides a cluster in a subdirectory from Yarn, and removes those files with the cluster', async () => {
+it('hides a cluster in a subdirectory from Yarn, and removes those files with the cluster', () => {
   const old = `${HEADING}\n/data/node[0-9]*/\n`;
   const directory = join(
     project({ ...PACKAGE, 'yarn.lock': '', 'kv/.gitignore': old }).directory,
     'kv',
   );
-  expect(await warningsFor(directory, 'cluster')).toEqual([expect.stringMatching(/^Yarn/)]);
   refreshIgnoreFiles({ directory });
-  expect(await warningsFor(directory, 'cluster')).toEqual([]);
+  expect(readFileSync(join(directory, '.gitignore'), 'utf8')).toContain('\n./data/node[0-9]*/\n');
   expect(readdirSync(join(directory, 'tls'))).toEqual(['.gitignore']);
   removeIgnoreFiles({ directory });
   expect(readdirSync(directory)).toEqual([]);
@@ -98,51 +106,108 @@ it("stages no ignore file that a rescue would copy over the user's", () => {
   expect(readdirSync(staged.directory)).toEqual(['.gitignore']);
 });
 
-it.each<[Record<string, string>, string]>([
-  [{ Dockerfile: '', '.gitignore': 'var' }, 'Docker'],
-  [{ '.dockerignore': '/var/' }, ''],
-  [{ '.dockerignore': 'var/kv/**' }, ''],
-  [{ '.dockerignore': 'a\r\n**/kv\r\n' }, ''],
-  [{ '.dockerignore': 'kv' }, 'Docker'],
-  [{ '.dockerignore': '*\n!var' }, 'Docker'],
-  [{ '.dockerignore': 'var/*\n!var/*/' }, 'Docker'],
-  [{ Dockerfile: '', '.dockerignore': 'var', 'Dockerfile.dockerignore': '' }, 'Docker'],
-  [{ ...PACKAGE, '.gitignore': 'kv/' }, ''],
-  [{ ...PACKAGE, 'var/.gitignore': '/kv' }, ''],
-  [{ ...PACKAGE, '.gitignore': 'var', '.npmignore': '', Dockerfile: '' }, 'npm Docker'],
-  [{ ...listing('var'), '.npmignore': 'var' }, 'npm'],
-  [listing('var', '!var/kv'), ''],
-  [listing('dist'), ''],
-  [{ 'package.json': '{"name":"shop","private":true}' }, ''],
-  [{ 'package.json': '{' }, ''],
-])('in a project with %j, the warnings about var/kv name "%s"', async (files, tools) => {
-  const { directory } = project(files);
-  for (const kind of ['archive', 'cluster'] as const) {
-    const warnings = await warningsFor(join(directory, 'var/kv'), kind);
-    expect(warnings.map((text) => text.split(' ')[0]).join(' ')).toBe(tools);
+it.each(['backup.key', '#[1].key', '!a *\\ ', 'schlüssel', 'line\nbreak', 'a/b/archive/x.log'])(
+  'hides %j from git, despite a negation, and leaves its neighbours visible',
+  (name) => {
+    const { directory } = project({ '.gitignore': '!*.key', 'a/mine': '', 'mine.key': '' });
+    const path = join(directory, name);
+    ignorePath(name.endsWith('.log') ? dirname(path) : path);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, 'secret');
+    expect(added(directory)).toEqual(['a/mine', 'mine.key']);
+  },
+);
+
+it('adds one line for all dated backups, and covers a partial file', () => {
+  const { directory, read } = project({ '.gitignore': 'dist' });
+  const names = ['2027-01-05.omnikv', '2027-01-06.omnikv'];
+  for (const name of names) ignorePath(join(directory, name));
+  expect(read('.gitignore')).toMatch(/^dist\n(?:.+\n){3}$/);
+  for (const name of [...names, `${names[0]}.omnikv-0123abcd-7.tmp`, '2027.omnikv'])
+    writeFileSync(join(directory, name), '');
+  expect(added(directory)).toEqual(['2027.omnikv']);
+});
+
+it('writes nothing outside a project, also through a link, or for a name that is taken', async () => {
+  const [{ directory }, disk] = [project({ ...listing('*'), Dockerfile: '' }), project({})];
+  symlinkSync(disk.directory, join(directory, 'disk'));
+  await guardNewFile(SILENT, join(directory, 'disk/backup.key'));
+  await guardNewFile(SILENT, join(directory, 'Dockerfile'));
+  expect(readdirSync(disk.directory)).toEqual([]);
+  expect(readdirSync(directory).sort()).toEqual(['Dockerfile', 'disk', 'package.json']);
+});
+
+it('gives every build context above it the lines, and removes the file that it has created', () => {
+  const { directory, read } = project({
+    'api.Dockerfile': '',
+    'var/.containerignore': '*\n!kv',
+    'var/kv/.gitignore': '',
+  });
+  const place = { directory: join(directory, 'var/kv') };
+  writeIgnoreFiles(place);
+  expect(read('.dockerignore')).toContain('\n/var/kv/tls/ca.key\n');
+  expect(read('var/.containerignore')).toMatch(/^\*\n!kv\n[^]*\n\/kv\/data\/node\[0-9\]\*\/\n/);
+  removeIgnoreFiles(place);
+  expect(readdirSync(directory).sort()).toEqual(['api.Dockerfile', 'var']);
+  ignorePath(join(directory, 'var/backup.key'));
+  expect(read('.dockerignore')).toContain('\n/var/backup.key\n');
+});
+
+it.each<[Record<string, string>, string | undefined]>([
+  [listing('dist', 'var'), 'var'],
+  [listing('./var/'), './var/'],
+  [listing('.'), '.'],
+  [listing('**/*'), '**/*'],
+  [listing('*.{seg,log}'), '*.{seg,log}'],
+  [listing('var/**', '!var/kv'), 'var/**'],
+  [listing('!var/kv/**', 'var'), 'var'],
+  [listing('var', '!var/kv/**'), undefined],
+  [listing('dist', 'data', 'kv', '*.js', '**/*.json'), undefined],
+  [PACKAGE, undefined],
+  [{ 'package.json': '{"name":"shop","private":true,"files":["var"]}' }, undefined],
+  [{ 'package.json': '{' }, undefined],
+])('in a project with %j, var/kv is refused for the entry %s', async (files, entry) => {
+  const place = join(project(files).directory, 'var/kv');
+  for (const guard of [guardArchive, (path: string) => guardNewCluster(path, 'local')]) {
+    const error = await guard(place).catch((thrown: Error) => thrown.message);
+    expect(error).toEqual(entry && expect.stringContaining(`the entry "${entry}"`));
   }
 });
 
-it('advises a line that ends the warning, and judges a link by its target', async () => {
-  const { directory } = project({ ...PACKAGE, Dockerfile: '' });
-  symlinkSync(project({}).directory, join(directory, 'disk'));
-  expect(await warningsFor(join(directory, 'disk/archive'), 'archive')).toEqual([]);
-  const key = join(directory, '#[1].key');
-  const warnings = await warningsFor(key, 'key');
-  expect(warnings).toHaveLength(2);
-  for (const [, line, file] of warnings.map((text) => / add (.*) to (.*)/.exec(text)!))
-    writeFileSync(file!, line!);
-  expect(await warningsFor(key, 'key')).toEqual([]);
+it('warns if a file that an undo must save stays exposed', async () => {
+  const { directory } = project({ ...listing('*.omnikv'), '.gitignore/folder': '' });
+  const warnings: unknown[] = [];
+  await hidePath({ warn: (text) => void warnings.push(text) }, join(directory, 'saved.omnikv'));
+  expect(warnings).toEqual([
+    expect.stringContaining('.gitignore cannot be written'),
+    expect.stringContaining('would publish saved.omnikv'),
+  ]);
 });
 
-it('init warns of a Dockerfile, start protects a later package, and destroy leaves nothing', async () => {
+it('init hides a cluster from Docker, start from a later package, and destroy leaves nothing', async () => {
   const cluster = new TempCluster();
   onTestFinished(() => cluster.dispose());
   writeFileSync(cluster.path('Dockerfile'), '');
-  expect((await cluster.run(['init', '--nodes', '1'])).stderr).toContain('.dockerignore');
-  writeFileSync(cluster.path('package.json'), '{}');
+  await cluster.ok('init', '--nodes', '1');
+  expect(readFileSync(cluster.path('.dockerignore'), 'utf8')).toContain('\n/tls/ca.key\n');
+  writeFileSync(cluster.path('package.json'), listing('*')['package.json']);
   await cluster.ok('start');
   expect(readdirSync(cluster.path('data'))).toContain('.gitignore');
+  for (const [name, ...words] of [
+    ['backup.key', 'keygen', 'backup.key'],
+    ['monday.omnikv', 'backup', 'monday.omnikv'],
+    ['archive', 'backup', 'archive', '--follow'],
+    ['config/backup.toml', 'start', '--backup', 'archive'],
+    ['config/backup.toml', 'run', '--backup', 'archive'],
+    ['config/gateway.password', 'start', '--redis', '1'],
+    ['kv', 'init', '--dir', 'kv'],
+    ['kv', 'join', 'INVITATION', '--dir', 'kv'],
+  ] as const) {
+    const { status, stderr } = await cluster.run(words);
+    const refusal = /the entry "\*" in "files"[^]*--dir[^]*"private": true/;
+    expect([status, stderr], words.join(' ')).toEqual([64, expect.stringMatching(refusal)]);
+    expect(existsSync(cluster.path(name)), words.join(' ')).toBe(false);
+  }
   await cluster.ok('destroy', '--yes');
   expect(readdirSync(cluster.directory).sort()).toEqual(['Dockerfile', 'package.json']);
 });

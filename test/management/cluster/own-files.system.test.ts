@@ -26,11 +26,13 @@ import {
 import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 import { writeSettings } from '../../../src/core/management/cluster/directory/cluster-files.js';
-import { refreshIgnoreFiles } from '../../../src/core/management/cluster/directory/ignore-files.js';
+import {
+  findHiddenFiles,
+  refreshIgnoreFiles,
+} from '../../../src/core/management/cluster/directory/ignore-files.js';
 import {
   destroyCluster,
   findCluster,
-  findHiddenFiles,
   initCluster,
   ownerOf,
   removeGroupAccess,

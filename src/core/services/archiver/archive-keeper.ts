@@ -19,6 +19,7 @@ import { isCopy } from '../../management/cluster/archiver/archive-writer.js';
 import type { ArchiverProgress } from '../../management/cluster/directory/archiver-record.js';
 import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
 import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
+import { ignorePath } from '../../management/cluster/directory/ignore-files.js';
 import { reachesQuorum } from '../../management/cluster/with-credential.js';
 import type { Client } from '../../runtime/client/index.js';
 import { archiveIdOf } from '../../tools/archive/archive-id.js';
@@ -119,7 +120,11 @@ export class ArchiveKeeper {
         signal: turn.signal,
         onEvent: (event) => this.#onEvent(event),
         onLeaseWait: () => this.#report({ state: 'standby' }),
-        onOpen: () => this.#report({ state: 'starting', isOpen: true }),
+        onOpen: () => {
+          for (const path of isBucketUrl(location) ? [] : ignorePath(location))
+            this.#options.logger.warn('ignore-file-not-written', { path });
+          this.#report({ state: 'starting', isOpen: true });
+        },
         onAnchor: (sinceIdx) => this.#options.logger.info('members-anchored', { sinceIdx }),
         onEnd: (end, isComplete) => {
           if (isLastTurn) this.#atStop = { isComplete, end };

@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
@@ -20,6 +21,7 @@ import { readIfThere, writeSettings } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { writeIgnoreFiles } from '../directory/ignore-files.js';
 import { requireGatewayNames, requireNames } from '../directory/own-files.js';
+import { requireUnlisted } from '../directory/package-files.js';
 import { gatewayNetwork } from './gateway-network.js';
 import type { PlacedCluster } from '../directory/companion-record.js';
 import { findGateway } from './gateway-record.js';
@@ -73,14 +75,20 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
 /**
  * Returns the configuration with the wanted port, or else with its own, or else with 6379. Throws
  * `OMNIKV_PORT_IN_USE` if any program but the directory's gateway listens there, and
- * `OMNIKV_CLUSTER_EXISTS` if another program has one of the gateway's files.
+ * `OMNIKV_CLUSTER_EXISTS` if another program has one of the gateway's files. Throws `OMNIKV_USAGE` if a
+ * package would publish a new secret.
  */
 export async function planPort(cluster: PlacedCluster, wanted: WantedPort): Promise<RedisConfig> {
   const { layout } = cluster;
   requireGatewayNames(cluster);
   const stored = readRedisConfig(cluster) ?? {};
-  if (wanted.noPassword !== true && stored.passwordFile === undefined)
+  if (wanted.noPassword !== true && stored.passwordFile === undefined) {
     requireNames(cluster, [join(layout.directory, PASSWORD_FILE)]);
+    await requireUnlisted([join(layout.directory, PASSWORD_FILE)]);
+  }
+  // A gateway beyond loopback creates the authority, for its certificate.
+  if (wanted.listen !== undefined && !existsSync(layout.authorityFile))
+    await requireUnlisted([layout.authorityKeyFile]);
   const endpointOf = ({ port, listen }: WantedPort): TcpEndpoint | undefined => {
     if (port !== undefined) return tcpEndpoint('127.0.0.1', port);
     return listen === undefined ? undefined : parseTcpEndpoint(listen, DEFAULT_REDIS_PORT);

@@ -1,0 +1,69 @@
+/**
+ * Finds the private files that the `files` of a public `package.json` match. Each package manager lets
+ * some such entries override the ignore files, so no ignore line can protect those files.
+ */
+
+import { dirname, join, relative } from 'node:path';
+import * as z from 'zod/mini';
+
+import { OmnikvError } from '../../../base/errors.js';
+import { printable } from '../../../base/text.js';
+import { projectsAround, realPathOf, textOf } from './ignore-files.js';
+
+/** Only a package that has a name and is not private can be published. */
+const MANIFEST = z.object({
+  name: z.string(),
+  private: z.optional(z.literal(false)),
+  files: z.array(z.string()),
+});
+
+export const LISTING_REMEDIES = [
+  'Use a place that the entry does not match: --dir for a cluster, or another path for a key or a backup.',
+  'If you never publish this package, add "private": true to its package.json.',
+];
+
+/** Call this before the files are created. Entries match files, so one stands in for each folder. */
+export async function requireUnlisted(files: readonly string[]): Promise<void> {
+  const listing = await findListing(files);
+  if (listing !== undefined)
+    throw new OmnikvError('OMNIKV_USAGE', listing, { suggestions: LISTING_REMEDIES });
+}
+
+/** Returns a sentence about the first file that a package would publish. */
+export async function findListing(files: readonly string[]): Promise<string | undefined> {
+  for (const file of files.map(realPathOf)) {
+    for (const root of projectsAround(dirname(file))) {
+      const [manifest, name] = [join(root, 'package.json'), relative(root, file)];
+      const entry = await findEntry(entriesOf(manifest), name);
+      if (entry !== undefined)
+        return printable(`the entry "${entry}" in "files" of ${manifest} would publish ${name}`);
+    }
+  }
+  return undefined;
+}
+
+/**
+ * An entry also matches all that is below a folder, and one without a slash matches a file at any
+ * depth. The tools agree on a negation only if it comes last, and matches the file itself.
+ */
+async function findEntry(entries: readonly string[], name: string): Promise<string | undefined> {
+  if (entries.length === 0) return undefined;
+  const { minimatch } = await import('minimatch');
+  const last = entries.findLast((entry) => {
+    const glob = entry.replaceAll(/^!?(?:\.(?:\/|$)|\/)?|\/$/g, '') || '**';
+    const options = { dot: true, nocomment: true, nonegate: true };
+    if (entry.startsWith('!')) return minimatch(name, glob, options);
+    const globs = [glob, `${glob}/**`, ...(entry.includes('/') ? [] : [`**/${glob}`])];
+    return globs.some((each) => minimatch(name, each, options));
+  });
+  return last?.startsWith('!') === true ? undefined : last;
+}
+
+function entriesOf(manifest: string): readonly string[] {
+  try {
+    // `trim` also removes a byte order mark.
+    return MANIFEST.parse(JSON.parse(textOf(manifest).trim())).files;
+  } catch {
+    return [];
+  }
+}
