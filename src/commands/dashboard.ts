@@ -2,6 +2,7 @@ import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { portFlag } from '../cli/base/flags.js';
 import { showDashboard } from '../cli/show-dashboard.js';
+import { makePrivateIfNew } from '../core/tools/files/index.js';
 
 export default class Dashboard extends ClusterCommand {
   static override summary = 'Show the queues, keys and nodes in a browser.';
@@ -23,6 +24,7 @@ export default class Dashboard extends ClusterCommand {
     const { flags } = await this.parse(Dashboard);
     const { output, interruption } = this;
     const cluster = this.reachCluster(flags);
+    makePrivateIfNew();
     interruption.begin();
     try {
       const answer = await showDashboard({

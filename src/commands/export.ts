@@ -29,7 +29,7 @@ import { advice, again } from '../core/base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../core/base/errors.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../core/base/limits.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { isStandardOutput } from '../core/tools/files/index.js';
+import { isStandardOutput, makePrivateIfNew } from '../core/tools/files/index.js';
 import {
   isBucketUrl,
   isEncryptedName,
@@ -129,6 +129,7 @@ export default class Export extends ClusterCommand {
         `${format.toUpperCase()} and --json cannot both use standard output: add --output FILE`,
       );
     }
+    if (isPrinted) makePrivateIfNew();
     applyBucketFlags(flags, path);
     await reachOwnBucket(this.output, flags, args.file);
     const given = await keyOf(flags, this.output);

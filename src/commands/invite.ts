@@ -18,6 +18,7 @@ import {
 import { CLIENT_ROLES } from '../core/base/identity.js';
 import type { Offer } from '../core/logic/kv/model/access.js';
 import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/base/limits.js';
+import { makePrivateIfNew } from '../core/tools/files/index.js';
 
 export default class Invite extends StoreCommand {
   static override summary = 'Invite a node or a client on another host.';
@@ -55,6 +56,7 @@ export default class Invite extends StoreCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Invite);
+    makePrivateIfNew();
     const { replace, ...replaced } = await this.#replaced(flags);
     const offer = offerOf(args, { ...flags, replace }, this.output);
     const created = await this.withClient(flags, async (client) => {

@@ -1,5 +1,6 @@
 import { BaseCommand } from '../cli/base/base-command.js';
 import { createToken } from '../core/io/founding/index.js';
+import { makePrivateIfNew } from '../core/tools/files/index.js';
 
 export default class Token extends BaseCommand {
   static override readonly effect = 'reads';
@@ -11,6 +12,7 @@ export default class Token extends BaseCommand {
 
   async run(): Promise<void> {
     await this.parse(Token);
+    makePrivateIfNew();
     const token = createToken();
     this.output.line(token);
     this.output.success({ token });

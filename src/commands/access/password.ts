@@ -9,6 +9,7 @@ import { readFlagText } from '../../cli/operations/read-input.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { renderPassword } from '../../cli/views/render-access.js';
 import { addSecondPassword, createUser } from '../../core/management/admin/index.js';
+import { makePrivateIfNew } from '../../core/tools/files/index.js';
 
 export default class AccessPassword extends StoreCommand {
   static override summary = 'Create a Redis user with a random or a chosen password.';
@@ -47,6 +48,7 @@ export default class AccessPassword extends StoreCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AccessPassword);
+    makePrivateIfNew();
     const { role, db } = flags;
     const limit = prefixLimitOf('access password', flags.prefix, this.output);
     if (role === undefined && !flags.second) {

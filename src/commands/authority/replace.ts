@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { boolean, string } from '@oclif/core/flags';
 import { advice, again, omnikv } from '../../core/base/advice/index.js';
 import { rotationTimeoutFlag } from '../../cli/authority-command.js';
-import { warnIfPublishable } from '../../cli/base/publish-guard.js';
+import { hidePath } from '../../cli/base/publish-guard.js';
 import { usageError } from '../../cli/base/to-omnikv-error.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { ask, canAsk } from '../../cli/terminal/ask.js';
@@ -139,7 +139,7 @@ export default class AuthorityReplace extends StoreCommand {
     }
     saveAuthority(directory, authority);
     this.output.note(`saved the new authority in ${directory}`);
-    await warnIfPublishable(this.output, resolve(directory, 'ca.key'), 'authority');
+    await hidePath(this.output, resolve(directory, 'ca.key'));
   }
 
   async #confirm(question: string, outcome: string, isSwitched = false): Promise<void> {

@@ -12,6 +12,6 @@ export {
   readError,
   redisCommandsAdvice,
 } from './input.js';
-export { isStandardOutput, writeOutput } from './output.js';
+export { isStandardOutput, makePrivateIfNew, writeOutput } from './output.js';
 export { openSeekable, type SeekableFile } from './seekable.js';
 export { TemporaryFile } from './temporary-file.js';

@@ -44,6 +44,19 @@ export function isStandardOutput(path: string): boolean {
 }
 
 /**
+ * Call this before a secret or data is printed. The shell creates the file of a redirection with its
+ * umask, which usually lets every user read it. A file with content keeps the mode that it was given.
+ */
+export function makePrivateIfNew(descriptor = 1): void {
+  try {
+    const status = fs.fstatSync(descriptor);
+    if (status.isFile() && status.size === 0) fs.fchmodSync(descriptor, 0o600);
+  } catch {
+    // The file is another user's, or its file system has no modes.
+  }
+}
+
+/**
  * A name that ends in .gz is compressed. The destination is opened before the first chunk is
  * requested. Rejects unless every byte was written: usually with OMNIKV_IO, also if the reader of a
  * pipe exits, and with OMNIKV_USAGE if binary data would go to a terminal.
@@ -58,6 +71,7 @@ export async function writeOutput(
   try {
     if (isStandardOutput(path)) {
       rejectTerminal(1, options);
+      makePrivateIfNew();
       await writeStream(process.stdout, bytes, options.signal);
       return;
     }
@@ -146,6 +160,7 @@ async function writeDevice(path: string, chunks: Chunks, options: WriteOutputOpt
   stream.on('error', () => undefined);
   try {
     rejectTerminal(fd, options);
+    makePrivateIfNew(fd);
     await writeStream(stream, chunks, options.signal);
   } finally {
     stream.destroy();
