@@ -163,6 +163,7 @@ describe('a replacement', () => {
     await expectRoster([1, 2, 5]);
     await until(() => db3.livingProcesses().length === 0, 'node 3 exits');
     await logged('rejects node 3: it was removed');
+    expect(existsSync(db3.path('tls/ca.key'))).toBe(false);
     const { status, stderr } = await db3.run(['run'], { process: 'own' });
     expect([status, stderr]).toEqual([78, expect.stringContaining('OMNIKV_NODE_REMOVED')]);
   });

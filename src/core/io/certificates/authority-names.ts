@@ -48,7 +48,7 @@ export function describeCertificates(pem: string): {
 }
 
 /** Whether `pem` has a certificate for the private key that omnikv has not issued. */
-export function hasForeignCertificate(pem: string, privateKey: string): boolean {
+function hasForeignCertificate(pem: string, privateKey: string): boolean {
   const foreign = certificatesIn(pem).filter((each) => !isOfOmnikv(each));
   try {
     return foreign.some((each) => each.checkPrivateKey(createPrivateKey(privateKey)));
@@ -56,6 +56,19 @@ export function hasForeignCertificate(pem: string, privateKey: string): boolean 
     // A damaged key matches no certificate.
     return false;
   }
+}
+
+/**
+ * Releases before 0.10.0 adopted a project's key, which the project's own certificate still shows.
+ * `names` are those in `tls/`.
+ */
+export function isAdoptedKey(
+  privateKey: string,
+  names: readonly string[],
+  read: (name: string) => string | undefined,
+): boolean {
+  const certificates = names.filter((name) => /\.(?:crt|cer|pem)$/.test(name));
+  return certificates.some((name) => hasForeignCertificate(read(name) ?? '', privateKey));
 }
 
 function isOfOmnikv({ subjectAltName }: X509Certificate): boolean {

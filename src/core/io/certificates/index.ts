@@ -9,7 +9,7 @@ export {
 export {
   describeAuthority,
   describeCertificates,
-  hasForeignCertificate,
+  isAdoptedKey,
   isOwnAuthority,
   issuerOf,
   keyIdOf,

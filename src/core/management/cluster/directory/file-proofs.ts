@@ -22,7 +22,7 @@ import { join } from 'node:path';
 import { decodeLeniently } from '../../../base/text/decode.js';
 import {
   describeCertificates,
-  hasForeignCertificate,
+  isAdoptedKey,
   isRotationFile,
 } from '../../../io/certificates/index.js';
 import { BACKUP_KEYS, REDIS_KEYS } from '../../../io/config/settings-keys.js';
@@ -268,11 +268,8 @@ function authorityKey(evidence: Evidence, name: string): Owner {
   const key = evidence.head(name);
   if (key !== undefined && key === evidence.head('tls/ca-omnikv-draft.key')) return 'own';
   if (!hasAuthority(evidence)) return 'foreign';
-  // Releases before 0.10.0 adopted a project's key, which the project's own certificate still shows.
-  const others = evidence.list('tls')?.filter((each) => /\.(?:crt|cer|pem)$/.test(each)) ?? [];
-  const isAdopted = others.some((each) =>
-    hasForeignCertificate(evidence.head(`tls/${each}`) ?? '', key ?? ''),
-  );
+  const read = (each: string) => evidence.head(`tls/${each}`);
+  const isAdopted = isAdoptedKey(key ?? '', evidence.list('tls') ?? [], read);
   return isAdopted ? 'shared' : 'own';
 }
 
