@@ -107,5 +107,7 @@ it.skipIf(!canMount)(
       return (await own.ok('export', `${hidden}/archive`)).includes('later');
     }, 'the write in the archive');
     expect(await untilArchiver(own, 'running')).toBe(osPid);
+    await node.stop('SIGTERM');
+    expect(process.kill(osPid, 0)).toBe(true);
   },
 );

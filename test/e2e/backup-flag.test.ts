@@ -5,6 +5,7 @@ import { cpSync, existsSync, readFileSync, renameSync, writeFileSync } from 'nod
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
+import { processesOf } from '../../scripts/support/processes.js';
 import type { ArchiverRecord } from '../../src/core/management/cluster/directory/archiver-record.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { backupIn, untilArchiver } from '../support/kept-backup.js';
@@ -200,6 +201,14 @@ describe('start --backup beside run', () => {
     expect((await cluster.json('entries', '../archive', '--check')).ranges).toHaveLength(1);
     expect(await node.stop('SIGTERM')).toBe(0);
     expect(() => process.kill(last, 0)).toThrow('ESRCH');
+  });
+
+  it('stops its archiver with the node, even before a take-over', async () => {
+    const { cluster, node } = await runWithoutBackup();
+    await cluster.ok('start', '--backup', '../archive');
+    await untilArchiver(cluster, 'running');
+    expect(await node.stop('SIGTERM')).toBe(0);
+    await until(() => processesOf(cluster.root).length === 0, 'the end of the archiver');
   });
 
   it('keeps its archiver, with a warning, if run has other credentials (Y67)', async () => {

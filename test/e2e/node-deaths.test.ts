@@ -6,6 +6,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -63,7 +64,7 @@ it('distinguishes a kill from a stop', async () => {
   expect((await cluster.run(['status'])).stderr).not.toContain('died');
 });
 
-it('names the heap limit, and shows it in the log, after two rotations', async () => {
+it('names the heap limit, and shows it in the log, after two rotations and logrotate', async () => {
   const [leak, trigger] = [cluster.path('../leak.cjs'), cluster.path('../trigger')];
   writeFileSync(
     leak,
@@ -82,6 +83,8 @@ it('names the heap limit, and shows it in the log, after two rotations', async (
     for (const osPid of cluster.livingProcesses()) process.kill(osPid, 'SIGUSR1');
     await until(() => (statSync(log, { throwIfNoEntry: false })?.ino ?? ino) !== ino, 'a new log');
   }
+  // logrotate compresses these files, and deletes the originals.
+  for (const path of [log, `${log}.1`]) rmSync(path, { force: true });
   writeFileSync(trigger, '');
   await until(() => cluster.livingProcesses().length === 0, 'the death of the node');
   await expectExplained('heap limit', '--max-old-space-size');
@@ -96,6 +99,8 @@ it('names an invalid OMNIKV_NODE_OPTIONS', async () => {
   expect(start.status).toBe(1);
   expect(start.stderr).toContain('rejected OMNIKV_NODE_OPTIONS');
   await expectExplained('--no-such-option', 'unset OMNIKV_NODE_OPTIONS');
+  // The cause of the earlier death has moved into the log.
+  expect(readFileSync(cluster.path('logs/node1.log'), 'utf8')).toContain('heap out of memory');
 });
 
 it.runIf(IS_WHOLE_SWEEP)(

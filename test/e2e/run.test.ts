@@ -1,6 +1,7 @@
 /** `omnikv run` is a node in one foreground process, as systemd and container runtimes expect. */
 
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
   chmodSync,
   chownSync,
@@ -67,6 +68,28 @@ describe('omnikv run', () => {
     expect(node.lines.at(-1)).toMatchObject({ event: 'stopped' });
     expect(node.stderr).not.toContain('Debugger');
     expect(await cluster.ok('logs', '1')).toContain('stopped');
+  });
+
+  it('starts its node while the gateway of a killed process still runs, and is ready only with a new one', async () => {
+    const [port] = await freePorts(1);
+    const words = ['--init', '--redis', String(port), '--no-password', '--http', '127.0.0.1:0'];
+    const first = run(words);
+    await first.readiness(200);
+    const { osPid } = JSON.parse(readFileSync(cluster.path('run/redis.json'), 'utf8')) as {
+      osPid: number;
+    };
+    process.kill(osPid, 'SIGSTOP');
+    first.child.kill('SIGKILL');
+    await once(first.child, 'exit');
+    const second = run(words);
+    try {
+      await second.logged('data-opened');
+      await cluster.ok('put', 'key', '5');
+      expect((await second.fetch('/readyz')).status).toBe(503);
+    } finally {
+      process.kill(osPid, 'SIGCONT');
+    }
+    await second.readiness(200);
   });
 
   it('gives advice for its supervisor, also through other commands, until omnikv start runs the node', async () => {

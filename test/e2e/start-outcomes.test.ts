@@ -179,7 +179,10 @@ describe('restart', () => {
     const withOptions = (options: string) =>
       cluster.run(['restart'], { environment: { OMNIKV_NODE_OPTIONS: options } });
     await expectRefused(cluster, /rejects OMNIKV_NODE_OPTIONS/, () => withOptions('--max-heap=1'));
-    expect((await withOptions('--max-old-space-size=512')).status).toBe(0);
+    const preload = '--max-old-space-size=512 --require ./tracing.cjs';
+    await expectRefused(cluster, /Cannot find module/, () => withOptions(preload));
+    writeFileSync(cluster.path('tracing.cjs'), 'setInterval(() => process.argv[1].length, 1000);');
+    expect((await withOptions(preload)).status).toBe(0);
     writeFileSync(cluster.path('data/node1/node.pem'), '');
     await expectRefused(cluster, /node\.pem/, () => cluster.run(['restart']));
   });

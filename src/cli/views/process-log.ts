@@ -1,4 +1,4 @@
-/** The log of one process, together with what it has printed since its standard error left that log. */
+/** The log of one process, together with what it has printed on its standard error. */
 
 import { statSync } from 'node:fs';
 

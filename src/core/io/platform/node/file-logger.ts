@@ -14,17 +14,35 @@ import { MAX_NODE_LOG_BYTES } from '../../../base/limits.js';
 import type { Logger } from '../ports/index.js';
 
 const MAX_WAITING_BYTES = 1024 * 1024;
-const STANDARD_ERROR = 2;
 
 type Level = 'info' | 'warn' | 'error';
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
  * Node.js cannot point its standard error at another file, and V8 writes the cause of a crash there.
- * When that file's lines are due for deletion, the logger therefore empties it and gives it this name.
+ * A spawned process therefore gets this file for it, which no rotation of the log moves or deletes.
  */
 export function crashFileOf(logPath: string): string {
   return `${logPath}.stderr`;
+}
+
+/**
+ * Opens the standard error for a new process, and moves what the previous one has printed into the open
+ * `log`. Returns `log` itself if that is a device, or if no file can be created beside it.
+ */
+export function openCrashFile(logPath: string, log: number): number {
+  if (/^\/(?:dev|proc)\//.test(logPath) || !fs.fstatSync(log).isFile()) return log;
+  let file: number | undefined;
+  try {
+    file = fs.openSync(crashFileOf(logPath), 'a+', 0o600);
+    const tail = Buffer.alloc(Math.min(fs.fstatSync(file).size, MAX_WAITING_BYTES));
+    fs.readSync(file, tail, 0, tail.length, fs.fstatSync(file).size - tail.length);
+    fs.ftruncateSync(file);
+    if (tail.length > 0) fs.appendFileSync(log, `${tail.toString().trimEnd()}\n`);
+  } catch {
+    // A full disk must not keep the process from starting.
+  }
+  return file ?? log;
 }
 
 export interface FileLoggerOptions {
@@ -164,18 +182,7 @@ export class FileLogger implements Logger {
       done();
       return;
     }
-    const older = `${this.#path}.1`;
-    this.#spareStandardError(older, () => fs.rename(this.#path, older, () => this.#openAnew(done)));
-  }
-
-  #spareStandardError(path: string, done: () => void): void {
-    fs.lstat(path, { bigint: true }, (pathError, found) => {
-      fs.fstat(STANDARD_ERROR, { bigint: true }, (fileError, own) => {
-        const areKnown = pathError === null && fileError === null;
-        if (!areKnown || found.ino !== own.ino || found.dev !== own.dev) done();
-        else fs.truncate(path, () => fs.rename(path, crashFileOf(this.#path), () => done()));
-      });
-    });
+    fs.rename(this.#path, `${this.#path}.1`, () => this.#openAnew(done));
   }
 }
 

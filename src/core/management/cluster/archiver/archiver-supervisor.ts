@@ -1,16 +1,25 @@
 /** Keeps an archiver running beside the node of `omnikv run`. */
 
-import { access, open } from 'node:fs/promises';
+import { access, constants, open } from 'node:fs/promises';
+import { isAbsolute } from 'node:path';
 
 import type { Companion } from '../../../base/companion.js';
 import { errorIdOf, reasonOf } from '../../../base/errors.js';
 import { LastReason } from '../../../base/last-reason.js';
+import { SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
 import type { BackupConfig } from '../../../io/config/backup-config.js';
 import { realScheduler } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import { CompanionSupervisor } from '../companions/companion-supervisor.js';
-import { isBackupConfigured } from '../directory/archiver-record.js';
+import {
+  configuredLocation,
+  findArchiver,
+  isBackupConfigured,
+  isLeftAlone,
+  isSupervisedNode,
+} from '../directory/archiver-record.js';
 import type { Cluster } from '../directory/find-cluster.js';
+import { inspectNodes, signalProcess, waitUntilGone } from '../processes/node-process.js';
 import { ARCHIVER } from './archiver-process.js';
 import { storeBackupConfig, withBackupFlags } from './backup-setup.js';
 
@@ -42,6 +51,7 @@ export function startSupervisedArchiver(
     name: ARCHIVER.word,
     logger,
     nextSettings,
+    onStop: () => stopAddedArchiver(cluster).catch(() => undefined),
   });
   const onLate = (isChanged: boolean): void => {
     supervisor.lacksSettings = wasOff = false;
@@ -52,6 +62,23 @@ export function startSupervisedArchiver(
   if (wasOff) supervisor.startWhenWanted();
   else supervisor.startInBackground();
   return supervisor;
+}
+
+/**
+ * An archiver that a command has just added is not taken over yet, and stops with this node all the same.
+ * One stays if the next `omnikv run` might not be able to replace it (Y67), or if it serves nodes of `omnikv start`.
+ */
+async function stopAddedArchiver(cluster: Cluster): Promise<void> {
+  const added = await findArchiver(cluster);
+  if (added === undefined || added.isSupervised || isLeftAlone(added)) return;
+  const location = await configuredLocation(cluster);
+  if (location === undefined || (!isAbsolute(location) && added.hasInheritedSecret)) return;
+  // This rejects in a unit that sees other files than the command's shell.
+  if (isAbsolute(location)) await access(location, constants.W_OK);
+  const running = (await inspectNodes(cluster)).filter(({ process }) => process.kind !== 'down');
+  if (running.some(({ pid }) => !isSupervisedNode(cluster, pid))) return;
+  await signalProcess(added, 'SIGTERM');
+  await waitUntilGone(added, SHUTDOWN_GRACE_MS);
 }
 
 interface StoreOptions {

@@ -24,7 +24,7 @@ export interface ExitTraces {
   readonly pid: number;
   /** For example "exit status 65" or "SIGKILL". Only the command that spawned the node knows it. */
   readonly how: string | undefined;
-  /** The last lines of the node's log that this process wrote. Standard error goes there, too. */
+  /** The last lines that this process wrote to the node's log and to its standard error. */
   readonly lines: readonly string[];
   readonly hasRebooted: boolean;
   /** Whether the OOM killer has killed any process since the node started; undefined if unknown. */

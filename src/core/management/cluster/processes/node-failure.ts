@@ -53,7 +53,9 @@ export async function findFailure(
   const record = spawned?.osPid === process.osPid ? spawned : undefined;
   const lines = record === undefined ? [] : readOutput(cluster, record);
   // An orderly stop removes the run file, and its last log line may be in another file by now.
-  if (how === undefined && runFile === undefined && lines.length === 0) return undefined;
+  // Node.js begins its warnings, which prove no failure, with a parenthesis.
+  const isSilent = lines.every((line) => line.startsWith('('));
+  if (how === undefined && runFile === undefined && isSilent) return undefined;
   const [before, now] = [record?.oomKillCount, machine.oomKillCount()];
   return exitCauseOf({
     pid,
@@ -88,22 +90,23 @@ export async function recordExit(
 }
 
 /**
- * Reads the last lines that the process wrote. Standard error stays attached to the file opened at
- * the spawn, even after log rotation, so that file is found by its inode.
+ * Reads the last lines that the process wrote to its log, and then to its standard error. The log may
+ * have been rotated since the spawn, so it is found by its inode.
  */
 function readOutput({ layout }: Cluster, record: SpawnRecord): readonly string[] {
   const log = resolve(layout.directory, record.outputFile);
-  try {
-    const files = [crashFileOf(log), `${log}.1`, log].flatMap((path) => {
+  const existing = (...paths: string[]) =>
+    paths.flatMap((path) => {
       const status = statSync(path, { bigint: true, throwIfNoEntry: false });
-      return status === undefined
-        ? []
-        : [{ path, inode: String(status.ino), size: Number(status.size) }];
+      return status ? [{ path, inode: String(status.ino), size: Number(status.size) }] : [];
     });
-    const first = files.findIndex(({ inode }) => inode === record.outputInode);
-    return files.slice(first === -1 ? files.length : first).flatMap(({ path, size }, at) => {
-      const isShared = at === 0 && path !== crashFileOf(log);
-      return readLines(path, Math.max(isShared ? record.outputOffset : 0, size - TAIL_BYTES));
+  try {
+    const logs = existing(`${log}.1`, log);
+    const first = logs.findIndex(({ inode }) => inode === record.outputInode);
+    const files = [...(first === -1 ? [] : logs.slice(first)), ...existing(crashFileOf(log))];
+    return files.flatMap((file) => {
+      const offset = file === logs[first] ? record.outputOffset : 0;
+      return readLines(file.path, Math.max(offset, file.size - TAIL_BYTES));
     });
   } catch {
     return [];

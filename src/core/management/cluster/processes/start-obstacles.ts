@@ -10,7 +10,7 @@ import { dirname } from 'node:path';
 
 import { advice, restartNodes } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
-import { MIN_OPEN_FILES } from '../../../base/limits.js';
+import { DEFAULT_START_TIMEOUT_MS, MIN_OPEN_FILES } from '../../../base/limits.js';
 import { machine } from '../../../io/platform/machine.js';
 import { requireLinkTarget, writing } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
@@ -72,7 +72,7 @@ export async function requireStartable(
 
 /** A spawned node inherits the limits of this process, and gets its options from the environment. */
 async function requireProgram(cluster: Cluster): Promise<void> {
-  const { node } = await findServer(cluster);
+  const { node, script } = await findServer(cluster);
   const limit = machine.openFileLimit();
   if (limit < MIN_OPEN_FILES) {
     const message = `ulimit -n is ${limit}: a node needs at least ${MIN_OPEN_FILES} open files (no node was stopped)`;
@@ -80,11 +80,20 @@ async function requireProgram(cluster: Cluster): Promise<void> {
   }
   if (!process.env.OMNIKV_NODE_OPTIONS) return;
   const { execa } = await import('execa');
-  // Node.js parses its options before it prints its version, and runs none of the modules that they name.
-  const options = { env: nodeEnvironment(), extendEnv: false, reject: false } as const;
-  const { failed, stderr } = await execa(node, ['--version'], options);
+  // The probe loads the modules that the options name. It exits before they can fail on a port that a node holds.
+  const { failed, timedOut, stderr } = await execa(node, ['-e', 'process.exit(0)', script], {
+    cwd: cluster.layout.directory,
+    env: nodeEnvironment(),
+    extendEnv: false,
+    reject: false,
+    stdin: 'ignore',
+    timeout: DEFAULT_START_TIMEOUT_MS,
+    killSignal: 'SIGKILL',
+  });
   if (!failed) return;
-  const message = `Node.js rejects OMNIKV_NODE_OPTIONS: ${stderr} (no node was stopped)`;
+  const error = /^\w*Error\b.*/m.exec(stderr)?.[0] ?? stderr;
+  const reason = timedOut ? `it did not start within ${DEFAULT_START_TIMEOUT_MS} ms` : error;
+  const message = `Node.js rejects OMNIKV_NODE_OPTIONS: ${reason} (no node was stopped)`;
   throw new OmnikvError('OMNIKV_NODE_EXITED', message, {
     suggestions: ['Correct that variable, or unset it.'],
   });

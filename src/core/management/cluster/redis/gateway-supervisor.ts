@@ -12,7 +12,10 @@ import { GATEWAY } from './gateway-process.js';
 import { findGateway } from './gateway-record.js';
 import { gatewaySettings, rereadGatewaySettings } from './gateway-settings.js';
 
-/** Rejects if the settings are invalid, or if the first start fails. */
+/** A gateway without commands exits within this time after its node. */
+const IDLE_EXIT_MS = 200;
+
+/** Rejects if the settings are invalid, or if a first start that waits for no other gateway fails. */
 export async function startSupervisedGateway(
   cluster: Cluster,
   flags: RedisConfig,
@@ -20,9 +23,7 @@ export async function startSupervisedGateway(
 ): Promise<Companion> {
   let settings = gatewaySettings(cluster, flags);
   const other = await findGateway(cluster);
-  // The gateway of a node that has just died may still be answering its last commands.
-  const waitMs = other?.isSupervised === true ? 2 * SHUTDOWN_GRACE_MS : 0;
-  if (other !== undefined && !(await waitUntilGone(other, waitMs))) {
+  if (other !== undefined && !other.isSupervised) {
     const message = `process ${other.osPid} already serves ${other.socket}`;
     throw new OmnikvError('OMNIKV_GATEWAY_RUNS', message);
   }
@@ -43,6 +44,9 @@ export async function startSupervisedGateway(
     logger,
     nextSettings,
   });
-  await supervisor.start(settings);
+  // The gateway of a node that has just died finishes its last commands, which may need this node.
+  if (other === undefined || (await waitUntilGone(other, IDLE_EXIT_MS)))
+    await supervisor.start(settings);
+  else supervisor.startInBackground(settings, waitUntilGone(other, 2 * SHUTDOWN_GRACE_MS));
   return supervisor;
 }

@@ -46,7 +46,10 @@ export class GatewayWatch {
   }
 
   whyNotReady(): string | undefined {
-    return this.#companion && whyGatewayNotReady(this.#read());
+    if (this.#companion === undefined) return undefined;
+    // The gateway of this node's previous process may still report while it stops.
+    const report = this.#read();
+    return whyGatewayNotReady(report?.osPid === this.#companion.osPid ? report : undefined);
   }
 
   #read(): GatewayReport | undefined {
