@@ -132,17 +132,16 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
     expect(listing).not.toContain('.key');
   });
 
-  it.each([
-    [['data/**', '!data/node*/**']],
-    [['data', 'tls', '!data/node*/**', '!tls/ca.key']],
-    [['data/*.csv', 'config/*.json', 'node1', 'log']],
-  ])('packs no keys or data with the files %j, which init accepts', async (files) => {
-    writeManifest({ files });
-    await guardNewCluster(project, 'host');
-    await run(pack);
-    const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
-    expect(listing).not.toMatch(/^package\/(?:data\/node1\/|tls\/ca\.key)/m);
-  });
+  it.each([[['**/*.json', '!config/app.json']], [['data/*.csv', 'config/*.json', 'node1', 'log']]])(
+    'packs no keys or data with the files %j, which init accepts',
+    async (files) => {
+      writeManifest({ files });
+      await guardNewCluster(project, 'host');
+      await run(pack);
+      const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+      expect(listing).not.toMatch(/^package\/(?:data\/node1\/|tls\/ca\.key)/m);
+    },
+  );
 
   if (name !== 'bun') return;
 

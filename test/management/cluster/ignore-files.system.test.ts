@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { freePorts } from '../../../bench/ports.js';
 import {
   guardArchive,
   guardNewCluster,
@@ -159,9 +160,8 @@ it.each<[Record<string, string>, string | undefined]>([
   [listing('.'), '.'],
   [listing('**/*'), '**/*'],
   [listing('*.{seg,log}'), '*.{seg,log}'],
-  [listing('var/**', '!var/kv'), 'var/**'],
-  [listing('!var/kv/**', 'var'), 'var'],
-  [listing('var', '!var/kv/**'), undefined],
+  [listing('var/**', '!var/kv/**'), 'var/**'],
+  [listing('dist', '!var'), undefined],
   [listing('dist', 'data', 'kv', '*.js', '**/*.json'), undefined],
   [PACKAGE, undefined],
   [{ 'package.json': '{"name":"shop","private":true,"files":["var"]}' }, undefined],
@@ -199,7 +199,7 @@ it('init hides a cluster from Docker, start from a later package, and destroy le
     ['archive', 'backup', 'archive', '--follow'],
     ['config/backup.toml', 'start', '--backup', 'archive'],
     ['config/backup.toml', 'run', '--backup', 'archive'],
-    ['config/gateway.password', 'start', '--redis', '1'],
+    ['config/gateway.password', 'start', '--redis', String((await freePorts(1))[0])],
     ['kv', 'init', '--dir', 'kv'],
     ['kv', 'join', 'INVITATION', '--dir', 'kv'],
   ] as const) {

@@ -18,7 +18,7 @@ const MANIFEST = z.object({
 });
 
 export const LISTING_REMEDIES = [
-  'Use a place that the entry does not match: --dir for a cluster, or another path for a key or a backup.',
+  'Narrow the entry, or use a place that it does not match: --dir for a cluster, or another path for a key or a backup.',
   'If you never publish this package, add "private": true to its package.json.',
 ];
 
@@ -44,19 +44,17 @@ export async function findListing(files: readonly string[]): Promise<string | un
 
 /**
  * An entry also matches all that is below a folder, and one without a slash matches a file at any
- * depth. The tools agree on a negation only if it comes last, and matches the file itself.
+ * depth. A negated entry excludes nothing here, because pnpm and Yarn 1 pack files despite one.
  */
 async function findEntry(entries: readonly string[], name: string): Promise<string | undefined> {
   if (entries.length === 0) return undefined;
   const { minimatch } = await import('minimatch');
-  const last = entries.findLast((entry) => {
-    const glob = entry.replaceAll(/^!?(?:\.(?:\/|$)|\/)?|\/$/g, '') || '**';
+  return entries.find((entry) => {
+    const glob = entry.replaceAll(/^\.(?:\/|$)|^\/|\/$/g, '') || '**';
     const options = { dot: true, nocomment: true, nonegate: true };
-    if (entry.startsWith('!')) return minimatch(name, glob, options);
     const globs = [glob, `${glob}/**`, ...(entry.includes('/') ? [] : [`**/${glob}`])];
     return globs.some((each) => minimatch(name, each, options));
   });
-  return last?.startsWith('!') === true ? undefined : last;
 }
 
 function entriesOf(manifest: string): readonly string[] {
