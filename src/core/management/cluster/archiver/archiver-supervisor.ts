@@ -1,6 +1,6 @@
 /** Keeps an archiver running beside the node of `omnikv run`. */
 
-import { access, constants, open } from 'node:fs/promises';
+import { access, constants, open, readdir } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 
 import type { Companion } from '../../../base/companion.js';
@@ -73,8 +73,11 @@ async function stopAddedArchiver(cluster: Cluster): Promise<void> {
   if (added === undefined || added.isSupervised || isLeftAlone(added)) return;
   const location = await configuredLocation(cluster);
   if (location === undefined || (!isAbsolute(location) && added.hasInheritedSecret)) return;
-  // This rejects in a unit that sees other files than the command's shell.
-  if (isAbsolute(location)) await access(location, constants.W_OK);
+  if (isAbsolute(location)) {
+    // A unit may be unable to write there, or may see another, empty folder under that name.
+    await access(location, constants.W_OK);
+    if ((await readdir(location)).length === 0) return;
+  }
   const running = (await inspectNodes(cluster)).filter(({ process }) => process.kind !== 'down');
   if (running.some(({ pid }) => !isSupervisedNode(cluster, pid))) return;
   await signalProcess(added, 'SIGTERM');
