@@ -22,7 +22,7 @@ export const LISTING_REMEDIES = [
   'If you never publish this package, add "private": true to its package.json.',
 ];
 
-/** Call this before the files are created. Entries match files, so one stands in for each folder. */
+/** Call this before the files are created. Entries match files, so name an example for each folder. */
 export async function requireUnlisted(files: readonly string[]): Promise<void> {
   const listing = await findListing(files);
   if (listing !== undefined)

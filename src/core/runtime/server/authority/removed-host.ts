@@ -25,7 +25,9 @@ export function deleteKeysIfLast(layout: ClusterLayout, pid: number, logger: Log
     if (fileSystem.status(layout.authorityKeyFile) === undefined) return;
     const roster = readAddressesFile(fileSystem, layout.addressesFile(pid));
     const isGone = (other: number): boolean =>
-      other === pid || (roster && isRemoved(roster, other)) || hasLearned(layout, other);
+      other === pid ||
+      (roster !== undefined && isRemoved(roster, other)) ||
+      hasLearned(layout, other);
     if (!layout.pids().every(isGone)) return;
     const reason = deleteKeys(layout);
     if (reason === undefined) logger.info('authority-key-deleted');
