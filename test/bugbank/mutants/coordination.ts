@@ -65,7 +65,7 @@ async function clusterOf(load: Load) {
 
 async function nativePollsOf(load: Load) {
   const { NativePolls } = await load<typeof NativePollsModule>(NATIVE_POLLS);
-  const store = { stateOfTicket: () => ({ kind: 'gone' }) as const };
+  const store = { stateOfTicket: () => ({ kind: 'gone' }) as const, wrongTypeOf: () => undefined };
   const stateMachine = { appliedIdx: 1, store };
   const polls = new NativePolls({ stateMachine });
   /** Watches all keys from each of the cursors, and returns the responses. */

@@ -11,11 +11,17 @@ async function opened() {
   const leader = cluster.world.serving()!;
   leader.register(1);
   await cluster.settle();
-  const batch = batchOf(['RPUSH jobs a', 'SET jobs:count 1']);
-  leader.request(leader.stateMachine.appliedIdx - 1, 1, { kind: 'redis', batch });
-  await cluster.pass(50);
+  const sessionId = leader.stateMachine.appliedIdx - 1;
+  let sequence = 0;
+  /** Returns the index of the commands' entry. */
+  const run = async (commands: string[]): Promise<number> => {
+    leader.request(sessionId, ++sequence, { kind: 'redis', batch: batchOf(commands) });
+    await cluster.pass(50);
+    return leader.stateMachine.appliedIdx - 1;
+  };
+  await run(['RPUSH jobs a', 'SET jobs:count 1']);
   const wire = new Wire();
-  return { cluster, wire, kv: cluster.connect(wire) };
+  return { cluster, wire, run, kv: cluster.connect(wire) };
 }
 
 it('K11: a rejected write names the type, and the handle continues in a new session', async () => {
@@ -38,4 +44,38 @@ it('a watch of one key treats a collection as a missing key', async () => {
   await cluster.until(kv.put('jobs', 'x'));
   await cluster.pass(50);
   expect(seen.map(({ type }) => type)).toEqual(['reset', 'synced', 'put']);
+});
+
+it.each([
+  ['outgrows a native value', [`SETRANGE jobs:count ${2 ** 20} x`]],
+  ['is overwritten by a collection', ['RENAME jobs jobs:count']],
+  ['is deleted and created as a collection at once', ['DEL jobs:count', 'SADD jobs:count a']],
+])('W11: a watch fails if a string %s, and can continue without a gap', async (_, commands) => {
+  const { cluster, kv, run } = await opened();
+  const watches = [false, true].map((isFromState) =>
+    follow(kv.watch({ prefix: 'jobs:', isFromState })),
+  );
+  const other = follow(kv.watch({ key: 'jobs:after' }));
+  await cluster.pass(50);
+  const index = await run(['SET jobs:before 1', ...commands, 'SET jobs:after 1']);
+  await cluster.until(kv.delete('jobs:after'));
+  await cluster.pass(50);
+  for (const { seen, end } of watches) {
+    expect(seen.slice(-2)).toMatchObject([
+      { key: 'jobs:before' },
+      { key: 'jobs:after', next: index + 1 },
+    ]);
+    expect(seen.map(({ type }) => type)).not.toContain('delete');
+    expect(end).toMatchObject({
+      error: {
+        code: 'OMNIKV_INVALID_KEY',
+        message: expect.stringContaining('"jobs:count"') as string,
+        suggestions: [expect.stringContaining(`since index ${index + 1}.`)],
+      },
+    });
+  }
+  const resumed = follow(kv.watch({ prefix: 'jobs:', since: index + 1 }));
+  await cluster.pass(50);
+  expect(resumed.seen).toMatchObject([{ type: 'delete', key: 'jobs:after' }]);
+  expect(other.seen.map(({ type }) => type)).toEqual(['put', 'delete']);
 });

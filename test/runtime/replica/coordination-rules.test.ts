@@ -40,6 +40,7 @@ describe('a lock waiter', () => {
     const stateMachine = {
       appliedIdx: 5,
       store: {
+        wrongTypeOf: () => undefined,
         stateOfTicket: () =>
           stateMachine.appliedIdx > 7
             ? ({ kind: 'held', fence: 7 } as const)

@@ -26,7 +26,7 @@ interface Watcher {
 function nodeWith(historySizes?: ChangeHistorySizes) {
   const stateMachine = {
     appliedIdx: 0,
-    store: { stateOfTicket: () => ({ kind: 'gone' }) as const },
+    store: { stateOfTicket: () => ({ kind: 'gone' }) as const, wrongTypeOf: () => undefined },
   };
   const polls = new NativePolls({ stateMachine, historySizes });
   const log: KeyChange[] = [];

@@ -113,7 +113,7 @@ export class ExchangeApplier {
       const sizeBytes = copyNative(name, store, staged, index);
       // A key that stays native is overwritten, so that it keeps its row and is reported once.
       if (incoming.has(name)) return sizeBytes + arrive(name);
-      store.remove(name, index);
+      this.#removeNative(name);
       return sizeBytes;
     });
     yield* this.#forSelected(incoming, arrive);
@@ -166,9 +166,17 @@ export class ExchangeApplier {
       }
       const oldBytes = this.#copyOut(name);
       const newBytes = this.#putNative(bytesOfText(name));
-      if (newBytes === undefined) store.remove(name, this.#index);
+      if (newBytes === undefined) this.#removeNative(name);
       yield oldBytes + (newBytes ?? 0);
     }
+  }
+
+  /** A collection or large string of this name arrives first, so that watches see that the key exists (W11). */
+  #removeNative(name: string): void {
+    const [key, live] = [bytesOfText(name), this.#live()];
+    if (live !== this.#incoming && this.#incoming.get(key) !== undefined)
+      move(key, this.#incoming, live);
+    this.#store.remove(name, this.#index);
   }
 
   #copyOut(name: string): number {

@@ -6,7 +6,8 @@ import type { TableDifference } from './table/table-difference.js';
 /**
  * An observer is notified of puts, deletes and the progress of lock queues while an entry is being
  * applied, which is how watches and lock waiters learn of them.
- * An observer must not change the state from within these calls, or read more than the settings.
+ * An observer must not change the state from within these calls, or read more than the settings
+ * and, in `onDelete`, whether the Redis data has the key.
  * It must copy a binary value that it keeps. One entry reports each key at most once.
  */
 export interface StateObserver {

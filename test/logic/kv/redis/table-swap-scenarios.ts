@@ -138,6 +138,7 @@ export function watched(state: RedisState, changeBytes = 2 ** 20) {
   const polls = new NativePolls({ stateMachine: state.machine, historySizes });
   state.store.observe(polls);
   const repeats: (() => void)[] = [];
+  const displaced: string[] = [];
   let nowMs = 0;
   const watch = (key: string, first = state.machine.appliedIdx): string[] => {
     const seen: string[] = [];
@@ -151,6 +152,8 @@ export function watched(state: RedisState, changeBytes = 2 ** 20) {
           seen.push(
             `${each.index} ${each.key}${each.kind === 'put' ? `=${bytesOfValue(each.value)}` : ''}`,
           );
+        for (const each of changes.value)
+          if (each.kind === 'delete' && each.isDisplaced) displaced.push(each.key);
         repeats.push(() => poll(body.next));
       };
       const waiter = { requestId: 1, arrivedAtMs: nowMs, deadlineAtMs: Infinity, sink: { reply } };
@@ -171,7 +174,7 @@ export function watched(state: RedisState, changeBytes = 2 ** 20) {
   const settle = (): void => {
     while (polls.hasDue || repeats.length > 0) turn();
   };
-  return { polls, watch, turn, settle, endWaits: () => polls.onTick((nowMs += 5_000)) };
+  return { polls, displaced, watch, turn, settle, endWaits: () => polls.onTick((nowMs += 5_000)) };
 }
 
 export function watchesMissNothing(seed: number, level = 8): void {

@@ -4,7 +4,7 @@
  * The encoding of a change in a response, with `|` between consecutive fields. The second field is
  * one byte for the kind, and only a put has the last field:
  *
- *     change: index | 1 put, 2 delete, 3 expiry | key | the value of a put
+ *     change: index | 1 put, 2 delete, 3 expiry, 4 displacement | key | the value of a put
  */
 
 import { decodeAll, type Decoded } from '../../../base/codec/decoded.js';
@@ -20,6 +20,8 @@ export type KeyChange =
       readonly index: number;
       readonly key: string;
       readonly isExpired: boolean;
+      /** The key has left the native table, but exists as a Redis collection or a large string (W11). */
+      readonly isDisplaced?: true;
     };
 
 /** The keys that a watch covers: one key, or all that start with `key`. */
@@ -28,7 +30,10 @@ export interface KeySelector {
   readonly isPrefix: boolean;
 }
 
-export const CHANGE_CODE = { put: 1, delete: 2, expiry: 3 } as const;
+export const CHANGE_CODE = { put: 1, delete: 2, expiry: 3, displacement: 4 } as const;
+
+/** Why a key has left the native table. */
+export type Removal = Exclude<keyof typeof CHANGE_CODE, 'put'>;
 
 const changeKind = oneOf(CHANGE_CODE, 'change kind');
 
@@ -41,6 +46,8 @@ export function decodeChanges(bytes: Uint8Array): Decoded<readonly KeyChange[]> 
       const kind = changeKind.read(reader);
       const key = readKey(reader);
       if (kind === 'put') changes.push({ kind, index, key, value: readValue(reader) });
+      else if (kind === 'displacement')
+        changes.push({ kind: 'delete', index, key, isExpired: false, isDisplaced: true });
       else changes.push({ kind: 'delete', index, key, isExpired: kind === 'expiry' });
     }
     return changes;

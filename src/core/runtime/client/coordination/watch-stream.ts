@@ -84,6 +84,8 @@ export class WatchStream {
   #page: Page | undefined;
   /** The last shared poll, which may have been answered. */
   #sharedPoll: SharedPoll | undefined;
+  /** Ends the stream once the consumer has taken the events that precede this error. */
+  #failure: OmnikvError | undefined;
   #resetCount = 0;
   #isPaused = false;
   #isEnded = false;
@@ -142,7 +144,8 @@ export class WatchStream {
   #step(): void {
     if (this.#isEnded) return;
     const page = this.#page;
-    if (this.#isSynced) {
+    if (this.#failure !== undefined) this.stop(this.#failure);
+    else if (this.#isSynced) {
       // The jitter keeps the polls of many quiet watches from returning at the same moment.
       this.#poll(Math.floor(jittered(MAX_LONG_POLL_MS, this.#context.ports.random)));
     } else if (page === undefined) this.#readPage();
@@ -171,7 +174,7 @@ export class WatchStream {
     if (page === undefined) {
       this.#cursor = next;
       this.#context.readIndex.findLeader();
-      this.#deliver(decoded.value.map((change, at, all) => eventOf(change, cursorAfter(all, at))));
+      this.#deliverChanges(decoded.value);
     } else if (next === this.#cursor) this.#lagPause.setAfter(LAG_PAUSE_MS);
     else {
       this.#cursor = Math.min(next, page.appliedIdx);
@@ -180,12 +183,25 @@ export class WatchStream {
         ({ index, key }) =>
           index < page.appliedIdx && (boundary === undefined || compareKeys(key, boundary) <= 0),
       );
-      this.#deliver(
-        due.map((change, at) =>
-          eventOf(change, boundary === undefined ? cursorAfter(due, at) : NO_CURSOR),
-        ),
-      );
+      this.#deliverChanges(due);
     }
+  }
+
+  /** No event can express a displaced key, so the stream fails after the other changes of its entry (W11). */
+  #deliverChanges(all: readonly KeyChange[]): void {
+    const hasCursor = this.#boundary === undefined;
+    const displaced = all.find(isDisplaced);
+    let changes = all;
+    if (displaced !== undefined) {
+      const entry = all.filter(({ index }) => index === displaced.index);
+      this.#failure = displacementError(entry.filter(isDisplaced), hasCursor);
+      changes = all.filter((change) => change.index <= displaced.index && !isDisplaced(change));
+    }
+    this.#deliver(
+      changes.map((change, at) =>
+        eventOf(change, hasCursor ? cursorAfter(changes, at) : NO_CURSOR),
+      ),
+    );
   }
 
   #readPage(scans = this.#request.selector.isPrefix): void {
@@ -279,6 +295,20 @@ export class WatchStream {
       },
     };
   }
+}
+
+function isDisplaced(change: KeyChange): boolean {
+  return change.kind === 'delete' && change.isDisplaced === true;
+}
+
+function displacementError(displaced: readonly KeyChange[], hasCursor: boolean): OmnikvError {
+  const { key, index } = displaced[0]!;
+  const others = displaced.length > 1 ? ` (and ${displaced.length - 1} more)` : '';
+  const message = `key ${JSON.stringify(key)}${others} became a Redis collection or a string above 1 MiB at index ${index}, which a watch cannot report`;
+  const next = hasCursor
+    ? `To continue without it, watch since index ${index + 1}. No other change is lost.`
+    : 'To continue without it, start the watch again.';
+  return new OmnikvError('OMNIKV_INVALID_KEY', message, { suggestions: [next] });
 }
 
 /** Only the last change of an entry moves the cursor past it, so that resuming loses none (W2). */

@@ -6,6 +6,7 @@
  * history stays in log order (W10).
  */
 
+import type { Removal } from '../../../logic/kv/model/change.js';
 import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
 import { TableDifference } from '../../../logic/kv/table/table-difference.js';
 
@@ -16,7 +17,9 @@ const CATCH_UP_FACTOR = 8;
 
 export interface ChangeRecorder {
   put(index: number, key: string, value: StoredValue): void;
-  delete(index: number, key: string, isExpired: boolean): void;
+  delete(index: number, key: string, removal: Removal): void;
+  /** Tells from the present state why an unexpired key is missing from the native table. */
+  removalOf(key: string): Removal;
   /** Reports a change that need not be recorded. */
   wake(index: number, key: string): void;
   /** An entry that has overflowed the history matters only to the watches that it may have to wake. */
@@ -26,9 +29,7 @@ export interface ChangeRecorder {
 interface LaterChange {
   readonly index: number;
   readonly key: string;
-  /** Undefined for a delete. */
-  readonly value: StoredValue | undefined;
-  readonly isExpired: boolean;
+  readonly value: StoredValue | Removal;
 }
 
 export class ChangeBacklog {
@@ -56,9 +57,10 @@ export class ChangeBacklog {
     this.#heldBytes += difference.heldBytes;
   }
 
-  addChange(index: number, key: string, value: StoredValue | undefined, isExpired = false): void {
-    const own = value?.kind === 'bytes' ? { ...value, value: new Uint8Array(value.value) } : value;
-    this.#items.push({ index, key, value: own, isExpired });
+  addChange(index: number, key: string, value: StoredValue | Removal): void {
+    const isBinary = typeof value === 'object' && value.kind === 'bytes';
+    const own = isBinary ? { ...value, value: new Uint8Array(value.value) } : value;
+    this.#items.push({ index, key, value: own });
     this.record(CATCH_UP_FACTOR * costOf(key, value));
   }
 
@@ -89,13 +91,17 @@ export class ChangeBacklog {
     if (change === undefined) return CHANGE_BYTES;
     const { key, readValue } = change;
     if (need === 'changes')
-      return this.#recordChange({ index, key, value: readValue?.(), isExpired: false });
+      return this.#recordChange({
+        index,
+        key,
+        value: readValue?.() ?? this.#recorder.removalOf(key),
+      });
     this.#recorder.wake(index, key);
     return CHANGE_BYTES;
   }
 
-  #recordChange({ index, key, value, isExpired }: LaterChange): number {
-    if (value === undefined) this.#recorder.delete(index, key, isExpired);
+  #recordChange({ index, key, value }: LaterChange): number {
+    if (typeof value === 'string') this.#recorder.delete(index, key, value);
     else this.#recorder.put(index, key, value);
     return costOf(key, value);
   }
@@ -113,7 +119,7 @@ export class ChangeBacklog {
   }
 }
 
-function costOf(key: string, value: StoredValue | undefined): number {
-  if (value === undefined || value.kind === 'u64') return CHANGE_BYTES + key.length;
+function costOf(key: string, value: StoredValue | Removal): number {
+  if (typeof value === 'string' || value.kind === 'u64') return CHANGE_BYTES + key.length;
   return CHANGE_BYTES + key.length + (value.kind === undefined ? value : value.value).length;
 }

@@ -19,7 +19,7 @@
 import { assertRule } from '../../../base/assert.js';
 import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { CHANGE_CODE } from '../../../logic/kv/model/change.js';
+import { CHANGE_CODE, type Removal } from '../../../logic/kv/model/change.js';
 import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.js';
 import { readKey, VALUE_KIND, writeCheckedValue } from '../../../logic/kv/model/value-codec.js';
 import { valueSizeBytes } from '../../../logic/kv/model/value.js';
@@ -131,8 +131,8 @@ export class ChangeHistory {
     writer.uint(page.writer.sizeBytes - offset);
   }
 
-  delete(index: number, key: string, isExpired: boolean): void {
-    this.#begin(index, isExpired ? CHANGE_CODE.expiry : CHANGE_CODE.delete, key);
+  delete(index: number, key: string, removal: Removal): void {
+    this.#begin(index, CHANGE_CODE[removal], key);
   }
 
   /**

@@ -41,7 +41,7 @@ interface TicketPoll extends LongPoll {
 export interface NativePollsOptions {
   readonly stateMachine: {
     readonly appliedIdx: number;
-    readonly store: Pick<StateMachine['store'], 'stateOfTicket'>;
+    readonly store: Pick<StateMachine['store'], 'stateOfTicket' | 'wrongTypeOf'>;
   };
   readonly historySizes?: ChangeHistorySizes | undefined;
 }

@@ -7,8 +7,10 @@
  */
 
 import { WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
+import type { Removal } from '../../../logic/kv/model/change.js';
 import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
 import type { TableDifference } from '../../../logic/kv/table/table-difference.js';
+import type { StateMachine } from '../ports/state-machine.js';
 import { hasWaitEnded, refuse, type LongPoll, type Refusal } from '../requests/request.js';
 import { ChangeBacklog } from './change-backlog.js';
 import { ChangeHistory, type ChangeRecord, type ChangeHistorySizes } from './change-history.js';
@@ -32,8 +34,13 @@ interface Ready {
   readonly next: number;
 }
 
+interface WatchedState {
+  readonly appliedIdx: number;
+  readonly store: Pick<StateMachine['store'], 'wrongTypeOf'>;
+}
+
 export class WatchPolls {
-  readonly #stateMachine: { readonly appliedIdx: number };
+  readonly #stateMachine: WatchedState;
   readonly #sizes: ChangeHistorySizes;
   #history: ChangeHistory;
   #due: WatchPoll[] = [];
@@ -42,7 +49,8 @@ export class WatchPolls {
   readonly #parked = new SelectorIndex<WatchPoll[]>();
   readonly #backlog = new ChangeBacklog({
     put: (index, key, value) => this.#recordPut(index, key, value),
-    delete: (index, key, isExpired) => this.#recordDelete(index, key, isExpired),
+    delete: (index, key, removal) => this.#recordDelete(index, key, removal),
+    removalOf: (key) => this.#removalOf(key),
     wake: (index, key) => this.#wakeMatches(index, key),
     needOf: (index) => {
       if (index >= this.#history.firstIdx) return 'changes';
@@ -57,7 +65,7 @@ export class WatchPolls {
   #progressAtBytes = 0;
   #snapshotIdx = 0;
 
-  constructor(stateMachine: { readonly appliedIdx: number }, sizes: ChangeHistorySizes) {
+  constructor(stateMachine: WatchedState, sizes: ChangeHistorySizes) {
     this.#stateMachine = stateMachine;
     this.#sizes = sizes;
     this.#history = new ChangeHistory(stateMachine.appliedIdx, sizes);
@@ -89,8 +97,14 @@ export class WatchPolls {
   }
 
   onDelete(index: number, key: string, isExpired: boolean): void {
-    if (this.#backlog.isEmpty) this.#recordDelete(index, key, isExpired);
-    else this.#backlog.addChange(index, key, undefined, isExpired);
+    const removal = isExpired ? 'expiry' : this.#removalOf(key);
+    if (this.#backlog.isEmpty) this.#recordDelete(index, key, removal);
+    else this.#backlog.addChange(index, key, removal);
+  }
+
+  /** A key that has moved to the Redis data still exists, so no watch may report it as deleted (W11). */
+  #removalOf(key: string): Removal {
+    return this.#stateMachine.store.wrongTypeOf(key) === undefined ? 'delete' : 'displacement';
   }
 
   onTableReplaced(difference: TableDifference): void {
@@ -107,8 +121,8 @@ export class WatchPolls {
     if (!this.#parked.isEmpty) this.#wakeMatches(index, key);
   }
 
-  #recordDelete(index: number, key: string, isExpired: boolean): void {
-    this.#history.delete(index, key, isExpired);
+  #recordDelete(index: number, key: string, removal: Removal): void {
+    this.#history.delete(index, key, removal);
     if (!this.#parked.isEmpty) this.#wakeMatches(index, key);
   }
 

@@ -118,8 +118,9 @@ export class Watcher implements Actor {
 
   #onEnded(error: OmnikvError | undefined): void {
     if (error === undefined) return;
-    if (error.code !== 'OMNIKV_HISTORY_GONE') throw error;
-    this.#options.marks.hit('watch history gone');
+    if (error.code === 'OMNIKV_HISTORY_GONE') this.#options.marks.hit('watch history gone');
+    // A displaced key ends a watch too. The check of each response validates that cause (W11).
+    else if (error.code !== 'OMNIKV_INVALID_KEY') throw error;
     this.#options.process.ports.scheduler.defer(() => this.#openAtPresent());
   }
 

@@ -22,7 +22,8 @@ import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
 import type { Value } from '../../../logic/kv/model/value.js';
 import type { Command, OperationReply } from '../../../logic/kv/operations/command.js';
 import { levelOf, type Operation, type Statement } from '../../../logic/kv/operations/index.js';
-import type { Effect } from '../../../logic/kv/redis/model/effect.js';
+import type { Effect, KeyEffect } from '../../../logic/kv/redis/model/effect.js';
+import { fitsNativeValue } from '../../../logic/kv/redis/native-keys.js';
 import { nativeKeyOf } from '../../../logic/kv/redis/native-keys.js';
 import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
 import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
@@ -96,6 +97,8 @@ export class CoordinationCheck {
   #checkedBytes = 0;
   #hasHadCollection = false;
   #quotaBytes = Infinity;
+  /** The names that have held more than a native value, in any database. Only they can be displaced (W11). */
+  readonly #redisNames = new Set<string>();
   #level = 1;
 
   /**
@@ -121,6 +124,7 @@ export class CoordinationCheck {
       onTicket: (ticket) => this.#changedTickets.add(ticket),
       onEffect: (_index, effect) => {
         this.#effects.push(effect);
+        if (mayDisplace(effect)) this.#redisNames.add(effect.key);
         next.onEffect(effect);
       },
       onLoaded: () => undefined,
@@ -166,9 +170,17 @@ export class CoordinationCheck {
       .filter(({ key }) => isSelected(selector, key));
     const decoded = decodeChanges(answer.changes);
     const isKnown = next >= since && next <= Math.max(since, this.appliedIdx);
-    if (isKnown && decoded.ok && areEntriesEqual(decoded.value, expected)) return;
+    const changes = decoded.ok && decoded.value.map((change) => this.#withoutDisplacement(change));
+    if (isKnown && areEntriesEqual(changes, expected)) return;
     const what = `did not answer with the ${expected.length} changes from ${since} to ${next}`;
     throw new InvariantViolation(24, `node ${pid} ${what}`);
+  }
+
+  /** A node examines a swapped table later than the reference does, so either may see the displacement. */
+  #withoutDisplacement(change: KeyChange): KeyChange {
+    const { kind, index, key } = change;
+    if (kind !== 'delete' || !this.#redisNames.has(key)) return change;
+    return { kind, index, key, isExpired: change.isExpired };
   }
 
   /** The position in `changes` of the first change at or after a log index. */
@@ -410,4 +422,10 @@ function contentBytesOf({ kind, value }: Value): number {
 function isNetResult(effect: Effect): boolean {
   const { kind } = effect.kind === 'edit' ? effect.edit : effect;
   return kind === 'content' || kind === 'hashPutAll' || kind === 'streamAddAll';
+}
+
+function mayDisplace(effect: Effect): effect is KeyEffect {
+  const { kind } = effect;
+  if (kind === 'set') return !fitsNativeValue(effect.value);
+  return kind === 'edit' || kind === 'content' || kind === 'copy' || kind === 'patch';
 }
