@@ -6,7 +6,7 @@ import { scanPages } from '../core/runtime/client/index.js';
 import type { ScanRequest } from '../cli/syntax/verb.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
 import { SCAN } from '../cli/verbs/scan.js';
-import { warnOfSkippedKeys } from '../cli/operations/skipped-keys.js';
+import { ScanCheck } from '../cli/operations/skipped-keys.js';
 import { zeroTerminated } from '../cli/operations/line-reader.js';
 
 export default class Scan extends VerbCommand {
@@ -16,7 +16,9 @@ export default class Scan extends VerbCommand {
     'Key and value are separated by a tab; text is quoted as in JSON. A long scan is read page by ' +
     'page, and each page is one read. --null gives each key exactly, for del --stdin --null, xargs ' +
     '-0 and the like; a zero byte within a key is written as the bytes C0 80. Without --db, ' +
-    'Redis collections and other databases are skipped, with a warning.';
+    'only native keys are listed. If the range has other keys in database 0, such as Redis hashes, ' +
+    'the scan then fails with OMNIKV_KEYS_SKIPPED, and its JSON has "isComplete": false. ' +
+    'Other databases, and a local scan without a leader, cause only a warning.';
   static override examples = [
     '<%= config.bin %> scan',
     '<%= config.bin %> scan user: --keys --limit 10',
@@ -35,6 +37,7 @@ export default class Scan extends VerbCommand {
           'reverse',
           'node',
           'null',
+          'native-only',
         ]),
         null: nullFlag({
           description: 'end each key with a zero byte instead of a newline',
@@ -63,9 +66,12 @@ export default class Scan extends VerbCommand {
     const items: unknown[] = [];
     let count = 0;
     let escapedCount = 0;
-    const hasSkipped = await this.withClient(flags, async (client) => {
+    let lastKey: string | undefined;
+    const check = new ScanCheck(this.output);
+    const { facts, error } = await this.withClient(flags, async (client) => {
       for await (const page of scanPages(client, options)) {
         count += page.items.length;
+        if (count === options.limit) lastKey ??= page.items.at(-1)?.key;
         for (const item of page.items) {
           if (this.output.isJson) items.push(itemToJson(item, options.isKeysOnly));
           else if (flags.null) this.output.bytes(zeroTerminated(item.key));
@@ -75,14 +81,15 @@ export default class Scan extends VerbCommand {
           }
         }
       }
-      return await warnOfSkippedKeys(this.output, client, 'scan', options);
+      return await check.examine(client, options, lastKey);
     });
+    const hasSkipped = error !== undefined || check.hasWarned;
     if (count === 0 && !hasSkipped && this.output.isTerminal) this.output.note(whyEmpty(options));
     if (escapedCount > 0 && !this.output.isTerminal)
       this.output.note(
         'control characters in keys were escaped; --keys --null and --json give exact keys',
       );
-    this.output.success({ items });
+    this.conclude({ items, ...facts }, error);
   }
 }
 

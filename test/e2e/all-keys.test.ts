@@ -63,22 +63,55 @@ it('del --prefix removes every type and name in database 0, and names what other
 it.each([
   ['scan q:', ''],
   ['scan --json', ''],
-  ['watch q: --for 1ms', ''],
-  ['watch --key q:wait --for 1ms', ''],
+  ['scan q: --reverse --limit 1', ''],
+  ['scan q: --consistency local', ''],
+  ['batch', `${'scan plain\n'.repeat(12)}scan q:\n`],
+  ['shell', 'scan q:\n'],
+])('%s prints what it has, and fails because it has skipped a key', async (line, input) => {
+  const { status, stdout, stderr } = await cluster.run(line.split(' '), { input });
+  expect([status, stdout]).toEqual([1, expect.stringContaining('q:id')]);
+  expect(stdout + stderr).toMatch(/OMNIKV_KEYS_SKIPPED.*skipped 1 key: \\?"q:wait/s);
+});
+
+it('scan finds the only skipped key among many, and its JSON says that it is incomplete', async () => {
+  const script = "for i = 1, 15000 do redis.call('SADD', ARGV[1] .. i, 'm') end";
+  await redis(0, ['EVAL', script, '0', 'other:']);
+  // The names are spread over the whole order of the search.
+  for (const prefix of ['other:15000', 'other:14999', 'other:7777', 'q:'])
+    expect(await cluster.json('scan', prefix)).toMatchObject({ ok: false, isComplete: false });
+  const { status, stderr } = await cluster.run(['scan', 'plain']);
+  expect([status, stderr]).toEqual([0, '']);
+});
+
+it.each([
+  ['scan q:', ''],
   ['batch', `${'scan plain\n'.repeat(12)}scan q:\nscan q:\n`],
   ['shell', 'scan q:\nscan q:\n'],
-])('%s warns once of the keys that it skips', async (line, input) => {
+])('%s only warns, once, of a key in another database', async (line, input) => {
+  await redis(0, ['MOVE', 'q:wait', '3']);
   const { status, stderr } = await cluster.run(line.split(' '), { input });
   expect([status, stderr.match(/skips 1 key: "q:wait"/g)?.length]).toEqual([0, 1]);
 });
 
-it.each(['scan plain', 'scan q: --to q:w', 'watch --key q: --for 1ms', 'del --prefix q:'])(
-  '%s skips nothing, and does not warn',
+it.each(['watch q: --for 1ms', 'watch --key q:wait --for 1ms'])(
+  '%s warns of the keys that it skips',
   async (line) => {
     const { status, stderr } = await cluster.run(line.split(' '));
-    expect([status, stderr]).toEqual([0, expect.not.stringContaining('skip')]);
+    expect([status, stderr]).toEqual([0, expect.stringContaining('skips 1 key: "q:wait"')]);
   },
 );
+
+it.each([
+  'scan plain',
+  'scan q: --to q:w',
+  'scan q: --limit 1',
+  'scan q: --native-only',
+  'watch --key q: --for 1ms',
+  'del --prefix q:',
+])('%s skips nothing that was asked for, and does not warn', async (line) => {
+  const { status, stderr } = await cluster.run(line.split(' '));
+  expect([status, stderr]).toEqual([0, expect.not.stringContaining('skip')]);
+});
 
 describe('an import', () => {
   it('of a backup keeps deadlines and kinds, and names the keys that it replaces or leaves', async () => {

@@ -19,7 +19,7 @@ import { MAX_LINE_BYTES, readLines } from './line-reader.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import type { KeyOperation } from '../verbs/index.js';
 import { runOperation, type Outcome } from './operation-outcome.js';
-import { ScanWarning } from './skipped-keys.js';
+import { ScanCheck } from './skipped-keys.js';
 import { StoreCommand, type StoreFlags } from './store-command.js';
 
 export interface BatchFlags extends StoreFlags {
@@ -57,7 +57,7 @@ export abstract class BatchCommand extends StoreCommand {
     observer?: BatchObserver,
   ): Promise<void> {
     const client = await this.openClient(flags);
-    const scans = new ScanWarning(this.output);
+    const scans = new ScanCheck(this.output);
     const exported = new ExportedPuts(client, flags.timeout);
     const batch = new BatchRun({
       concurrency: flags.concurrency,
@@ -66,9 +66,9 @@ export abstract class BatchCommand extends StoreCommand {
           const run = () =>
             runOperation(client, operation, { deadlineMs: flags.timeout, changesAs: 'sessions' });
           const outcome = await (observer?.around(client, operation, run) ?? run());
-          if (operation.kind === 'scan' && outcome.kind === 'ok')
-            await scans.after(client, operation);
-          return outcome;
+          return operation.kind === 'scan'
+            ? await scans.after(client, operation, outcome)
+            : outcome;
         }),
       write: (lines) => this.output.lines(lines),
       onStop: () => input.close(),

@@ -29,6 +29,8 @@ export type Outcome =
       readonly kind: 'failed' | 'unknown';
       readonly error: OmnikvError;
       readonly facts: JsonObject;
+      /** Prints a partial result, which precedes the error. */
+      readonly print?: Answer['print'];
     };
 
 const MAX_SHOWN_LINE = 1_000;

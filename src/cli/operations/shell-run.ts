@@ -14,7 +14,7 @@ import { quoteWord, type Statement } from '../syntax/line-syntax.js';
 import { outcomeToJson, runOperation } from './operation-outcome.js';
 import type { Outcome } from './operation-outcome.js';
 import { OutcomeTally } from './outcome-tally.js';
-import { ScanWarning } from './skipped-keys.js';
+import { ScanCheck } from './skipped-keys.js';
 import type { Output } from '../terminal/output.js';
 import { VERBS, VERB_NAMES, type KeyOperation } from '../verbs/index.js';
 import { usageOf } from '../syntax/verb.js';
@@ -38,7 +38,7 @@ export class ShellRun {
   readonly tally = new OutcomeTally();
   #client: Client | undefined;
   #openedAtMs = 0;
-  #scans: ScanWarning | undefined;
+  #scans: ScanCheck | undefined;
   isBusy = false;
   hasUnknown = false;
   /**
@@ -123,12 +123,6 @@ export class ShellRun {
     try {
       const outcome = await this.#outcomeOf(operation);
       await this.#report(number, {}, operation, outcome);
-      if (operation.kind === 'scan' && outcome.kind === 'ok' && this.#client !== undefined) {
-        // A script is warned once, and a person after each scan.
-        const { isTyped, output } = this.#options;
-        if (isTyped) this.#scans = new ScanWarning({ warn: (text) => output.note(text) });
-        await (this.#scans ??= new ScanWarning(output)).after(this.#client, operation);
-      }
       const isLost = outcome.kind !== 'ok' && outcome.error.exit === EXIT.unavailable;
       if (isLost || outcome.kind === 'unknown') this.close();
     } finally {
@@ -137,10 +131,14 @@ export class ShellRun {
   }
 
   async #outcomeOf(operation: KeyOperation): Promise<Outcome> {
-    const { deadlineMs } = this.#options;
+    const { deadlineMs, isTyped, output } = this.#options;
     try {
       const client = await this.#handle();
-      return await runOperation(client, operation, { deadlineMs, changesAs: 'oneShots' });
+      const outcome = await runOperation(client, operation, { deadlineMs, changesAs: 'oneShots' });
+      if (operation.kind !== 'scan') return outcome;
+      // A script is warned once, and a person after each scan.
+      if (isTyped) this.#scans = new ScanCheck({ warn: (text) => output.note(text) });
+      return await (this.#scans ??= new ScanCheck(output)).after(client, operation, outcome);
     } catch (error) {
       // The client could not be opened: the cluster is gone or its files are unreadable. The shell
       // continues.
@@ -172,6 +170,7 @@ export class ShellRun {
     if (output.isJson) return;
     if (outcome.kind === 'ok') outcome.answer.print?.(output);
     else {
+      outcome.print?.(output);
       const isPlaced = place.column !== undefined && !this.#options.isTyped;
       if (isPlaced) output.note(`line ${line}, column ${place.column}:`);
       output.failure(asTypedHere(await explain(outcome.error)));
@@ -190,7 +189,8 @@ function asLine(part: string | Action): string | Action {
   const [verb = '', ...words] = part.words;
   // `keyCommand` has already written a line for a key that no argument can name.
   if (verb === 'shell' && words[0] === '-c') return words[1]!;
-  if (!VERB_NAMES.includes(verb)) return part;
+  // Only a command has --db.
+  if (!VERB_NAMES.includes(verb) || words.includes('--db')) return part;
   const lastFlagAt = words.includes('--') ? words.indexOf('--') : words.length;
   const typed = words.map((word, at) =>
     at <= lastFlagAt && word.startsWith('--') ? word : quoteWord(word),

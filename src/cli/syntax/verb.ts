@@ -69,6 +69,8 @@ export interface ScanRequest {
   readonly limit: number | undefined;
   readonly isReverse: boolean;
   readonly isKeysOnly: boolean;
+  /** The user accepts that the keys which only Redis clients can read are left out. */
+  readonly isNativeOnly?: true | undefined;
   readonly consistency: Consistency;
   readonly node: number | undefined;
 }
@@ -81,6 +83,8 @@ export interface Answer {
   readonly print?: (output: Output) => void;
   /** The values that were read. */
   readonly found?: readonly VersionedValue[];
+  /** The last key of a scan that a limit has ended. */
+  readonly lastKey?: string | undefined;
 }
 
 export interface RunOptions {

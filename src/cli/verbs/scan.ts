@@ -16,19 +16,36 @@ export const SCAN = defineVerb({
     limit: { type: 'count', description: 'the maximum number of keys', placeholder: 'N', min: 1 },
     reverse: { type: 'switch', description: 'in descending key order' },
     keys: { type: 'switch', description: 'keys only' },
+    nativeOnly: {
+      type: 'switch',
+      description: 'leave out the keys that only Redis clients can read',
+    },
     ...READ_FLAGS,
   },
-  build: ({ prefix = '', reverse = false, keys = false, consistency, ...rest }): ScanRequest => ({
+  build: ({
+    prefix = '',
+    reverse = false,
+    keys = false,
+    nativeOnly,
+    consistency,
+    ...rest
+  }): ScanRequest => ({
     ...rest,
     kind: 'scan',
     prefix,
     isReverse: reverse,
     isKeysOnly: keys,
+    isNativeOnly: nativeOnly === true ? true : undefined,
     consistency: consistency === 'local' ? 'local' : 'linearizable',
   }),
-  valuesOf: (request) => ({ ...request, reverse: request.isReverse, keys: request.isKeysOnly }),
+  valuesOf: (request) => ({
+    ...request,
+    reverse: request.isReverse,
+    keys: request.isKeysOnly,
+    nativeOnly: request.isNativeOnly,
+  }),
   run: async (client, request, { deadlineMs }) => {
-    const { limit = Infinity, isKeysOnly } = request;
+    const { limit = Infinity } = request;
     const items: ScanItem[] = [];
     let length = 0;
     // One item beyond the maximum shows that there are more.
@@ -36,17 +53,22 @@ export const SCAN = defineVerb({
     for await (const page of scanPages(client, options)) {
       for (const item of page.items) {
         if (items.length === MAX_ITEMS || length > MAX_ITEMS_LENGTH)
-          return itemsAnswer(items, isKeysOnly, true);
+          return itemsAnswer(items, request, true);
         items.push(item);
         length += item.key.length + (item.value.kind === 'u64' ? 8 : item.value.value.length);
       }
     }
-    return itemsAnswer(items, isKeysOnly, false);
+    return itemsAnswer(items, request, false);
   },
 });
 
-function itemsAnswer(items: readonly ScanItem[], isKeysOnly: boolean, hasMore: boolean): Answer {
+function itemsAnswer(
+  items: readonly ScanItem[],
+  { isKeysOnly, limit }: ScanRequest,
+  hasMore: boolean,
+): Answer {
   return {
+    lastKey: hasMore || items.length === limit ? items.at(-1)?.key : undefined,
     json: {
       items: items.map((item) => itemToJson(item, isKeysOnly)),
       ...(hasMore ? { hasMore } : {}),

@@ -486,6 +486,12 @@ const registry = {
     meaning: 'The key has no value.',
     next: advice`--default X prints X for a missing key. To list the keys: ${omnikv`scan`}`,
   },
+  OMNIKV_KEYS_SKIPPED: {
+    exit: EXIT.failed,
+    meaning:
+      'A scan has listed only the native keys, and its range also has Redis collections, strings above 1 MiB, or binary or long names.',
+    next: advice`To list the keys of every type: ${omnikv`scan PREFIX --db 0`}. --native-only accepts the listing as it is.`,
+  },
   OMNIKV_CONDITION_FAILED: {
     exit: EXIT.conditionFailed,
     meaning: 'The key did not meet the condition of the command. Nothing was changed.',
