@@ -199,3 +199,9 @@ describe('top', () => {
     }
   });
 });
+
+it('a node that has just served is not said to be starting', () => {
+  const stopping = { kind: 'nodeState', pid: 3, from: 'running', to: 'starting' } as const;
+  expect(describeEvent(stopping)).toBe('node 3 is stopping or restarting');
+  expect(describeEvent({ ...stopping, from: 'down' })).toBe('node 3 is starting');
+});

@@ -64,6 +64,48 @@ describe('the logs of the nodes', () => {
     ]);
   });
 
+  it('do not merge crashes or starts across a recovery', () => {
+    const inTurn: readonly Logged[] = [
+      ...STARTED,
+      [200, 1, 'peer-down', { peer: 2 }],
+      [300, 2, 'starting'],
+      [400, 2, 'started'],
+      [500, 2, 'peer-down', { peer: 3 }],
+      [600, 3, 'starting'],
+      [700, 3, 'started'],
+    ];
+    expect(told(inTurn)).toEqual([
+      ...BEGIN,
+      '200: node 2 crashed',
+      '400: node 2 started',
+      '500: node 3 crashed',
+      '700: node 3 started',
+    ]);
+  });
+
+  it('do not merge cuts across a heal, but merge those that the nodes log in turn', () => {
+    const inTurn: readonly Logged[] = [
+      [0, 1, 'link-faults', cut('1>2')],
+      [1, 2, 'link-faults', cut('2>1')],
+      [100, 1, 'link-faults', cut('1>3')],
+      [101, 2, 'link-faults', cut()],
+      [102, 3, 'link-faults', cut('3>1')],
+    ];
+    expect(told(inTurn)).toEqual(['0: link 1-2 cut', '100: link 1-2 healed', '100: link 1-3 cut']);
+  });
+
+  it('show a crash that no peer saw, but no crash after a clean stop', () => {
+    const restarted: readonly Logged[] = [
+      ...STARTED,
+      [5_000, 3, 'stopping'],
+      ...[1, 2, 3].map((pid): Logged => [9_000, pid, 'starting']),
+    ];
+    expect(told(restarted).slice(2)).toEqual([
+      '5000: node 3 stopped',
+      '9000: nodes 1 and 2 had crashed at some earlier time',
+    ]);
+  });
+
   it('show each membership change once', () => {
     const entered = { configurationId: 2, members: '1,3,4' };
     const changed: readonly Logged[] = [

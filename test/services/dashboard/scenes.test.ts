@@ -46,6 +46,26 @@ describe('a scene', () => {
     expect(second?.events).toEqual([{ kind: 'linksCut', links: ['2-3'], text: 'link 2-3 cut' }]);
   });
 
+  it('reports a clean restart as no trouble with links, and a later loss as one', () => {
+    const lost = ['1-2', '1-3', '2-3'];
+    const scenes = scenesOf([
+      WHOLE,
+      { ...WHOLE, silent: [3], lost: ['1-3', '2-3'] },
+      { nodes: 3, down: [1, 2, 3] },
+      { nodes: 3, lost },
+      { nodes: 3, lost },
+      { nodes: 3, leader: 2, n: 5 },
+      { nodes: 3, leader: 2, n: 5, lost: ['1-3'] },
+      { nodes: 3, leader: 2, n: 5 },
+    ]).map(texts);
+    expect(scenes.slice(0, -2).join()).not.toMatch(/link|reaches/);
+    expect(scenes.at(-3)).toContain('node 2 leads in ballot 5 after node 1, which was restarted');
+    expect(scenes.slice(-2)).toEqual([
+      ['link 1-3 lost its connection'],
+      ['link 1-3 connected again'],
+    ]);
+  });
+
   it('has a rate over the last second and a half', () => {
     const decided = [0, 100, 400, 900, 900, 900, 900].map((idx) => ({
       ...WHOLE,

@@ -8,7 +8,12 @@
 
 import { renderAll, type Audience } from '../../base/advice/index.js';
 import { backupNotes } from '../../management/admin/status/backup-overview.js';
-import { decidedPerSecond, eventsBetween } from '../../management/admin/events/cluster-events.js';
+import {
+  decidedPerSecond,
+  eventsBetween,
+  NO_RESTARTS,
+  restartsAfter,
+} from '../../management/admin/events/cluster-events.js';
 import type { ClusterEvent } from '../../management/admin/events/cluster-events.js';
 import type { ClusterOverview } from '../../management/admin/status/cluster-overview.js';
 import { describeEvent } from '../../management/admin/events/describe-events.js';
@@ -60,6 +65,7 @@ export class Scenes {
   readonly #options: ScenesOptions;
   #seq = 0;
   #before: ClusterOverview | undefined;
+  #restarts = NO_RESTARTS;
   #samples: readonly { readonly atMs: number; readonly decidedIdx: number }[] = [];
   /** The time of the last sample in which the cluster had a working leader. */
   #ledAtMs: number | undefined;
@@ -73,7 +79,8 @@ export class Scenes {
     this.#before = overview;
     this.#seq += 1;
     const findings = findingsOf(status, overview);
-    const events = before === undefined ? [] : eventsBetween(before, overview);
+    const events = before === undefined ? [] : eventsBetween(before, overview, this.#restarts);
+    this.#restarts = restartsAfter(this.#restarts, overview);
     if (diagnose(overview).kind === 'leads') {
       const isNew = events.some(({ kind }) => kind === 'leaderCame');
       const wasLed = before === undefined || diagnose(before).kind === 'leads';

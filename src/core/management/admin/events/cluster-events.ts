@@ -24,7 +24,7 @@ export type LeaderChangeReason =
   /** No leader was known before, or the same node serves again in the same ballot. */
   | { readonly kind: 'first' }
   | { readonly kind: 'notRunning'; readonly pid: number; readonly state: NodeState }
-  | { readonly kind: 'silent'; readonly pid: number }
+  | { readonly kind: 'silent' | 'restarted'; readonly pid: number }
   | {
       readonly kind: 'noQuorum';
       readonly pid: number;
@@ -70,15 +70,50 @@ export type ClusterEvent =
    */
   | { readonly kind: 'writesBack'; readonly gapMs: number; readonly isAtMost: boolean };
 
-/** Causes come before effects: nodes and links, then leaders, then relays. */
-export function eventsBetween(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+/**
+ * What earlier overviews say about nodes that have started. Such a node runs for a moment before it has
+ * connections, which two overviews alone cannot tell from a failure of its links.
+ */
+export interface Restarts {
+  /** The directions, such as `1>2`, that have not worked since one of their ends was down. */
+  readonly links: ReadonlySet<string>;
+  /** The nodes that were down since the cluster last had a leader. */
+  readonly pids: ReadonlySet<number>;
+}
+
+export const NO_RESTARTS: Restarts = { links: new Set(), pids: new Set() };
+
+export function restartsAfter({ links, pids }: Restarts, overview: ClusterOverview): Restarts {
+  const isDown = (pid: number) =>
+    !['running', 'paused'].includes(nodeIn(overview, pid)?.state ?? 'down');
+  const unconnected = overview.links.filter((link) => {
+    const isStillDown = link.state !== 'works' && links.has(directionOf(link));
+    return isStillDown || isDown(link.from) || isDown(link.to);
+  });
+  const earlier = overview.leader === undefined ? pids : [];
+  return {
+    links: new Set(unconnected.map(directionOf)),
+    pids: new Set([...earlier, ...overview.nodes.map(({ pid }) => pid).filter(isDown)]),
+  };
+}
+
+function directionOf({ from, to }: LinkOverview): string {
+  return `${from}>${to}`;
+}
+
+/** Causes come before effects: nodes and links, then leaders, then relays. `restarts` includes `before`. */
+export function eventsBetween(
+  before: ClusterOverview,
+  after: ClusterOverview,
+  restarts = NO_RESTARTS,
+): ClusterEvent[] {
   return [
     ...nodeEvents(before, after),
     ...memberEvents(before, after),
     ...diskEvents(before, after),
     ...symptomEvents(before, after),
-    ...linkEvents(before, after),
-    ...leaderEvents(before, after),
+    ...linkEvents(before, after, restarts),
+    ...leaderEvents(before, after, restarts),
     ...relayEvents(before, after),
   ];
 }
@@ -123,7 +158,11 @@ function symptomEvents(before: ClusterOverview, after: ClusterOverview): Cluster
 }
 
 /** The faults of a node that did not respond are unknown, so its links produce no events. */
-function linkEvents(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+function linkEvents(
+  before: ClusterOverview,
+  after: ClusterOverview,
+  restarts: Restarts,
+): ClusterEvent[] {
   const pairs = after.links.flatMap((link) => {
     const old = before.links.find(({ from, to }) => from === link.from && to === link.to);
     const isKnown = [before, after].every((at) => nodeIn(at, link.from)?.isAnswering === true);
@@ -144,8 +183,13 @@ function linkEvents(before: ClusterOverview, after: ClusterOverview): ClusterEve
   add('linksHealed', ({ old, link }) => isCut(old) && !isCut(link));
   events.push(...faultEvents(pairs.filter(({ link }) => !isCut(link))));
   const stayedUp = ({ old, link }: { readonly old: LinkOverview; readonly link: LinkOverview }) =>
-    old.areEndsUp && link.areEndsUp;
-  add('linksLost', (pair) => stayedUp(pair) && !isLost(pair.old) && isLost(pair.link));
+    old.areEndsUp && link.areEndsUp && !restarts.links.has(directionOf(link));
+  // A node that stops closes its connections before its process exits, and no longer answers then.
+  const hasFarEnd = ({ to }: LinkOverview) => nodeIn(after, to)?.isAnswering === true;
+  add(
+    'linksLost',
+    (pair) => stayedUp(pair) && hasFarEnd(pair.link) && !isLost(pair.old) && isLost(pair.link),
+  );
   add('linksBack', (pair) => stayedUp(pair) && isLost(pair.old) && pair.link.state === 'works');
   return events;
 }
@@ -168,7 +212,11 @@ function faultEvents(
   });
 }
 
-function leaderEvents(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+function leaderEvents(
+  before: ClusterOverview,
+  after: ClusterOverview,
+  restarts: Restarts,
+): ClusterEvent[] {
   const was = nodeIn(before, before.leader);
   const is = nodeIn(after, after.leader);
   if (is === undefined) {
@@ -181,6 +229,8 @@ function leaderEvents(before: ClusterOverview, after: ClusterOverview): ClusterE
   const old = was?.pid ?? lastBallot(before)?.pid;
   const event = { kind: 'leaderCame', pid, n: ballot?.n, before: old } as const;
   if (old === undefined) return [{ ...event, reason: { kind: 'first' } }];
+  if (old !== pid && restarts.pids.has(old) && nodeIn(after, old)?.state === 'running')
+    return [{ ...event, reason: { kind: 'restarted', pid: old } }];
   if (old !== pid) return [{ ...event, reason: reasonOf(before, after, old) }];
   const isAnew = compareShown(lastBallot(before), ballot) !== 0;
   return [{ ...event, reason: isAnew ? { kind: 'anew' } : { kind: 'first' } }];

@@ -10,6 +10,9 @@ import { linkNames } from '../diagnosis/diagnosis.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
+/** The state `starting` means a process that does not serve, which a node also has while it stops. */
+const STOPS_OR_RESTARTS = 'is stopping or restarting';
+
 export function describeEvent(event: ClusterEvent): string {
   switch (event.kind) {
     case 'leaderCame': {
@@ -72,7 +75,9 @@ function describeReason(reason: LeaderChangeReason): string | undefined {
     case 'anew':
       return undefined;
     case 'notRunning':
-      return `is ${reason.state}`;
+      return reason.state === 'starting' ? STOPS_OR_RESTARTS : `is ${reason.state}`;
+    case 'restarted':
+      return 'was restarted';
     case 'silent':
       return 'does not answer';
     case 'noQuorum':
@@ -83,6 +88,7 @@ function describeReason(reason: LeaderChangeReason): string | undefined {
 }
 
 function describeState({ pid, from, to }: ClusterEvent & { readonly kind: 'nodeState' }): string {
+  if (from === 'running' && to === 'starting') return `node ${pid} ${STOPS_OR_RESTARTS}`;
   if (to !== 'running') return `node ${pid} is ${to}`;
   return from === 'paused' ? `node ${pid} resumed` : `node ${pid} is back`;
 }
@@ -96,6 +102,8 @@ export function describePastEvent(event: PastEvent): string {
     case 'paused':
     case 'resumed':
       return `${nodeList(event.pids)} ${event.kind}`;
+    case 'hadCrashed':
+      return `${nodeList(event.pids)} had crashed at some earlier time`;
     case 'membersChanged':
       return describeMembers(event.members);
     case 'linksCut':

@@ -1,8 +1,8 @@
 /**
  * Reconstructs the past events of a cluster from the logs of its nodes. This module is pure.
  *
- * A killed node logs nothing, so its crash is inferred from its peers losing the connection. A
- * paused node keeps its connections, and logs the pause when it resumes. The length of a write
+ * A killed node logs nothing, so its crash is inferred from its peers losing the connection, or
+ * else from its next start. A paused node keeps its connections, and logs the pause when it resumes. The length of a write
  * outage is reported only if the logs show when the leader was lost.
  */
 
@@ -53,7 +53,8 @@ export type PastEvent = { readonly atEpochMs: number } & (
     }
 );
 
-type NodeChange = 'started' | 'stopped' | 'crashed' | 'paused' | 'resumed';
+/** `hadCrashed` is a crash that no peer has logged. Its time is that of the node's next start. */
+type NodeChange = 'started' | 'stopped' | 'crashed' | 'hadCrashed' | 'paused' | 'resumed';
 type LinkChange =
   | { readonly kind: 'linksCut' | 'linksHealed' }
   | { readonly kind: 'linkFault'; readonly fault: LinkFault };
@@ -120,6 +121,8 @@ class PastReader {
   readonly #isNetworked: boolean;
   readonly #events: PastEvent[] = [];
   readonly #up = new Set<number>();
+  /** The nodes whose last start is in the logs. Only their next start proves a crash. */
+  readonly #started = new Set<number>();
   /** Keyed by direction, such as `1>2`. */
   readonly #faults = new Map<string, Fault>();
   /** The latest pause of each node. */
@@ -144,8 +147,12 @@ class PastReader {
     const { pid, atEpochMs, event, fields } = entry;
     this.#healExpired(atEpochMs);
     switch (event) {
+      case 'starting':
+        if (this.#started.has(pid) && this.#up.delete(pid)) this.#nodes('hadCrashed', entry);
+        break;
       case 'started':
         this.#up.add(pid);
+        this.#started.add(pid);
         this.#nodes('started', entry);
         break;
       case 'stopping':
@@ -256,7 +263,7 @@ class PastReader {
   }
 
   #nodes(kind: NodeChange, { pid, atEpochMs }: Omit<Entry, 'event' | 'fields'>) {
-    const at = this.#recent({ kind }, atEpochMs);
+    const at = this.#recent({ kind }, String(pid), atEpochMs);
     const last = this.#events[at];
     if (last === undefined || !('pids' in last))
       this.#events.push({ kind, pids: [pid], atEpochMs });
@@ -315,7 +322,7 @@ class PastReader {
   }
 
   #link(change: LinkChange, atEpochMs: number, { from, to }: Direction): void {
-    const at = this.#recent(change, atEpochMs);
+    const at = this.#recent(change, nameOf({ from, to }), atEpochMs);
     const last = this.#events[at];
     if (last === undefined || !('links' in last)) {
       this.#events.push({ ...change, links: [{ from, to }], atEpochMs });
@@ -338,14 +345,32 @@ class PastReader {
     this.#events.push({ kind: 'quorumLost', pid, atEpochMs });
   }
 
-  /** Returns the index of a recent event that this change should be merged into, or -1. */
-  #recent(change: LinkChange | { readonly kind: NodeChange }, atEpochMs: number): number {
-    return this.#events.findLastIndex((event) => {
+  /**
+   * Returns the index of a recent event that this change of a node or link should be merged into, or
+   * -1. If one of their nodes or links has changed in between, as by a recovery, a merged event would
+   * claim that separate faults overlapped.
+   */
+  #recent(
+    change: LinkChange | { readonly kind: NodeChange },
+    subject: string,
+    atEpochMs: number,
+  ): number {
+    const at = this.#events.findLastIndex((event) => {
       if (atEpochMs - event.atEpochMs >= TOGETHER_MS) return false;
       const fault = 'fault' in event ? { fault: event.fault } : {};
       return isSame({ kind: event.kind, ...fault }, change);
     });
+    if (at === -1) return at;
+    const subjects = [subject, ...subjectsOf(this.#events[at]!)];
+    const changed = this.#events.slice(at + 1).flatMap(subjectsOf);
+    return changed.some((name) => subjects.includes(name)) ? -1 : at;
   }
+}
+
+/** The names of the nodes or directions that an event has changed. */
+function subjectsOf(event: PastEvent): readonly string[] {
+  if ('links' in event) return event.links.map(nameOf);
+  return 'pids' in event ? event.pids.map(String) : [];
 }
 
 function symptomEventsOf({ pid, atEpochMs, event, fields }: Entry): PastEvent[] {
