@@ -3,7 +3,13 @@ import { writeAnswer } from '../cli/operations/operation-outcome.js';
 import type { StoreFlags } from '../cli/operations/store-command.js';
 import type { VersionedValue } from '../core/runtime/client/index.js';
 import { collectStatus } from '../core/management/admin/index.js';
-import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
+import {
+  VerbCommand,
+  argsOf,
+  flagsOf,
+  onlyNodeFlag,
+  readCommand,
+} from '../cli/operations/verb-command.js';
 import { GET, metaAnswer } from '../cli/verbs/get.js';
 
 export default class Get extends VerbCommand {
@@ -23,6 +29,7 @@ export default class Get extends VerbCommand {
   static override args = argsOf(GET);
   static override flags = flagsOf(GET, {
     db: databaseFlag('read a key of any type in this database', ['node']),
+    'only-node': onlyNodeFlag(),
   });
 
   override async run(): Promise<void> {

@@ -4,7 +4,7 @@ import { checked, decodeText } from '../cli/base/value-argument.js';
 import { advice, again } from '../core/base/advice/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import type { Value } from '../core/runtime/client/index.js';
-import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
+import { VerbCommand, argsOf, flagsOf, onlyNodeFlag } from '../cli/operations/verb-command.js';
 import { PUT } from '../cli/verbs/writes.js';
 
 export default class Put extends VerbCommand {
@@ -24,7 +24,10 @@ export default class Put extends VerbCommand {
   static override args = argsOf(PUT, 'value');
   static override flags = flagsOf(
     PUT,
-    { file: string({ description: 'take the value from a file', helpValue: 'PATH' }) },
+    {
+      file: string({ description: 'take the value from a file', helpValue: 'PATH' }),
+      'only-node': onlyNodeFlag(),
+    },
     'text',
   );
 

@@ -117,6 +117,7 @@ function Cluster(props: ClusterProps): JSX.Element {
   const { notice, act, fail } = useActions(server);
   const { picture: overview } = scene;
   const { selected, select } = useSelection(overview);
+  const pid = selected?.kind === 'node' ? selected.pid : undefined;
   const [isHelpOpen, setHelpOpen] = useState(false);
   const { ref, size } = useSize<HTMLDivElement>();
   const canAct = isLive && watched.contact === 'here' && !watched.isReadOnly;
@@ -153,7 +154,7 @@ function Cluster(props: ClusterProps): JSX.Element {
         <aside>
           <NodesCard overview={overview} />
           <SelectionCard overview={overview} selected={selected} canAct={canAct} onAct={onAct}>
-            {selected?.kind === 'node' && <KeyForm pid={selected.pid} canAct={canAct} act={act} />}
+            {pid !== undefined && <KeyForm key={pid} pid={pid} canAct={canAct} act={act} />}
           </SelectionCard>
           <Activity {...props} canAct={canAct} fail={fail} />
         </aside>

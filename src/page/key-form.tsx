@@ -26,7 +26,12 @@ export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
     if (latest.current !== words) return;
     const said = action?.answer ?? '';
     if (action === undefined) setAnswer('');
-    else setAnswer(action.state === 'failed' ? `✕ ${said}` : said || '✓ done');
+    else
+      setAnswer(
+        action.state === 'failed'
+          ? `✕ ${said}`
+          : said || (words[0] === 'get' ? '(empty value)' : '✓ done'),
+      );
   };
   const isReady = canAct && key !== '';
   return (

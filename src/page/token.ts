@@ -7,19 +7,32 @@
  */
 
 import type { CodeRequest, TokenResponse } from '../core/services/dashboard/scene.js';
-import { isAddress } from './state/address.js';
+import { isAddress, parseAddress } from './state/address.js';
+import { Server } from './state/server.js';
 
 const KEPT_AS = 'omnikv.token';
 const CODE = /^code=(.+)$/;
 
-/** Replaces a token in the address by `fragment`. Returns undefined if this tab has never had one. */
+/**
+ * Replaces a token in the address by `fragment`. Returns undefined if this tab has never had one.
+ * A mistyped address or an outdated token does not replace the token that the tab has.
+ */
 export async function takeToken(fragment = ''): Promise<string | undefined> {
-  const given = isAddress(location.hash) ? '' : decodeURIComponent(location.hash.slice(1));
-  if (given !== '') history.replaceState(undefined, '', location.pathname + fragment);
-  const [, code] = CODE.exec(given) ?? [];
-  const token = code === undefined ? given : await exchange({ code });
-  if (token !== undefined && token !== '') sessionStorage.setItem(KEPT_AS, token);
+  const given = isAddress(location.hash) ? '' : location.hash.slice(1);
+  if (given !== '') {
+    const isView = parseAddress(`#/${given}`) !== undefined;
+    history.replaceState(undefined, '', location.pathname + (isView ? `#/${given}` : fragment));
+    const token = isView ? undefined : await validToken(given).catch(() => undefined);
+    if (token !== undefined) sessionStorage.setItem(KEPT_AS, token);
+  }
   return sessionStorage.getItem(KEPT_AS) ?? undefined;
+}
+
+async function validToken(given: string): Promise<string | undefined> {
+  const [, code] = CODE.exec(given) ?? [];
+  if (code !== undefined) return await exchange({ code });
+  await new Server(given).checkAccess();
+  return given;
 }
 
 async function exchange(request: CodeRequest): Promise<string | undefined> {

@@ -98,11 +98,19 @@ describe('the dashboard', () => {
     const told = scenes.flatMap(({ events }) => events.map(({ text }) => text));
     expect(told).toContain(`node ${leader} is down`);
     expect(deeds).toEqual([crashed]);
+    for (const words of [putWords(leader!, 'key', '6'), getWords(leader!, 'key')]) {
+      const { state, answer } = await run.do(...words);
+      expect([state, answer]).toEqual(['failed', expect.stringContaining(`node ${leader}`)]);
+    }
     expect((await run.do('recover')).state).toBe('done');
     expect((await run.do('put', 'key', '7', '--node', '2')).state).toBe('done');
     expect(await run.do('get', 'key', '--node', '3')).toMatchObject({ answer: '7' });
     expect((await run.do(...putWords(2, '--text', '-5'))).state).toBe('done');
     expect(await run.do(...getWords(3, '--text'))).toMatchObject({ answer: '-5' });
+    expect((await run.do('cut', '3-others')).state).toBe('done');
+    const { state, answer } = await run.do(...getWords(3, 'key'));
+    expect([state, answer]).toEqual(['failed', expect.stringContaining('node 3')]);
+    expect((await run.do('heal')).state).toBe('done');
     expect(await run.do('crash', '9')).toMatchObject({ state: 'failed' });
   });
 

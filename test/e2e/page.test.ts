@@ -13,6 +13,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
+import type { KeyPage } from '../../src/core/services/dashboard/key-listing.js';
 import type { Lab } from '../support/lab-status.js';
 import { MARKUP } from '../support/made-up-keys.js';
 import { actionOf, sceneOf, tell, type Chapter } from '../support/made-up-scenes.js';
@@ -62,6 +63,24 @@ const ACTIONS = [
   actionOf(4, ['crash', '5']),
   actionOf(5, ['leader', 'move', '3'], { state: 'failed', answer: 'node 3 is paused' }),
 ];
+
+function stringPage(text: string, facts: Partial<KeyPage> = {}): KeyPage {
+  const preview = (of: string) =>
+    ({ kind: 'text', text: of, isTruncated: false, sizeBytes: of.length }) as const;
+  const sizes = { length: text.length, sizeBytes: text.length };
+  const content = { name: preview('a'), elements: [[preview(text)]] };
+  return {
+    db: 0,
+    key: 'a',
+    type: 'string',
+    ttlMs: undefined,
+    next: undefined,
+    jobNotes: undefined,
+    ...sizes,
+    ...content,
+    ...facts,
+  };
+}
 
 /** Lists labels that overlap other labels or nodes, or that overflow the drawing. */
 function misplaced(): readonly string[] {
@@ -138,6 +157,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     server.done.length = 0;
     server.deeds = [];
     server.isUnavailable = false;
+    server.hint = undefined;
     server.isReadOnly = false;
   });
 
@@ -325,7 +345,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await page.locator('[data-item="1"]').focus();
     await page.getByLabel('TTL in seconds').fill('30');
     await page.getByRole('button', { name: 'Put' }).click();
-    await soon(() => server.done).toEqual(['put greeting hello --node 1 --ttl 30s']);
+    await soon(() => server.done).toEqual(['put greeting hello --only-node 1 --ttl 30s']);
   });
 
   it('on several hosts, nodes carry the names of their hosts, and a fault needs a confirmation', async () => {
@@ -359,6 +379,85 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await other.goto(address.replace('secret', ''));
     await soon(() => other.locator('.sentence').textContent()).toContain('no valid access token');
     await other.close();
+  });
+
+  it('a single-use code opens the page in a browser that has no token', async () => {
+    server.scenes = [sceneOf(WELL)];
+    const other = await browser.newPage();
+    await other.goto(address.replace('secret', 'code=once'));
+    await other.locator('.graph').waitFor();
+    expect(other.url()).not.toContain('code');
+    await other.close();
+  });
+
+  it.each([
+    ['keys', '.browser'],
+    ['kyes', '.graph'],
+    ['%', '.graph'],
+  ])('the mistyped address #%s does not replace the token', async (typed, shown) => {
+    server.scenes = [sceneOf(WELL)];
+    await open();
+    await Promise.all([page.waitForEvent('load'), page.evaluate(`location.hash = '${typed}'`)]);
+    await page.locator(shown).waitFor();
+    expect(await page.evaluate(() => sessionStorage.getItem('omnikv.token'))).toBe('secret');
+  });
+
+  it('an opened key recovers from an outage, whose advice has line breaks, and follows its value', async () => {
+    server.scenes = [sceneOf(WELL)];
+    server.opened = stringPage('old');
+    server.isUnavailable = true;
+    server.hint = 'To see why: omnikv why\nTo recover: omnikv recover';
+    await open();
+    await page.evaluate("location.hash = '#/keys?key=a'");
+    await soon(() => page.locator('.pane .problem').innerText()).toMatch(
+      /omnikv why\nTo recover: omnikv recover$/,
+    );
+    server.isUnavailable = false;
+    await soon(() => page.locator('.pane ol').textContent()).toBe('old');
+    expect(await page.locator('.pane .problem').count()).toBe(0);
+    server.opened = stringPage('new');
+    await soon(() => page.locator('.pane ol').textContent()).toBe('new');
+  });
+
+  it('a large key shows when it was read, and is read again on a click and when it expires', async () => {
+    server.scenes = [sceneOf(WELL)];
+    server.opened = stringPage('old', { sizeBytes: 1e6 });
+    await open();
+    await page.getByRole('link', { name: 'Keys', exact: true }).click();
+    const link = page.locator('.keys .opener').first();
+    await link.click();
+    await soon(() => page.locator('.pane').textContent()).toMatch(/old.*read at \d\d:\d\d:\d\d/);
+    server.opened = stringPage('new', { sizeBytes: 1e6, ttlMs: 1 });
+    await link.click();
+    await soon(() => page.locator('.pane ol').textContent()).toBe('new');
+    server.opened = null;
+    await page.getByText('This key does not exist').waitFor();
+  });
+
+  it('a double click acts once, and a result belongs to the node that gave it', async () => {
+    server.scenes = [sceneOf(WELL)];
+    await open();
+    await page.locator('[data-item="2"]').focus();
+    await page.getByRole('button', { name: 'Crash' }).dblclick();
+    await page.getByRole('button', { name: 'Get' }).click();
+    await soon(() => page.locator('.key-form output').textContent()).toBe('(empty value)');
+    expect(server.done).toEqual(['crash 2', 'get greeting --only-node 2']);
+    await page.locator('[data-item="3"]').focus();
+    await soon(() => page.locator('.key-form output').textContent()).toBe('');
+  });
+
+  it('three nodes offer no scenario that cannot happen, and a relay does not hide its cut', async () => {
+    const lab = { nodes: 3, leader: 1 };
+    server.scenes = tell([
+      { lab, seconds: 2 },
+      { lab: { ...lab, cut: ['1-3'] }, seconds: 1 },
+      { lab: { ...lab, cut: ['1-3'], relays: { 3: 2 } }, seconds: 2 },
+    ]);
+    await open();
+    expect(await page.getByRole('button', { name: 'Lagging node must lead' }).isDisabled()).toBe(
+      true,
+    );
+    await soon(() => page.locator('.reason').textContent()).toMatch(/Link 1-3 cut; node 3 serves/);
   });
 });
 

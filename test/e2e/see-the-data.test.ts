@@ -75,7 +75,7 @@ it('get on a collection advises only the command that reads it', async () => {
 });
 
 it('scan lists collections and other databases only with --db', async () => {
-  expect(await linesOf('scan', '--keys')).toEqual(['café']);
+  expect(await linesOf('scan', '--keys', '--native-only')).toEqual(['café']);
   expect(await linesOf('scan', '--keys', '--db', '0')).toEqual(['million', 'café']);
   expect(await linesOf('scan', 'app:str', '--db', '3')).toEqual([
     'app:stream\tstream of 1 element',
@@ -156,10 +156,10 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
     await textOf('.queues li .parts').toBe('wait 4 ▲ 2failed 1');
     await redis
       .multi()
-      .hset(`${ODD_QUEUE}:c`, 'failedReason', MARKUP)
+      .hset(`${ODD_QUEUE}:c`, 'failedReason', `[\n  ${MARKUP}\n]`)
       .zadd(failed!, 9e12, 'c')
       .exec();
-    await textOf('.queues .failure-reason').toContain(MARKUP);
+    await textOf('.queues .failure-reason').toContain(`[ ${MARKUP} ]`);
     await redis.del(`${ODD_QUEUE}:c`);
     await follow('failed 1');
     await textOf('.pane h2').toContain(failed);
@@ -218,6 +218,8 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
     await press('Next', '.pane');
     await textOf('.pane li pre').toBe('100');
     expect(await page.locator('.pane li').count()).toBe(100);
+    await press('Last', '.pane');
+    await textOf('.pane li pre').toBe('999900');
     await follow('Overview');
     await follow('Keys');
   });
@@ -241,7 +243,19 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
     await press(/app: 5 /, '.tree');
     await textOf('.keys tbody th').toBe('app:hash');
     await redis.del('app:hash');
-    await press('Refresh');
     await textOf('.pane').toContain('does not exist');
+  });
+
+  it('opens a key whose name is empty', async () => {
+    await redis.set('', 'nameless');
+    await follow('Overview');
+    await follow('Keys');
+    await follow('(empty name)');
+    await textOf('.pane ol').toContain('nameless');
+  });
+
+  it('names the fault of a link to a database that does not exist', async () => {
+    await page.evaluate("location.hash = '#/keys?db=99&key=a'");
+    await textOf('.pane .problem').toMatch(/from 0 to 15; correct the address or the filter\.$/);
   });
 });

@@ -52,7 +52,7 @@ it('scenarios need three nodes, and a cluster that runs', () => {
     scenarios(sceneOf(lab).picture).map((action) => action.words?.join(' '));
   const all = ['scenario quorum-loss', 'scenario constrained', 'scenario chained'];
   expect(words({ nodes: 4, leader: 1 })).toEqual(all);
-  expect(words({ nodes: 3, leader: 1 })).toEqual([undefined, ...all.slice(1)]);
+  expect(words({ nodes: 3, leader: 1 })).toEqual([undefined, undefined, all[2]]);
   expect(words({ nodes: 2, leader: 1 })).toEqual([undefined, undefined, undefined]);
   expect(words({ nodes: 3, down: [1, 2, 3] })).toEqual(['start']);
 });

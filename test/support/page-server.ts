@@ -7,7 +7,8 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { keyOf, RUN_PATH } from '../../src/core/services/dashboard/guard.js';
+import { keyOf, RUN_PATH, TOKEN_PATH } from '../../src/core/services/dashboard/guard.js';
+import type { KeyPage } from '../../src/core/services/dashboard/key-listing.js';
 import type { ActionRecord, Scene } from '../../src/core/services/dashboard/scene.js';
 import { LISTING } from './made-up-keys.js';
 import { actionOf } from './made-up-scenes.js';
@@ -27,8 +28,12 @@ export class PageServer {
   deeds: readonly ActionRecord[] = [];
   isDemo = false;
   isReadOnly = false;
-  /** Makes `/api/keys` fail as it does when the cluster has no quorum. */
+  /** Makes the reads of keys fail as they do when the cluster has no quorum. */
   isUnavailable = false;
+  /** The advice of that failure. */
+  hint: string | undefined;
+  /** The response for every opened key. */
+  opened: KeyPage | null = null;
   /** The body of the latest request for keys. */
   keyQuery: unknown;
   /** The commands that the page requested. */
@@ -61,15 +66,20 @@ export class PageServer {
       response.end(JSON.stringify({ run: 'one' }));
       return;
     }
+    if (url.pathname === TOKEN_PATH) {
+      response.end(JSON.stringify({ token: 'secret' }));
+      return;
+    }
     if (request.headers.authorization !== `Bearer ${keyOf('secret', 'one')}`) {
       response.statusCode = 403;
       const error = { id: 'OMNIKV_FORBIDDEN', message: 'this token opens nothing here' };
       response.end(JSON.stringify({ error }));
       return;
     }
-    if (url.pathname === '/api/keys' && this.isUnavailable) {
+    if (url.pathname.startsWith('/api/key') && this.isUnavailable) {
       response.statusCode = 503;
-      response.end(JSON.stringify({ error: { id: 'OMNIKV_NO_QUORUM', message: 'no quorum' } }));
+      const error = { id: 'OMNIKV_NO_QUORUM', message: 'no quorum', hint: this.hint };
+      response.end(JSON.stringify({ error }));
       return;
     }
     response.end(JSON.stringify(await this.#call(url, request)));
@@ -102,6 +112,10 @@ export class PageServer {
       case '/api/keys':
         this.keyQuery = JSON.parse(body);
         return LISTING;
+      case '/api/key':
+        return this.opened;
+      case '/api/access':
+        return {};
       case '/api/tree':
         return { survey: { atMs: 0, keyCount: 0, isComplete: true }, rows: [] };
       default:

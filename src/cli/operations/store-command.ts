@@ -22,6 +22,7 @@ import type { Answer, KeyOperation } from '../syntax/verb.js';
 
 export interface StoreFlags extends DirectoryFlags {
   readonly timeout: number;
+  readonly 'only-node'?: string | undefined;
 }
 
 const MAX_SHOWN_COMMAND = 1_000;
@@ -59,8 +60,10 @@ export abstract class StoreCommand extends ClusterCommand {
   }
 
   async #connect(flags: StoreFlags): Promise<Client> {
-    this.#cluster = this.reachCluster(flags);
-    return await connectToCluster(this.#cluster, { deadlineMs: flags.timeout });
+    const cluster = (this.#cluster = this.reachCluster(flags));
+    const name = flags['only-node'];
+    const onlyNode = name === undefined ? undefined : await this.nodeId(cluster, name);
+    return await connectToCluster(cluster, { deadlineMs: flags.timeout, onlyNode });
   }
 
   #persistentIfLong(client: Client, { timeout: deadlineMs }: StoreFlags): Client {
@@ -82,6 +85,12 @@ export abstract class StoreCommand extends ClusterCommand {
       });
     } catch (error) {
       if (error instanceof UnknownOutcomeError) throw this.#withRetry(error);
+      const node = flags['only-node'];
+      // The client has seen only that node, so its message must not speak of the whole cluster.
+      if (node !== undefined && error instanceof OmnikvError && error.code === 'OMNIKV_NO_QUORUM') {
+        const message = `node ${node} reaches no leader with a quorum`;
+        throw new OmnikvError(error.code, message, { cause: error });
+      }
       throw error;
     }
   }

@@ -110,3 +110,11 @@ function flagOf({ type, description, placeholder, choices }: Field): unknown {
     },
   })();
 }
+
+export function onlyNodeFlag() {
+  return custom({
+    description: 'ask no other node; a follower passes the request on to the leader',
+    helpValue: 'NODE',
+    exclusive: ['node'],
+  })();
+}

@@ -20,7 +20,8 @@ export function ActionButtons({ actions, canAct, onAct }: ActionsProps): JSX.Ele
           disabled={!canAct || words === undefined}
           title={[description, words && `omnikv ${words.join(' ')}`].join('\n').trim()}
           aria-keyshortcuts={key}
-          onClick={() => words !== undefined && onAct(words)}
+          // The second click of a double click would repeat the action, or undo it.
+          onClick={({ detail }) => detail < 2 && words !== undefined && onAct(words)}
         >
           {label}
         </button>

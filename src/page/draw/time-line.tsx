@@ -11,6 +11,7 @@ import type { Scene } from '../state/scene.js';
 import {
   curveOf,
   eventsOf,
+  latestEventOf,
   leadershipPeriodsOf,
   spanOf,
   type LeadershipPeriod,
@@ -35,7 +36,7 @@ const INSET = 8;
 export function TimeLine(props: TimeLineProps): JSX.Element {
   const { scenes, shown, isLive, onSeek } = props;
   const { fromMs, toMs } = spanOf(scenes);
-  const reason = eventsOf(scenes).findLast(({ atMs }) => atMs <= shown.atMs);
+  const reason = latestEventOf(scenes, shown.atMs);
   const seconds = Math.round((toMs - fromMs) / 1_000);
   const seek = (value: number) => onSeek(value >= seconds ? undefined : fromMs + value * 1_000);
   return (

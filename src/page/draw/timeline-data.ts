@@ -19,6 +19,7 @@ export interface TimelineEvent {
 
 /** A longer gap between two scenes means that the dashboard was not running. */
 const AWAY_MS = 4_000;
+const RELAY_FOLLOWS_MS = 10_000;
 /** The timeline spans at least a minute, even if there is less history. */
 const SHORTEST_MS = 60_000;
 
@@ -52,6 +53,23 @@ export function eventsOf(scenes: readonly Scene[]): readonly TimelineEvent[] {
   return scenes.flatMap(({ atMs, events }) => {
     return events.length === 0 ? [] : [{ atMs, text: events.map(({ text }) => text).join('; ') }];
   });
+}
+
+/**
+ * The last event at or before a time. A relay follows its cause within moments, so it is added to that
+ * event instead of replacing it.
+ */
+export function latestEventOf(
+  scenes: readonly Scene[],
+  untilMs: number,
+): TimelineEvent | undefined {
+  const past = scenes.filter(({ atMs, events }) => atMs <= untilMs && events.length > 0);
+  const lastMs = past.at(-1)?.atMs ?? 0;
+  const cause = past.findLastIndex(({ atMs, events }) => {
+    return lastMs - atMs <= RELAY_FOLLOWS_MS && events.some(({ kind }) => kind !== 'relay');
+  });
+  const shown = eventsOf(past.slice(cause));
+  return shown[0] && { atMs: shown[0].atMs, text: shown.map(({ text }) => text).join('; ') };
 }
 
 /**

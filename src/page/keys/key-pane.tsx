@@ -1,4 +1,4 @@
-/** One opened key, page by page. It is read only on request, because its elements may be huge. */
+/** One opened key, page by page. Only a small key is polled, because a page's elements may be huge. */
 
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
@@ -8,7 +8,7 @@ import type {
   KeyPageQuery,
   ValuePreview,
 } from '../../core/services/dashboard/key-listing.js';
-import { bytesText, countdownText, dateTimeText } from '../draw/format.js';
+import { bytesText, countdownText, dateTimeText, timeText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
 import { linkTo, parseAddress } from '../state/address.js';
 import type { Server } from '../state/server.js';
@@ -23,15 +23,24 @@ interface KeyPaneProps {
   readonly onClose: () => void;
 }
 
+const MAX_POLLED_BYTES = 64 * 1_024;
+
+/** A large key is read again when its TTL ends, and otherwise only on request. */
+function delayAfter(page: KeyPage | null): number {
+  return page === null || page.sizeBytes <= MAX_POLLED_BYTES ? 0 : (page.ttlMs ?? Infinity);
+}
+
 export function KeyPane({ server, opened, onClose }: KeyPaneProps): JSX.Element {
   const [pages, setPages] = useState<readonly KeyPageQuery[]>([opened]);
   const query = pages.at(-1)!;
-  const polled = usePolled(server, 'key', query, { isOnce: true });
+  const polled = usePolled(server, 'key', query, delayAfter);
   const { last } = polled;
   const page = last?.answer;
   const cursor = last?.query === query ? page?.next : undefined;
   const pane = useRef<HTMLElement>(null);
   useEffect(() => pane.current?.focus(), []);
+  const refresh = () => setPages((all) => all.with(-1, { ...all.at(-1)! }));
+  useClickOnLinkTo(opened, refresh);
   return (
     <section class="card pane" aria-label="Opened key" tabIndex={-1} ref={pane}>
       <h2>
@@ -47,17 +56,49 @@ export function KeyPane({ server, opened, onClose }: KeyPaneProps): JSX.Element 
         {page && rowsOf(page, Number(last.query.cursor ?? 0))}
       </ol>
       <div class="bar">
-        <button type="button" onClick={() => setPages(pages.with(-1, { ...query }))}>
+        <button type="button" onClick={refresh}>
           Refresh
         </button>
-        <Pager
-          pages={pages}
-          next={cursor ? { ...opened, cursor } : undefined}
-          onChange={setPages}
-        />
+        {last && <small>{`read at ${timeText(last.atMs)}`}</small>}
+        <Pager pages={pages} next={cursor ? { ...opened, cursor } : undefined} onChange={setPages}>
+          {(page?.type === 'list' || page?.type === 'zset') && (
+            <button
+              type="button"
+              disabled={!cursor}
+              onClick={() => cursor && setPages([...pages, ...pagesAfter(page, opened, cursor)])}
+            >
+              Last
+            </button>
+          )}
+        </Pager>
       </div>
     </section>
   );
+}
+
+/** A link to the key that is already open does not change the address, so only its click shows the wish. */
+function useClickOnLinkTo({ db, key }: KeyPageQuery, onClick: () => void): void {
+  useEffect(() => {
+    const listener = ({ target }: MouseEvent) => {
+      const link = target instanceof Element ? target.closest('a') : null;
+      const opened = parseAddress(link?.hash ?? '')?.opened;
+      if (opened?.db === db && opened.key === key) onClick();
+    };
+    addEventListener('click', listener);
+    return () => removeEventListener('click', listener);
+  }, [db, key, onClick]);
+}
+
+/** The queries of the pages from `next` on, for a list or a sorted set, whose cursors are positions. */
+function pagesAfter(
+  { length, elements }: KeyPage,
+  query: KeyPageQuery,
+  next: string,
+): KeyPageQuery[] {
+  const [from, step] = [Number(next), elements.length];
+  return Array.from({ length: Math.ceil((length - from) / step) }, (_, at) => {
+    return { ...query, cursor: String(from + at * step) };
+  });
 }
 
 function Facts({ page, polled }: { page: KeyPage; polled: Polled<'key'> }): JSX.Element {

@@ -1,6 +1,6 @@
 /** The small parts that the views of the data share. */
 
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 
 import type { SurveyState } from '../../core/services/dashboard/key-listing.js';
 import { asSentence, countText, timeText } from '../draw/format.js';
@@ -10,9 +10,12 @@ import type { Polled } from '../state/use-polled.js';
 
 export function Problem({ problem, last }: Polled<keyof Reads>): JSX.Element | null {
   if (problem === undefined) return null;
+  // A command ends a line of advice, and a full stop after it would be copied with it.
+  const lines = problem.includes('\n') ? problem.split('\n') : [asSentence(problem)];
   return (
     <p class="problem" role="status">
-      <UserText text={asSentence(problem)} />
+      {lines.map((line, at) => [at > 0 && <br />, <UserText key={at} text={line} />])}
+      {last && lines.length > 1 && <br />}
       {last && ` The data below is from ${timeText(last.atMs)}.`}
     </p>
   );
@@ -33,9 +36,11 @@ interface PagerProps<Query> {
   readonly pages: readonly Query[];
   readonly next: Query | undefined;
   readonly onChange: (pages: readonly Query[]) => void;
+  /** Further buttons. */
+  readonly children?: ComponentChildren;
 }
 
-export function Pager<Query>({ pages, next, onChange }: PagerProps<Query>): JSX.Element {
+export function Pager<Query>({ pages, next, onChange, children }: PagerProps<Query>): JSX.Element {
   return (
     <span class="pager">
       <button
@@ -49,6 +54,7 @@ export function Pager<Query>({ pages, next, onChange }: PagerProps<Query>): JSX.
       <button type="button" disabled={!next} onClick={() => next && onChange([...pages, next])}>
         Next
       </button>
+      {children}
     </span>
   );
 }

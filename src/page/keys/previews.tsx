@@ -14,6 +14,7 @@ interface PreviewProps {
 /** Text is quoted by default, so that the string "5" can be told from the number 5. */
 export function Preview({ value, isQuoted = true }: PreviewProps): JSX.Element {
   const { kind, text, isTruncated, sizeBytes } = value;
+  if (text === '' && !isQuoted) return <small>(empty name)</small>;
   const end = isTruncated ? '…' : '';
   const quote = isQuoted ? '"' : '';
   const shown = { u64: text, text: `${quote}${text}${end}${quote}`, bytes: `0x${text}${end}` }[

@@ -45,6 +45,7 @@ function noteOf({ rows, queueCount, skippedKeyCount, isSearching }: QueueListing
 
 function rowOf(row: QueueRow): JSX.Element {
   const { db, name, kind, waitingCount, trend, change, parts, commonestFailure: failure } = row;
+  const elements = waitingCount === 1 ? 'element' : 'elements';
   const listing = { view: 'Keys', filter: filterOf(row), listedDb: db } as const;
   return (
     <li key={`${db} ${name.text} ${name.isTruncated ? parts[0]?.key : ''}`}>
@@ -56,7 +57,7 @@ function rowOf(row: QueueRow): JSX.Element {
       </span>
       <span class="waiting">
         <b>{countText(waitingCount)}</b>{' '}
-        <small>{kind === 'unrecognised' ? 'elements' : 'waiting'}</small>
+        <small>{kind === 'unrecognised' ? elements : 'waiting'}</small>
       </span>
       <Chart points={trend} />
       <small class={change.by > PASSING_JOBS ? 'change growing' : 'change'}>

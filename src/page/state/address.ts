@@ -20,7 +20,7 @@ export interface Address {
 /** With `isReplacing`, Back skips the address that was shown before. */
 export type Go = (address: Address, isReplacing?: boolean) => void;
 
-/** Every other fragment is a token, or a code for one. */
+/** Every other fragment may be a token, or a code for one. */
 export function isAddress(fragment: string): boolean {
   return fragment.startsWith('#/');
 }

@@ -24,6 +24,8 @@ const ONE_HOST_ONLY = 'Link and disk faults need all nodes on this host.';
 const OWN_HOST_ONLY = "Only a command on the node's own host can do this.";
 const QUORUM_OF_TWO =
   'In this cluster, the leader and one follower are a quorum. Try the five nodes of omnikv demo.';
+const NO_SOLE_CANDIDATE =
+  'With three nodes, the other follower reaches a quorum too, and leads. Try the five nodes of omnikv demo.';
 
 function spansHosts({ nodes, outsiders }: ClusterOverview): boolean {
   return [...nodes, ...outsiders].some(({ isRemote }) => isRemote === true);
@@ -80,6 +82,8 @@ export function scenarios(overview: ClusterOverview): readonly Action[] {
   return SCENARIOS.map(({ name, label, description }) => {
     const words = isPossible ? ['scenario', name] : undefined;
     const action: Action = { key: undefined, label, description, words, tone: 'plain' };
+    if (name === 'constrained' && overview.nodes.length === 3)
+      return faultAction(overview, disabled(action, NO_SOLE_CANDIDATE));
     // The leader keeps its link to one follower, and needs only a write quorum.
     const keepsQuorum = name === 'quorum-loss' && overview.quorum.writeQuorumSize <= 2;
     return faultAction(overview, keepsQuorum ? disabled(action, QUORUM_OF_TWO) : action);
@@ -175,11 +179,11 @@ export function putWords(
   ttlSeconds?: number,
 ): readonly string[] {
   const flags = ttlSeconds === undefined ? [] : ['--ttl', `${ttlSeconds}s`];
-  return keyCommand('put', [key, value], ['--node', String(pid), ...flags]);
+  return keyCommand('put', [key, value], ['--only-node', String(pid), ...flags]);
 }
 
 export function getWords(pid: number, key: string): readonly string[] {
-  return keyCommand('get', [key], ['--node', String(pid)]);
+  return keyCommand('get', [key], ['--only-node', String(pid)]);
 }
 
 /** An argument that starts with a dash must follow `--`, or it would be parsed as a flag. */

@@ -64,6 +64,11 @@ export class Server {
     return (await response.json()) as ScenesAnswer;
   }
 
+  /** Rejects unless the server accepts the token. */
+  async checkAccess(): Promise<void> {
+    await this.#ask('/api/access');
+  }
+
   /** Runs a command, and resolves when it has exited. */
   async action(request: ActionRequest): Promise<ActionRecord> {
     const response = await this.#ask('/api/deeds', request);

@@ -15,35 +15,43 @@ const POLL_MS = 1_000;
 /** A new query waits this long, so that typing a prefix does not send one request per letter. */
 const DEBOUNCE_MS = 100;
 const COUNTDOWN_MS = 250;
+/** A longer delay would overflow a timer, which then fires at once. */
+const MAX_DELAY_MS = 2 ** 31 - 1;
 
-/** `query` is compared by identity. With `isOnce`, each query is sent only once. */
+/**
+ * `query` and `delayAfter` are compared by identity. `delayAfter` postpones the next poll after a
+ * costly response. A failed poll is always retried soon.
+ */
 export function usePolled<Route extends keyof Reads>(
   server: Server,
   route: Route,
   query: Reads[Route]['query'],
-  { isOnce = false } = {},
+  delayAfter?: (answer: Reads[Route]['answer']) => number,
 ): Polled<Route> {
   const [polled, setPolled] = useState<Polled<Route>>({ last: undefined, problem: undefined });
   useEffect(() => {
     let isCurrent = true;
+    /** Returns the time until the next poll. */
     const refresh = async () => {
       try {
         const last = { query, answer: await server.read(route, query), atMs: Date.now() };
         if (isCurrent) setPolled({ last, problem: undefined } as Polled<Route>);
+        return Math.min(Math.max(delayAfter?.(last.answer) ?? 0, POLL_MS), MAX_DELAY_MS);
       } catch (error) {
         if (isCurrent) setPolled(({ last }) => ({ last, problem: describeFailure(error) }));
+        return POLL_MS;
       }
     };
     const poll = async () => {
-      if (isOnce || !document.hidden) await refresh();
-      if (isCurrent && !isOnce) timer = setTimeout(() => void poll(), POLL_MS);
+      const delayMs = document.hidden ? POLL_MS : await refresh();
+      if (isCurrent) timer = setTimeout(() => void poll(), delayMs);
     };
     let timer = setTimeout(() => void poll(), DEBOUNCE_MS);
     return () => {
       isCurrent = false;
       clearTimeout(timer);
     };
-  }, [server, route, query, isOnce]);
+  }, [server, route, query, delayAfter]);
   return polled;
 }
 

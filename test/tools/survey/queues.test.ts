@@ -128,7 +128,7 @@ it('names the commonest recent reason of failure, whatever ids it contains, as o
   redis.run('ZADD', 'dead', '1', sidekiqJob('a', error));
   const report = { ...(await find()), earlier: [], halfway: [], durationMs: 1 };
   expect(renderQueues(report).slice(-2)).toEqual([
-    'in q, 3 of the last 8 failures: \\x1b[2J 503 for user *',
+    'in q, 3 of the last 8 failures: \\x1b[2J 503 for user * …',
     `in dead, the last failure: Oops: ${'é'.repeat(97)}…`,
   ]);
 });

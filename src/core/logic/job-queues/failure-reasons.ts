@@ -17,6 +17,8 @@ const MAX_AGE_MS = 24 * 3_600_000;
 const MAX_REASON_BYTES = 200;
 /** A UUID, or a word with a digit. Splitting at it leaves the ids at the odd positions. */
 const ID = /(\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\b[a-z_]*\d\w*)/i;
+/** The end of a line such as the first of indented JSON. */
+const INTRODUCTION = /[[{(:]$/;
 
 /** Of equally common reasons, the latest wins. Null if the library has recorded none lately. */
 export async function commonestFailure(
@@ -28,7 +30,7 @@ export async function commonestFailure(
   const reasons = failures
     .filter(({ atMs = 0 }) => atMs > nowMs - MAX_AGE_MS)
     .sort((a, b) => b.atMs! - a.atMs!)
-    .map(({ reason = '' }) => firstLineOf(reason));
+    .map(({ reason = '' }) => summaryOf(reason));
   const groups = new Map<string, string[][]>();
   for (const reason of reasons.filter((each) => each !== '')) {
     const pieces = reason.split(ID);
@@ -43,11 +45,13 @@ export async function commonestFailure(
   return { reason: shared.join(''), count: largest.length, sampledCount: reasons.length };
 }
 
-function firstLineOf(reason: ByteString): string {
+/** Returns the first line, and marks a cut. A line that only introduces the rest is joined with it. */
+function summaryOf(reason: ByteString): string {
   // As a stream, the decoder omits a character that the cut has split.
   const start = new TextDecoder().decode(arrayOfBytes(reason.slice(0, MAX_REASON_BYTES)), {
     stream: true,
   });
-  const [line = '', ...rest] = start.trimStart().split('\n');
-  return line.trimEnd() + (rest.length === 0 && reason.length > MAX_REASON_BYTES ? '…' : '');
+  const [first = '', ...rest] = start.trim().split(/\s*\n\s*/);
+  if (rest.length > 0 && !INTRODUCTION.test(first)) return `${first} …`;
+  return [first, ...rest].join(' ') + (reason.length > MAX_REASON_BYTES ? '…' : '');
 }

@@ -27,8 +27,8 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   disk: ['--delay', '--stall', '--heal', FOR],
   scenario: [FOR, '--reset'],
   'leader move': [],
-  put: ['--node', '--text', '--ttl'],
-  get: ['--node', '--consistency'],
+  put: ['--node', '--only-node', '--text', '--ttl'],
+  get: ['--node', '--only-node', '--consistency'],
 };
 
 const KEPT = 50;

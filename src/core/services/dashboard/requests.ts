@@ -73,5 +73,7 @@ function read<S extends z.core.$ZodShape>(body: unknown, shape: S): z.infer<z.Zo
   if (result.success) return result.data;
   const { path, message } = result.error.issues[0]!;
   const name = path.findLast((part) => typeof part === 'string');
-  throw new OmnikvError('OMNIKV_USAGE', `"${name}" in the request must be ${message}`);
+  throw new OmnikvError('OMNIKV_USAGE', `"${name}" in the request must be ${message}`, {
+    suggestions: ['correct the address or the filter'],
+  });
 }

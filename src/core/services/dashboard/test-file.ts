@@ -101,7 +101,7 @@ function diskStepOf([nodes = '', ...flags]: readonly string[]): string | undefin
 }
 
 /**
- * Drops `--node` and `--consistency`: the call is linearizable, so its result does not depend on
+ * Drops the node and `--consistency`: the call is linearizable, so its result does not depend on
  * the node that is asked. Returns undefined for a TTL that is not in whole seconds, which the page
  * never sends.
  */

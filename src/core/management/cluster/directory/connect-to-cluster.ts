@@ -8,7 +8,7 @@ export async function connectToCluster(
   cluster: ClusterLocation,
   options: Pick<
     HandleOptions,
-    'deadlineMs' | 'signal' | 'isPersistent' | 'maxSessions' | 'onConnected'
+    'deadlineMs' | 'signal' | 'isPersistent' | 'maxSessions' | 'onConnected' | 'onlyNode'
   > = {},
 ): Promise<Client> {
   const { openHandle } = await import('../../../runtime/client/index.js');
