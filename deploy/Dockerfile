@@ -8,6 +8,7 @@ RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json tsconfig.build.json tsconfig.page.json ./
 COPY scripts scripts
 COPY bench bench
+COPY examples/key-value examples/key-value
 COPY src src
 RUN npm run build
 
@@ -19,6 +20,8 @@ COPY bin bin
 COPY templates templates
 # `omnikv explain` reads this file.
 COPY src/cli/glossary.md src/cli/glossary.md
+# `omnikv --help` names this page.
+COPY docs/start/tutorial.md docs/start/tutorial.md
 COPY --from=build /build/oclif.manifest.json ./
 COPY --from=build /build/dist dist
 RUN ln -s /opt/omnikv/bin/run.js /usr/local/bin/omnikv && install -d -o 10001 -g 10001 -m 700 /var/lib/omnikv

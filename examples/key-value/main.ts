@@ -1,5 +1,5 @@
 // Starts three servers, puts keys, kills the leader, recovers it, and compares the three stores.
-// docs/start/tutorial.md explains each step. In a clone, `npm run tutorial` runs this file.
+// docs/start/tutorial.md explains each step, and how to run the compiled copy of this file.
 
 import assert from 'node:assert/strict';
 import { fork, type ChildProcess } from 'node:child_process';

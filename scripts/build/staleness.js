@@ -9,6 +9,7 @@ const OUTPUTS = [MANIFEST, 'dist', 'build'];
 const SOURCES = [
   'src',
   'bench',
+  'examples/key-value',
   'scripts/build',
   'package.json',
   'package-lock.json',

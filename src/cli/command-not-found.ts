@@ -9,7 +9,14 @@ import { omnikv } from '../core/base/advice/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { nearest } from '../core/base/text.js';
 import { flagWordsOf, meantCommand } from './base/extra-words.js';
-import { FOR_DEVELOPMENT, OTHER_FLAGS, OTHER_WORDS, SERVER_WORDS } from './base/other-words.js';
+import {
+  FOR_DEVELOPMENT,
+  MANUAL_WORDS,
+  OTHER_FLAGS,
+  OTHER_WORDS,
+  SERVER_WORDS,
+} from './base/other-words.js';
+import { tutorialLine } from './base/tutorial.js';
 import { quoteForMessage } from './terminal/output.js';
 
 interface HookOptions {
@@ -48,6 +55,7 @@ export function describe(
     return new OmnikvError('OMNIKV_USAGE', `there is no command ${quoteForMessage(first)}${why}`, {
       suggestions: [
         other.next,
+        ...(MANUAL_WORDS.includes(first) ? [tutorialLine()] : []),
         ...(SERVER_WORDS.includes(first) ? [FOR_DEVELOPMENT] : []),
         omnikv`help`,
       ],

@@ -4,6 +4,7 @@
  */
 
 import { CommandHelp as OclifCommandHelp, Help as OclifHelp } from '@oclif/core/help';
+import { tutorialLine } from './base/tutorial.js';
 import { drawCommandList, drawFirstSteps } from './views/draw-help.js';
 import { Output } from './terminal/output.js';
 
@@ -30,7 +31,11 @@ export default class Help extends OclifHelp {
       commands.map(({ id, summary = '' }) => [id.replaceAll(':', ' '), summary]),
     );
     const { drawing } = this.#output;
-    this.#show(this.#listsAll ? drawCommandList(summaries, drawing) : drawFirstSteps(drawing));
+    this.#show(
+      this.#listsAll
+        ? drawCommandList(summaries, drawing)
+        : drawFirstSteps(drawing, tutorialLine()),
+    );
     await Promise.resolve();
   }
 

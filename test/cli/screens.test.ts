@@ -90,13 +90,17 @@ it('omnikv help --all summarises every command in a line', async () => {
   expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(80);
   const rows = lines.map((line) => line.trim().split(/ {2,}/));
   expect(rows.filter((row) => row.length === 2)).toEqual([...all]);
+  expect([...all.keys()].slice(0, 6)).toEqual(['init', 'start', 'put', 'get', 'crash', 'recover']);
 });
 
 describe.each(SIZES)('on a terminal of $columns × $rows', (size) => {
   const drawing = { ...size, paint };
 
   it('the default help leaves a row for the prompt, and shows the first steps', async () => {
-    const lines = drawFirstSteps(drawing);
+    const lines = drawFirstSteps(
+      drawing,
+      'Tutorial: /usr/lib/node_modules/omnikv/docs/start/tutorial.md',
+    );
     expect(lines.length).toBeLessThan(size.rows);
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(size.columns);
     const shown = lines.flatMap((line) => /^ {2}omnikv (\w+)/.exec(line)?.[1] ?? []);

@@ -16,7 +16,9 @@ import { until } from '../support/until.js';
 const PAGE = 'docs/start/tutorial.md';
 const PIDS = [1, 2, 3];
 const project = fs.mkdtempSync(join(tmpdir(), 'omnikv-tutorial-test-'));
-const program = codeBlocks(PAGE, 'ts').join('\n');
+const blocks = codeBlocks(PAGE, 'ts');
+/** The program after each of its blocks. */
+const steps = blocks.map((_, at) => blocks.slice(0, at + 1).join('\n'));
 const built = (name: string) => join(project, 'build/key-value', name);
 const runNode = (...args: string[]) => runAsUser(process.execPath, args, project);
 
@@ -26,16 +28,25 @@ beforeAll(async () => {
   fs.cpSync(join(project, 'node_modules/omnikv/examples/key-value'), example, { recursive: true });
   fs.symlinkSync(join(ROOT, 'node_modules/@types'), join(project, 'node_modules/@types'));
   fs.writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
-  fs.writeFileSync(join(example, 'store.mts'), program);
+  for (const [at, program] of steps.entries())
+    fs.writeFileSync(join(example, `store${at}.mts`), program);
   await runNode(join(ROOT, 'node_modules/typescript-native/bin/tsc'), '-p', example);
 }, 600_000);
 afterAll(() => fs.rmSync(project, { recursive: true, force: true }));
 
-it("the page's program prints what its comments say, writes its log, and does not block init", async () => {
+it('the help names OmniPaxos and the installed tutorial', async () => {
+  const help = await runNode('node_modules/omnikv/bin/run.js', '--help');
+  expect(help).toContain('OmniPaxos');
+  expect(help).toContain(`Tutorial: ${join(project, 'node_modules/omnikv', PAGE)}`);
+});
+
+it("after each step, the page's program prints what its comments say and exits, and does not block init", async () => {
   fs.mkdirSync(join(project, 'store'));
   fs.writeFileSync(join(project, 'store/node2.toml'), codeBlocks(PAGE, 'toml').join(''));
-  const comments = [...program.matchAll(/console\.log\(.*\/\/ (.*)$/gm)].map(([, line]) => line);
-  expect((await runNode(built('store.mjs'))).split('\n')).toEqual(comments);
+  for (const [at, program] of steps.entries()) {
+    const comments = [...program.matchAll(/console\.log\(.*\/\/ (.*)$/gm)].map(([, line]) => line);
+    expect(await runNode(built(`store${at}.mjs`))).toBe(comments.join('\n'));
+  }
   expect(fs.readFileSync(join(project, 'store/logs/node2.log'), 'utf8')).toContain('"recovering"');
   await runNode('node_modules/omnikv/bin/run.js', 'init', '--nodes', '3');
 });
@@ -46,8 +57,8 @@ it('the example prints what the page shows, whichever server leads', async () =>
       .trim()
       .replaceAll(/server \d /g, '')
       .split('\n');
-  const shown = linesOf(codeBlocks(PAGE, 'text')[0]!).slice(1);
-  expect(linesOf(await runNode(built('main.js')))).toEqual(shown);
+  const [command, ...shown] = linesOf(codeBlocks(PAGE, 'text')[0]!);
+  expect(linesOf(await runNode(command!.replace('$ node ', '')))).toEqual(shown);
 });
 
 /** Writes until ten more keys are decided, and kills all servers. Returns their largest store. */

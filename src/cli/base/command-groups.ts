@@ -1,5 +1,5 @@
 /**
- * The groups of commands. The first has those for everyday use, and the last two those for faults and tests.
+ * The groups of commands. The first has the six that a new user needs, and the last two are for faults and tests.
  *
  * `omnikv help --all` and docs/reference/commands.md (scripts/command-guide.js) are generated from this table.
  * Every visible command is in exactly one group, under the name that the user types.
@@ -13,9 +13,14 @@ export interface CommandGroup {
 
 export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
+    title: 'First steps',
+    about: 'Create and start a cluster, write and read a key, and kill and recover a node.',
+    commands: ['init', 'start', 'put', 'get', 'crash', 'recover'],
+  },
+  {
     title: 'Everyday use',
-    about: 'Run a cluster, and store and read keys.',
-    commands: ['dev', 'start', 'status', 'put', 'get', 'del', 'scan', 'dashboard', 'stop'],
+    about: 'Run a server for development, look at a cluster, list and remove keys, and stop it.',
+    commands: ['dev', 'status', 'del', 'scan', 'dashboard', 'stop'],
   },
   {
     title: 'Keys',
@@ -29,8 +34,8 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   },
   {
     title: 'Setup',
-    about: 'Create and remove a cluster, and run nodes and the Redis gateway as services.',
-    commands: ['demo', 'init', 'destroy', 'clusters', 'run', 'redis', 'keygen', 'completion'],
+    about: 'Try, list and remove clusters, and run nodes and the Redis gateway as services.',
+    commands: ['demo', 'destroy', 'clusters', 'run', 'redis', 'keygen', 'completion'],
   },
   {
     title: 'Diagnosis',
@@ -72,8 +77,8 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   },
   {
     title: 'Faults',
-    about: 'Inject faults into the cluster, and undo them.',
-    commands: ['crash', 'recover', 'pause', 'resume', 'cut', 'heal', 'link', 'disk', 'chaos'],
+    about: 'Inject faults other than a crash, and undo them.',
+    commands: ['pause', 'resume', 'cut', 'heal', 'link', 'disk', 'chaos'],
   },
   {
     title: 'Testing',

@@ -22,6 +22,9 @@ export const FOR_DEVELOPMENT = advice`To replace redis-server in development and
 const FOR_CONTAINERS =
   'dev serves only loopback, without a password; docs/start/development.md has a line for containers';
 
+/** A user who types one of these is also told where the tutorial is. */
+export const MANUAL_WORDS: readonly string[] = ['docs', 'guide', 'man', 'manual', 'tutorial'];
+
 /** Each row has the command to suggest, and the words that trigger the suggestion. */
 const SAME_THING: readonly (readonly [next: Advice, words: string])[] = [
   [omnikv`put KEY VALUE`, 'add insert save set store update upsert write'],
@@ -59,7 +62,7 @@ const SAME_THING: readonly (readonly [next: Advice, words: string])[] = [
   [omnikv`dashboard`, 'browser gui ui'],
   [omnikv`why`, 'debug diagnose doctor'],
   [omnikv`usage`, 'bigkeys du'],
-  [omnikv`help --all`, 'commands docs man'],
+  [omnikv`help --all`, ['commands', ...MANUAL_WORDS].join(' ')],
   [omnikv`--version`, 'version'],
   [omnikv`crash NODE`, 'die fail kill'],
   [recoverNodes(), 'revive'],

@@ -5,7 +5,7 @@ import { renderTable, type Drawing } from '../terminal/output.js';
 import { wrapText } from '../terminal/wrap-text.js';
 
 const ABOUT =
-  'omnikv is a replicated key-value store for jobs, locks, sessions and configuration. ' +
+  'omnikv is a key-value store on the OmniPaxos replicated log, for jobs, locks and configuration. ' +
   'It also serves Redis clients, and a failover loses no data.';
 
 type Example = readonly [line: string, meaning: string];
@@ -27,7 +27,6 @@ const EVERYDAY_USE: readonly Example[] = [
   ['omnikv why', 'see the cause, and what to do'],
   ['omnikv dashboard', 'see the queues, keys and nodes in a browser'],
   ['omnikv start --redis 6379', 'serve Redis clients too'],
-  ['omnikv backup my.omnikv', 'save all data in a file'],
   ['omnikv stop', 'stop the nodes, and keep their data'],
 ];
 
@@ -35,7 +34,8 @@ const DETAILS = 'omnikv COMMAND --help has the details; omnikv explain WORD defi
 
 type HelpDrawing = Pick<Drawing, 'paint' | 'columns'>;
 
-export function drawFirstSteps({ paint, columns }: HelpDrawing): string[] {
+/** `tutorial` is not wrapped, so that its path can be copied. */
+export function drawFirstSteps({ paint, columns }: HelpDrawing, tutorial: string): string[] {
   const rows = renderTable([...FIRST_STEPS, ...EVERYDAY_USE]).map((row) => `  ${row}`);
   const count = COMMAND_GROUPS.flatMap((group) => group.commands).length;
   return [
@@ -49,6 +49,7 @@ export function drawFirstSteps({ paint, columns }: HelpDrawing): string[] {
     '',
     `omnikv help --all lists all ${count} commands.`,
     DETAILS,
+    tutorial,
   ];
 }
 
@@ -57,12 +58,9 @@ export function drawCommandList(
   summaries: ReadonlyMap<string, string>,
   { paint }: Pick<HelpDrawing, 'paint'>,
 ): string[] {
-  const names = COMMAND_GROUPS.flatMap((group) => group.commands);
-  const width = Math.max(...names.map((name) => name.length));
-  const groups = COMMAND_GROUPS.flatMap(({ title, commands }) => [
-    paint(title, 'bold'),
-    ...commands.map((name) => `  ${name.padEnd(width)}  ${summaries.get(name) ?? ''}`),
-    '',
-  ]);
+  const groups = COMMAND_GROUPS.flatMap(({ title, commands }) => {
+    const rows = renderTable(commands.map((name) => [name, summaries.get(name) ?? '']));
+    return [paint(title, 'bold'), ...rows.map((row) => `  ${row}`), ''];
+  });
   return [...groups, DETAILS];
 }

@@ -16,7 +16,7 @@ import {
 } from '../../core/management/cluster/index.js';
 
 export default class AuthorityRenew extends StoreCommand {
-  static override summary = "Renew this client's certificate after a rotation or restore.";
+  static override summary = "Renew a client's certificate after a rotation or restore.";
   static override description =
     "Run this command in a client's directory or with --url, once for each copy of the " +
     'credentials. Any role may run it. The client keeps its key and rights, and running programs ' +

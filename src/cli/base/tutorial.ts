@@ -1,0 +1,6 @@
+import { packagePath } from '../../core/base/package-path.js';
+
+/** Names the tutorial's page in this installation. */
+export function tutorialLine(): string {
+  return `Tutorial: ${packagePath('docs/start/tutorial.md')}`;
+}
