@@ -306,9 +306,10 @@ describe('REDIRECT (G65)', () => {
     await listener.run(await gateway.addUser('stranger'));
     await writer.run('SET b 1');
     expect(await invalidated(listener)).toEqual([]);
-    expect(reader.messages).toEqual([['tracking-redir-broken', 1]]);
+    const [id] = await listener.run('CLIENT ID');
+    expect(reader.messages).toEqual([['tracking-redir-broken', id]]);
     expect(await reader.run('CLIENT TRACKINGINFO', await redirectTo(listener))).toEqual([
-      ['flags', ['on', 'broken_redirect'], 'redirect', 1, 'prefixes', []],
+      ['flags', ['on', 'broken_redirect'], 'redirect', id, 'prefixes', []],
       expect.stringContaining('the same gateway, user'),
     ]);
   });
