@@ -8,22 +8,44 @@ const END_MARKER = '<!-- end -->';
 const SETUP_BLOCK = 'setup';
 const BLOCK = /<!-- bench:table (\S+) -->\n([^]*?)\n<!-- end -->/g;
 const SETUP_LINE = /\n*^Measured at commit (.*)\.$/m;
-const COLUMNS = ['omnikv', 'Compared with', 'Ratio'];
+
+type Cells = Row['cells'];
 
 export function renderSection(
-  { title, columns = COLUMNS, repeatedLoads }: Omit<Section, 'name' | 'measure'>,
+  { title, columns, repeatedLoads }: Omit<Section, 'name' | 'measure'>,
   rows: readonly Row[],
 ): string {
-  const header = ['', ...columns];
-  const body = rows.map(({ cells }) => (repeatedLoads?.test(cells[0]!) ? ratioOnly(cells) : cells));
+  const cells = rows.map((row) => row.cells);
+  const [header = [], ...body] =
+    columns === undefined ? comparisonTable(cells, repeatedLoads) : [['', ...columns], ...cells];
   const lines = [header, ...body].map((row) => `| ${row.join(' | ')} |`);
   lines.splice(1, 0, `${'|---'.repeat(header.length)}|`);
   return `### ${title}\n\n${lines.join('\n')}`;
 }
 
-/** The other side's cell has the form "name: figure". */
-function ratioOnly([what = '', , other = '', ratio = '']: readonly string[]): readonly string[] {
-  return [what, '', other.slice(0, other.lastIndexOf(': ')), ratio];
+/**
+ * Returns the header and the rows of a comparison, without empty cells at the end of a row. If the
+ * other side is the same system in all rows, only the header names it.
+ */
+function comparisonTable(rows: readonly Cells[], repeatedLoads: RegExp | undefined): Cells[] {
+  const body = rows
+    .map((cells) => (repeatedLoads?.test(cells[0]!) ? ratioOnly(cells) : cells))
+    .map((cells) => cells.slice(0, cells.findLastIndex((cell) => cell !== '') + 1));
+  const others = body.flatMap(([, , other]) => other ?? []);
+  const name = /^(.+?): /.exec(others[0] ?? '')?.[1];
+  const isShared = name !== undefined && others.every((other) => other.startsWith(name));
+  const header = ['', 'omnikv', isShared ? name : 'Compared with', 'Ratio'];
+  const withoutName = (cells: Cells): Cells =>
+    cells.map((cell, at) => (at === 2 ? cell.replace(`${name}: `, '') : cell));
+  return [
+    header.slice(0, Math.max(...body.map((cells) => cells.length))),
+    ...(isShared ? body.map(withoutName) : body),
+  ];
+}
+
+/** Puts the ratio in place of omnikv's figure. The other side's cell has the form "name: figure". */
+function ratioOnly([what = '', , other = '', ratio = '']: Cells): Cells {
+  return [what, ratio, other.slice(0, other.lastIndexOf(': '))];
 }
 
 /** Returns the page with new content in the named block. Throws if the page has no such block. */

@@ -45,9 +45,18 @@ it('a row that measures a baseline again gives only its ratio', () => {
     rowOf({ ...figures, what: 'Gets' }),
   ];
   expect(renderSection({ title: 'T', repeatedLoads: /^Puts/ }, rows).split('\n').slice(4)).toEqual([
-    '| Puts with a TTL |  | plain | 0.9 × |',
-    '| Puts with scrapes |  | plain | 0.9 × (within the noise) |',
+    '| Puts with a TTL | 0.9 × | plain |',
+    '| Puts with scrapes | 0.9 × (within the noise) | plain |',
     '| Gets | 900/s | plain: 1,000/s | 0.9 × |',
+  ]);
+});
+
+it('a table names the other system once, and has no empty column', () => {
+  const rows = [{ cells: ['Failover', '25 ms', 'etcd: 1,210 ms; tuned: 135 ms', ''] }];
+  expect(renderSection({ title: 'T' }, rows).split('\n').slice(2)).toEqual([
+    '|  | omnikv | etcd |',
+    '|---|---|---|',
+    '| Failover | 25 ms | 1,210 ms; tuned: 135 ms |',
   ]);
 });
 

@@ -55,8 +55,7 @@ it('the ratio of a row about sick nodes is that of the gaps', () => {
 });
 
 it('every ratio of the benchmark page fits its figures', () => {
-  // A row that repeats a baseline has no figures.
-  const comparisons = comparisonsIn(BENCHMARKS).filter(([own]) => own !== '');
+  const comparisons = comparisonsIn(BENCHMARKS);
   expect(comparisons).not.toEqual([]);
   for (const cells of comparisons) expectQuotient(cells);
 });

@@ -10,8 +10,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
 import { MAX_UNDECIDED_BYTES } from '../../src/core/base/limits.js';
-import { ROOT } from '../style/sources.js';
-import { codeBlocks } from '../support/console-examples.js';
+import { readRoot, ROOT } from '../style/sources.js';
 import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.js';
 import { sweep } from '../support/sweep.js';
 import { until } from '../support/until.js';
@@ -77,7 +76,7 @@ class Server {
 beforeAll(async () => {
   await installInProject(await packCopy(join(project, 'copy')), project);
   fs.symlinkSync(join(ROOT, 'node_modules/@types'), join(project, 'node_modules/@types'));
-  const source = codeBlocks('docs/embed/replicated-log.md', 'ts')[0]!;
+  const source = readRoot('examples/order-server.mts');
   expect(source).toContain('7000 + id');
   const ports = `[${(await freePorts(5)).join()}][id - 1]`;
   const program = source.replace('7000 + id', ports).replaceAll('127.0.0.1', HOST);
