@@ -28,6 +28,7 @@ const PROGRAM_PAGES = [
   'docs/node/testing.md',
   'docs/embed/state-machines.md',
   'docs/embed/operating-machines.md',
+  'src/core/entry-points/api/README.md',
   'src/core/entry-points/replicate/README.md',
 ];
 
