@@ -30,5 +30,6 @@ it('the image copies every path that the source passes to packagePath', () => {
 it('the build context has every file that the image copies from it', () => {
   const allowed = readRoot('deploy/Dockerfile.dockerignore').replaceAll('*', '').split('\n');
   const copied = copiedBy(LAST_STAGE.replaceAll(/^COPY --from.*/gm, ''));
-  expect(copied.filter((path) => !allowed.includes(`!${path.split('/')[0]}`))).toEqual([]);
+  const isAllowed = (path: string) => allowed.some((line) => `!${path}/`.startsWith(`${line}/`));
+  expect(copied.filter((path) => !isAllowed(path))).toEqual([]);
 });
