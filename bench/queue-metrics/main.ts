@@ -22,9 +22,11 @@ const SCRAPE_COUNT = 60;
 const MAX_PERCENT = 2;
 const MAX_SLICE_MS = 20;
 
-/** The time for which this thread has waited for a core, which a busy machine adds to any slice. */
-function waitedMs(): number {
-  return Number(readFileSync('/proc/thread-self/schedstat', 'utf8').split(' ')[1]) / 1e6;
+/** The CPU time of this thread. Unlike the wall clock, it excludes what a busy machine adds to a slice. */
+function threadMs(): number {
+  // This call brings the kernel's figure up to date.
+  process.cpuUsage();
+  return Number.parseInt(readFileSync('/proc/thread-self/schedstat', 'utf8')) / 1e6;
 }
 
 /** Measures the slices, and skips the time between the scrapes. */
@@ -35,11 +37,11 @@ class Meter {
   #sinceMs = 0;
 
   begin(): void {
-    this.#sinceMs = performance.now() - waitedMs();
+    this.#sinceMs = threadMs();
   }
 
   end(): void {
-    const sliceMs = performance.now() - waitedMs() - this.#sinceMs;
+    const sliceMs = threadMs() - this.#sinceMs;
     this.totalMs += sliceMs;
     this.longestMs = Math.max(this.longestMs, sliceMs);
   }

@@ -259,7 +259,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The archiver on {{ $labels.instance }} is down or cannot work. Run omnikv status on that host.
+          summary: The archiver on {{ $labels.instance }} is down or cannot work. Run omnikv status on that host, or omnikv backup --no-archive to give the backup up.
 
       - alert: OmnikvArchiveGap
         expr: max by (job) (omnikv_archive_gaps - min_over_time(omnikv_archive_gaps[1h])) > 0
@@ -277,7 +277,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No Redis gateway of {{ $labels.job }} serves. Run omnikv status. If the gateways are gone for good, run omnikv redis --forget.
+          summary: No Redis gateway of {{ $labels.job }} serves. Run omnikv status. If the gateways are gone for good, remove any config/redis.toml of a node, and run omnikv redis --forget.
 
       - alert: OmnikvQueueStuck
         # The leader has already waited for five minutes. The range bridges a change of the leader.

@@ -323,7 +323,7 @@ const registry = {
   OMNIKV_DEGRADED: {
     exit: EXIT.degraded,
     meaning:
-      'The cluster has a leader, but some nodes are down, paused, cut off, stalled or out of disk space.',
+      'The cluster has a leader, but some nodes are down, paused, cut off, stalled or out of disk space, or a Redis gateway or the archiver is down.',
     next: advice`To see the nodes, and the command that helps: ${omnikv`status`}`,
   },
   OMNIKV_NOT_LEADER: {

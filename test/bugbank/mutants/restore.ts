@@ -167,7 +167,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     id: 263,
     title: 'a trial restore inherits the predecessors of its source',
     takenFrom: 'rule D47',
-    edits: [{ file: RESTORED, find: '? withoutPredecessors(part) :', replace: '? part :' }],
+    edits: [{ file: RESTORED, find: '? withoutClusterSettings(part) :', replace: '? part :' }],
     unseenBySimulator,
     async kill(load) {
       const { RestoredState } = await load<typeof Restored>(RESTORED);

@@ -15,7 +15,7 @@ def report():
 
 
 if sys.argv[1] == "work":
-    app.worker_main(["worker", "--pool=solo", "--without-gossip", "--without-mingle", "--quiet"])
+    app.worker_main(["--quiet", "worker", "--pool=solo", "--without-gossip", "--without-mingle"])
 else:
     while True:
         try:
