@@ -48,11 +48,10 @@ function copyOf(cluster: TempCluster): TempCluster {
   return copy;
 }
 
-/** Makes a copy look like a clone of the whole machine, which has the original's path and host name. */
+/** A clone of a whole disk has the original's inodes, so it passes for the original, like a copy without records. */
 function cloneOf(cluster: TempCluster): TempCluster {
   const clone = copyOf(cluster);
-  const path = clone.path('config/backup.toml');
-  writeFileSync(path, readFileSync(path, 'utf8').replace(/^origin = .*$/m, ''));
+  rmSync(clone.path('data/node1/home.json'));
   return clone;
 }
 
@@ -89,6 +88,16 @@ describe('after restore --force', () => {
     await restoreOver(copy, file);
     await copy.ok(...printedIn(await expectNoBackup(copy, archive), /--no-archive/));
     await copy.ok('start');
+  });
+
+  it('a copy gets no backup even in the place of its stopped original', async () => {
+    const { cluster, archive, file } = await archivedCluster();
+    await cluster.ok('stop');
+    renameSync(cluster.directory, `${cluster.directory}.away`);
+    for (const name of ['config', 'data'])
+      cpSync(`${cluster.directory}.away/${name}`, cluster.path(name), { recursive: true });
+    await restoreOver(cluster, file);
+    await expectNoBackup(cluster, archive);
   });
 
   it('a clone does not continue an archive that the original writes, or has written since', async () => {

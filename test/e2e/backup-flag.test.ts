@@ -1,7 +1,7 @@
 /** `--backup` keeps an archiver running. The tests of each group build on each other. */
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
@@ -136,14 +136,6 @@ describe('with start', () => {
       expect((await cluster.json('start', '--backup', ...words)).ok).toBe(false);
     expect(readFileSync(cluster.path('config/backup.toml'), 'utf8')).toBe(before);
     await untilArchiver(cluster, 'running');
-  });
-
-  it("keeps a copy of the directory out of the original's archive", async () => {
-    const copy = newCluster();
-    cpSync(cluster.path('config'), copy.path('config'), { recursive: true });
-    expect((await copy.json('start', 'backup', '--backup', archive)).error?.message).toContain(
-      'is a copy of',
-    );
   });
 
   it('stands by beside another writer, and takes over from it', async () => {

@@ -2,12 +2,10 @@
 
 import { execFileSync } from 'node:child_process';
 import {
-  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
   renameSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -109,78 +107,94 @@ describe('in a folder below a cluster', () => {
   });
 });
 
-describe('a cluster whose data is behind a link', () => {
-  async function linked(name: string) {
-    const cluster = await started('original');
-    await cluster.ok('stop');
-    const [disk, copy] = [join(cluster.root, 'disk'), join(cluster.root, 'copy')];
-    renameSync(cluster.path(name), disk);
-    symlinkSync(disk, cluster.path(name));
-    const cp = (flags: string) => execFileSync('cp', [flags, cluster.directory, copy]);
+describe('S17: a second directory', () => {
+  /** A stopped cluster with a gateway and an archive, whose folders `names` are behind links. */
+  async function linked(names: readonly string[], nodeCount = 1) {
+    const cluster = new TempCluster('original');
+    const [copy, archive] = [join(cluster.root, 'copy'), join(cluster.root, 'archive')];
     const inCopy = (line: string) => cluster.run([...line.split(' '), '--dir', copy]);
-    return { cluster, copy, cp, inCopy };
+    onTestFinished(async () => {
+      await inCopy('stop');
+      await cluster.dispose();
+    });
+    await cluster.ok('init', '--nodes', String(nodeCount), '--redis', '--backup', archive);
+    for (const name of names) {
+      const disk = join(cluster.root, name.replaceAll('/', '-'));
+      renameSync(cluster.path(name), disk);
+      symlinkSync(disk, cluster.path(name));
+    }
+    for (const line of ['start', 'put key 5', 'stop']) await cluster.ok(...line.split(' '));
+    const cp = (flags: string) => execFileSync('cp', [flags, cluster.directory, copy]);
+    const okInCopy = async (...lines: string[]) => {
+      for (const line of lines) {
+        const { status, stderr } = await inCopy(line);
+        expect(status, `${line}: ${stderr}`).toBe(0);
+      }
+    };
+    return { cluster, copy, archive, cp, inCopy, okInCopy };
   }
 
-  it.each(['data', 'data/node1', 'data/node1/log'])(
-    'is safe from the commands of a copy of its link %s',
-    async (name) => {
-      const { cluster, cp, inCopy } = await linked(name);
+  it.each([[['data', 'logs', 'run']], [['data']]])(
+    'that links to %j restarts and stops the nodes, the gateway and the archiver',
+    async (names) => {
+      const { cluster, archive, cp, inCopy, okInCopy } = await linked(names, 3);
       cp('-a');
-      for (const line of ['start', 'init --force', 'destroy --yes']) {
-        const { status, stderr } = await inCopy(line);
-        expect([status, stderr], line).toEqual([65, expect.stringContaining('cp -aL')]);
-      }
       await cluster.ok('start');
-      expect(await cluster.ok('get', 'key')).toBe('5');
+      await okInCopy('restart 2', 'put key 6', 'restart', 'put key 7');
+      expect(await cluster.ok('get', 'key')).toBe('7');
+      await cluster.ok('stop');
+      expect(cluster.livingProcesses()).toEqual([]);
+      expect((await inCopy('status --json')).stdout).not.toMatch(/"osPid":\d/);
+      expect(await cluster.ok('export', archive)).toMatch(/"value":"?7/);
     },
   );
 
-  it.each([true, false])(
-    'gets no signal from a copy while it runs; recorded: %s',
-    async (isRecorded) => {
-      const { cluster, cp, inCopy } = await linked('data/node1');
-      await cluster.ok('start');
-      // A cluster that an earlier release has started has no such file.
-      if (!isRecorded) rmSync(cluster.path('config/cluster.toml.origin'));
-      cp('-a');
-      const before = cluster.livingProcesses();
-      for (const line of ['crash 1', 'pause 1', 'resume 1', 'stop', 'restart', 'destroy --yes'])
-        expect((await inCopy(line)).status, line).toBe(65);
-      expect(cluster.livingProcesses()).toEqual(before);
-      expect(await cluster.ok('get', 'key')).toBe('5');
-    },
-  );
-
-  it('can be moved by a copy and a rename of the old directory', async () => {
-    const { cluster, copy, cp, inCopy } = await linked('data/node1');
+  it('that shares the data is destroyed without it, and says where it is', async () => {
+    const { cluster, cp, inCopy } = await linked(['data']);
     cp('-a');
-    const old = `${cluster.directory}.old`;
-    renameSync(cluster.directory, old);
-    mkdirSync(cluster.directory);
-    expect((await inCopy('start')).status).toBe(0);
-    expect((await inCopy('get key')).stdout).toBe('5\n');
-    expect(readFileSync(join(copy, 'config/cluster.toml.origin'), 'utf8')).toBe(`${copy}\n`);
-    expect((await inCopy('destroy --yes')).status).toBe(0);
-  });
-
-  it('has a full copy that runs and is destroyed by itself', async () => {
-    const { cluster, cp, inCopy } = await linked('data/node1');
-    cp('-aL');
+    const { stdout } = await inCopy('destroy --yes');
+    expect(stdout).toContain(`kept its target: ${join(cluster.root, 'data')}`);
     await cluster.ok('start');
-    for (const line of ['start', 'put key 6', 'destroy --yes'])
-      expect((await inCopy(line)).status, line).toBe(0);
     expect(await cluster.ok('get', 'key')).toBe('5');
   });
 
-  it('is one cluster in all directories that link to its config/', async () => {
-    const { cluster, copy, inCopy } = await linked('data/node1');
-    mkdirSync(copy);
-    for (const name of ['config', 'data', 'logs', 'run'])
-      symlinkSync(cluster.path(name), join(copy, name));
-    expect((await inCopy('start')).status).toBe(0);
-    expect(await cluster.ok('get', 'key')).toBe('5');
-    await cluster.ok('restart');
-    expect((await inCopy('stop')).status).toBe(0);
-    expect(existsSync(cluster.path('run/node1.json'))).toBe(false);
+  it('that is a partial copy starts, stops and destroys nothing, until it has replaced the original', async () => {
+    const { cluster, cp, inCopy, okInCopy } = await linked(['data/node2', 'data/node3'], 3);
+    cp('-a');
+    await cluster.ok('start');
+    const before = cluster.livingProcesses();
+    for (const line of [
+      'start',
+      'stop',
+      'stop redis',
+      'crash 2',
+      'restart',
+      'run 1',
+      'init --force',
+      'destroy --yes',
+      'adopt',
+    ])
+      expect((await inCopy(line)).status, line).toBe(65);
+    expect(cluster.livingProcesses()).toEqual(before);
+    await cluster.ok('stop');
+    renameSync(cluster.directory, `${cluster.directory}.moved`);
+    mkdirSync(cluster.directory);
+    await okInCopy('adopt', 'start', 'get key', 'stop');
+    expect((await cluster.run(['start', '--dir', `${cluster.directory}.moved`])).status).toBe(65);
+  });
+
+  it("that is a full copy runs, but writes the original's archive only after adopt", async () => {
+    const { cluster, copy, archive, cp, inCopy, okInCopy } = await linked(['data/node1']);
+    cp('-aL');
+    expect((await inCopy('start')).stderr).toMatch(/is a copy of .*omnikv adopt/s);
+    await okInCopy('put key 6');
+    for (const line of [`start backup --backup ${archive}`, `backup ${archive} --follow`])
+      expect((await inCopy(line)).status, line).toBe(65);
+    await okInCopy(`start --backup ${copy}-archive`, 'restart backup', 'stop');
+    expect(await cluster.ok('export', archive)).toMatch(/"value":"?5/);
+
+    await okInCopy('adopt', `start --backup ${archive}`, 'stop');
+    expect(await cluster.ok('export', archive)).toMatch(/"value":"?6/);
+    expect((await cluster.run(['start'])).stderr).toContain(`is a copy of ${copy}`);
   });
 });

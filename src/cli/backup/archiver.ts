@@ -11,6 +11,7 @@ import {
   awaitArchiver,
   configuredLocation,
   findArchiver,
+  identifyCluster,
   isBackupConfigured,
   restartArchiver,
   startArchiver,
@@ -173,7 +174,8 @@ async function startAndAwait(
   });
   if (started.state !== 'failing' || started.failure === undefined) return started;
   const { code, message, suggestions, advice: given = suggestions } = started.failure;
-  const isForeign = code === 'OMNIKV_IDENTITY_MISMATCH';
+  // The advice for a copy already fits this command.
+  const isForeign = code === 'OMNIKV_IDENTITY_MISMATCH' && !identifyCluster(cluster).copy;
   throw new OmnikvError(code, message, {
     suggestions: [...(isForeign ? [OWN_ARCHIVE] : given), NO_ARCHIVE],
   });

@@ -8,8 +8,11 @@ import { savedReportsOf } from '../../core/management/cluster/archiver/archive-w
 import { readArchiverRecord } from '../../core/management/cluster/directory/archiver-record.js';
 import {
   awaitArchiver,
+  configuredLocation,
   findArchiver,
+  identifyCluster,
   isBackupConfigured,
+  isForeignArchive,
   startArchiver,
   type LocalCluster,
   type StopReport,
@@ -34,13 +37,20 @@ export async function completeArchive(
 ): Promise<((stopped: StopReport) => Promise<boolean>) | undefined> {
   const isConfigured = isBackupConfigured(cluster);
   // The members on other hosts keep the data, and an archiver elsewhere follows them.
-  const isReported = cluster.network.remotePids.length === 0 && savedReportsOf(cluster).length > 0;
+  const hasReports = cluster.network.remotePids.length === 0 && savedReportsOf(cluster).length > 0;
+  // A copy has the reports of its original's archive.
+  const isReported = hasReports && identifyCluster(cluster).copy?.archives.length !== 0;
   if (!isConfigured && !isReported) return undefined;
   const archivedIdx = await catchUp(cluster, isConfigured).catch((error: unknown) => {
     if (!(error instanceof OmnikvError)) throw error;
     return undefined;
   });
-  const isForeign = readArchiverRecord(cluster)?.failure?.code === 'OMNIKV_IDENTITY_MISMATCH';
+  const location = await configuredLocation(cluster);
+  const isForeign =
+    readArchiverRecord(cluster)?.failure?.code === 'OMNIKV_IDENTITY_MISMATCH' ||
+    (location !== undefined &&
+      location === identifyCluster(cluster).archive &&
+      isForeignArchive(cluster, location));
   if (isConfigured && isForeign) return undefined;
   return async (stopped) => {
     const record = isConfigured ? readArchiverRecord(cluster) : undefined;

@@ -44,8 +44,8 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   },
   {
     title: 'Maintenance',
-    about: 'Restart and upgrade nodes while clients work.',
-    commands: ['restart', 'leader move', 'upgrade', 'upgrade finish'],
+    about: 'Restart and upgrade nodes while clients work, and complete a move.',
+    commands: ['restart', 'leader move', 'upgrade', 'upgrade finish', 'adopt'],
   },
   {
     title: 'Backups',

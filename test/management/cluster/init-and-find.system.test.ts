@@ -101,7 +101,7 @@ describe('init', () => {
     const init = initCluster({ directory, nodeCount: 5, mode: 'new', environment });
     await expect(init).rejects.toMatchObject({ code: 'OMNIKV_CLUSTER_EXISTS', exit: 73 });
     expect(readFileSync(cluster.layout.clusterFile, 'utf8')).toBe(before);
-    expect(readdirSync(join(directory, 'config'))).toHaveLength(5);
+    expect(readdirSync(join(directory, 'config'))).toHaveLength(4);
   });
 
   it('recognises and edits a redis.toml that was saved as UTF-16', async () => {
@@ -135,7 +135,7 @@ describe('init', () => {
 
   it('P10: refuses data without a marker, as an init that was interrupted leaves it', async () => {
     const { directory } = empty();
-    mkdirSync(join(directory, 'data', 'node1'), { recursive: true });
+    mkdirSync(join(directory, 'data', 'node1', 'log'), { recursive: true });
     const init = initCluster({ directory, nodeCount: 3, mode: 'new', environment });
     await expect(init).rejects.toThrow(/holds data\/node1/);
     expect(readdirSync(directory)).toEqual(['data']);

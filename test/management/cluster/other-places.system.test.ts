@@ -81,12 +81,15 @@ describe('symlinked data', () => {
     ],
   ];
 
-  it.each(ways)('is destroyed with the cluster: %s', async (_way, move) => {
+  it.each(ways)('is destroyed only inside the cluster directory: %s', async (way, move) => {
     move();
     await startNodes(fake.cluster, { pids: [1, 2], readiness: 'none' });
-    const report = await destroyCluster(fake.cluster);
+    const { keptTargets = [], ...report } = await destroyCluster(fake.cluster);
     expect(report).toEqual({ stoppedCount: 2, keptPaths: [], setAsidePaths: [] });
-    expect([readdirSync(fake.directory), readdirSync(disk)]).toEqual([[], []]);
+    expect(readdirSync(fake.directory)).toEqual([]);
+    const outside = readdirSync(disk).map((name) => join(disk, name));
+    expect(keptTargets.map(({ target }) => target)).toEqual(outside);
+    expect(contents(disk).includes('.seg')).toBe(way.includes('another disk'));
   });
 
   it.each(ways)('P10: is kept by init --force: %s', async (_way, move) => {
@@ -188,7 +191,7 @@ describe('a path that cannot be changed', () => {
       const path = layout.nodeDataDirectory(pid);
       expect(readIdentity({ fileSystem, path })).toMatchObject({ clusterId, pid });
     }
-    expect(readdirSync(layout.configDirectory)).toHaveLength(5);
+    expect(readdirSync(layout.configDirectory)).toHaveLength(4);
   });
 
   it('a symlink to an unmounted disk is refused, so that its data is not orphaned', async () => {

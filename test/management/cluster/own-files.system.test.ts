@@ -189,7 +189,7 @@ describe('a link', () => {
       await init();
       for (const name of logs)
         writeFileSync(join(root, 'logs', name), '{"time":"t","level":"info","event":"e"}\n');
-      expect((await destroy()).keptPaths).toEqual(logs.map((name) => `logs/${name}`));
+      expect((await destroy()).keptTargets).toMatchObject([{ link: path('logs') }]);
       expect(readdirSync(join(root, 'logs'))).toEqual(logs);
     }
   });

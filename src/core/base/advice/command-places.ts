@@ -31,8 +31,8 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
    * on the Redis gateway, a guest directory is enough. `run --members` and `rescue` can create the directory.
    */
   nodeHost: [
-    'authority replace', 'config', 'crash', 'destroy', 'entries', 'heal', 'logs', 'member add', 'pause', 'recover',
-    'rescue', 'restart', 'resume', 'run', 'start', 'stop',
+    'adopt', 'authority replace', 'config', 'crash', 'destroy', 'entries', 'heal', 'logs',
+    'member add', 'pause', 'recover', 'rescue', 'restart', 'resume', 'run', 'start', 'stop',
   ],
   /**
    * These need all nodes on one host: `chaos` signals their processes, and the others inject
@@ -47,7 +47,7 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
  */
 // prettier-ignore
 export const CHANGING_COMMANDS: readonly string[] = [
-  'access password', 'access revoke', 'authority finish', 'authority replace', 'authority rotate',
+  'access password', 'access revoke', 'adopt', 'authority finish', 'authority replace', 'authority rotate',
   'authority switch', 'bench', 'chaos', 'crash', 'cut', 'dashboard', 'destroy', 'disk', 'heal', 'import', 'leader move',
   'link', 'member abandon', 'member add', 'member remove', 'member replace', 'pause', 'quota',
   'recover', 'rescue', 'restart', 'resume', 'run', 'scenario', 'start', 'stop', 'undo',

@@ -36,6 +36,7 @@ export interface BackupConfig {
   readonly interval?: string;
   readonly maxSize?: string;
   readonly appendOnly?: boolean;
+  /** Releases up to 0.10.0 wrote this. `readBackupConfig` omits it. */
   readonly origin?: string;
 }
 
@@ -95,7 +96,8 @@ export function readBackupConfig({ layout, fileSystem }: Place): BackupConfig | 
   if (location === undefined) throw invalid('location is missing');
   if (appendOnly && maxSize !== undefined)
     throw invalid('append_only and max_size exclude each other');
-  return { ...config, location };
+  const { origin: _origin, ...others } = config;
+  return { ...others, location };
 }
 
 /** Returns undefined without a location. Throws `OMNIKV_USAGE`. */

@@ -17,6 +17,7 @@ import { join, resolve } from 'node:path';
 import { OmnikvError } from '../../base/errors.js';
 import { MAX_PID, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
 import type { FileSystem } from '../platform/ports/index.js';
+import { DISK_FOLDER } from '../../base/disk-folder.js';
 import { readSocketPointer } from './socket-pointer.js';
 
 const NODE_FILE = /^node([1-9][0-9]{0,9})\.toml$/;
@@ -41,7 +42,7 @@ export class ClusterLayout {
   readonly clusterFile: string;
   /** `destroy` first renames the marker to this path, so that an interrupted run can be resumed. */
   readonly destroyedFile: string;
-  /** Holds the path of the cluster directory, which reveals a copy. See `cluster-origin.ts`. */
+  /** Release 0.10.0 wrote the path of the cluster directory here. It is read once, and then removed. */
   readonly originFile: string;
   readonly configDirectory: string;
   readonly dataDirectory: string;
@@ -256,7 +257,10 @@ export class ClusterLayout {
     const pids = pidsIn(this.#fileSystem.list(this.configDirectory), NODE_FILE);
     const others = pidsIn(this.#namesIn(this.dataDirectory), NODE_DATA).filter((pid) => {
       if (pids.includes(pid)) return false;
-      return this.#fileSystem.status(this.defaultLogFile(pid)) !== undefined;
+      if (this.#fileSystem.status(this.defaultLogFile(pid)) === undefined) return false;
+      // The mount point of a removed node stays, and holds only what was moved aside.
+      const names = this.#namesIn(this.nodeDataDirectory(pid));
+      return names.length === 0 || !names.every((name) => DISK_FOLDER.test(name));
     });
     return [...pids, ...others].sort((a, b) => a - b);
   }
@@ -281,6 +285,15 @@ export class ClusterLayout {
   }
 
   /**
+   * Whether a file in `run/` that the directory with this identity has written is no copy. Directories that
+   * link to one `run/` share its files.
+   */
+  isOwnRecord(writer: unknown): boolean {
+    const above = () => this.#fileSystem.status(`${this.runDirectory}/..`)?.identity;
+    return writer === this.identity || (above() ?? this.identity) !== this.identity;
+  }
+
+  /**
    * The directory of the sockets. It is looked up on each call, because a start may change it.
    * Throws `OMNIKV_UNREACHABLE` if `run/` is too long a path and no other directory was chosen yet.
    */
@@ -302,7 +315,7 @@ export class ClusterLayout {
     if (pointer === undefined) return undefined;
     const { directory, owner } = pointer;
     // Older versions record no owner, and use the pointer only when the path of `run/` is too long.
-    const isOwn = owner === undefined ? !this.hasShortRunDirectory : owner === this.identity;
+    const isOwn = owner === undefined ? !this.hasShortRunDirectory : this.isOwnRecord(owner);
     return isOwn ? directory : undefined;
   }
 

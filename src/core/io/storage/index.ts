@@ -15,6 +15,7 @@ export {
 export {
   checkDirectory,
   createDataDirectory,
+  createNodeDirectory,
   listDataDirectory,
   readIdentity,
   snapshotFile,

@@ -21,8 +21,10 @@ import {
   writeSettings,
   writing,
 } from './directory/cluster-files.js';
+import { requireSeparate } from './directory/cluster-identity.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { moveAside } from './directory/move-aside.js';
+import { isVacant, planDisks, reserveDisks, takeDisk } from './directory/node-disks.js';
 import { listOwn, nodeNames, requireNames } from './directory/own-files.js';
 import { portTakerOf } from './directory/port-taker.js';
 import { forgetNode, inspectNode } from './processes/node-process.js';
@@ -63,6 +65,12 @@ export function localProvisioner(
           cluster,
           pids.flatMap((pid) => nodeNames(cluster.layout, pid)),
         );
+        const unplaced = pids.flatMap((pid, at) =>
+          isVacant(cluster, pid)
+            ? [...planDisks(cluster, [pid], { oldPids: replaced.slice(at, at + 1) })]
+            : [],
+        );
+        await reserveDisks(cluster, new Map(unplaced), () => undefined);
         for (const [at, pid] of pids.entries()) {
           const old = configOfNode(cluster, replaced[at]);
           const isDown = old && (await inspectNode(cluster, old.omniPaxos.pid)).kind === 'down';
@@ -102,8 +110,10 @@ export function localProvisioner(
 }
 
 /** The kernel releases this lock when the process exits. */
-async function lockMembers({ layout, pids }: Cluster) {
+async function lockMembers(cluster: Cluster) {
+  const { layout, pids } = cluster;
   requireOwner(layout, pids);
+  requireSeparate(cluster, 'settings');
   try {
     return await machine.guard.acquire(`members-${layout.identity}`);
   } catch (error) {
@@ -140,7 +150,8 @@ export function createNode(cluster: Cluster, { pid, members, placement, ports }:
   const { fileSystem, layout, clusterId } = cluster;
   const path = layout.nodeDataDirectory(pid);
   writing(path, () => {
-    if (fileSystem.status(path) !== undefined) return;
+    if (!isVacant(cluster, pid)) return;
+    takeDisk(cluster, pid);
     createJoiningDirectory(
       { fileSystem, random: nodeRandom, path, identity: { clusterId, pid } },
       membershipOf({ configurationId: 1, pid, peers: members }),

@@ -8,14 +8,12 @@
 
 import { readFile } from 'node:fs/promises';
 
-import { advice, launch, omnikv } from '../../base/advice/index.js';
 import { adviceOf, OmnikvError } from '../../base/errors.js';
 import { readBackupConfig, retentionOf, type BackupConfig } from '../../io/config/backup-config.js';
 import { failureFileOf } from '../../io/config/run-file.js';
 import { nowMs, sleep } from '../../io/platform/node/real-time.js';
 import type { Logger } from '../../io/platform/ports/index.js';
 import type { NodeStatus } from '../../logic/wire/node-status.js';
-import { isCopy } from '../../management/cluster/archiver/archive-writer.js';
 import type { ArchiverProgress } from '../../management/cluster/directory/archiver-record.js';
 import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
 import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
@@ -94,7 +92,6 @@ export class ArchiveKeeper {
 
   async #takeTurn(config: BackupConfig): Promise<void> {
     const { cluster, signal } = this.#options;
-    rejectCopy(cluster, config);
     const credentials = await credentialsTextOf(config);
     const { key, variables } = await checkBackup(cluster.layout, config);
     while (!(await this.#hasQuorum())) {
@@ -217,16 +214,4 @@ async function credentialsTextOf({
   credentialsFile: path,
 }: BackupConfig): Promise<string | undefined> {
   return path && (await readFile(path, 'utf8').catch(() => undefined));
-}
-
-/** A copy has the cluster's id, so its log would become the latest history of the original's archive. */
-function rejectCopy(cluster: Cluster, config: BackupConfig): void {
-  if (!isCopy(cluster, config)) return;
-  const { origin, location } = config;
-  const message = `this directory is a copy of ${origin}, whose archive is ${location}`;
-  throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
-    suggestions: [
-      advice`Give the copy an archive of its own: ${launch(omnikv`start --backup PLACE`)}`,
-    ],
-  });
 }

@@ -7,7 +7,7 @@ import { LastReason } from '../../base/last-reason.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { failureOf } from '../object-store/store.js';
 import { followCluster } from './follow-cluster.js';
-import { idsOf, mayContinue, readLineage } from './inherit-archive.js';
+import { idsOf, mayContinue, readLineage, requireOwnArchive } from './inherit-archive.js';
 import { keepOf } from './keep-record.js';
 import type { Pointer } from './model/names.js';
 import { mountGuardFor } from './mount-guard.js';
@@ -23,6 +23,11 @@ const RETRY_MS = 2_000;
 /** Like `followCluster`, but uses `LOCATION/CLUSTER-ID` if a predecessor's archive is at the location. */
 export async function continueArchive(cluster: ClusterLocation, given: Options): Promise<void> {
   const options = { ...given, mountGuard: mountGuardFor(cluster, given.location) };
+  await requireOwnArchive(cluster, options, (list) => persist(list, options));
+  if (!options.signal.aborted) await followOrInherit(cluster, options);
+}
+
+async function followOrInherit(cluster: ClusterLocation, options: Options): Promise<void> {
   const { location, signal, onEvent } = options;
   const own = { clusterId: cluster.clusterId, isBeside: false };
   const place = placeBelow(location, own.clusterId);

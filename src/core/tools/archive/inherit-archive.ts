@@ -1,21 +1,60 @@
-/** Decides whether a restored cluster may continue the archive of another cluster (Y37, Y69). */
+/** Decides whether a copy or a restored cluster may write an archive that another cluster has begun (S17, Y37, Y69). */
 
+import { advice, launch, omnikv } from '../../base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import type { Predecessor } from '../../logic/kv/predecessors.js';
 import type { NodeStatus } from '../../logic/wire/node-status.js';
 import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
-import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
+import {
+  ADOPT,
+  identifyCluster,
+  isForeignArchive,
+  storeIdentity,
+} from '../../management/cluster/directory/cluster-identity.js';
+import { isRemote, type ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { openStore } from '../object-store/index.js';
 import { requireNoWriter, type FollowOptions } from './follow-cluster.js';
 import { pointersIn } from './model/names.js';
 import { Catalog } from './read/catalog.js';
 import { archiveStoreOf, runTask } from './real-store.js';
-import { placeBelow } from './successor-places.js';
+import { hasArchive, placeBelow } from './successor-places.js';
 import type { ForeignArchiveError } from './write/archiver.js';
 
 /** The leader's clock dates an archive, and another host's may have dated the restore. */
 const CLOCK_TOLERANCE_MS = 2_000;
 const STORE_RETRY_MS = 5_000;
+
+/**
+ * A copy has the id of its original, so its log would become the latest history of that cluster's archive. It
+ * therefore writes only an archive that it has found empty. `persist` waits out an outage of the store.
+ */
+export async function requireOwnArchive(
+  cluster: ClusterLocation,
+  { location, signal, mountGuard }: Pick<FollowOptions, 'location' | 'signal' | 'mountGuard'>,
+  persist: (attempt: () => Promise<boolean>) => Promise<boolean | undefined>,
+): Promise<void> {
+  if (isRemote(cluster) || !isForeignArchive(cluster, location)) return;
+  const { copy, ...identity } = identifyCluster(cluster);
+  const isUsed = async (): Promise<boolean> => {
+    await mountGuard?.check();
+    const places = [location, placeBelow(location, cluster.clusterId)];
+    return (await Promise.all(places.map((place) => hasArchive(place, { signal })))).includes(true);
+  };
+  const isTaken = location === identity.archive || identity.shared !== undefined;
+  if (copy === undefined || (!isTaken && (await persist(isUsed)) === false)) {
+    const archives = [...(copy?.archives ?? []), location];
+    storeIdentity(cluster, { ...identity, copy: copy && { ...copy, archives } });
+    return;
+  }
+  if (signal.aborted) return;
+  const message = `this directory is a copy of ${copy.of}, and did not begin the archive ${location}`;
+  throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
+    suggestions: [
+      ADOPT,
+      advice`To give the copy an archive of its own: ${launch(omnikv`start --backup PLACE`)}`,
+    ],
+  });
+}
 
 export interface Lineage {
   /** The clusters that this one supersedes. */

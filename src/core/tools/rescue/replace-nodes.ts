@@ -52,6 +52,7 @@ export async function replaceNodes(
   { layout, oldClusterId, nodes, authority, others, restart, signal, check }: Replacement,
 ): Promise<Restored> {
   const isAuthorityNew = authority === 'new';
+  await hold.reserveDisks(nodes.length);
   const report = await restoreCluster({
     users: usersOf(source),
     // No client could renew its certificate, and a kept credential would only block its name.

@@ -8,6 +8,7 @@
  */
 
 import { hexOf } from '../../../base/bytes.js';
+import { DISK_FOLDER } from '../../../base/disk-folder.js';
 import { OmnikvError } from '../../../base/errors.js';
 import {
   GUARD_FILE,
@@ -72,6 +73,7 @@ const KNOWN_NAMES: ReadonlySet<string> = new Set([
   'zones.json',
   'damaged.json',
   'rescued.json',
+  'home.json',
   MEMBERSHIP_FILE,
   LOG_DIRECTORY,
   SNAPSHOT_DIRECTORY,
@@ -167,16 +169,17 @@ export function tryCreateDataDirectory(options: CreateDataDirectoryOptions): boo
 }
 
 /** Creates the data inside an unused directory, whose lock the caller must hold (D3). */
-export function fillDataDirectory(options: Omit<CreateDataDirectoryOptions, 'membership'>): void {
-  const { fileSystem, path } = options;
+export function fillDataDirectory(options: CreateDataDirectoryOptions): void {
+  const { fileSystem, path, membership } = options;
   const identity = drawIdentity(options.identity, options.random);
   // Another process may have filled the directory before this one got the lock.
   if (!isDataAbsent(fileSystem, path)) checkIsFree(fileSystem, path);
   const [marker, log, snap] = [`${path}/${CREATING_FILE}`, logPathOf(path), snapshotPathOf(path)];
   const firstSegment = `${log}/${segmentFileName(1, 0)}`;
+  const members = `${path}/${MEMBERSHIP_FILE}`;
   withIo(path, 'creating', () => {
     // The marker is durable before the other files exist, and until they are gone.
-    for (const leftover of [firstSegment, log, snap, marker]) {
+    for (const leftover of [firstSegment, log, snap, members, marker]) {
       if (fileSystem.status(leftover) === undefined) continue;
       fileSystem.remove(leftover);
       fileSystem.syncDirectory(parentOf(leftover));
@@ -184,11 +187,18 @@ export function fillDataDirectory(options: Omit<CreateDataDirectoryOptions, 'mem
     writeNewFile(fileSystem, marker, encodeIdentity(identity));
     fileSystem.syncDirectory(path);
     for (const directory of [log, snap]) fileSystem.makeDirectory(directory);
+    if (membership !== undefined) writeNewFile(fileSystem, members, membership);
     writeNewFile(fileSystem, firstSegment, encodeFirstSegment(identity));
     for (const directory of [log, snap, path]) fileSystem.syncDirectory(directory);
     fileSystem.rename(marker, `${path}/${IDENTITY_FILE}`);
     fileSystem.syncDirectory(path);
   });
+}
+
+/** Creates a node's data at a free path, or inside the link or mount point that has been prepared for it. */
+export function createNodeDirectory(options: CreateDataDirectoryOptions): void {
+  if (options.fileSystem.status(options.path) === undefined) createDataDirectory(options);
+  else fillDataDirectory(options);
 }
 
 function drawIdentity(given: StorageIdentity | undefined, random: Random): DirectoryIdentity {
@@ -233,12 +243,12 @@ export function isDataAbsent(fileSystem: FileSystem, path: string): boolean {
   const names = namesIn(fileSystem, path);
   // A directory that was ever opened also has a LOCK file.
   const unfinished = names.includes(CREATING_FILE)
-    ? [CREATING_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY]
+    ? [CREATING_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY, MEMBERSHIP_FILE]
     : [];
   return names.every((name) =>
     name === LOST_AND_FOUND
       ? !hasRecoveredFiles(fileSystem, path)
-      : GUARD_FILE.test(name) || unfinished.includes(name),
+      : GUARD_FILE.test(name) || DISK_FOLDER.test(name) || unfinished.includes(name),
   );
 }
 
@@ -370,7 +380,7 @@ export function cleanDirectory(fileSystem: FileSystem, path: string): FoundFiles
       if (name.endsWith('.tmp') && fileSystem.status(file)?.kind === 'file') {
         fileSystem.remove(file);
       } else if (!isKnownName(name, directory === path)) {
-        if (name !== LOST_AND_FOUND) unknown.push(file);
+        if (!DISK_FOLDER.test(name)) unknown.push(file);
       } else if (snapshotIdxOf(name) !== undefined) {
         snapshots.push(file);
       } else if (name === FLUSHES_FILE) {

@@ -9,26 +9,18 @@ import {
   readBackupsFile,
   type StoredArchive,
 } from '../../../io/config/backups-file.js';
-import { holdsCluster, type Cluster } from '../directory/find-cluster.js';
+import { isForeignArchive } from '../directory/cluster-identity.js';
+import type { Cluster } from '../directory/find-cluster.js';
 
 /** `unused` means that no archiver has reported the configured archive to this cluster. */
 export type ArchiveRole = 'writer' | 'unused' | 'copy' | 'otherHost';
 
 export function archiveRoleOf(cluster: Cluster, config: BackupConfig): ArchiveRole {
-  if (isCopy(cluster, config)) return 'copy';
+  if (isForeignArchive(cluster, config.location)) return 'copy';
   const reports = reportsOf(cluster, config.location);
   const last = reports.toSorted((a, b) => a.reportedAtMs - b.reportedAtMs).at(-1);
   if (last === undefined) return 'unused';
   return last.location?.host === hostname() ? 'writer' : 'otherHost';
-}
-
-/** Whether the settings were written for another directory, which still holds this cluster. */
-export function isCopy(
-  { layout, fileSystem, clusterId }: Cluster,
-  { origin, location }: BackupConfig,
-): boolean {
-  if (origin === undefined || location.startsWith(`${layout.directory}/`)) return false;
-  return holdsCluster(origin, clusterId) && fileSystem.status(origin)?.identity !== layout.identity;
 }
 
 /** The last reports of all archivers that this directory's nodes have saved. */

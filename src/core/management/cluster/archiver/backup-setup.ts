@@ -1,7 +1,6 @@
 /** Turns the flags of `--backup` into `config/backup.toml`. */
 
-import { existsSync } from 'node:fs';
-import { isAbsolute, join, resolve } from 'node:path';
+import { isAbsolute, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
 import {
@@ -18,17 +17,14 @@ import { requireOwner } from '../../../io/platform/node/ownership.js';
 import { workingDirectory } from '../../../io/platform/surroundings.js';
 import type { PlacedCluster } from '../directory/companion-record.js';
 import { removeIfThere, writeSettings } from '../directory/cluster-files.js';
+import { renewIdentity, requireSeparate } from '../directory/cluster-identity.js';
 import { requireBackupNames, requireNames } from '../directory/own-files.js';
 
 /** A flag that is omitted keeps its setting, so that no command ends the encryption or shortens `keep` by accident. */
 export function withBackupFlags(cluster: PlacedCluster, flags: BackupConfig): BackupConfig {
   requireBackupNames(cluster);
   const { variables: stored, ...old }: Partial<BackupConfig> = readBackupConfig(cluster) ?? {};
-  const { directory } = cluster.layout;
-  const { origin = directory } = old;
-  // A copy that repeats the flags of its original must not become the owner of that archive.
-  const keepsOrigin = old.location === flags.location && existsSync(join(origin, 'config'));
-  const config = { ...old, ...flags, origin: keepsOrigin ? origin : directory };
+  const config = { ...old, ...flags };
   if (isAbsolute(config.location)) return config;
   const variables = { ...stored, ...plainVariables() };
   return Object.keys(variables).length === 0 ? config : { ...config, variables };
@@ -44,6 +40,9 @@ export function storeBackupConfig(
   requireOwner(layout, layout.pids());
   const path = layout.backupConfigFile;
   requireNames(cluster, [path]);
+  const identity = requireSeparate(cluster, 'settings');
+  const archive = identity.copy === undefined ? config?.location : undefined;
+  renewIdentity(cluster, { ...identity, archive: archive ?? identity.archive });
   if (config === undefined) removeIfThere(fileSystem, path);
   else writeSettings(fileSystem, path, renderBackupFile(cluster, config));
   return true;

@@ -20,7 +20,7 @@ import {
   removeIfThere,
   writeFileAtomically,
 } from './cluster-files.js';
-import { requireOriginal } from './cluster-origin.js';
+import { requireSeparate } from './cluster-identity.js';
 import type { Cluster } from './find-cluster.js';
 import { listEntries, writerOf } from './own-files.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
@@ -52,7 +52,7 @@ export interface CliLockOptions {
 /**
  * Runs `work` under the lock. It runs without the lock in another user's cluster that has no
  * `run/`, and on a full disk unless `needsSpace` is set. Throws `OMNIKV_CLUSTER_BUSY`,
- * `OMNIKV_WRONG_USER` or `OMNIKV_IO`, and `OMNIKV_IDENTITY_MISMATCH` in a copy that shares its original's files.
+ * `OMNIKV_WRONG_USER` or `OMNIKV_IO`, and `OMNIKV_IDENTITY_MISMATCH` in a partial copy.
  */
 export async function withCliLock<Result>(
   cluster: LockedCluster,
@@ -60,7 +60,7 @@ export async function withCliLock<Result>(
   work: () => Promise<Result> | Result,
 ): Promise<Result> {
   const { fileSystem, layout, pids } = cluster;
-  requireOriginal(cluster);
+  requireSeparate(cluster);
   if (options.anyUser !== true || options.needsSpace === true) requireOwner(layout, pids);
   // A `run/` that another user created would be closed to the owner.
   const hasRunDirectory = fileSystem.status(layout.runDirectory) !== undefined;

@@ -11,8 +11,8 @@ import {
   existsSync,
   lstatSync,
   realpathSync,
+  rmdirSync,
   statSync,
-  unlinkSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
 
@@ -128,17 +128,10 @@ export function removeIfThere(fileSystem: FileSystem, path: string): void {
   }
 }
 
-/**
- * Removes a directory if it is empty. Of a symbolic link to one, only the link is removed, unless
- * `target` is `own`. Failures are ignored.
- */
-export function removeIfEmpty(directory: string, target: 'own' | 'foreign' = 'foreign'): void {
+/** Removes a directory if it is empty, and nothing of a link to one. Failures are ignored. */
+export function removeIfEmpty(directory: string): void {
   try {
-    const path = realpathSync(directory);
-    if (!lstatSync(path).isDirectory()) return;
-    if (target === 'own' || !isLink(directory)) nodeFileSystem.remove(path);
-    else if (nodeFileSystem.list(path).length > 0) return;
-    if (isLink(directory)) unlinkSync(directory);
+    rmdirSync(directory);
   } catch {
     // The directory is not empty, is a mount point, or has a read-only parent. Leaving it is
     // harmless.

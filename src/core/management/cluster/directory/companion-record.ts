@@ -1,12 +1,17 @@
 /** The file in `run/` that ties a companion to its cluster directory, and through which commands find it. */
 
+import { basename, join } from 'node:path';
+
 import type * as z from 'zod/mini';
 
 import { OmnikvError } from '../../../base/errors.js';
 import { isObject, parseJson } from '../../../base/json.js';
 import { readClusterConfig } from '../../../io/config/cluster-config.js';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { readIfThere, writeFileAtomically } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
+import { mayBeAlive, otherLayoutsOf } from './shared-run.js';
 
 export type PlacedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
 
@@ -19,14 +24,28 @@ export function writeRecord(
   writeFileAtomically(fileSystem, path, text);
 }
 
-/** Returns undefined if the file is missing, damaged, or was copied from another directory. */
-export function readRecord<Found>(
-  { layout, fileSystem }: PlacedCluster,
+/**
+ * Returns undefined if the file is missing, damaged, or was copied from another cluster. A directory that
+ * reaches the same data may have started the companion, so a living process in its `run/` comes first.
+ */
+export function readRecord<Found extends ProcessIdentity>(
+  cluster: PlacedCluster,
   path: string,
   schema: z.ZodMiniType<Found>,
 ): Found | undefined {
-  const file = readIfThere(fileSystem, path, parseJson);
-  return isObject(file) && file.place === layout.identity ? schema.safeParse(file).data : undefined;
+  const readIn = (layout: ClusterLayout): Found | undefined => {
+    const file = readIfThere(
+      cluster.fileSystem,
+      join(layout.runDirectory, basename(path)),
+      parseJson,
+    );
+    return isObject(file) && layout.isOwnRecord(file.place)
+      ? schema.safeParse(file).data
+      : undefined;
+  };
+  const isAlive = (record: Found | undefined) => record !== undefined && mayBeAlive(record);
+  const own = readIn(cluster.layout);
+  return isAlive(own) ? own : (otherLayoutsOf(cluster).map(readIn).find(isAlive) ?? own);
 }
 
 /** Throws `OMNIKV_NOT_A_CLUSTER` once the directory no longer holds this cluster. */

@@ -19,6 +19,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 
+import { DISK_FOLDER } from '../../../base/disk-folder.js';
 import { decodeLeniently } from '../../../base/text/decode.js';
 import {
   describeCertificates,
@@ -118,7 +119,8 @@ function readHead(path: string): string | undefined {
   }
 }
 
-function attempt<Result>(action: () => Result): Result | undefined {
+/** Returns undefined if the action throws. */
+export function attempt<Result>(action: () => Result): Result | undefined {
   try {
     return action();
   } catch {
@@ -160,8 +162,15 @@ function isDataShell(evidence: Evidence, name: string): boolean {
   const isLeftover = (each: string): boolean =>
     /^(?:log|snap)$/.test(each)
       ? evidence.list(`${name}/${each}`)?.length === 0
-      : each === 'IDENTITY.tmp';
-  return evidence.list(name)?.every(isLeftover) === true;
+      : each === 'IDENTITY.tmp' || DISK_FOLDER.test(each);
+  const names = evidence.list(name);
+  return names !== undefined && (names.includes('creating.tmp') || names.every(isLeftover));
+}
+
+/** Whether a node can be created in the folder. Files that fsck has recovered may be an earlier log (P10). */
+export function isUnused(evidence: Evidence, name: string): boolean {
+  const isEmpty = evidence.list(name)?.every((each) => DISK_FOLDER.test(each)) === true;
+  return isEmpty && !evidence.list(`${name}/lost+found`)?.length;
 }
 
 function hasNode(evidence: Evidence, pid: number): boolean {
@@ -311,7 +320,9 @@ export function isSettingsCopy(name: string): boolean {
  * is an obvious place for a recovered disk, which a rescue must not take for its own leftovers.
  */
 function isStaged(evidence: Evidence, name: string): boolean {
-  const isFolder = (folder: string): boolean => evidence.status(folder)?.isDirectory() === true;
+  // A staged node is behind a link if its predecessor is.
+  const isFolder = (folder: string): boolean =>
+    evidence.isFolder(folder) && (!evidence.isLink(folder) || /\/node\d+(?:\.next)?$/.test(folder));
   const holdsOnly = (folder: string, isOwn: (each: string, path: string) => boolean): boolean =>
     isFolder(folder) &&
     evidence.list(folder)?.every((each) => {
@@ -319,7 +330,7 @@ function isStaged(evidence: Evidence, name: string): boolean {
     }) === true;
   // Only a node that runs writes its clock, or a file in `logs/`.
   const isNewNode = (each: string, folder: string): boolean =>
-    /^node\d+$/.test(each) && holdsOnly(folder, (inner) => inner !== 'CLOCK');
+    /^node\d+(?:\.next)?$/.test(each) && holdsOnly(folder, (inner) => inner !== 'CLOCK');
   return holdsOnly(name, (each, folder) => {
     if (each === 'config' || each === 'tls') return holdsOnly(folder, isSettingsCopy);
     if (each === 'data') return holdsOnly(folder, isNewNode);
@@ -333,6 +344,7 @@ const content = byContentOr(() => false);
 export const PROOFS = {
   /** No other program would choose such a name. */
   uniqueName: (): Owner => 'own',
+  link: (evidence: Evidence, name: string) => ownIf(evidence.isLink(name)),
   content,
   empty: content(BLANK),
   /** The lock of another command comes and goes while this runs. */

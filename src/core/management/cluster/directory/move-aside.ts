@@ -4,11 +4,14 @@
  *
  * If the marker file `config/cluster.toml`, which makes a directory a cluster, is among the files,
  * it moves first, so that a half-moved directory does not count as one. If a step fails, the
- * earlier steps are undone. Data behind a symbolic link stays on its disk, because a rename cannot
+ * earlier steps are undone. Data behind a symbolic link or on a mount stays on its disk, because a rename cannot
  * cross file systems.
  */
 
 import {
+  accessSync,
+  constants,
+  existsSync,
   lstatSync,
   readFileSync,
   readlinkSync,
@@ -20,6 +23,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 
+import { DISK_FOLDER } from '../../../base/disk-folder.js';
 import { hasCode, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { commandLine } from '../../../base/text.js';
 import { machine } from '../../../io/platform/machine.js';
@@ -53,22 +57,55 @@ export function moveAside(cluster: Cluster, entries: readonly Entry[]): MovedAsi
   const target = freeName(cluster);
   const configTarget = join(target, 'config');
   const rank = ({ path }: Entry) => (path === layout.clusterFile ? 0 : 1);
+  const isMounted = machine.newMountCheck();
+  const links: Move[] = [];
   const moves = [...entries]
     .sort((a, b) => rank(a) - rank(b))
-    .map(({ path, name }) => {
+    .flatMap(({ path, name }) => {
       const isData = name.startsWith('data/');
       const to = isData ? join(target, relative('data', name)) : join(configTarget, basename(name));
-      return { from: path, to };
+      if (!/^data\/node\d+$/.test(name) || !isMounted(path)) return { from: path, to };
+      const inner = emptyMount(cluster, path);
+      if (inner.length > 0) links.push({ from: dirname(inner[0]!.to), to });
+      return inner;
     });
   const made = [...new Set([target, configTarget, ...moves.map(({ to }) => dirname(to))])];
   for (const directory of made) ensureDirectory(fileSystem, directory);
   moveAll(moves, [...made].reverse());
+  for (const { from, to } of links)
+    writing(to, () => symlinkSync(relative(realpathSync(target), realpathSync(from)), to));
   writing(target, () => {
     const changed = new Set([...made, ...moves.map(({ from }) => dirname(from)), layout.directory]);
     for (const path of changed) fileSystem.syncDirectory(path);
   });
   if (entries.some(({ role }) => role === 'rescue')) removeIfEmpty(layout.rescueDirectory);
   return { target, moves };
+}
+
+/** A mount point cannot move, so its files go to a folder on its disk. Without `log/`, the rest never starts (P10). */
+function emptyMount({ fileSystem }: Cluster, path: string): Move[] {
+  const folder = unusedName(fileSystem, join(path, `old-${timeNow()}`));
+  const rank = (name: string) => (name === 'log' ? 0 : name === 'IDENTITY' ? 2 : 1);
+  return listIfThere(fileSystem, path)
+    .filter((name) => !DISK_FOLDER.test(name))
+    .sort((a, b) => rank(a) - rank(b))
+    .map((name) => ({ from: join(path, name), to: join(folder, name) }));
+}
+
+/** Throws `OMNIKV_IO` if the entries could not move aside, for a caller that must know before it gives anything up. */
+export function requireMovable(cluster: Cluster, entries: readonly Entry[]): void {
+  const isMounted = machine.newMountCheck();
+  const mounted = entries.find(({ path }) => lstatSync(path).isFile() && isMounted(path));
+  if (mounted !== undefined) {
+    const message = `${mounted.path} is a mount point, and cannot be moved aside; nothing was changed`;
+    const suggestions = ['Put a copy of the file in its place, or mount its whole folder.'];
+    throw new OmnikvError('OMNIKV_IO', message, { suggestions });
+  }
+  const paths = entries.map(({ path }) => path);
+  // A directory that moves to another parent must be writable, because its entry `..` changes.
+  const moved = paths.filter((path) => lstatSync(path).isDirectory());
+  for (const path of [dirname(freeName(cluster)), ...paths.map(dirname), ...moved])
+    if (existsSync(path)) writing(path, () => accessSync(path, constants.W_OK));
 }
 
 /**
@@ -159,12 +196,20 @@ function placeOf(path: string): string {
  */
 export function freeName({ layout, fileSystem }: Cluster): string {
   const { dataDirectory } = layout;
-  const time = new Date().toISOString().replaceAll(/[-:]|\..*/g, '');
+  const time = timeNow();
   const base = reading(dataDirectory, () => {
     const path = placeOf(dataDirectory);
     const isOwnDisk = fileSystem.status(path) !== undefined && machine.newMountCheck()(path);
     return isOwnDisk ? join(path, `old-${time}`) : `${path}.old-${time}`;
   });
+  return unusedName(fileSystem, base);
+}
+
+function timeNow(): string {
+  return new Date().toISOString().replaceAll(/[-:]|\..*/g, '');
+}
+
+function unusedName(fileSystem: Cluster['fileSystem'], base: string): string {
   for (let attempt = 1; ; attempt += 1) {
     const name = attempt === 1 ? base : `${base}-${attempt}`;
     if (fileSystem.status(name) === undefined) return name;

@@ -53,6 +53,7 @@ const TABLE: readonly Row[] = [
   ['config/backup.disks', 'settings', PROOFS.archiverFile(/^\{"\/[^"]*":"\//)],
 
   [`data/${NODE}`, 'cluster', PROOFS.nodeData],
+  [`data/${NODE}.next`, 'runtime', PROOFS.link],
   [`data/${NODE}.tmp`, 'cluster', PROOFS.unfinishedData],
   [`data/${NODE}.members.json(?:.tmp)?`, 'cluster', PROOFS.nodeFile(/"configurationId"/)],
   ['data/rescue/committed.json', 'rescue', PROOFS.rescueMarker],

@@ -8,7 +8,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 import { socketName } from '../../../io/config/cluster-layout.js';
 import { encodeSocketPointer, readSocketPointer } from '../../../io/config/socket-pointer.js';
@@ -19,6 +19,7 @@ import { refusalOf, tryPrivateDirectory } from '../../../io/platform/node/privat
 import { socketRefusal } from '../../../io/platform/node/socket-probe.js';
 import { listIfThere, removeIfEmpty, removeIfThere, writeFileAtomically } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
+import { announceSockets } from './shared-run.js';
 
 type PlacedCluster = Pick<Cluster, 'layout' | 'environment' | 'fileSystem'>;
 
@@ -43,6 +44,7 @@ export async function prepareSocketDirectory(
   if (before !== chosen) removeSocketDirectory(cluster);
   if (chosen === undefined) removeIfThere(cluster.fileSystem, layout.socketPointerFile);
   else writePointer(cluster, chosen);
+  if (!options.isAnyNodeRunning) announceSockets(cluster);
 }
 
 /** Removes the socket directory, unless this cluster is a copy and the original owns it. */
@@ -51,9 +53,10 @@ export function removeSocketDirectory({
   fileSystem,
 }: Pick<Cluster, 'layout' | 'fileSystem'>): void {
   const pointer = readSocketPointer({ fileSystem, path: layout.socketPointerFile });
-  if (pointer?.owner === undefined || pointer.owner !== layout.identity) return;
+  if (pointer?.owner === undefined || !layout.isOwnRecord(pointer.owner)) return;
   const { directory } = pointer;
-  if (refusalOf(directory) !== undefined) return;
+  // The pointer may lead to the `run/` of another directory with the same data.
+  if (basename(directory) === 'run' || refusalOf(directory) !== undefined) return;
   // Remove only sockets, by name: the pointer could lead to a directory with other files.
   const sockets = listIfThere(fileSystem, directory).filter((name) =>
     /^(?:node\d+|redis\d*)\.sock$/.test(name),

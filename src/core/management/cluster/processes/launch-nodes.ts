@@ -12,7 +12,7 @@ import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import { ensureDirectory } from '../directory/cluster-files.js';
-import { recordOrigin } from '../directory/cluster-origin.js';
+import { renewIdentity } from '../directory/cluster-identity.js';
 import { checkCopy } from './copied-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import {
@@ -57,7 +57,7 @@ export async function launchNodes(
     const isAnyNodeRunning = nodes.some(({ process }) => process.kind !== 'down');
     await prepareSocketDirectory(cluster, { isAnyNodeRunning });
     if (!isAnyNodeRunning) await checkCopy(cluster);
-    recordOrigin(cluster);
+    renewIdentity(cluster);
     const launched: LaunchedNode[] = [];
     for (const pid of options.pids) {
       const process = found.get(pid) ?? { kind: 'down' };

@@ -13,6 +13,7 @@ import type { HeldDirectories } from '../../../io/platform/ports/held-directorie
 import { machine } from '../../../io/platform/machine.js';
 import type { NodeCommand, ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import type { Cluster } from '../directory/find-cluster.js';
+import { ownerOf } from '../directory/own-files.js';
 
 type PlacedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
 
@@ -70,12 +71,13 @@ function classify(
     return data !== undefined && held.includes(data) ? { kind: 'found', identity } : undefined;
   }
   const place = placeOf(cluster, node);
-  if (place === 'elsewhere') return undefined;
+  // Any directory that reaches the data may have started the node, unless a link leads to another cluster's.
+  if (place === 'elsewhere' && ownerOf(cluster, path) !== 'own') return undefined;
   // If the data is gone, the process that was started on it is still this node.
   if (data === undefined ? place === 'here' : held.includes(data)) {
     return { kind: 'found', identity };
   }
-  if (place === 'unclear') return undefined;
+  if (place !== 'here') return undefined;
   return {
     kind: 'other',
     osPid,

@@ -57,7 +57,7 @@ export class ArchiverWatch {
   #read(): z.infer<typeof RECORD> | undefined {
     try {
       const record = RECORD.parse(parseJson(readFileSync(this.#layout.backupRunFile)));
-      return record.place === this.#layout.identity ? record : undefined;
+      return this.#layout.isOwnRecord(record.place) ? record : undefined;
     } catch {
       return undefined;
     }

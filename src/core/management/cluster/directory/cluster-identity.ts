@@ -1,0 +1,174 @@
+/**
+ * Decides which cluster a directory is, by the data that it reaches (S17).
+ *
+ * Each start stores the inodes and creation times of the cluster's folders in every node's `home.json`. A
+ * rename, a link and a mount keep both, and a copy does not. The device is left out, because its number
+ * can change at a reboot. A recorded path counts only while it still leads to the recorded folders.
+ */
+
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+
+import * as z from 'zod/mini';
+
+import { advice, omnikv } from '../../../base/advice/index.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { shellQuote } from '../../../base/text.js';
+import { otherOwnerOf } from '../../../io/platform/node/ownership.js';
+import { removeIfThere, writeFileAtomically } from './cluster-files.js';
+import { attempt, type Place } from './file-proofs.js';
+import { holdsCluster } from './find-cluster.js';
+import { ownerOf } from './own-files.js';
+
+const HOME = z.object({
+  /** `INODE:CREATED` by the folder's name in the cluster directory. */
+  folders: z.record(z.string(), z.string()),
+  /** The directories that have started this cluster, the latest first. */
+  directories: z.array(z.string()),
+  /** The location of the original's `--backup`, which may still be empty. */
+  archive: z.optional(z.string()),
+  /** In a copy: where its original was, the original's `config/`, and the archives that the copy has begun. */
+  copy: z.optional(
+    z.object({ of: z.string(), config: z.optional(z.string()), archives: z.array(z.string()) }),
+  ),
+});
+
+type Home = z.infer<typeof HOME>;
+type Folders = Home['folders'];
+
+export interface ClusterIdentity extends Omit<Home, 'folders'> {
+  /** In a partial copy, a folder that it shares with its original. */
+  readonly shared?: string | undefined;
+}
+
+/** `copy` is undefined in the original. `directories` lists the other paths that reach the same data. */
+export function identifyCluster(place: Place): ClusterIdentity {
+  const own = foldersOf(place.layout.directory, nodesOf(place));
+  const found = readHomes(place).map((home) => compare(place, own, home));
+  const worst = found.find(({ shared }) => shared) ?? found.find(({ copy }) => copy);
+  return worst ?? found[0] ?? { directories: [] };
+}
+
+function compare(place: Place, own: Folders, { folders, ...home }: Home): ClusterIdentity {
+  const nodes = nodesOf(place);
+  const others = home.directories
+    .map((path) => ({ path, now: foldersOf(path, nodes) }))
+    .filter(({ now }) => !isSame(now['.'], own['.']));
+  // A node may have moved to another disk since the last start, so the present folders count too.
+  const origin = others.find(({ now }) => isSame(now.data, folders.data));
+  const isShared = (name: string) =>
+    [folders, origin?.now].some((each) => isSame(each?.[name], own[name]));
+  const parts = Object.keys(own).filter((name) => name.startsWith('data/') && name in folders);
+  const hasSameNodes = parts.length > 0 && parts.every(isShared);
+  // A user moves data to another disk by a copy and a link, which leaves the folder above it the same.
+  if (hasSameNodes || isShared('data') || (isShared('.') && origin === undefined)) {
+    const reachesData = (now: Folders) => parts.some((name) => isSame(now[name], own[name]));
+    const directories = others.filter(({ now }) => reachesData(now)).map(({ path }) => path);
+    return { ...home, directories };
+  }
+  const of = origin?.path ?? home.directories[0] ?? 'another directory';
+  const copy = { of, config: folders.config, archives: [] };
+  return { ...home, directories: [], copy, shared: [...parts, 'run'].find(isShared) };
+}
+
+export const ADOPT = advice`If the cluster has moved here, make this directory the original: ${omnikv`adopt`}`;
+
+/**
+ * Throws `OMNIKV_IDENTITY_MISMATCH` in a partial copy, whose copied nodes may have forgotten their promises. A
+ * command that changes the settings also throws in a copy that shares `config/` with its original.
+ */
+export function requireSeparate(place: Place, changes?: 'settings'): ClusterIdentity {
+  const { directory, configDirectory } = place.layout;
+  const identity = identifyCluster(place);
+  const { copy } = identity;
+  const hasSharedSettings = changes && copy && isSame(copy.config, stampOf(configDirectory));
+  const shared = identity.shared ?? (hasSharedSettings ? 'config' : undefined);
+  if (copy === undefined || shared === undefined) return identity;
+  const message = `${directory} has copied data of ${copy.of}, but shares ${shared} with it; nothing was changed`;
+  throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
+    suggestions: [
+      `For a separate cluster, stop the original, and copy what its links lead to: cp -aL ${shellQuote(copy.of)} NEW_DIRECTORY`,
+      ADOPT,
+      'To discard this copy, delete its directory with rm -r, which does not follow links.',
+    ],
+  });
+}
+
+/** Whether a copy has yet to show that this archive is not its original's. One inside it was copied too. */
+export function isForeignArchive(place: Place, location: string): boolean {
+  const { copy } = identifyCluster(place);
+  const real = attempt(() => realpathSync(location));
+  const isInside = real?.startsWith(`${realpathSync(place.layout.directory)}/`) === true;
+  return copy !== undefined && !copy.archives.includes(location) && !isInside;
+}
+
+/** Writes the record of the present folders to each node. Throws if that fails for any of them. */
+export function storeIdentity(place: Place, { directories, archive, copy }: ClusterIdentity): void {
+  const { layout, fileSystem } = place;
+  const nodes = nodesOf(place);
+  const folders = foldersOf(layout.directory, nodes);
+  const all = [realpathSync(layout.directory), ...directories];
+  const text = `${JSON.stringify({ folders, directories: all, archive, copy })}\n`;
+  const paths = nodes.map((node) => join(layout.directory, node, 'home.json'));
+  const outdated = paths.filter((path) => textOf(path) !== text);
+  // The owner could not read a file that root has written.
+  if (outdated.length === 0 || otherOwnerOf(layout, layout.pids()) !== undefined) return;
+  for (const path of outdated) writeFileAtomically(fileSystem, path, text);
+  attempt(() => removeIfThere(fileSystem, layout.originFile));
+}
+
+/** Like `requireSeparate`, and then renews the record. A full or read-only disk does not prevent a start. */
+export function renewIdentity(place: Place, identity = requireSeparate(place)): void {
+  attempt(() => storeIdentity(place, identity));
+}
+
+function nodesOf(place: Place): readonly string[] {
+  const { layout } = place;
+  const nodes = (attempt(() => layout.pids()) ?? []).filter((pid) => {
+    const path = layout.nodeDataDirectory(pid);
+    return existsSync(`${path}/IDENTITY`) && ownerOf(place, path) === 'own';
+  });
+  return nodes.map((pid) => `data/node${pid}`);
+}
+
+/** Data of releases up to 0.10.0 has no record, but its `config/` may name the original. */
+function readHomes(place: Place): readonly Home[] {
+  const { directory, originFile, backupConfigFile, clusterFile } = place.layout;
+  const nodes = nodesOf(place);
+  const homes = nodes.flatMap((node) => {
+    return attempt(() => HOME.parse(JSON.parse(textOf(join(directory, node, 'home.json'))))) ?? [];
+  });
+  if (homes.length > 0 || nodes.length === 0) return homes;
+  const clusterId = /[0-9a-f]{32}/.exec(textOf(clusterFile))?.[0] ?? '';
+  return [textOf(originFile).trimEnd(), /^origin = "(.*)"$/m.exec(textOf(backupConfigFile))?.[1]]
+    .flatMap((path) => (path && holdsCluster(path, clusterId) ? path : []))
+    .map((path) => ({ folders: foldersOf(path, nodes), directories: [path] }));
+}
+
+function foldersOf(directory: string, nodes: readonly string[]): Folders {
+  const inNodes = nodes.flatMap((node) => [node, `${node}/log`, `${node}/snap`]);
+  const pairs = ['.', 'config', 'data', 'run', ...inNodes].flatMap((name) => {
+    const stamp = stampOf(join(directory, name));
+    return stamp === undefined ? [] : [[name, stamp] as const];
+  });
+  return Object.fromEntries(pairs);
+}
+
+/** The time is 0 if the file system has none. */
+function stampOf(path: string): string | undefined {
+  const status = attempt(() => statSync(path, { bigint: true }));
+  // Without `statx`, Node reports the time of the last change instead, for every file.
+  const isReal = ({ birthtimeNs, ctimeNs } = statSync('/', { bigint: true })) =>
+    birthtimeNs !== ctimeNs;
+  return status && `${status.ino}:${isReal(status) || isReal() ? status.birthtimeNs : 0}`;
+}
+
+function isSame(a: string | undefined, b: string | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  const lacksTime = a.endsWith(':0') || b.endsWith(':0');
+  return lacksTime ? a.split(':')[0] === b.split(':')[0] : a === b;
+}
+
+function textOf(path: string): string {
+  return attempt(() => readFileSync(path, 'utf8')) ?? '';
+}
