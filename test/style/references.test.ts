@@ -55,6 +55,7 @@ it.each([
   'ARCHITECTURE.md',
   'CONTRIBUTING.md',
   'src/EXTENDING.md',
+  'src/README.md',
   'scripts/release/README.md',
   'test/README.md',
 ])('%s names only files that exist', (document) => {
