@@ -58,7 +58,7 @@ const MODULES = {
   load:      { imports: ['client', PORTS], types: ['kv'] },
   simulator: { imports: ['archive/(model|read|write)', 'object-store/store', 'checker', 'client/(callback-client|coordination|reads)', 'redis-commands/(batch|model/errors)', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'transport/receipts', 'wire', PORTS], types: ['client', 'redis-commands/model'] },
   admin:     { imports: ['client', 'config', 'kv/model', 'kv/execute/execute-authority', 'wire/(archive-summary|client-traffic|node-conditions)', 'platform/node/(node-random|scrypt)', 'redis-commands/batch', BALLOT, LINK_FAULT, DISK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
-  cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'redis-commands/batch', 'platform', 'port-services', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['execa', 'proper-lockfile', 'zod'] },
+  cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'redis-commands/batch', 'platform', 'port-services', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['execa', 'minimatch', 'proper-lockfile', 'zod'] },
   api:       { imports: ['client', 'cluster/directory'] },
   replicate: { imports: ['backup/machine-source', 'embedded', 'files/output'], types: ['machine'] },
   files:     { imports: ['platform'], node: ANY, packages: ['execa'] },
@@ -79,7 +79,7 @@ const MODULES = {
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'omnipaxos/model', 'simulator', 'storage/memory-storage', OWN_PROGRAMS, REAL_TIME, WITHOUT_EXECA], types: ['storage'], node: ANY },
   development: { imports: ['cluster', 'config', 'platform', 'redis-gateway/index', 'testing/(spawn-reaper|test-directory)', 'transport/port'], node: ['fs'], packages: ['zod'] },
 
-  cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'founding', 'gateway-simulator', 'import', 'kv', 'load', 'object-store', 'platform', 'rescue', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'undo', 'wire', BALLOT], node: ANY, packages: ['@oclif/core', 'execa', 'minimatch', 'zod'] },
+  cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'founding', 'gateway-simulator', 'import', 'kv', 'load', 'object-store', 'platform', 'rescue', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'undo', 'wire', BALLOT], node: ANY, packages: ['@oclif/core', 'execa', 'zod'] },
   commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|development|files|formats|founding|gateway-simulator|import|load|object-store|rdb|redis-gateway|redis-transfer|rescue|simulator|storage|survey|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
   page:      { imports: ['text'], types: ['admin', 'dashboard'], packages: ['preact', 'uplot'] },
   playground: { imports: ['omnipaxos', 'page/draw', 'simulator/base/describe-message', 'storage/memory-storage'], packages: ['preact'] },

@@ -139,7 +139,7 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
       await guardNewCluster(project, 'host');
       await run(pack);
       const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
-      expect(listing).not.toMatch(/^package\/(?:data\/node1\/|tls\/ca\.key)/m);
+      expect(listing).not.toMatch(/(?:\.seg|\.snap|node\.pem|\.key)$/m);
     },
   );
 
