@@ -150,4 +150,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [1502, 1n],
   [1503, 1n],
   [1504, 1n],
+  [1701, 2n],
+  [1703, 6n],
 ]);

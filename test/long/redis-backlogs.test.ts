@@ -1,4 +1,4 @@
-/** The scripts of job queues work off 500,000 jobs with default settings, and cause no election. */
+/** The scripts of job queues work off 500,000 jobs, and KEYS lists their keys, without an election. */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -7,6 +7,7 @@ import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
+import { pace } from '../support/until.js';
 
 const JOB_COUNT = 500_000;
 const FILL_COUNT = 10_000;
@@ -102,3 +103,33 @@ it('BullMQ cleans half of a queue, and obliterates the rest', TIMEOUT, async () 
   await queue.obliterate();
   expect(await redis.dbsize()).toBe(0);
 });
+
+it(
+  'KEYS lists a million keys in one read, while one is renamed and others expire',
+  TIMEOUT,
+  async () => {
+    await fill("redis.call('MSET', 'page:' .. id, 1, 'view:' .. id, 1)");
+    await redis.set('job:0', 1);
+    const other = redis.duplicate();
+    onTestFinished(() => other.disconnect());
+    const state = { isListing: true };
+    const renaming = (async () => {
+      for (let n = 0; state.isListing; n++) {
+        await other
+          .multi()
+          .rename(`job:${n}`, `job:${n + 1}`)
+          .set(`brief:${n}`, 1, 'PX', 50)
+          .exec();
+        await pace();
+      }
+    })();
+    try {
+      for (let i = 0; i < 3; i++) expect(await redis.keys('job:*')).toHaveLength(1);
+      const all = await redis.keys('*');
+      expect(all.filter((key) => !key.startsWith('brief:'))).toHaveLength(2 * JOB_COUNT + 1);
+    } finally {
+      state.isListing = false;
+      await renaming;
+    }
+  },
+);
