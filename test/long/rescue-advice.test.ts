@@ -53,7 +53,7 @@ async function startAlone(host: TempCluster, pid: number): Promise<void> {
 
 const exported = (host: TempCluster, data: string) => host.ok('export', '--from', data);
 
-it('keeps a saved disk on the way to the survivor, and past its agreement', async () => {
+it('restores both named sources if tls/ was not saved', async () => {
   addresses = await startHosts([db1, db2, db3], '127.0.0.93');
   await putArchived(db1, 'early');
   await db1.ok('stop');
@@ -61,6 +61,13 @@ it('keeps a saved disk on the way to the survivor, and past its agreement', asyn
   for (const host of [db2, db3]) await host.ok('crash', 'all');
   for (const name of ['data', 'tls'])
     await paste(db2, `cp -a ${name} ${safe.path(`saved-${name}`)}`);
+  mkdirSync(safe.path('new'));
+  const line = `omnikv rescue ${archive} --from saved-data --advertise ${addresses[1]} --dir new --yes`;
+  await paste(safe, advised(await paste(safe, line, 64), '--new-authority'));
+  expect(await exported(safe, 'new/data')).toContain('"late"');
+});
+
+it('keeps a saved disk on the way to the survivor, and past its agreement', async () => {
   await startAlone(db1, 1);
   // This file says that node 1 has agreed to a rescue on db3.
   writeFileSync(db1.path('data', 'node1', 'rescuer'), '3\n');
@@ -81,13 +88,6 @@ it('keeps a saved disk on the way to the survivor, and past its agreement', asyn
   expect(stdout).toMatch(/are refused, which may mean a stopped node or a firewall/);
   expect(await db1.ok('get', 'late')).toBe('1');
   await paste(db1, advised(await paste(db2, 'omnikv rescue --yes', 69), 'status'));
-});
-
-it('restores both named sources if tls/ was not saved', async () => {
-  mkdirSync(safe.path('new'));
-  const line = `omnikv rescue ${archive} --from saved-data --advertise ${addresses[1]} --dir new`;
-  await paste(safe, advised(await paste(safe, line, 64), 'restore'));
-  expect(await exported(safe, 'new/data')).toContain('"late"');
 });
 
 it('lets two clusters that were rescued from the same one name each other, and save their keys', async () => {
