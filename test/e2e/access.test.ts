@@ -125,6 +125,7 @@ it('confines a writer to its prefix, and rejects it on both ends once it is revo
   writeFileSync(shop.path('token'), (await invite('writer', 'shop', '--prefix', 'shop/')).text);
   await shop.ok('join', '--token-file', 'token');
   await shop.ok('put', 'shop/a', '1');
+  expect(await shop.ok('scan', 'shop/')).toContain('shop/a');
   for (const words of [
     ['get', 'bank/pin'],
     ['scan'],
