@@ -1,7 +1,7 @@
 /** omnikv adopt: makes a copy of a cluster directory the original. */
 
 import { ClusterCommand } from '../cli/base/cluster-command.js';
-import { advice, omnikv } from '../core/base/advice/index.js';
+import { advice, startNodes } from '../core/base/advice/index.js';
 import { adoptCluster, isBackupConfigured } from '../core/management/cluster/index.js';
 
 export default class Adopt extends ClusterCommand {
@@ -19,7 +19,7 @@ export default class Adopt extends ClusterCommand {
     this.output.line(`${directory} is ${from === undefined ? 'already' : 'now'} the original`);
     if (isFormerKept) this.output.note(`${from} is a copy from now on`);
     if (from !== undefined && isBackupConfigured(cluster))
-      this.output.note(advice`to continue its archive: ${omnikv`start`}`);
+      this.output.note(advice`to continue its archive: ${startNodes()}`);
     this.output.success({ directory, from: from ?? null });
   }
 }

@@ -1,7 +1,6 @@
 /** Makes a copy the original, as after a move across file systems (S17). */
 
 import { OmnikvError } from '../../base/errors.js';
-import { advice, omnikv } from '../../base/advice/index.js';
 import { shellQuote } from '../../base/text.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 import { identifyCluster, storeIdentity } from './directory/cluster-identity.js';
@@ -49,6 +48,6 @@ async function requireStopped(former: Cluster): Promise<void> {
   const { directory } = former.layout;
   const message = `the original in ${directory} is running; nothing was changed`;
   throw new OmnikvError('OMNIKV_CLUSTER_RUNNING', message, {
-    suggestions: [advice`Only if this copy is to replace it: ${omnikv`stop --dir ${directory}`}`],
+    suggestions: ['Only if this copy is to replace it, stop its nodes, and repeat this command.'],
   });
 }
