@@ -137,19 +137,6 @@ it('does not count the trial of a long call', async () => {
   expect(await client.run(['fcall', 'f', '0', long], 'fcall f 0')).toEqual([1, 2]);
 });
 
-it('keeps nothing of a read that has met an expired key, and so runs again', async () => {
-  const cache = `#!lua name=cache\nlocal value
-    redis.register_function{function_name = 'f', flags = {'no-writes'}, callback = function()
-      value = value or redis.call('get', 'token') return value end}`;
-  const { cluster, client } = await clusterWith(cache);
-  // So many keys end at once that the clock entries need several turns to remove them.
-  const fill =
-    "for i = 1, 5000 do redis.call('set', i, 1, 'px', 99) end redis.call('set', 'token', 'old', 'px', 100)";
-  await client.run(['eval', fill, '0']);
-  await cluster.pass(100);
-  expect(await client.run('fcall_ro f 0', 'fcall_ro f 0')).toEqual([null, null]);
-});
-
 it("gives a revoked user's variables to no later user of that name", async () => {
   const { cluster, gateway } = await clusterWith(COUNTER);
   const create = async () => gateway.logIn(await gateway.addUser('app'));

@@ -8,13 +8,17 @@ import { batchOf, RedisWorld, repliesOf, type Line } from './redis-world.js';
 const LAST = 'last';
 /** The backlog outlasts a sweep, which takes a few writes to the disk. */
 const MANY = 24 * MAX_EXPIRED_PER_ENTRY;
+const COUNTER = `#!lua name=counter
+  local n = 0
+  local function count() n = n + 1 redis.call('GET', '${LAST}') return n end
+  redis.register_function{function_name = 'count', callback = count, flags = {'no-writes'}}`;
 
 /** Many keys are overdue, of which the clock entries would remove `LAST` last. */
 function afterMassExpiry(db: number, count = 6 * MAX_EXPIRED_PER_ENTRY): RedisWorld {
   const world = new RedisWorld();
   const fill = `for i = 1, ${count} do redis.call('SET', 'k' .. i, 1, 'PX', 100) end redis.call('SET', '${LAST}', 1, 'PX', 101)`;
   world.write(unitOf([['EVAL', fill, '0']], { db }));
-  world.write(unitOf([['SET', 'kept', '1']], { db }));
+  world.write(unitOf([['SET', 'kept', '1']], { db }), unitOf([['FUNCTION', 'LOAD', COUNTER]]));
   world.ticks(5);
   for (const { disk } of world.nodes) disk.isFast = false;
   world.scheduler.advance(90);
@@ -73,6 +77,11 @@ it('a read of an overdue key fails if the disk has no space for its removal', ()
   readSlowly(world, 'GET k1');
   world.leader.diskRoom = 'none';
   expect(answerSlowly(world, [`GET ${LAST}`])).toMatchObject({ code: 'OMNIKV_DISK_FULL' });
+});
+
+it('a function keeps nothing from the attempt in which it met an overdue key (G63)', () => {
+  const world = afterMassExpiry(0);
+  expect(readSlowly(world, 'FCALL_RO count 0')).toEqual([':1']);
 });
 
 it('a read ends although further keys expire while it waits', () => {
