@@ -106,7 +106,7 @@ describe('with start', () => {
         code: 'OMNIKV_PARTLY_DONE',
         message: expect.stringContaining('key file'),
       });
-      await cluster.ok('wait');
+      await cluster.ok('wait', '--for', 'synced');
     }
     renameSync(`${key}.away`, key);
     await untilArchiver(cluster, 'running');
