@@ -27,8 +27,7 @@ import type { ErrorId } from '../core/base/errors.js';
 
 const PREFIX = 'OMNIKV_';
 const MORE = [
-  ['omnikv explain ballot', 'what a word means'],
-  ['omnikv explain OMNIKV_NO_QUORUM', 'what an error means, and what to do'],
+  ['omnikv explain ballot', 'what a word, or an id such as OMNIKV_NO_QUORUM, means'],
   ['omnikv explain words', 'all words; "errors" lists the error ids'],
 ] as const;
 
