@@ -9,7 +9,11 @@ import { kubectl, scale, waitForPod } from '../build/src/core/base/advice/comman
 import { omnikv, renderLines } from '../build/src/core/base/advice/index.js';
 import { inRoot } from './build/files.js';
 
-const PAGES = ['docs/operate/emergency.md', 'docs/operate/kubernetes-emergency.md'];
+/** Each page, with the heading from which all its blocks are generated. */
+const PAGES = [
+  ['docs/operate/emergency.md', '# '],
+  ['docs/operate/kubernetes.md', '## Emergencies\n'],
+];
 const BLOCK = /^(?:<!-- commands: (.*) -->\n\n)?```.*\n[^]*?^```$/gm;
 
 const HOME = '/var/lib/omnikv';
@@ -95,9 +99,11 @@ const BLOCKS = {
   rebuilding: on('db1', joinOf('db2')),
 };
 
-for (const path of PAGES) {
+for (const [path, heading] of PAGES) {
   const written = readFileSync(inRoot(path), 'utf8');
-  const page = written.replaceAll(BLOCK, (block, name) => {
+  const start = written.indexOf(heading);
+  const page = written.replaceAll(BLOCK, (block, name, offset) => {
+    if (offset < start) return block;
     if (BLOCKS[name] === undefined)
       throw new Error(`${path} has a block without actions:\n${block}`);
     return [`<!-- commands: ${name} -->`, '', '```text', ...BLOCKS[name], '```'].join('\n');

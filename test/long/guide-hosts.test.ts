@@ -1,4 +1,4 @@
-/** The first examples of Placement and Members run as printed, on hosts made of network namespaces. */
+/** The first two examples of Members and placement run as printed, on hosts made of network namespaces. */
 
 import { expect, it } from 'vitest';
 
@@ -6,8 +6,8 @@ import { codeBlocks } from '../support/console-examples.js';
 import { lacksHosts } from '../support/hosts.js';
 import { SiteDrill, type Typed } from '../support/site-drill.js';
 
-function firstExampleOf(page: string): Typed[] {
-  const [block] = codeBlocks(`docs/operate/${page}.md`, 'text');
+function exampleAt(index: number): Typed[] {
+  const block = codeBlocks('docs/operate/members.md', 'text')[index];
   return Array.from(block!.matchAll(/^(\w+)\$ (.*)/gm), ([, host, line]) => {
     return { host: host!, line: line! };
   });
@@ -17,10 +17,10 @@ it.skipIf(lacksHosts())(
   'the guides found a cluster in a zone, add a host and remove one',
   async () => {
     const drill = await SiteDrill.createEmpty(4);
-    await drill.paste(firstExampleOf('placement'));
+    await drill.paste(exampleAt(0));
     await drill.db(1).ok('start');
     await drill.db(1).ok('put', 'order', 'paid');
-    const example = firstExampleOf('members');
+    const example = exampleAt(1);
     const [invite, join] = example as [Typed, Typed];
     for (const host of ['db2', 'db3'])
       await drill.paste([invite, { host, line: join.line.replace(join.host, host) }]);

@@ -9,7 +9,7 @@ import * as docker from '../containers.js';
 import { converse, lab, linesOfManual, until, untilSecured } from '../lab.js';
 import { Release } from '../release.js';
 
-export const PAGE = 'kubernetes-emergency.md';
+export const PAGE = 'kubernetes.md';
 const YES = [/\[y\/N\]/, 'y\n'];
 export const pasting = (secrets) => [[/Paste them now/, `${secrets}\n\u0004`], YES];
 
