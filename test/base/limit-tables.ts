@@ -374,7 +374,7 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
       '`OMNIKV_USAGE` or `OMNIKV_INVALID_CONFIG`',
     ],
     [
-      'Sessions',
+      'Client sessions, which make retries safe',
       `${count(limits.DEFAULT_SESSION_LIMIT)}, with ${size(format.MAX_SESSION_REPLY_BYTES)} of stored replies`,
       'The least recently used expires. A write that is in doubt then has an unknown outcome',
     ],

@@ -1,6 +1,6 @@
 /**
- * The steps of docs/operate/deploy.md and one-url.md lead from three empty hosts to a Redis URL that
- * works on a fourth.
+ * The steps of docs/operate/deploy.md and docs/redis/connecting.md lead from three empty hosts to
+ * a Redis URL that works on a fourth.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -16,7 +16,7 @@ const lacksRedisCli = spawnSync('redis-cli', ['--version']).error !== undefined;
 
 describe.skipIf(lacksHosts() || lacksRedisCli)('the deployment guide', { timeout: 600_000 }, () => {
   it('gives an application a URL for each of three hosts', async () => {
-    const guide = readRoot('docs/operate/deploy.md') + readRoot('docs/operate/one-url.md');
+    const guide = readRoot('docs/operate/deploy.md') + readRoot('docs/redis/connecting.md');
     const runFlags = [/RUN_FLAGS=([^']+)'/, /`(--redis \S+)` in its/].flatMap((pattern) =>
       pattern.exec(guide)![1]!.split(' '),
     );

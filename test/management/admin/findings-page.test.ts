@@ -1,4 +1,4 @@
-/** Generates the manual's list of findings. Run this file with `-u` to rewrite the page. */
+/** Generates the two lists of findings. Run this file with `-u` to rewrite them. */
 
 import { expect, it } from 'vitest';
 
@@ -8,31 +8,56 @@ import {
   type FindingId,
 } from '../../../src/core/management/admin/findings/conditions.js';
 import { findingsOf } from '../../../src/core/management/admin/index.js';
+import { readRoot } from '../../style/sources.js';
 import { EXAMPLES } from '../../support/finding-examples.js';
 
 const HEAD = `# Findings
 
-These are all the [findings](../operate/monitor.md#findings) of \`omnikv status\`, each with the alerts of \`deploy/alerts.yaml\` that cover it.
-Decide by a finding's id, because its sentence can change. A later release may add ids.
+Each [finding](../../../../../docs/reference/metrics.md#findings) of \`omnikv status\` is listed here with an example of its sentence, and with its alerts or the reason why it has none.
 `;
 const TITLES = { critical: 'Critical', warning: 'Warnings', note: 'Notes' } as const;
+const GENERATED = /(?<=<!-- findings -->\n)[^]*?(?=<!-- end -->)/;
 
-function rowOf(id: FindingId): string {
+const asCode = (names: readonly string[]) => names.map((name) => `\`${name}\``).join(', ');
+
+function idsOf(severity: string): FindingId[] {
+  const ids = Object.keys(CONDITIONS) as FindingId[];
+  return ids.filter((id) => CONDITIONS[id].severity === severity);
+}
+
+function alertsOf(id: FindingId): string {
+  const { alerts }: Condition = CONDITIONS[id];
+  return 'none' in alerts ? 'None' : asCode(alerts);
+}
+
+function exampleOf(id: FindingId): string {
   const { alerts }: Condition = CONDITIONS[id];
   const { sentence } = findingsOf(EXAMPLES[id]).find((finding) => finding.id === id)!;
-  const names =
-    'none' in alerts ? `None. ${alerts.none}` : alerts.map((name) => `\`${name}\``).join(', ');
-  return `| \`${id}\` | ${sentence} | ${names} |\n`;
+  const reason = 'none' in alerts ? `. ${alerts.none}` : '';
+  return `| \`${id}\` | ${sentence} | ${alertsOf(id)}${reason} |\n`;
 }
 
 it('the manual lists every finding with its severity and its alerts', async () => {
   const sections = Object.entries(TITLES).map(([severity, title]) => {
-    const ids = (Object.keys(CONDITIONS) as FindingId[]).filter(
-      (id) => CONDITIONS[id].severity === severity,
+    const ids = idsOf(severity);
+    const rows = [...new Set(ids.map(alertsOf))].map(
+      (alerts) => `| ${asCode(ids.filter((id) => alertsOf(id) === alerts))} | ${alerts} |\n`,
     );
-    return `## ${title}\n\n| Id | Example | Alerts |\n|---|---|---|\n${ids.map(rowOf).join('')}`;
+    return `### ${title}\n\n| Ids | Alerts |\n|---|---|\n${rows.join('')}`;
+  });
+  const page = readRoot('docs/reference/metrics.md');
+  expect(page).toMatch(GENERATED);
+  await expect(page.replace(GENERATED, sections.join('\n'))).toMatchFileSnapshot(
+    '../../../docs/reference/metrics.md',
+  );
+});
+
+it('the page beside the code has an example of every finding', async () => {
+  const sections = Object.entries(TITLES).map(([severity, title]) => {
+    const rows = idsOf(severity).map(exampleOf);
+    return `## ${title}\n\n| Id | Example | Alerts |\n|---|---|---|\n${rows.join('')}`;
   });
   await expect([HEAD, ...sections].join('\n')).toMatchFileSnapshot(
-    '../../../docs/reference/findings.md',
+    '../../../src/core/management/admin/findings/README.md',
   );
 });
