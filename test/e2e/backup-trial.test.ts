@@ -115,7 +115,7 @@ it('does not follow the endpoint of a profile that only a later terminal has', a
 
 it("runs the manual's example for a bucket as it is printed", async () => {
   const { cluster, bucket, endpoint } = await setUp();
-  const lines = codeBlocks('docs/operate/buckets-and-encryption.md', 'sh').join('').split('\n');
+  const lines = codeBlocks('docs/operate/back-up-and-restore.md', 'sh').join('').split('\n');
   const run = (start: string) =>
     cluster.ok(
       ...lines

@@ -42,7 +42,7 @@ afterAll(async () => {
 
 /** The words of the manual's example for this command, with the test's address. */
 function fromManual(command: string): string[] {
-  const lines = codeBlocks('docs/operate/buckets-and-encryption.md', 'sh').join('').split('\n');
+  const lines = codeBlocks('docs/operate/back-up-and-restore.md', 'sh').join('').split('\n');
   // The emergency page pipes the saved files into its rescue.
   const emergency = codeBlocks('docs/operate/emergency.md', 'text').join('');
   lines.push(/omnikv rescue s3:.*/.exec(emergency)![0]);

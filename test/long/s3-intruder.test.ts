@@ -19,7 +19,7 @@ import { BUCKET, S3Server } from '../support/s3-server.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until, wallClockMs } from '../support/until.js';
 
-const PAGE = readRoot('docs/operate/buckets-and-encryption.md');
+const PAGE = readRoot('docs/operate/back-up-and-restore.md');
 const ARCHIVE = `s3://${BUCKET}/shop`;
 const server = await S3Server.create();
 const cluster = new TempCluster();

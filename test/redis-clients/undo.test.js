@@ -20,7 +20,7 @@ import { TempCluster } from '../support/temp-cluster.js';
 import { keepFlushesFor } from '../support/undo-cluster.js';
 import { pace, until } from '../support/until.js';
 
-const IMPORT_LATER = codeBlocks('docs/reference/jobs-in-an-undo.md', 'sh')
+const IMPORT_LATER = codeBlocks('docs/operate/undo.md', 'sh')
   .find((block) => block.includes('later:'))
   .trim();
 const ARCHIVE = `s3://${BUCKET}/shop`;
