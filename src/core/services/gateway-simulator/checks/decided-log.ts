@@ -26,6 +26,7 @@ export interface ExecutedEntry {
   /** The values of the observed counters after the entry. */
   readonly counters: ReadonlyMap<string, number>;
   readonly useBefore: Use;
+  readonly useAfter: Use;
   readonly quotaBytes: number;
   /** The elements that the batch has taken from keys of which the entry holds only the net result. */
   readonly takenCount: number;
@@ -83,8 +84,9 @@ export function replayLog(
       return [key, Number(text ?? 0)] as const;
     });
     const changes = { published, counters: new Map(values), useBefore, steps, takenCount };
+    const useAfter = measure();
     const { quotaBytes = Infinity } = store;
-    entries.set(requestId, { index, requestId, replies, quotaBytes, ...changes });
+    entries.set(requestId, { index, requestId, replies, quotaBytes, useAfter, ...changes });
   });
   return { entries: [...entries.values()], elementsOf: (key) => elementsOf(machine, db, key) };
 }

@@ -22,10 +22,12 @@ export function checkEvictions(log: DecidedLog, plan: GatewayPlan, marks: MarkCo
   if (cache === undefined) return;
   const allowanceBytes = mayBeFull ? OVERCOUNTED_BYTES : 0;
   const memoryBytes = cache.limit === 'memory' ? cache.limitBytes - allowanceBytes : Infinity;
-  for (const { index, useBefore, quotaBytes, steps, takenCount } of log.entries) {
+  for (const { index, useBefore, useAfter, quotaBytes, steps, takenCount } of log.entries) {
     let before = useBefore;
-    let quota = before.quota + takenCount * TAKEN_BYTES;
-    let memory = before.memory + takenCount * TAKEN_BYTES;
+    // The store counts the growth of a native key only at the end of the entry.
+    const lateBytes = Math.max(0, useAfter.quota - (steps.at(-1)?.use ?? before).quota);
+    const hiddenBytes = lateBytes + takenCount * TAKEN_BYTES;
+    let [quota, memory] = [before.quota + hiddenBytes, before.memory + hiddenBytes];
     for (const { evictedKey, use } of steps) {
       if (evictedKey !== undefined) {
         if (quota <= quotaBytes && memory <= memoryBytes) {
