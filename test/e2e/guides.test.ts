@@ -35,8 +35,7 @@ const PROGRAM_PAGES = [
 const HAS_REDIS_CLI = spawnSync('redis-cli', ['--version']).status === 0;
 
 const programs = PROGRAM_PAGES.flatMap((page) =>
-  // The README's JavaScript needs BullMQ, so test/redis-clients runs it.
-  codeBlocks(page, page === 'README.md' ? 'ts' : 'ts|js').map((source, index) => ({
+  codeBlocks(page, 'ts|js').map((source, index) => ({
     page,
     number: index + 1,
     source,

@@ -48,9 +48,9 @@ it.each(PAGES)('%s has no dead link or anchor', (page) => {
   expect(relativeLinksOf(page).filter((link) => isDead(link, page))).toEqual([]);
 });
 
-it('an index lists every page of the manual', () => {
-  const listed = relativeLinksOf('docs/README.md').map((link) => join('docs', link));
-  const pages = PAGES.filter((page) => page.startsWith('docs/') && page !== 'docs/README.md');
+it('the README lists every page of the manual', () => {
+  const listed = relativeLinksOf('README.md');
+  const pages = PAGES.filter((page) => page.startsWith('docs/'));
   expect(pages.filter((page) => !listed.includes(page))).toEqual([]);
 });
 

@@ -1,7 +1,4 @@
-/**
- * The README's commands run in order in a new project under git, and print what the README shows.
- * test/redis-clients/readme.test.js runs its program and its undo.
- */
+/** The README's commands run in order in a new project under git, and print what the README shows. */
 
 import { writeFileSync } from 'node:fs';
 import { execa } from 'execa';
