@@ -6,6 +6,8 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { TempCluster } from '../support/temp-cluster.js';
 import { onTerminal } from '../support/undo-cluster.js';
 
+const jobOf = (queue) => JSON.stringify({ class: 'Mail', args: [], queue, jid: queue });
+
 const cluster = new TempCluster();
 beforeAll(async () => {
   await cluster.ok('init', '--redis');
@@ -17,10 +19,12 @@ afterAll(() => cluster.dispose());
 it('an undo brings a key back, and keeps a job that arrives during its question', async () => {
   const redis = new Redis({ path: cluster.path('run', 'redis.sock') });
   onTestFinished(() => redis.disconnect());
+  // An undo carries jobs only in a store that has a queue when the command counts them.
+  await redis.lpush('queue:early', jobOf('early'));
   await redis.flushall();
   expect((await cluster.run(['get', 'key'])).status).toBe(4);
-  // No job waits, so the command has only one question. A job that arrives meanwhile is kept.
-  const job = JSON.stringify({ class: 'Mail', args: [], queue: 'late', jid: 'late' });
+  // No newer job waits, so the command has only one question. A job that arrives meanwhile is kept.
+  const job = jobOf('late');
   const { status, stdout } = await onTerminal(cluster, 'y\n', ['undo'], () =>
     redis.lpush('queue:late', job),
   );
