@@ -149,7 +149,7 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
   'expiry-watches-and-locks': [
     ['Item', 'Limit', 'Beyond the limit'],
     [
-      'Change history of a node',
+      'Changes that a node keeps for watches',
       `The last ${size(limits.HISTORY_BYTES)} of changes, and ${size(limits.HISTORY_VALUE_BYTES)} of values over ${count(changeHistory.MAX_INLINE_LENGTH)} bytes. After a restart it begins at the last snapshot`,
       '`OMNIKV_HISTORY_GONE`',
     ],
