@@ -60,7 +60,7 @@ function setUp() {
   const reloads: string[] = [];
   const service = new ClientService({
     meter: new RequestMeter({ nowMs: () => 0 }),
-    metrics: () => '',
+    metrics: () => Promise.resolve(''),
     replica: {
       followedBallot: undefined,
       hasFailed: false,

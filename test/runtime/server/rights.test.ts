@@ -104,9 +104,13 @@ class Cluster {
       commandBytes: undefined,
     });
     // The client service answers these kinds asynchronously, unless it rejects them.
-    const isAsynchronous = ['invite', 'snapshotBytes', 'rotateAuthority', 'renewalStatus'].includes(
-      body.kind,
-    );
+    const isAsynchronous = [
+      'invite',
+      'metrics',
+      'snapshotBytes',
+      'rotateAuthority',
+      'renewalStatus',
+    ].includes(body.kind);
     if (!isAsynchronous) this.world.until(() => replies.length > 0);
     return replies[0]?.body;
   }
@@ -121,7 +125,7 @@ function serviceOf({ replica }: ReplicaNode): ClientService {
   return new ClientService({
     replica,
     meter: new RequestMeter({ nowMs: () => 0 }),
-    metrics: () => '',
+    metrics: () => Promise.resolve(''),
     members: () => ({ kind: 'members', idx: 0, leader: 0, members: [] }),
     invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),
     exceedsQuota: () => false,

@@ -18,7 +18,9 @@ let there: TestConnection;
 
 beforeEach(() => {
   cluster = new SimulatedCluster('several gateways', { segmentBytes: 4 << 20 });
-  [first, second] = [cluster.startGateway(), cluster.startGateway()];
+  // As with real processes, each gateway numbers its clients from a base of its own.
+  first = cluster.startGateway({}, { clientIdBase: 2 ** 32 });
+  second = cluster.startGateway({}, { clientIdBase: 2 ** 33 });
   [here, there] = [first.connect(), second.connect()];
 });
 

@@ -86,7 +86,7 @@ export class SimulatedCluster {
 
   startGateway(
     limits: Partial<MemoryLimits> = {},
-    options: Pick<GatewayProcessOptions, 'clusterMode' | 'crowdPolicy'> = {},
+    options: Pick<GatewayProcessOptions, 'clusterMode' | 'crowdPolicy' | 'clientIdBase'> = {},
   ): SimulatedGateway {
     const id = ++this.#gatewayCount;
     const prng = this.#prng.split(`gateway ${id}`);
@@ -128,7 +128,10 @@ export class SimulatedGateway {
     readonly cluster: SimulatedCluster,
     /** The gateway's process, which a test can stop and resume. */
     readonly life: Life,
-    options: Pick<GatewayProcessOptions, 'id' | 'prng' | 'limits' | 'clusterMode' | 'crowdPolicy'>,
+    options: Pick<
+      GatewayProcessOptions,
+      'id' | 'prng' | 'limits' | 'clusterMode' | 'crowdPolicy' | 'clientIdBase'
+    >,
   ) {
     const { client, gateway } = startGatewayProcess({
       ...options,

@@ -18,6 +18,7 @@ import {
 export interface GatewayProcessOptions {
   /** The number of the process among the clients of the cluster. */
   readonly id: number;
+  readonly clientIdBase?: number;
   readonly world: World;
   readonly life: Life;
   readonly prng: Prng;
@@ -47,8 +48,7 @@ export function startGatewayProcess(options: GatewayProcessOptions): {
   });
   const client = new Client(observedSender(new ConfirmedReads(sender, ports), options));
   const gateway = new Gateway({
-    // As with real processes, the client ids of two gateways differ.
-    clientIdBase: (options.id - 1) * 2 ** 32,
+    clientIdBase: options.clientIdBase ?? 0,
     ...ports,
     client,
     logger: { info: onLog, warn: onLog, error: onLog },
