@@ -16,10 +16,22 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.dispose());
 
+// This test comes first, because the store must never have had a queue.
+it("an undo offers to keep a store's first job, if that arrives during its question", async () => {
+  const redis = new Redis({ path: cluster.path('run', 'redis.sock') });
+  onTestFinished(() => redis.disconnect());
+  await redis.flushall();
+  const job = jobOf('first');
+  const { status, stdout } = await onTerminal(cluster, 'y\ny\n', ['undo'], () =>
+    redis.lpush('queue:first', job),
+  );
+  expect(status, stdout).toBe(0);
+  expect(await redis.lrange('queue:first', 0, -1)).toEqual([job]);
+});
+
 it('an undo brings a key back, and keeps a job that arrives during its question', async () => {
   const redis = new Redis({ path: cluster.path('run', 'redis.sock') });
   onTestFinished(() => redis.disconnect());
-  // An undo carries jobs only in a store that has a queue when the command counts them.
   await redis.lpush('queue:early', jobOf('early'));
   await redis.flushall();
   expect((await cluster.run(['get', 'key'])).status).toBe(4);

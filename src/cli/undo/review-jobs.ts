@@ -24,7 +24,7 @@ import {
 } from './undo-source.js';
 
 export interface JobReview {
-  /** Whether there are job queues, and their newer jobs can be carried. Undefined if the count has failed. */
+  /** Whether there are job queues, and their newer jobs can be carried. Undefined if only the exchange can tell. */
   readonly mayKeepJobs: boolean | undefined;
   readonly keepsJobs: boolean;
   readonly answer: JsonObject;
@@ -85,7 +85,10 @@ export async function reviewJobs(
     if (refusal !== undefined) output.warn(`with --yes, the undo would fail: ${refusal.message}`);
   }
   const keepsJobs = isKept || (isOffered && (await offer(target, context)));
-  return { mayKeepJobs, keepsJobs, answer: forecastToJson(preview) };
+  const answer = forecastToJson(preview);
+  // The first job of a store can arrive while the question is open.
+  const isUndecided = hasPerson && preview.canCarry && !preview.hasQueues;
+  return { mayKeepJobs: isUndecided ? undefined : mayKeepJobs, keepsJobs, answer };
 }
 
 /** A script reads no preview, so it must say that it gives up all newer jobs. */

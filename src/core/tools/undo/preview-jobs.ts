@@ -38,6 +38,8 @@ export interface JobPreview {
   readonly hasQueues: boolean;
   /** Whether a flush has removed the restored jobs, and only clients have written since. */
   readonly isAfterFlush: boolean;
+  /** Whether newer jobs could be told from the restored ones, even if the store has no queue so far. */
+  readonly canCarry: boolean;
   readonly mayKeepJobs: boolean;
   /** Whether it is certain that no job could be carried so far. */
   readonly hasNoneToKeep: boolean;
@@ -100,6 +102,7 @@ export async function previewJobs(request: PreviewRequest): Promise<JobPreview> 
     unrecognised: newer.flatMap((each) => each.unrecognised),
     hasQueues,
     isAfterFlush,
+    canCarry,
     // The producers may add jobs until the exchange, so a queue without newer ones counts too.
     mayKeepJobs: hasQueues && canCarry,
     hasNoneToKeep:
