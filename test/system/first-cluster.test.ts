@@ -63,7 +63,7 @@ it.each(['data', 'logs', 'run', 'lost+found'])(
 );
 
 it('the remains of an interrupted start are reported, with the command that creates a cluster', async () => {
-  const directory = newDirectory('data/node1');
+  const directory = newDirectory('data/node1/log');
   const { stderr } = await cluster.run(['start'], { cwd: directory });
   expect(stderr).toMatch(/OMNIKV_CLUSTER_EXISTS[^]*data\/node1[^]*omnikv init --force/);
 });
