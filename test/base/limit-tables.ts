@@ -177,7 +177,7 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
     ],
   ],
   'redis-commands': [
-    ['Item', 'Limit', 'Way round it'],
+    ['Item', 'Limit', 'Workaround'],
     [
       'A key, channel, group or consumer name',
       `${size(format.MAX_REDIS_KEY_BYTES)}`,
