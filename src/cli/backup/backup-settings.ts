@@ -13,7 +13,7 @@ import {
   withBackupFlags,
 } from '../../core/management/cluster/archiver/backup-setup.js';
 import type { ArchiverRecord } from '../../core/management/cluster/directory/archiver-record.js';
-import type { PlacedCluster } from '../../core/management/cluster/directory/companion-record.js';
+import type { Place } from '../../core/management/cluster/directory/find-cluster.js';
 import {
   configuredLocation,
   isBackupConfigured,
@@ -40,7 +40,7 @@ export interface BackupChange {
 /** Throws if an archiver could not work with the flags. The cluster need not exist yet. */
 export async function prepareBackup(
   output: Output,
-  cluster: PlacedCluster,
+  cluster: Place,
   flags: BackupConfig,
   running?: ArchiverRecord,
 ): Promise<BackupChange> {
@@ -69,7 +69,7 @@ export async function prepareBackup(
 
 /** Throws unless an archiver could start with the settings. It sends no request to a bucket. */
 export async function requireValidBackup(
-  cluster: PlacedCluster,
+  cluster: Place,
   config: BackupConfig = readBackupConfig(cluster)!,
 ): Promise<BackupConfig> {
   await runTrial(cluster.layout.directory, { config, usesStore: false });
@@ -78,7 +78,7 @@ export async function requireValidBackup(
 
 /** Throws if a restart would end a working backup, or lose a secret that only the archiver has. */
 export async function requireReplaceable(
-  cluster: PlacedCluster,
+  cluster: Place,
   { isSupervised, hasInheritedSecret, failure }: ArchiverRecord,
   config: BackupConfig = readBackupConfig(cluster)!,
 ): Promise<void> {
@@ -118,7 +118,7 @@ export async function turnBackupOff(cluster: Cluster, name: string | undefined):
 
 /** A restored cluster continues its archive below the configured location. Without an id, any cluster's counts. */
 export async function isOwnArchive(
-  cluster: PlacedCluster,
+  cluster: Place,
   name: string,
   clusterId?: string,
 ): Promise<boolean> {
@@ -141,7 +141,7 @@ export interface BorrowedAccess {
  */
 export async function borrowBackupAccess(
   output: Output,
-  cluster: PlacedCluster,
+  cluster: Place,
   name: string | undefined,
   omitted: readonly ('keyFile' | 'credentialsFile')[] = [],
 ): Promise<BorrowedAccess | undefined> {

@@ -109,6 +109,15 @@ export function codeOf(thrown: unknown): string {
   return String(code);
 }
 
+/** Returns undefined if the action throws. */
+export function attempt<Result>(action: () => Result): Result | undefined {
+  try {
+    return action();
+  } catch {
+    return undefined;
+  }
+}
+
 export function hasCode(thrown: unknown, code: string): boolean {
   return codeOf(thrown) === code;
 }

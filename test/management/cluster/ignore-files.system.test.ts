@@ -138,7 +138,7 @@ it('writes nothing outside a project, also through a link, or for a name that is
   expect(readdirSync(directory).sort()).toEqual(['Dockerfile', 'disk', 'package.json']);
 });
 
-it('gives every build context above it the lines, and removes the file that it has created', () => {
+it('gives every build context above it the lines, and removes nothing outside its directory', () => {
   const { directory, read } = project({
     'api.Dockerfile': '',
     'var/.containerignore': '*\n!kv',
@@ -149,7 +149,7 @@ it('gives every build context above it the lines, and removes the file that it h
   expect(read('.dockerignore')).toContain('\n/var/kv/tls/ca.key\n');
   expect(read('var/.containerignore')).toMatch(/^\*\n!kv\n[^]*\n\/kv\/data\/node\[0-9\]\*\/\n/);
   removeIgnoreFiles(place);
-  expect(readdirSync(directory).sort()).toEqual(['api.Dockerfile', 'var']);
+  expect(readdirSync(directory).sort()).toEqual(['.dockerignore', 'api.Dockerfile', 'var']);
   ignorePath(join(directory, 'var/backup.key'));
   expect(read('.dockerignore')).toContain('\n/var/backup.key\n');
 });

@@ -318,6 +318,39 @@ describe('a partial copy', () => {
   });
 });
 
+describe.each(['config', 'tls'])('a copy that links to the %s/ of its original', (name) => {
+  async function arrangeCopy() {
+    const { site, first, second } = newSite();
+    await init(first);
+    mkdirSync(join(first, 'tls'), { recursive: true });
+    // The folder moves after the last start, so the record does not have it.
+    site.separate(join(first, name), 'link');
+    execFileSync('cp', ['-a', first, second]);
+    return { site, first, second };
+  }
+
+  it('moves nothing aside', async () => {
+    const { site, second } = await arrangeCopy();
+    start(second);
+    const before = filesIn(site.root);
+    await expect(destroyCluster(open(second), { keepsData: true })).rejects.toThrow(
+      `shares ${name}`,
+    );
+    await expect(COMMANDS.force(second)).rejects.toThrow(`shares ${name}`);
+    const completeArchive = () => Promise.resolve(() => Promise.resolve(false));
+    await expect(destroyCluster(open(second), { completeArchive })).rejects.toThrow(
+      `shares ${name}`,
+    );
+    expect(filesIn(site.root)).toEqual(before);
+  });
+
+  it('is protected from that original after adopt', async () => {
+    const { first, second } = await arrangeCopy();
+    await adoptCluster(open(second));
+    await expect(COMMANDS.force(first)).rejects.toThrow(`shares ${name}`);
+  });
+});
+
 describe("a node's disk", () => {
   it('is used by init if it holds only an empty lost+found, whose files are never touched', async () => {
     const { site, first } = newSite();

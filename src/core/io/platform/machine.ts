@@ -100,7 +100,7 @@ export interface Machine {
 }
 
 /** Resolves the links among the parents, but not the last name. */
-function realPathOf(path: string): string {
+export function withRealParents(path: string): string {
   return join(realpathSync(dirname(path)), basename(path));
 }
 
@@ -137,7 +137,7 @@ const linux: Machine = {
   lowerOtherThreads: () => lowerOtherThreads(process.pid),
   newMountCheck() {
     const mounted = readMountPoints();
-    return (path) => mounted.has(realPathOf(path)) || isOtherDevice(path);
+    return (path) => mounted.has(withRealParents(path)) || isOtherDevice(path);
   },
   networkDiskOf: (path) => networkDiskOf(path),
   holderCommand: 'ss -xlp | grep omnikv-data',

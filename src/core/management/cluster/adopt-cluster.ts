@@ -3,7 +3,7 @@
 import { OmnikvError } from '../../base/errors.js';
 import { shellQuote } from '../../base/text.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
-import { identifyCluster, storeIdentity } from './directory/cluster-identity.js';
+import { copyOf, identifyCluster, storeIdentity } from './directory/cluster-identity.js';
 import { findCluster, holdsCluster, type Cluster } from './directory/find-cluster.js';
 import { inspectNodes, isLive } from './processes/node-process.js';
 
@@ -26,8 +26,9 @@ export async function adoptCluster(cluster: Cluster): Promise<Adoption> {
   if (former !== undefined) {
     if (shared !== undefined) throw partialBesideOriginal(copy.of);
     await requireStopped(former);
-    const demoted = { of: layout.directory, archives: [] };
-    storeIdentity(former, { ...identifyCluster(former), copy: demoted });
+    // Otherwise the record below would be skipped, and both directories would write the archive.
+    requireOwner(former.layout, former.pids);
+    storeIdentity(former, { ...identifyCluster(former), copy: copyOf(layout.directory) });
   }
   storeIdentity(cluster, identity);
   return { from: copy.of, isFormerKept: former !== undefined };

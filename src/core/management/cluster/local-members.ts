@@ -113,7 +113,7 @@ export function localProvisioner(
 async function lockMembers(cluster: Cluster) {
   const { layout, pids } = cluster;
   requireOwner(layout, pids);
-  requireSeparate(cluster, 'settings');
+  requireSeparate(cluster, 'config');
   try {
     return await machine.guard.acquire(`members-${layout.identity}`);
   } catch (error) {

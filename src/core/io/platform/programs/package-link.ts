@@ -7,6 +7,8 @@
 import { readlinkSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 
+import { attempt } from '../../../base/errors.js';
+
 export interface Start {
   /** `process.argv[1]`, which is omnikv's launcher or the user's program. */
   readonly script: string;
@@ -38,12 +40,4 @@ export function findPackageLink(root: string, start: Start): string | undefined 
 function pathsDownTo(path: string): string[] {
   const parent = dirname(path);
   return parent === path ? [path] : [...pathsDownTo(parent), path];
-}
-
-function attempt(read: () => string): string | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

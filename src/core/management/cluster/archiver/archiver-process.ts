@@ -14,8 +14,7 @@ import {
   type Started,
   type StopOutcome,
 } from '../companions/companion-process.js';
-import type { PlacedCluster } from '../directory/companion-record.js';
-import type { Cluster } from '../directory/find-cluster.js';
+import type { Cluster, Place } from '../directory/find-cluster.js';
 import { archiverNames } from '../directory/own-files.js';
 import { findArchiver, isPending, type ArchiverRecord } from '../directory/archiver-record.js';
 
@@ -60,7 +59,7 @@ export async function restartArchiver(
  * check of its settings takes its place.
  */
 export async function awaitArchiver(
-  cluster: PlacedCluster,
+  cluster: Place,
   timeoutMs: number,
   openMs = 0,
   hasLeader = true,
@@ -80,10 +79,7 @@ export async function awaitArchiver(
   }
 }
 
-export async function stopArchiver(
-  cluster: PlacedCluster,
-  timeoutMs?: number,
-): Promise<StopOutcome> {
+export async function stopArchiver(cluster: Place, timeoutMs?: number): Promise<StopOutcome> {
   const record = await findArchiver(cluster);
   return record === undefined ? 'alreadyDown' : await stopCompanion(record, timeoutMs);
 }

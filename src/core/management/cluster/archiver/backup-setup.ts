@@ -15,13 +15,13 @@ import {
 } from '../../../io/config/bucket-variables.js';
 import { requireOwner } from '../../../io/platform/node/ownership.js';
 import { workingDirectory } from '../../../io/platform/surroundings.js';
-import type { PlacedCluster } from '../directory/companion-record.js';
+import type { Place } from '../directory/find-cluster.js';
 import { removeIfThere, writeSettings } from '../directory/cluster-files.js';
 import { renewIdentity, requireSeparate } from '../directory/cluster-identity.js';
 import { requireBackupNames, requireNames } from '../directory/own-files.js';
 
 /** A flag that is omitted keeps its setting, so that no command ends the encryption or shortens `keep` by accident. */
-export function withBackupFlags(cluster: PlacedCluster, flags: BackupConfig): BackupConfig {
+export function withBackupFlags(cluster: Place, flags: BackupConfig): BackupConfig {
   requireBackupNames(cluster);
   const { variables: stored, ...old }: Partial<BackupConfig> = readBackupConfig(cluster) ?? {};
   const config = { ...old, ...flags };
@@ -31,16 +31,13 @@ export function withBackupFlags(cluster: PlacedCluster, flags: BackupConfig): Ba
 }
 
 /** Returns false if the file has these settings already. Undefined turns the backup off. */
-export function storeBackupConfig(
-  cluster: PlacedCluster,
-  config: BackupConfig | undefined,
-): boolean {
+export function storeBackupConfig(cluster: Place, config: BackupConfig | undefined): boolean {
   const { layout, fileSystem } = cluster;
   if (config !== undefined && isDeepStrictEqual(config, readBackupConfig(cluster))) return false;
   requireOwner(layout, layout.pids());
   const path = layout.backupConfigFile;
   requireNames(cluster, [path]);
-  const identity = requireSeparate(cluster, 'settings');
+  const identity = requireSeparate(cluster, 'config');
   const archive = identity.copy === undefined ? config?.location : undefined;
   renewIdentity(cluster, { ...identity, archive: archive ?? identity.archive });
   if (config === undefined) removeIfThere(fileSystem, path);

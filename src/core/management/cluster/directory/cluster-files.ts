@@ -10,13 +10,15 @@ import {
   chownSync,
   existsSync,
   lstatSync,
+  readdirSync,
+  readFileSync,
   realpathSync,
   rmdirSync,
   statSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { hasCode, OmnikvError } from '../../../base/errors.js';
+import { attempt, hasCode, OmnikvError } from '../../../base/errors.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { FileSystem } from '../../../io/platform/ports/index.js';
 import { systemError } from '../../../base/system-error.js';
@@ -150,6 +152,16 @@ export function readIfThere<Content>(
     if (hasCode(error, 'ENOENT')) return undefined;
     throw systemError(error, `${path} cannot be read`);
   }
+}
+
+/** Returns an empty string if the file cannot be read. */
+export function textOf(path: string): string {
+  return attempt(() => readFileSync(path, 'utf8')) ?? '';
+}
+
+/** Returns no names if the directory cannot be read. */
+export function namesIn(directory: string): readonly string[] {
+  return attempt(() => readdirSync(directory)) ?? [];
 }
 
 export function listIfThere(fileSystem: FileSystem, path: string): readonly string[] {

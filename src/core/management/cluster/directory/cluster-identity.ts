@@ -6,19 +6,28 @@
  * can change at a reboot. A recorded path counts only while it still leads to the recorded folders.
  */
 
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as z from 'zod/mini';
 
 import { advice, omnikv } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
+import { attempt, OmnikvError } from '../../../base/errors.js';
 import { shellQuote } from '../../../base/text.js';
 import { otherOwnerOf } from '../../../io/platform/node/ownership.js';
-import { removeIfThere, writeFileAtomically } from './cluster-files.js';
-import { attempt, type Place } from './file-proofs.js';
-import { holdsCluster } from './find-cluster.js';
+import { removeIfThere, textOf, writeFileAtomically } from './cluster-files.js';
+import { holdsCluster, type Place } from './find-cluster.js';
 import { ownerOf } from './own-files.js';
+
+const COPY = z.object({
+  /** Where the original was. */
+  of: z.string(),
+  /** The original's folders of settings and keys, to which the copy may still link. */
+  config: z.optional(z.string()),
+  tls: z.optional(z.string()),
+  /** The archives that the copy has begun. */
+  archives: z.array(z.string()),
+});
 
 const HOME = z.object({
   /** `INODE:CREATED` by the folder's name in the cluster directory. */
@@ -27,10 +36,7 @@ const HOME = z.object({
   directories: z.array(z.string()),
   /** The location of the original's `--backup`, which may still be empty. */
   archive: z.optional(z.string()),
-  /** In a copy: where its original was, the original's `config/`, and the archives that the copy has begun. */
-  copy: z.optional(
-    z.object({ of: z.string(), config: z.optional(z.string()), archives: z.array(z.string()) }),
-  ),
+  copy: z.optional(COPY),
 });
 
 type Home = z.infer<typeof HOME>;
@@ -67,22 +73,27 @@ function compare(place: Place, own: Folders, { folders, ...home }: Home): Cluste
     return { ...home, directories };
   }
   const of = origin?.path ?? home.directories[0] ?? 'another directory';
-  const copy = { of, config: folders.config, archives: [] };
+  const copy = copyOf(of, origin?.now ?? folders);
   return { ...home, directories: [], copy, shared: [...parts, 'run'].find(isShared) };
+}
+
+/** The record of a new copy of the cluster in `of`, which has these folders. */
+export function copyOf(of: string, { config, tls } = foldersOf(of, [])): z.infer<typeof COPY> {
+  return { of, config, tls, archives: [] };
 }
 
 export const ADOPT = advice`If the cluster has moved here, make this directory the original: ${omnikv`adopt`}`;
 
 /**
- * Throws `OMNIKV_IDENTITY_MISMATCH` in a partial copy, whose copied nodes may have forgotten their promises. A
- * command that changes the settings also throws in a copy that shares `config/` with its original.
+ * Throws `OMNIKV_IDENTITY_MISMATCH` in a partial copy, whose copied nodes may have forgotten their promises.
+ * It also throws in a copy that shares one of the `changed` folders with its original.
  */
-export function requireSeparate(place: Place, changes?: 'settings'): ClusterIdentity {
-  const { directory, configDirectory } = place.layout;
+export function requireSeparate(place: Place, ...changed: ('config' | 'tls')[]): ClusterIdentity {
+  const { directory } = place.layout;
   const identity = identifyCluster(place);
   const { copy } = identity;
-  const hasSharedSettings = changes && copy && isSame(copy.config, stampOf(configDirectory));
-  const shared = identity.shared ?? (hasSharedSettings ? 'config' : undefined);
+  const shared =
+    identity.shared ?? changed.find((name) => isSame(copy?.[name], stampOf(join(directory, name))));
   if (copy === undefined || shared === undefined) return identity;
   const message = `${directory} has copied data of ${copy.of}, but shares ${shared} with it; nothing was changed`;
   throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
@@ -147,7 +158,7 @@ function readHomes(place: Place): readonly Home[] {
 
 function foldersOf(directory: string, nodes: readonly string[]): Folders {
   const inNodes = nodes.flatMap((node) => [node, `${node}/log`, `${node}/snap`]);
-  const pairs = ['.', 'config', 'data', 'run', ...inNodes].flatMap((name) => {
+  const pairs = ['.', 'config', 'tls', 'data', 'run', ...inNodes].flatMap((name) => {
     const stamp = stampOf(join(directory, name));
     return stamp === undefined ? [] : [[name, stamp] as const];
   });
@@ -167,8 +178,4 @@ function isSame(a: string | undefined, b: string | undefined): boolean {
   if (a === undefined || b === undefined) return false;
   const lacksTime = a.endsWith(':0') || b.endsWith(':0');
   return lacksTime ? a.split(':')[0] === b.split(':')[0] : a === b;
-}
-
-function textOf(path: string): string {
-  return attempt(() => readFileSync(path, 'utf8')) ?? '';
 }

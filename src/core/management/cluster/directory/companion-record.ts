@@ -4,22 +4,16 @@ import { basename, join } from 'node:path';
 
 import type * as z from 'zod/mini';
 
-import { OmnikvError } from '../../../base/errors.js';
+import { attempt, OmnikvError } from '../../../base/errors.js';
 import { isObject, parseJson } from '../../../base/json.js';
 import { readClusterConfig } from '../../../io/config/cluster-config.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { readIfThere, writeFileAtomically } from './cluster-files.js';
-import type { Cluster } from './find-cluster.js';
+import type { Cluster, Place } from './find-cluster.js';
 import { mayBeAlive, otherLayoutsOf } from './shared-run.js';
 
-export type PlacedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
-
-export function writeRecord(
-  { layout, fileSystem }: PlacedCluster,
-  path: string,
-  record: object,
-): void {
+export function writeRecord({ layout, fileSystem }: Place, path: string, record: object): void {
   const text = `${JSON.stringify({ ...record, place: layout.identity }, null, 2)}\n`;
   writeFileAtomically(fileSystem, path, text);
 }
@@ -29,16 +23,13 @@ export function writeRecord(
  * reaches the same data may have started the companion, so a living process in its `run/` comes first.
  */
 export function readRecord<Found extends ProcessIdentity>(
-  cluster: PlacedCluster,
+  cluster: Place,
   path: string,
   schema: z.ZodMiniType<Found>,
 ): Found | undefined {
+  const name = basename(path);
   const readIn = (layout: ClusterLayout): Found | undefined => {
-    const file = readIfThere(
-      cluster.fileSystem,
-      join(layout.runDirectory, basename(path)),
-      parseJson,
-    );
+    const file = readIfThere(cluster.fileSystem, join(layout.runDirectory, name), parseJson);
     return isObject(file) && layout.isOwnRecord(file.place)
       ? schema.safeParse(file).data
       : undefined;
@@ -57,11 +48,9 @@ export function requireSameCluster(cluster: Cluster): void {
 
 function isGone({ layout, fileSystem, clusterId }: Cluster): boolean {
   const path = layout.clusterFile;
-  try {
-    if (fileSystem.status(path) === undefined) return true;
-    return readClusterConfig({ fileSystem, path }).clusterId !== clusterId;
-  } catch {
-    // A file that cannot be read right now says nothing about the cluster.
-    return false;
-  }
+  const differs = () =>
+    fileSystem.status(path) === undefined ||
+    readClusterConfig({ fileSystem, path }).clusterId !== clusterId;
+  // A file that cannot be read right now says nothing about the cluster.
+  return attempt(differs) === true;
 }

@@ -20,6 +20,7 @@ import {
 import { join } from 'node:path';
 
 import { DISK_FOLDER } from '../../../base/disk-folder.js';
+import { attempt } from '../../../base/errors.js';
 import { decodeLeniently } from '../../../base/text/decode.js';
 import {
   describeCertificates,
@@ -27,9 +28,7 @@ import {
   isRotationFile,
 } from '../../../io/certificates/index.js';
 import { BACKUP_KEYS, REDIS_KEYS } from '../../../io/config/settings-keys.js';
-import type { Cluster } from './find-cluster.js';
-
-export type Place = Pick<Cluster, 'layout' | 'fileSystem'>;
+import type { Place } from './find-cluster.js';
 
 /**
  * omnikv may change an `own` path in any way, and a `foreign` one in none. It may keep using a `shared`
@@ -116,15 +115,6 @@ function readHead(path: string): string | undefined {
     return /\.toml(?:\.destroyed)?$/.test(path) ? decodeLeniently(head) : head.toString('latin1');
   } finally {
     closeSync(file);
-  }
-}
-
-/** Returns undefined if the action throws. */
-export function attempt<Result>(action: () => Result): Result | undefined {
-  try {
-    return action();
-  } catch {
-    return undefined;
   }
 }
 

@@ -15,7 +15,7 @@ import { parseClusterUrl } from '../../../base/cluster-url.js';
 import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import { hasCode, OmnikvError, type ErrorId } from '../../../base/errors.js';
+import { attempt, hasCode, OmnikvError, type ErrorId } from '../../../base/errors.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { FileSystem } from '../../../io/platform/ports/index.js';
 import { socketSurroundings, workingDirectory } from '../../../io/platform/surroundings.js';
@@ -46,6 +46,9 @@ export interface Cluster {
   readonly environment: ClusterEnvironment;
   readonly fileSystem: FileSystem;
 }
+
+/** A cluster directory, which may be half created or half removed. */
+export type Place = Pick<Cluster, 'layout' | 'fileSystem'>;
 
 /**
  * A cluster without a node here. It is named by a URL or by a guest directory, which holds only
@@ -109,11 +112,7 @@ export function chooseCluster(given: ClusterName): ClusterName {
 export function holdsCluster(directory: string, clusterId: string): boolean {
   const fileSystem = nodeFileSystem;
   const path = new ClusterLayout({ directory, fileSystem }).clusterFile;
-  try {
-    return readClusterConfig({ fileSystem, path }).clusterId === clusterId;
-  } catch {
-    return false;
-  }
+  return attempt(() => readClusterConfig({ fileSystem, path }).clusterId) === clusterId;
 }
 
 /** Like `locateCluster`, but throws `OMNIKV_NOT_HERE` unless the cluster has a node here. */

@@ -12,18 +12,18 @@ import {
   chmodSync,
   constants,
   existsSync,
-  readdirSync,
   realpathSync,
   rmSync,
   symlinkSync,
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
-import { OmnikvError } from '../../../base/errors.js';
+import { attempt, OmnikvError } from '../../../base/errors.js';
 import { shellQuote } from '../../../base/text.js';
 import { machine } from '../../../io/platform/machine.js';
-import { ensureDirectory, isLink, removeIfEmpty, writing } from './cluster-files.js';
-import { attempt, Evidence, isUnused, type Place } from './file-proofs.js';
+import { ensureDirectory, isLink, namesIn, removeIfEmpty, writing } from './cluster-files.js';
+import { Evidence, isUnused } from './file-proofs.js';
+import type { Place } from './find-cluster.js';
 import { listEntries } from './own-files.js';
 
 /** For each new node that needs one, the folder in which it gets a folder of its own. */
@@ -107,7 +107,7 @@ function isWritable(path: string): boolean {
 }
 
 function requireNoRecovered(path: string): void {
-  if (!attempt(() => readdirSync(`${path}/lost+found`))?.length) return;
+  if (namesIn(`${path}/lost+found`).length === 0) return;
   const message = `${path}/lost+found has recovered files, which may belong to an earlier log; nothing was changed`;
   throw new OmnikvError('OMNIKV_IO', message, { suggestions: ['Move them to another place.'] });
 }

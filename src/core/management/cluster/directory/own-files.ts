@@ -12,7 +12,8 @@ import { nameTaken } from '../../../base/name-taken.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { crashFileOf } from '../../../io/platform/node/file-logger.js';
 import { listIfThere } from './cluster-files.js';
-import { Evidence, PROOFS, type Owner, type Place, type Proof } from './file-proofs.js';
+import { Evidence, PROOFS, type Owner, type Proof } from './file-proofs.js';
+import type { Place } from './find-cluster.js';
 
 export const FOLDERS = ['config', 'data', 'logs', 'run', 'tls'] as const;
 

@@ -6,9 +6,10 @@
 import { dirname, join, relative } from 'node:path';
 import * as z from 'zod/mini';
 
-import { OmnikvError } from '../../../base/errors.js';
+import { attempt, OmnikvError } from '../../../base/errors.js';
 import { printable } from '../../../base/text.js';
-import { projectsAround, realPathOf, textOf } from './ignore-files.js';
+import { textOf } from './cluster-files.js';
+import { projectsAround, realPathOf } from './ignore-files.js';
 
 /** Only a package that has a name and is not private can be published. */
 const MANIFEST = z.object({
@@ -58,10 +59,6 @@ async function findEntry(entries: readonly string[], name: string): Promise<stri
 }
 
 function entriesOf(manifest: string): readonly string[] {
-  try {
-    // `trim` also removes a byte order mark.
-    return MANIFEST.parse(JSON.parse(textOf(manifest).trim())).files;
-  } catch {
-    return [];
-  }
+  // `trim` also removes a byte order mark.
+  return attempt(() => MANIFEST.parse(JSON.parse(textOf(manifest).trim())).files) ?? [];
 }

@@ -1,10 +1,10 @@
 /** Redis loads the files in its directory, so a user may expect a new cluster to have their keys. */
 
-import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { advice, omnikv, renderAdvice, type Advice } from '../../../base/advice/index.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
+import { namesIn } from './cluster-files.js';
 
 /**
  * Says how to import the Redis files beside a new cluster, or returns undefined if there are none.
@@ -33,12 +33,4 @@ export function redisFilesNote(directory: string, ...otherPlaces: string[]): Adv
 export function logRedisFiles(directory: string, logger: Pick<Logger, 'warn'>): void {
   const note = redisFilesNote(directory);
   if (note !== undefined) logger.warn('redis-files-not-loaded', { note: renderAdvice(note) });
-}
-
-function namesIn(directory: string): string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
-  }
 }

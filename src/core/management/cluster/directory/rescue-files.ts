@@ -5,7 +5,7 @@ import { basename, dirname, join, sep } from 'node:path';
 
 import { GUARD_FILE } from '../../../io/platform/ports/index.js';
 import { listIfThere, reading } from './cluster-files.js';
-import type { Place } from './file-proofs.js';
+import type { Place } from './find-cluster.js';
 import { clusterNames, findTaken, listOwn, listReplaced, nodeNames } from './own-files.js';
 
 /** The names in `data/` that hold the data of a node, however damaged. */

@@ -1,5 +1,6 @@
 /** Lets a directory find the processes that another one has started on the same data (S17). */
 
+import { attempt } from '../../../base/errors.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { parseRunFile } from '../../../io/config/run-file.js';
 import { encodeSocketPointer } from '../../../io/config/socket-pointer.js';
@@ -8,7 +9,7 @@ import { otherOwnerOf } from '../../../io/platform/node/ownership.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { ensureDirectory, readIfThere, writeFileAtomically } from './cluster-files.js';
 import { identifyCluster } from './cluster-identity.js';
-import { attempt, type Place } from './file-proofs.js';
+import type { Place } from './find-cluster.js';
 
 export function otherLayoutsOf(place: Place): readonly ClusterLayout[] {
   const { fileSystem } = place;

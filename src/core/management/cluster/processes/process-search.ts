@@ -9,13 +9,13 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { attempt } from '../../../base/errors.js';
 import type { HeldDirectories } from '../../../io/platform/ports/held-directories.js';
 import { machine } from '../../../io/platform/machine.js';
 import type { NodeCommand, ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import type { Cluster } from '../directory/find-cluster.js';
+import { namesIn } from '../directory/cluster-files.js';
+import type { Cluster, Place } from '../directory/find-cluster.js';
 import { ownerOf } from '../directory/own-files.js';
-
-type PlacedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
 
 export type SearchResult =
   | { readonly kind: 'found'; readonly identity: ProcessIdentity }
@@ -67,26 +67,21 @@ function classify(
   if (held.length === 0) return undefined;
   const path = cluster.layout.nodeDataDirectory(pid);
   const data = identityOf(cluster, path);
-  if (node.pid === 'any') {
-    return data !== undefined && held.includes(data) ? { kind: 'found', identity } : undefined;
+  const isHere = isStartedHere(cluster, node);
+  if (data !== undefined && held.includes(data)) {
+    // Any directory that reaches the data may have started the node, unless a link leads to another cluster's.
+    return isHere || ownerOf(cluster, path) === 'own' ? { kind: 'found', identity } : undefined;
   }
-  const place = placeOf(cluster, node);
-  // Any directory that reaches the data may have started the node, unless a link leads to another cluster's.
-  if (place === 'elsewhere' && ownerOf(cluster, path) !== 'own') return undefined;
+  // Only its data can tell which node an `omnikv run` is.
+  if (!isHere || node.pid === 'any') return undefined;
   // If the data is gone, the process that was started on it is still this node.
-  if (data === undefined ? place === 'here' : held.includes(data)) {
-    return { kind: 'found', identity };
-  }
-  if (place !== 'here') return undefined;
-  return {
-    kind: 'other',
-    osPid,
-    problem: `process ${osPid} serves a directory other than ${path}`,
-  };
+  if (data === undefined) return { kind: 'found', identity };
+  const problem = `process ${osPid} serves a directory other than ${path}`;
+  return { kind: 'other', osPid, problem };
 }
 
 /** Rejects if the data of node `pid` is unreadable, or without `pid`, the data of any node. */
-async function readHeld({ layout }: PlacedCluster, pid?: number): Promise<HeldDirectories> {
+async function readHeld({ layout }: Place, pid?: number): Promise<HeldDirectories> {
   return await readHeldIn(layout.dataDirectory, (name) =>
     pid === undefined ? /^node\d+$/.test(name) : name === `node${pid}`,
   );
@@ -100,42 +95,31 @@ async function readHeldIn(
   parent: string,
   isRequired: (name: string) => boolean,
 ): Promise<HeldDirectories> {
-  const names = (listIfReadable(parent) ?? []).filter(
-    (name) => isRequired(name) || listIfReadable(join(parent, name)) !== undefined,
-  );
+  const isReadable = (name: string) => attempt(() => readdirSync(join(parent, name))) !== undefined;
+  const names = namesIn(parent).filter((name) => isRequired(name) || isReadable(name));
   return await machine.readHeldDirectories(names.map((name) => join(parent, name)));
 }
 
-function listIfReadable(directory: string): readonly string[] | undefined {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return undefined;
-  }
-}
-
 /** Whether a node's process was started for this cluster directory, under whatever path. */
-export async function isStartedIn(cluster: PlacedCluster, osPid: number): Promise<boolean> {
+export async function isStartedIn(cluster: Place, osPid: number): Promise<boolean> {
   const node = await machine.processes.nodeOf(osPid);
-  return node !== undefined && placeOf(cluster, node) === 'here';
+  return node !== undefined && isStartedHere(cluster, node);
 }
 
 /** The nodes of this cluster directory: those that hold data, and spawned ones that do not yet. */
-export async function processesStartedIn(
-  cluster: PlacedCluster,
-): Promise<readonly ProcessIdentity[]> {
+export async function processesStartedIn(cluster: Place): Promise<readonly ProcessIdentity[]> {
   const nodes = await machine.processes.nodes();
   const held = await readHeld(cluster);
   return nodes
-    .filter((node) => placeOf(cluster, node) === 'here')
+    .filter((node) => isStartedHere(cluster, node))
     .filter(({ isSpawned, identity }) => isSpawned || held.heldBy(identity.osPid).length > 0)
     .map(({ identity }) => identity);
 }
 
 /** The nodes that a command has spawned for this directory. Their data is not read, and may be gone. */
-export async function nodesSpawnedIn(cluster: PlacedCluster): Promise<readonly NodeCommand[]> {
+export async function nodesSpawnedIn(cluster: Place): Promise<readonly NodeCommand[]> {
   const nodes = await machine.processes.nodes();
-  return nodes.filter((node) => node.isSpawned && placeOf(cluster, node) === 'here');
+  return nodes.filter((node) => node.isSpawned && isStartedHere(cluster, node));
 }
 
 /** Returns all node processes that this user may inspect, grouped by their `--dir`. */
@@ -159,32 +143,21 @@ async function holdsData(osPid: number, directory: string): Promise<boolean> {
 }
 
 /**
- * Decides whether a process belongs to this cluster, from its working directory and its `--dir`.
- * Returns `unclear` if the two disagree.
+ * Whether both the working directory and the `--dir` of a process fit this cluster directory.
  *
  * Neither is reliable alone. A node spawned by a command runs in its cluster directory and follows
  * it through a move, after which `--dir` may name a copy. A node started by hand can have any
  * working directory, even another cluster.
  */
-function placeOf(
-  cluster: PlacedCluster,
-  { directory, place }: NodeCommand,
-): 'here' | 'unclear' | 'elsewhere' {
+function isStartedHere(cluster: Place, { directory, place }: NodeCommand): boolean {
   const own = identityOf(cluster, cluster.layout.directory);
-  if (own === undefined) return 'elsewhere';
+  if (own === undefined) return false;
   const started = directory === undefined ? undefined : identityOf(cluster, directory);
-  if (place.identity === own) {
-    return started === own || started === undefined ? 'here' : 'unclear';
-  }
-  if (started !== own) return 'elsewhere';
-  return place.isCluster ? 'unclear' : 'here';
+  if (place.identity === own) return started === own || started === undefined;
+  return started === own && !place.isCluster;
 }
 
-function identityOf({ fileSystem }: PlacedCluster, path: string): string | undefined {
-  try {
-    return fileSystem.status(path)?.identity;
-  } catch {
-    // The process belongs to another user, or has just ended.
-    return undefined;
-  }
+/** Undefined if the path is gone, or is closed to this user. */
+function identityOf({ fileSystem }: Place, path: string): string | undefined {
+  return attempt(() => fileSystem.status(path)?.identity);
 }

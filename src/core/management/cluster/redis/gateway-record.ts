@@ -7,9 +7,14 @@ import { machine } from '../../../io/platform/machine.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { socketSurroundings } from '../../../io/platform/surroundings.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import { readRecord, writeRecord, type PlacedCluster } from '../directory/companion-record.js';
+import { readRecord, writeRecord } from '../directory/companion-record.js';
 import { removeIfThere } from '../directory/cluster-files.js';
-import { isRemote, type Cluster, type ClusterLocation } from '../directory/find-cluster.js';
+import {
+  isRemote,
+  type Cluster,
+  type ClusterLocation,
+  type Place,
+} from '../directory/find-cluster.js';
 
 export interface GatewayAddress {
   /** The absolute path of the Unix socket. */
@@ -50,17 +55,17 @@ export function gatewayDirectoryOf(location: ClusterLocation): Cluster | undefin
   return layout && { layout, clusterId, pids: [], environment, fileSystem: nodeFileSystem };
 }
 
-export function writeGatewayRecord(cluster: PlacedCluster, record: GatewayRecord): void {
+export function writeGatewayRecord(cluster: Place, record: GatewayRecord): void {
   writeRecord(cluster, cluster.layout.redisRunFile, record);
 }
 
-export function readGatewayRecord(cluster: PlacedCluster): GatewayRecord | undefined {
+export function readGatewayRecord(cluster: Place): GatewayRecord | undefined {
   const record = readRecord(cluster, cluster.layout.redisRunFile, FILE);
   return record && { ...record, port: record.port, url: record.url };
 }
 
 /** Removes the file, unless a newer gateway has replaced it. */
-export function forgetGateway(cluster: PlacedCluster, osPid: number): void {
+export function forgetGateway(cluster: Place, osPid: number): void {
   if (readGatewayRecord(cluster)?.osPid !== osPid) return;
   removeIfThere(cluster.fileSystem, cluster.layout.redisRunFile);
   removeIfThere(cluster.fileSystem, cluster.layout.redisReportFile);
@@ -68,12 +73,12 @@ export function forgetGateway(cluster: PlacedCluster, osPid: number): void {
 }
 
 /** Returns the record of the gateway if its process is alive. */
-export async function findGateway(cluster: PlacedCluster): Promise<GatewayRecord | undefined> {
+export async function findGateway(cluster: Place): Promise<GatewayRecord | undefined> {
   const record = readGatewayRecord(cluster);
   return record && (await machine.processes.inspect(record)) && record;
 }
 
 /** Whether `config/redis.toml` exists, so that a plain `omnikv start` also starts a gateway. */
-export function isGatewayConfigured({ layout, fileSystem }: PlacedCluster): boolean {
+export function isGatewayConfigured({ layout, fileSystem }: Place): boolean {
   return fileSystem.status(layout.redisConfigFile) !== undefined;
 }

@@ -18,12 +18,11 @@ import { parseTcpEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/e
 import { requireOwner } from '../../../io/platform/node/ownership.js';
 import { bind } from '../../../io/transport/port/bind.js';
 import { readIfThere, writeSettings } from '../directory/cluster-files.js';
-import type { Cluster } from '../directory/find-cluster.js';
+import type { Cluster, Place } from '../directory/find-cluster.js';
 import { writeIgnoreFiles } from '../directory/ignore-files.js';
 import { requireGatewayNames, requireNames } from '../directory/own-files.js';
 import { requireUnlisted } from '../directory/package-files.js';
 import { gatewayNetwork } from './gateway-network.js';
-import type { PlacedCluster } from '../directory/companion-record.js';
 import { findGateway } from './gateway-record.js';
 
 const PASSWORD_FILE = 'config/gateway.password';
@@ -78,7 +77,7 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
  * `OMNIKV_CLUSTER_EXISTS` if another program has one of the gateway's files. Throws `OMNIKV_USAGE` if a
  * package would publish a new secret.
  */
-export async function planPort(cluster: PlacedCluster, wanted: WantedPort): Promise<RedisConfig> {
+export async function planPort(cluster: Place, wanted: WantedPort): Promise<RedisConfig> {
   const { layout } = cluster;
   requireGatewayNames(cluster);
   const stored = readRedisConfig(cluster) ?? {};
