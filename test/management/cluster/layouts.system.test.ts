@@ -23,6 +23,7 @@ import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { errorIdOf } from '../../../src/core/base/errors.js';
+import { machine } from '../../../src/core/io/platform/machine.js';
 import { storeBackupConfig } from '../../../src/core/management/cluster/archiver/backup-setup.js';
 import { renewIdentity } from '../../../src/core/management/cluster/directory/cluster-identity.js';
 import {
@@ -303,6 +304,25 @@ describe('a partial copy', () => {
     expect(() => start(second)).toThrow('shares data/node2');
     start(first);
     expect(existsSync(join(first, 'config/cluster.toml.origin'))).toBe(false);
+  });
+
+  it('of a running cluster without any record is noticed by its run files', async () => {
+    const { site, first, second } = newSite();
+    await init(first);
+    site.separate(join(first, 'data/node2'), 'link');
+    const { layout, fileSystem } = open(first);
+    mkdirSync(layout.runDirectory, { recursive: true });
+    for (const pid of [1, 2, 3]) {
+      const data = layout.nodeDataDirectory(pid);
+      rmSync(join(data, 'home.json'));
+      const dataIdentity = fileSystem.status(data)!.identity;
+      const runFile = { ...machine.processes.current(), pid, dirId: '', dataIdentity };
+      writeFileSync(layout.runFile(pid), JSON.stringify(runFile));
+    }
+    execFileSync('cp', ['-a', first, second]);
+    expect(() => start(second)).toThrow('shares data/node2');
+    start(first);
+    expect((await adoptCluster(open(first))).from).toBeUndefined();
   });
 
   it('that a move across file systems has left starts after adopt', async () => {

@@ -7,14 +7,17 @@
  */
 
 import { existsSync, realpathSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 
 import * as z from 'zod/mini';
 
 import { advice, omnikv } from '../../../base/advice/index.js';
 import { attempt, OmnikvError } from '../../../base/errors.js';
 import { shellQuote } from '../../../base/text.js';
+import { parseRunFile, type RunFile } from '../../../io/config/run-file.js';
+import { machine } from '../../../io/platform/machine.js';
 import { otherOwnerOf } from '../../../io/platform/node/ownership.js';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { removeIfThere, textOf, writeFileAtomically } from './cluster-files.js';
 import { holdsCluster, type Place } from './find-cluster.js';
 import { ownerOf } from './own-files.js';
@@ -96,9 +99,10 @@ export function requireSeparate(place: Place, ...changed: ('config' | 'tls')[]):
     identity.shared ?? changed.find((name) => isSame(copy?.[name], stampOf(join(directory, name))));
   if (copy === undefined || shared === undefined) return identity;
   const message = `${directory} has copied data of ${copy.of}, but shares ${shared} with it; nothing was changed`;
+  const original = isAbsolute(copy.of) ? shellQuote(copy.of) : 'ORIGINAL';
   throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
     suggestions: [
-      `For a separate cluster, stop the original, and copy what its links lead to: cp -aL ${shellQuote(copy.of)} NEW_DIRECTORY`,
+      `For a separate cluster, stop the original, and copy what its links lead to: cp -aL ${original} NEW_DIRECTORY`,
       ADOPT,
       'To discard this copy, delete its directory with rm -r, which does not follow links.',
     ],
@@ -151,9 +155,34 @@ function readHomes(place: Place): readonly Home[] {
   });
   if (homes.length > 0 || nodes.length === 0) return homes;
   const clusterId = /[0-9a-f]{32}/.exec(textOf(clusterFile))?.[0] ?? '';
-  return [textOf(originFile).trimEnd(), /^origin = "(.*)"$/m.exec(textOf(backupConfigFile))?.[1]]
+  const named = [
+    textOf(originFile).trimEnd(),
+    /^origin = "(.*)"$/m.exec(textOf(backupConfigFile))?.[1],
+  ]
     .flatMap((path) => (path && holdsCluster(path, clusterId) ? path : []))
     .map((path) => ({ folders: foldersOf(path, nodes), directories: [path] }));
+  if (named.length > 0) return named;
+  // Otherwise only a node that still runs can say which data it has. Every container has a process 1.
+  const running = liveRunFiles(place).filter(
+    (each) => each.osPid !== 1 && each.dataIdentity !== '',
+  );
+  const stamps = running.map(
+    (each) => [`data/node${each.pid}`, `${each.dataIdentity.split(':')[1]}:0`] as const,
+  );
+  return stamps.length === 0 ? [] : [{ folders: Object.fromEntries(stamps), directories: [] }];
+}
+
+/** The run files whose processes may be alive. One that cannot be read is left out. */
+export function liveRunFiles({ layout, fileSystem }: Place): readonly RunFile[] {
+  const read = (pid: number) =>
+    attempt(() => parseRunFile(fileSystem.readFile(layout.runFile(pid))));
+  return (attempt(() => layout.pids()) ?? []).flatMap((pid) => read(pid) ?? []).filter(mayBeAlive);
+}
+
+/** A quick test for choosing between records. The process must be inspected before it gets a signal (S5). */
+export function mayBeAlive({ osPid, bootId }: ProcessIdentity): boolean {
+  const isThisBoot = bootId === machine.processes.current().bootId;
+  return isThisBoot && attempt(() => process.kill(osPid, 0)) === true;
 }
 
 function foldersOf(directory: string, nodes: readonly string[]): Folders {

@@ -10,8 +10,9 @@ import { readClusterConfig } from '../../../io/config/cluster-config.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { readIfThere, writeFileAtomically } from './cluster-files.js';
+import { mayBeAlive } from './cluster-identity.js';
 import type { Cluster, Place } from './find-cluster.js';
-import { mayBeAlive, otherLayoutsOf } from './shared-run.js';
+import { otherLayoutsOf } from './shared-run.js';
 
 export function writeRecord({ layout, fileSystem }: Place, path: string, record: object): void {
   const text = `${JSON.stringify({ ...record, place: layout.identity }, null, 2)}\n`;
