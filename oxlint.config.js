@@ -123,7 +123,7 @@ const syntaxRules = {
     'typescript/prefer-namespace-keyword',
     'typescript/triple-slash-reference',
   ]),
-  'no-unused-vars': ['error', { argsIgnorePattern: '^_' }],
+  'no-unused-vars': ['error', { argsIgnorePattern: '^_', ignoreRestSiblings: true }],
   'typescript/ban-ts-comment': ['error', { minimumDescriptionLength: 10 }],
   'typescript/consistent-type-imports': [
     'error',

@@ -292,7 +292,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Database {{ $labels.db }} of {{ $labels.job }} was flushed {{ $value | humanizeDuration }} ago. To take that back, run omnikv undo. This alert ends after an hour, or with omnikv undo --forget, after which no earlier flush can be undone from the nodes.
+          summary: Database {{ $labels.db }} of {{ $labels.job }} was flushed {{ $value | humanizeDuration }} ago. To take that back, run omnikv undo. This alert ends with the undo, after an hour, or with omnikv undo --forget, after which no earlier flush can be undone from the nodes.
 
       - alert: OmnikvFormerHostHasKey
         expr: max by (job) (omnikv_former_host_has_key) == 1

@@ -198,7 +198,7 @@ export function noteUnrecognised(output: Output, keys: readonly KeyPlace[]): voi
     { count: distinct.length, named: distinct.slice(0, PREVIEWED_IDS) },
     'key',
   );
-  output.note(`of no known job library, so any newer jobs leave without running from ${named}`);
+  output.note(`if these keys of no known job library hold jobs, those jobs will not run: ${named}`);
 }
 
 export function noteCarrying(output: Output, pending: readonly NewerJob[]): void {

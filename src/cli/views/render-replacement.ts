@@ -19,7 +19,9 @@ const PAUSE_NOTES = {
 export function describeScope({ databases, prefix, isNativeOnly }: ImportData['scope']): string {
   const under = prefix === '' ? '' : ` under ${quoteForMessage(textOfBytes(prefix) ?? prefix)}`;
   if (isNativeOnly) return `all native keys${under}`;
-  return `all keys${under} in ${databases.length === REDIS_DATABASES ? 'all databases' : `database ${databases.join(', ')}`}`;
+  if (databases.length === REDIS_DATABASES) return `all keys${under} in all databases`;
+  const noun = databases.length === 1 ? 'database' : 'databases';
+  return `all keys${under} in ${noun} ${databases.join(', ')}`;
 }
 
 /** The phrases in which an import and an undo differ. */

@@ -12,7 +12,7 @@ function clusterWith(name: string, text: string) {
   const fileSystem = new MemoryFileSystem();
   for (const path of ['/kv', '/kv/config']) fileSystem.makeDirectory(path);
   replaceFile(fileSystem, `/kv/config/${name}`, text);
-  return { fileSystem, layout: new ClusterLayout({ directory: '/kv' }) };
+  return { fileSystem, layout: new ClusterLayout({ directory: '/kv', fileSystem }) };
 }
 
 it('converts the values, and resolves a path from the cluster directory', () => {

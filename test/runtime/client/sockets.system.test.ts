@@ -147,7 +147,7 @@ it('takes cluster ids as 32 hex digits and nothing else', () => {
 it('R4: gets a hundred large values at once', async () => {
   const service = new ClientService({
     meter: new RequestMeter({ nowMs: () => 0 }),
-    metrics: () => '',
+    metrics: () => Promise.resolve(''),
     replica: {
       followedBallot: undefined,
       hasFailed: false,
