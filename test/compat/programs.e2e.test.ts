@@ -74,6 +74,8 @@ it('the commands, the client and the gateway give the same answers', async () =>
           fact !== '.nodes[].digest: string' ||
           answers[command]?.some((other) => other.startsWith('.nodes[].digest')) !== true,
       )
+      // This note appears only if the node stopped before it had stored its last decided index.
+      .filter((fact) => fact !== '.notes' || !command.endsWith(' entries 1'))
       .map((fact) => `${command}: ${fact}`),
   );
   expect(missing).toEqual([]);

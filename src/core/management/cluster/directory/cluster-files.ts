@@ -13,7 +13,6 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
-  rmdirSync,
   statSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
@@ -133,7 +132,7 @@ export function removeIfThere(fileSystem: FileSystem, path: string): void {
 /** Removes a directory if it is empty, and nothing of a link to one. Failures are ignored. */
 export function removeIfEmpty(directory: string): void {
   try {
-    rmdirSync(directory);
+    if (lstatSync(directory).isDirectory()) nodeFileSystem.remove(directory);
   } catch {
     // The directory is not empty, is a mount point, or has a read-only parent. Leaving it is
     // harmless.
