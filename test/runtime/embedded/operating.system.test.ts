@@ -224,3 +224,13 @@ it('submit has the result type of its command, and rejects an unknown type', asy
     }),
   ).toThrow('synchronous functions');
 });
+
+it('a leader without its followers does not confirm the members that it knows', async () => {
+  const [one, ...others] = await testNodes().startThree('cut');
+  await one.handOver(1);
+  await one.reconfigure([1, 2, 3]);
+  await closeAll(others);
+  await expect(one.reconfigure([1, 2, 3], { deadlineMs: 300 })).rejects.toMatchObject(
+    withCode('OMNIKV_NO_QUORUM'),
+  );
+});

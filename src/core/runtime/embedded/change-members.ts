@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { READ_INDEX } from '../client/coordination/read-index.js';
 import type { Connector } from '../client/dispatch/connector.js';
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.js';
 import type { Configuration } from '../../base/membership.js';
@@ -42,7 +43,12 @@ export async function changeMembers(change: MemberChange): Promise<void> {
     const leader = await findLeader(change, ends ?? 0);
     if (leader === undefined) continue;
     const { configurationId, members: current } = leader.configuration;
-    if (current.join() === members.join()) return;
+    if (current.join() === members.join()) {
+      // A leader that is cut off still claims to serve for a moment, although the members may have changed.
+      const answer = await askOnce(connector, leader.pid, READ_INDEX, signal);
+      if (answer instanceof OmnikvError || answer.kind === 'refused') continue;
+      return;
+    }
     ends ??= configurationId;
     if (configurationId !== ends) {
       const message = `another call has changed the members to ${current.join(', ')}`;
