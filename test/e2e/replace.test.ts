@@ -157,7 +157,8 @@ describe('the replaced keys', () => {
     rmSync(cluster.path('three.json'));
     expect((await replace(...args, '--format', 'csv')).error?.code).toBe('OMNIKV_CLUSTER_BUSY');
     expect(await replace(...args)).toMatchObject({ resumed: true, saved: 1 });
-    expect(readdirSync(cluster.path('once'))).toHaveLength(1);
+    const saved = readdirSync(cluster.path('once')).filter((name) => name !== '.gitignore');
+    expect(saved).toHaveLength(1);
     expect(await cluster.ok('get', 'app/mode')).toBe('newer');
   });
 

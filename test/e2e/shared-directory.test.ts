@@ -95,7 +95,7 @@ it("a local cluster's commands leave files alone that have omnikv's names", asyn
   await project.serve('dashboard --no-open', /http:/);
   for (const line of ['start redis', 'redis', 'init --redis', 'start --backup archive'])
     expect(await project.run(line, 73)).toContain('does not belong to omnikv');
-  await project.run('backup --no-archive; stop');
+  await project.run('backup --no-archive; stop; adopt');
   expect(await project.run('init --force --listen 127.0.0.1', 73)).toContain('tls/ca.pem');
   await project.run('restore saved.omnikv --force; init --force --nodes 1');
   await project.serve('run', /leader-ready/);

@@ -87,7 +87,7 @@ it('names a newer list of no known library, whose jobs would leave', async () =>
   redis(1, 'RPUSH', 'huey', 'a job');
   const { notes } = await cluster.json(...UNDO, '--dry-run');
   redis(1, 'DEL', 'huey');
-  expect(notes).toContainEqual(expect.stringMatching(/newer jobs leave without running.*"huey"/));
+  expect(notes).toContainEqual(expect.stringMatching(/those jobs will not run.*"huey"/));
 });
 
 it("finds the cluster's own archive in a location that continues after a restore", async () => {
