@@ -1,8 +1,7 @@
 /** Incidents in which a power cut takes a backup that was reported as stored. */
 
 import { deepStrictEqual } from 'node:assert';
-import { existsSync, fstatSync, mkdtempSync, rmSync, statSync } from 'node:fs';
-import { open, type FileHandle } from 'node:fs/promises';
+import fs, { existsSync, fstatSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -15,23 +14,20 @@ const unseenBySimulator = 'the simulator replaces the directory with a store of 
 async function syncsDataAndThenName(load: Load): Promise<void> {
   const { DirectoryStore } = await load<typeof Directory>(STORE);
   const root = mkdtempSync(join(tmpdir(), 'omnikv-syncs-'));
-  const handle = await open(root);
-  const prototype = Object.getPrototypeOf(handle) as Record<'sync' | 'datasync', unknown>;
-  await handle.close();
-  const { sync, datasync } = prototype;
+  const { fsync, fdatasync } = fs;
   const events: string[] = [];
-  function record(this: FileHandle): Promise<void> {
-    const status = fstatSync(this.fd);
+  function record(fd: number, done: (error: null) => void): void {
+    const status = fstatSync(fd);
     const directory = status.ino === statSync(root).ino ? 'parent' : 'directory';
     const moment = existsSync(join(root, 'archive', 'a')) ? 'after' : 'before';
     events.push(`${status.isFile() ? `${status.size} bytes` : directory} ${moment} the name`);
-    return Promise.resolve();
+    done(null);
   }
-  Object.assign(prototype, { sync: record, datasync: record });
+  Object.assign(fs, { fsync: record, fdatasync: record });
   try {
     await new DirectoryStore(join(root, 'archive')).put('a', new Uint8Array(5));
   } finally {
-    Object.assign(prototype, { sync, datasync });
+    Object.assign(fs, { fsync, fdatasync });
     rmSync(root, { recursive: true });
   }
   deepStrictEqual(events, [
@@ -49,7 +45,7 @@ export const OBJECT_STORE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/tools/files/synced-file.ts',
-        find: 'await file.datasync();\n    return',
+        find: 'await syncData(file.fd);\n    return',
         replace: 'return',
       },
     ],

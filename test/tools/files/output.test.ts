@@ -1,7 +1,6 @@
 /** Writers that meet in one directory never replace or remove each other's files. */
 
 import fs, { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { open, type FileHandle } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -67,12 +66,10 @@ it('without hard links, another writer cannot take the name just before the rena
 });
 
 it('a large file is synced as it grows, so that no single sync holds up the log of a node', async () => {
-  const directory = await open(root);
-  const prototype = Object.getPrototypeOf(directory) as FileHandle;
-  await directory.close();
   const syncedSizes: number[] = [];
-  vi.spyOn(prototype, 'datasync').mockImplementation(async function (this: FileHandle) {
-    syncedSizes.push((await this.stat()).size / MAX_UNSYNCED_BYTES);
+  vi.spyOn(fs, 'fdatasync').mockImplementation((fd, done) => {
+    syncedSizes.push(fs.fstatSync(fd).size / MAX_UNSYNCED_BYTES);
+    done(null);
   });
   const chunks = Array.from({ length: 10 }, () => new Uint8Array(MAX_UNSYNCED_BYTES / 4));
   await writeOutput(join(root, 'backup'), Readable.from(chunks), { isBinary: true });

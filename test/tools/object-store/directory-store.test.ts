@@ -1,7 +1,7 @@
 /** The order of the syncs is tested with its mutants, in test/bugbank/mutants/object-store.ts. */
 
-import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import promises, { type FileHandle } from 'node:fs/promises';
+import fs, { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import promises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,13 +16,9 @@ import { chunksOf } from '../../../src/core/tools/object-store/store.js';
 import { noise, testContract } from './contract.js';
 
 let root: string;
-let files: FileHandle;
 
-beforeEach(async () => {
+beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'omnikv-store-'));
-  const handle = await promises.open(root);
-  files = Object.getPrototypeOf(handle) as FileHandle;
-  await handle.close();
 });
 
 afterEach(() => {
@@ -33,13 +29,17 @@ afterEach(() => {
 
 const errno = (code: string) => Object.assign(new Error(code), { code, syscall: 'call' });
 
+function fail(call: 'fsync' | 'fdatasync', code: string): void {
+  vi.spyOn(fs, call).mockImplementation((_fd, done) => done(errno(code)));
+}
+
 describe('a local directory', () => testContract(() => openStore(join(root, 'new', 'archive'))));
 
 describe('a mount without hard links and directory syncs', () => {
   beforeEach(() => {
     vi.spyOn(promises, 'link').mockRejectedValue(errno('ENOSYS'));
     syncBuiltinESMExports();
-    vi.spyOn(files, 'sync').mockRejectedValue(errno('EINVAL'));
+    fail('fsync', 'EINVAL');
   });
 
   testContract(() => openStore(root));
@@ -52,8 +52,8 @@ describe('a mount without hard links and directory syncs', () => {
   });
 });
 
-it.each(['sync', 'datasync'] as const)('a disk error in %s fails the put', async (call) => {
-  vi.spyOn(files, call).mockRejectedValue(errno('EIO'));
+it.each(['fsync', 'fdatasync'] as const)('a disk error in %s fails the put', async (call) => {
+  fail(call, 'EIO');
   const put = (await openStore(root)).put('a', noise(1));
   await expect(put).rejects.toMatchObject({ failure: 'unavailable' });
 });
@@ -65,7 +65,7 @@ it("a dead writer's partial files go when they are old, or when the disk is full
   const store = await openStore(root);
   await store.put('a', noise(1));
   expect(readdirSync(root)).toEqual([recent, 'a']);
-  vi.spyOn(files, 'datasync').mockRejectedValue(errno('ENOSPC'));
+  fail('fdatasync', 'ENOSPC');
   await expect(store.put('b', noise(1))).rejects.toMatchObject({ failure: 'full' });
   expect(readdirSync(root)).toEqual(['a']);
 });

@@ -1,6 +1,8 @@
 /** Makes the files of backups, archives and exports durable, also on shares and mounted buckets. */
 
+import fs from 'node:fs';
 import { open } from 'node:fs/promises';
+import { promisify } from 'node:util';
 
 import { codeOf } from '../../base/errors.js';
 
@@ -12,6 +14,10 @@ export const MAX_UNSYNCED_BYTES = 2 * 1_024 * 1_024;
 
 /** EACCES comes from a directory that is writable but not readable. */
 const NO_DIRECTORY_SYNC = ['EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF', 'EACCES'];
+
+// Yarn's Plug'n'Play replaces `FileHandle` with a class that cannot sync, so these take its descriptor.
+const syncData = (fd: number): Promise<void> => promisify(fs.fdatasync)(fd);
+const syncAll = (fd: number): Promise<void> => promisify(fs.fsync)(fd);
 
 /** Creates, syncs and closes a file, and returns its size. The caller removes it after a failure. */
 export async function writeSyncedFile(
@@ -27,12 +33,12 @@ export async function writeSyncedFile(
       await file.appendFile(chunk);
       sizeBytes += chunk.length;
       if (sizeBytes - syncedBytes >= MAX_UNSYNCED_BYTES) {
-        await file.datasync();
+        await syncData(file.fd);
         syncedBytes = sizeBytes;
       }
       signal?.throwIfAborted();
     }
-    await file.datasync();
+    await syncData(file.fd);
     return sizeBytes;
   } finally {
     await file.close();
@@ -46,7 +52,7 @@ export async function writeSyncedFile(
 export async function syncDirectoryIfPossible(path: string): Promise<void> {
   try {
     const directory = await open(path, 'r');
-    await directory.sync().finally(async () => await directory.close());
+    await syncAll(directory.fd).finally(async () => await directory.close());
   } catch (error) {
     if (!NO_DIRECTORY_SYNC.includes(codeOf(error))) throw error;
   }

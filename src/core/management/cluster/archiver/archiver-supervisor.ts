@@ -1,6 +1,8 @@
 /** Keeps an archiver running beside the node of `omnikv run`. */
 
+import { fsync } from 'node:fs';
 import { access, constants, open, readdir } from 'node:fs/promises';
+import { promisify } from 'node:util';
 import { isAbsolute } from 'node:path';
 
 import type { Companion } from '../../../base/companion.js';
@@ -105,7 +107,7 @@ export function storeFlags(
   const retry = async (): Promise<void> => {
     // Storing is synchronous. If the disk is stalled, these calls wait instead, in a pool thread (R8).
     const directory = await open(cluster.layout.configDirectory);
-    await directory.sync().finally(() => directory.close());
+    await promisify(fsync)(directory.fd).finally(() => directory.close());
     onLate(store());
   };
   const onError = (error: unknown): void => {
