@@ -83,7 +83,8 @@ describe('omnikv run', () => {
     await once(first.child, 'exit');
     const second = run(words);
     try {
-      await second.logged('data-opened');
+      // The event `started` would also wait for the gateway. A node listens before its first election.
+      await second.logged('leader-ready');
       await cluster.ok('put', 'key', '5');
       expect((await second.fetch('/readyz')).status).toBe(503);
     } finally {
