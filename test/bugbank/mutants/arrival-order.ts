@@ -68,4 +68,18 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
       'the simulator checks that a queue loses no job, but not when a move happens',
     kill: async (load) => (await scenariosOf(load)).findsACirclingElement(),
   },
+  {
+    id: 1704,
+    title: 'an UNSUBSCRIBE whose entry is in doubt is confirmed before the last messages',
+    takenFrom: 'rule G18',
+    edits: [
+      {
+        file: 'src/core/services/redis-gateway/events/subscriptions.ts',
+        find: 'await readEndIdx()',
+        replace: '0',
+      },
+    ],
+    unseenBySimulator: 'only one of 1,800 seeds has shown it, which is too rare for a search',
+    kill: async (load) => (await scenariosOf(load)).getsTheLastMessageWithoutBeingUncounted(),
+  },
 ];

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 
+import { OmnikvError } from '../../../src/core/base/errors.js';
 import type { Request } from '../../../src/core/runtime/client/client.js';
 import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
 
@@ -54,6 +55,29 @@ export async function getsWhatFollowsALaterRead(): Promise<void> {
   await cluster.until(confirmation);
   await cluster.pass(200);
   assert.deepEqual(subscriber.messages, [['message', 'task', 'done']]);
+}
+
+/** The feed is slower than the writes, as it is at a follower, and the counts cannot be written. */
+export async function getsTheLastMessageWithoutBeingUncounted(
+  failure = new OmnikvError('OMNIKV_INTERNAL', 'the outcome is unknown'),
+  outageMs = 0,
+): Promise<void> {
+  const { cluster, gateway, subscriber, other } = start();
+  const { sender } = gateway.client;
+  const send = sender.send.bind(sender);
+  sender.send = (request, options, settle) => {
+    const resolve: typeof settle.resolve = (reply) => {
+      gateway.life.after(500, () => settle.resolve(reply));
+    };
+    send(request, options, request.kind === 'redisEvents' ? { ...settle, resolve } : settle);
+  };
+  await subscriber.run('SUBSCRIBE a');
+  assert.deepEqual(await other.run('PUBLISH a 1'), [1]);
+  const endMs = gateway.life.nowMs() + outageMs;
+  gateway.intercept = (request) =>
+    contains(request, 'omnikv.subscribers') || gateway.life.nowMs() < endMs ? failure : undefined;
+  assert.deepEqual(await subscriber.run('UNSUBSCRIBE a'), [['unsubscribe', 'a', 0]]);
+  assert.deepEqual(subscriber.messages, [['message', 'a', '1']]);
 }
 
 /** The second move is slow, and the pusher sends its command when the first one is over. */

@@ -4,6 +4,7 @@ import { beforeAll, beforeEach, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../../src/core/base/errors.js';
 import { CLIENT_READ_TIMEOUT_MS, REDIS_SUBSCRIBERS_TTL_MS } from '../../../src/core/base/limits.js';
+import { getsTheLastMessageWithoutBeingUncounted } from './arrival-scenarios.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,
@@ -96,6 +97,24 @@ test('a client that leaves gets a message that counted it just before', async ()
   expect(await local.run('PUBLISH a 2')).toEqual([1]);
   expect(await subscriber.run('UNSUBSCRIBE a')).toEqual([['unsubscribe', 'a', 0]]);
   expect(subscriber.messages.map(([, , message]) => message)).toEqual(['1', '2']);
+});
+
+test.each([
+  ['OMNIKV_INTERNAL', 0],
+  ['OMNIKV_NOT_ALLOWED', 0],
+  ['OMNIKV_DISK_FULL', 0],
+  ['OMNIKV_NO_QUORUM', 20_000],
+] as const)('a client that leaves gets the last message if the counts fail with %s', (code, ms) =>
+  getsTheLastMessageWithoutBeingUncounted(new OmnikvError(code, 'failed'), ms),
+);
+
+test('a client that leaves is disconnected if the last messages cannot be found', async () => {
+  await subscriber.run('SUBSCRIBE a');
+  gateway.intercept = (request) =>
+    'batch' in request ? new OmnikvError('OMNIKV_INTERNAL', 'failed') : undefined;
+  void subscriber.send('UNSUBSCRIBE a');
+  await cluster.pass(1_000);
+  expect(subscriber.isClosed).toBe(true);
 });
 
 test('the subscribers of a stalled gateway stop counting, and count again afterwards', async () => {

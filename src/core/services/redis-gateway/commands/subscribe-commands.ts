@@ -1,5 +1,6 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
 
+import { OmnikvError } from '../../../base/errors.js';
 import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
 import { isSentinelPattern } from '../../../logic/redis-commands/commands/sentinel-channels.js';
@@ -59,9 +60,20 @@ async function checkRights(
 
 async function unsubscribe(kind: TopicKind, args: Arguments, client: ClientState): Promise<Answer> {
   const { subscriptions } = client.gateway;
-  await subscriptions.unsubscribe(client, kind, args);
+  await subscriptions.unsubscribe(client, kind, args, () => readEndIdx(kind, client));
   subscriptions.end(client, args);
   return NO_REPLY;
+}
+
+/** The length of the log, after any outage (G31), or undefined if the client cannot read it. */
+async function readEndIdx(kind: TopicKind, client: ClientState): Promise<number | undefined> {
+  const unit = commandUnit(HIDDEN.checkTopics.encode([kind]), client);
+  try {
+    return (await client.gateway.batcher.readFor(unit, client)).sinceIdx;
+  } catch (error) {
+    if (error instanceof OmnikvError) return undefined;
+    throw error;
+  }
 }
 
 function commandsOf(kind: TopicKind, prefix: string): GatewayCommand[] {

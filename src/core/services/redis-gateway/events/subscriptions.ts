@@ -229,8 +229,16 @@ export class Subscriptions {
     }
   }
 
-  /** Delivers the messages that were published so far, and then confirms each name. */
-  async unsubscribe(subscriber: Subscriber, kind: TopicKind, command: Arguments): Promise<void> {
+  /**
+   * Delivers the messages that were published so far, and then confirms each name. If the counts
+   * cannot be written, `readEndIdx` finds where those messages end.
+   */
+  async unsubscribe(
+    subscriber: Subscriber,
+    kind: TopicKind,
+    command: Arguments,
+    readEndIdx: () => Promise<number | undefined>,
+  ): Promise<void> {
     const own = subscriber.topics[kind];
     const names = command.length > 1 ? command.slice(1) : [...own];
     const topics = names.filter((name) => own.has(name)).map((n) => this.topics[kind].get(n)!);
@@ -249,15 +257,11 @@ export class Subscriptions {
       });
       this.#arrivals.get(subscriber)?.get(command)?.release();
       // The entry may also hold messages of this gateway's clients that still counted the subscriber.
-      if (sinceIdx !== undefined) {
-        await this.#deliverUpTo(sinceIdx + 1);
-        const isDelivered = (this.#cursor ?? Infinity) > sinceIdx || !hasTopics(subscriber);
-        assertRule(
-          isDelivered,
-          'G18',
-          'an UNSUBSCRIBE overtakes a message that counted its client',
-        );
-      }
+      const endIdx = sinceIdx === undefined ? await readEndIdx() : sinceIdx + 1;
+      if (endIdx === undefined) return this.#abort(subscriber, 'the last messages cannot be read');
+      await this.#deliverUpTo(endIdx);
+      const isDelivered = (this.#cursor ?? Infinity) >= endIdx || !hasTopics(subscriber);
+      assertRule(isDelivered, 'G18', 'an UNSUBSCRIBE overtakes a message that counted its client');
       this.#held.sendEarly(subscriber, topics);
     }
     for (const name of names.length > 0 ? names : [null]) {
