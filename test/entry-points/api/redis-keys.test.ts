@@ -63,7 +63,7 @@ it.each([
   for (const { seen, end } of watches) {
     expect(seen.slice(-2)).toMatchObject([
       { key: 'jobs:before' },
-      { key: 'jobs:after', next: index + 1 },
+      { key: 'jobs:after', next: index },
     ]);
     expect(seen.map(({ type }) => type)).not.toContain('delete');
     expect(end).toMatchObject({
@@ -74,8 +74,10 @@ it.each([
       },
     });
   }
+  const repeated = follow(kv.watch({ prefix: 'jobs:', since: index }));
   const resumed = follow(kv.watch({ prefix: 'jobs:', since: index + 1 }));
   await cluster.pass(50);
+  expect(repeated.end).toMatchObject({ error: { code: 'OMNIKV_INVALID_KEY' } });
   expect(resumed.seen).toMatchObject([{ type: 'delete', key: 'jobs:after' }]);
   expect(other.seen.map(({ type }) => type)).toEqual(['put', 'delete']);
 });

@@ -197,9 +197,11 @@ export class WatchStream {
       this.#failure = displacementError(entry.filter(isDisplaced), hasCursor);
       changes = all.filter((change) => change.index <= displaced.index && !isDisplaced(change));
     }
+    // The displacement counts as the last change, so a watch that resumes before it fails too.
+    const ordered = displaced === undefined ? changes : [...changes, displaced];
     this.#deliver(
       changes.map((change, at) =>
-        eventOf(change, hasCursor ? cursorAfter(changes, at) : NO_CURSOR),
+        eventOf(change, hasCursor ? cursorAfter(ordered, at) : NO_CURSOR),
       ),
     );
   }

@@ -28,7 +28,10 @@ type View = Map<string, VersionedValue>;
 export interface WatcherOptions {
   readonly process: ClientProcess;
   readonly prng: Prng;
-  readonly log: Pick<CoordinationCheck, 'changes' | 'positionOf' | 'appliedIdx'>;
+  readonly log: Pick<
+    CoordinationCheck,
+    'changes' | 'positionOf' | 'appliedIdx' | 'mayBeDisplacement'
+  >;
   readonly marks: MarkCounter;
 }
 
@@ -46,6 +49,8 @@ export class Watcher implements Actor {
    */
   #position: number | undefined;
   #cursor: number | undefined;
+  /** The entry of which the watch has omitted a key, and after which it must fail (W11). */
+  #displacedIdx: number | undefined;
   #isEnding = false;
 
   constructor(options: WatcherOptions) {
@@ -60,6 +65,7 @@ export class Watcher implements Actor {
   /** At the end of a run, the watch must have delivered every change. */
   get isIdle(): boolean {
     if (this.#stream === undefined) return true;
+    if (this.#displacedIdx !== undefined) return false;
     return this.#isEnding && this.#position !== undefined && this.#expected() === undefined;
   }
 
@@ -79,6 +85,7 @@ export class Watcher implements Actor {
   }
 
   #open(): void {
+    this.#displacedIdx = undefined;
     const request = {
       selector: this.#selector,
       since: this.#cursor,
@@ -100,10 +107,21 @@ export class Watcher implements Actor {
       if (prng.chance(0.9)) this.#stream?.resume();
       else {
         this.#stream?.stop();
+        this.#repeatDisplacedEntry();
         if (!this.#isFromState && !this.#isEnding && prng.chance(0.5)) this.#rewind();
         this.#open();
       }
     });
+  }
+
+  /** The cursor stays before an entry that displaces a key, so its other changes come again. */
+  #repeatDisplacedEntry(): void {
+    const { log } = this.#options;
+    if (this.#cursor === undefined || this.#position === undefined) return;
+    const start = log.positionOf(this.#cursor);
+    const entry = log.changes.slice(start, log.positionOf(this.#cursor + 1));
+    if (entry.some((change) => log.mayBeDisplacement(change)))
+      this.#position = Math.min(this.#position, start);
   }
 
   /**
@@ -142,7 +160,18 @@ export class Watcher implements Actor {
         : { kind: 'delete', index, key, isExpired: event.isExpired };
     applyChange(this.#view, change);
     if (this.#position === undefined) return;
-    const expected = this.#expected();
+    let expected = this.#expected();
+    while (expected?.index === index && !areEntriesEqual(change, expected)) {
+      if (!this.#options.log.mayBeDisplacement(expected)) break;
+      this.#displacedIdx = index;
+      this.#position += 1;
+      expected = this.#expected();
+    }
+    if (event.next > (this.#displacedIdx ?? Infinity))
+      throw new InvariantViolation(
+        24,
+        `a watch omitted a key at ${this.#displacedIdx}, and went on`,
+      );
     if (!areEntriesEqual(change, expected)) {
       const what = expected === undefined ? 'none' : `that of ${expected.key} at ${expected.index}`;
       throw new InvariantViolation(

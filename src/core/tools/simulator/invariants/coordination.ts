@@ -179,8 +179,12 @@ export class CoordinationCheck {
   /** A node examines a swapped table later than the reference does, so either may see the displacement. */
   #withoutDisplacement(change: KeyChange): KeyChange {
     const { kind, index, key } = change;
-    if (kind !== 'delete' || !this.#redisNames.has(key)) return change;
+    if (kind !== 'delete' || !this.mayBeDisplacement(change)) return change;
     return { kind, index, key, isExpired: change.isExpired };
+  }
+
+  mayBeDisplacement({ kind, key }: KeyChange): boolean {
+    return kind === 'delete' && this.#redisNames.has(key);
   }
 
   /** The position in `changes` of the first change at or after a log index. */
