@@ -62,7 +62,7 @@ export async function getsTheLastMessageWithoutBeingUncounted(
   failure = new OmnikvError('OMNIKV_INTERNAL', 'the outcome is unknown'),
   outageMs = 0,
 ): Promise<void> {
-  const { cluster, gateway, subscriber, other } = start();
+  const { gateway, subscriber, other } = start();
   const { sender } = gateway.client;
   const send = sender.send.bind(sender);
   sender.send = (request, options, settle) => {

@@ -258,7 +258,10 @@ export class Subscriptions {
       this.#arrivals.get(subscriber)?.get(command)?.release();
       // The entry may also hold messages of this gateway's clients that still counted the subscriber.
       const endIdx = sinceIdx === undefined ? await readEndIdx() : sinceIdx + 1;
-      if (endIdx === undefined) return this.#abort(subscriber, 'the last messages cannot be read');
+      if (endIdx === undefined) {
+        this.#abort(subscriber, 'the last messages cannot be read');
+        return;
+      }
       await this.#deliverUpTo(endIdx);
       const isDelivered = (this.#cursor ?? Infinity) >= endIdx || !hasTopics(subscriber);
       assertRule(isDelivered, 'G18', 'an UNSUBSCRIBE overtakes a message that counted its client');
