@@ -154,6 +154,21 @@ it('gives every build context above it the lines, and removes nothing outside it
   expect(read('.dockerignore')).toContain('\n/var/backup.key\n');
 });
 
+const YARN_1_LOCK = '# yarn lockfile v1\n';
+const NEGATING = listing('dist', '!dist/*.map');
+const declaring = (packageManager: string) => ({
+  'package.json': JSON.stringify({ name: 'shop', files: ['dist', '!dist/*.map'], packageManager }),
+});
+
+it('hides a cluster and a key in a .yarnignore, which replaces the .gitignore for Yarn 1', () => {
+  const { directory, read } = project({ ...PACKAGE, '.yarnignore': 'test\n' });
+  writeIgnoreFiles({ directory });
+  ignorePath(join(directory, 'a.key'));
+  expect(read('.yarnignore').split('\n')).toEqual(
+    expect.arrayContaining(['test', '/tls/ca.key', '/a.key']),
+  );
+});
+
 it.each<[Record<string, string>, string | undefined]>([
   [listing('dist', 'var'), 'var'],
   [listing('./var/'), './var/'],
@@ -162,6 +177,22 @@ it.each<[Record<string, string>, string | undefined]>([
   [listing('*.{seg,log}'), '*.{seg,log}'],
   [listing('var/**', '!var/kv/**'), 'var/**'],
   [listing('dist', '!var'), undefined],
+  [{ ...NEGATING, 'yarn.lock': YARN_1_LOCK }, '!dist/*.map'],
+  [{ ...NEGATING, 'node_modules/.yarn-integrity': '{}' }, '!dist/*.map'],
+  [declaring('yarn@1.22.22'), '!dist/*.map'],
+  [{ 'var/package.json': NEGATING['package.json'], 'yarn.lock': YARN_1_LOCK }, '!dist/*.map'],
+  [{ ...listing('dist'), 'yarn.lock': YARN_1_LOCK }, undefined],
+  [{ ...NEGATING, 'yarn.lock': '__metadata:\n  version: 8\n' }, undefined],
+  [{ ...NEGATING, 'yarn.lock': `${YARN_1_LOCK}# bun ./bun.lockb --hash: 0\n` }, undefined],
+  [{ ...declaring('pnpm@10.0.0'), 'yarn.lock': YARN_1_LOCK }, undefined],
+  [
+    {
+      'var/package.json': NEGATING['package.json'],
+      'var/package-lock.json': '{}',
+      'yarn.lock': YARN_1_LOCK,
+    },
+    undefined,
+  ],
   [listing('dist', 'data', 'kv', '*.js', '**/*.json'), undefined],
   [PACKAGE, undefined],
   [{ 'package.json': '{"name":"shop","private":true,"files":["var"]}' }, undefined],

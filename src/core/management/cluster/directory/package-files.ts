@@ -3,6 +3,7 @@
  * some such entries override the ignore files, so no ignore line can protect those files.
  */
 
+import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import * as z from 'zod/mini';
 
@@ -18,8 +19,11 @@ const MANIFEST = z.object({
   files: z.array(z.string()),
 });
 
+const DECLARED_MANAGER = z.object({ packageManager: z.string() });
+const OTHER_LOCK_FILES = ['package-lock.json', 'pnpm-lock.yaml', 'bun.lock', 'bun.lockb'];
+
 export const LISTING_REMEDIES = [
-  'Narrow the entry, or use a place that it does not match: --dir for a cluster, or another path for a key or a backup.',
+  'Narrow or remove the entry, or use a place outside the package: --dir for a cluster, or another path for a key or a backup.',
   'If you never publish this package, add "private": true to its package.json.',
 ];
 
@@ -35,9 +39,14 @@ export async function findListing(files: readonly string[]): Promise<string | un
   for (const file of files.map(realPathOf)) {
     for (const root of projectsAround(dirname(file))) {
       const [manifest, name] = [join(root, 'package.json'), relative(root, file)];
-      const entry = await findEntry(entriesOf(manifest), name);
-      if (entry !== undefined)
-        return printable(`the entry "${entry}" in "files" of ${manifest} would publish ${name}`);
+      const entries = parse(MANIFEST, manifest)?.files ?? [];
+      const publishing = (entry: string, cause = '') =>
+        printable(`the entry "${entry}" in "files" of ${manifest} would publish ${name}${cause}`);
+      const entry = await findEntry(entries, name);
+      if (entry !== undefined) return publishing(entry);
+      const negated = entries.find((each) => each.startsWith('!'));
+      if (negated !== undefined && usesYarn1(root))
+        return publishing(negated, ', because Yarn 1 packs the whole project for a negated entry');
     }
   }
   return undefined;
@@ -58,7 +67,22 @@ async function findEntry(entries: readonly string[], name: string): Promise<stri
   });
 }
 
-function entriesOf(manifest: string): readonly string[] {
+/** The nearest directory that shows its package manager decides, which for a workspace is the root. */
+function usesYarn1(root: string): boolean {
+  for (const directory of projectsAround(root)) {
+    const declared = parse(DECLARED_MANAGER, join(directory, 'package.json'))?.packageManager;
+    if (declared !== undefined) return declared.startsWith('yarn@1.');
+    const lock = textOf(join(directory, 'yarn.lock'));
+    // Bun can write a lock file in the format of Yarn 1, with a further comment.
+    if (lock !== '') return /^# yarn lockfile v1/m.test(lock) && !/^# bun /m.test(lock);
+    // Only Yarn 1 writes this file, also in a project that keeps no lock file.
+    if (existsSync(join(directory, 'node_modules/.yarn-integrity'))) return true;
+    if (OTHER_LOCK_FILES.some((name) => existsSync(join(directory, name)))) return false;
+  }
+  return false;
+}
+
+function parse<Fields>(schema: z.ZodMiniType<Fields>, manifest: string): Fields | undefined {
   // `trim` also removes a byte order mark.
-  return attempt(() => MANIFEST.parse(JSON.parse(textOf(manifest).trim())).files) ?? [];
+  return attempt(() => schema.parse(JSON.parse(textOf(manifest).trim())));
 }
