@@ -209,7 +209,7 @@ describe('on one node', () => {
     const unreadable = await repeatAfterForgetting(() =>
       rm(cluster.path('archive'), { recursive: true }),
     );
-    expect(unreadable.status, unreadable.stderr).toBe(0);
+    expect(unreadable.stderr).toMatch(/OMNIKV_PARTLY_DONE/);
     expect(unreadable.stderr).toContain('it is not known whether');
     await cluster.ok('backup', '--no-archive');
   });
@@ -343,6 +343,22 @@ describe('with --yes', () => {
       await (await holdAt(cluster, line, words)).kill();
       await cluster.ok(...words);
       expect(await waiting()).toEqual([jobOf('new'), jobOf('old')]);
+    },
+  );
+
+  it.each([true, false])(
+    'fails when it is repeated without its past, if it has removed a job: %s',
+    async (hasJob) => {
+      const words = await flushBefore(jobOf('new'));
+      if (!hasJob) await redis.pipeline().del('queue:mail').set('session', '1').exec();
+      await (await holdAt(cluster, 'replaced all keys', words)).kill();
+      await cluster.ok('undo', '--forget', '--yes');
+      const { status, stderr } = await cluster.run(words);
+      expect([status, await waiting()], stderr).toEqual([hasJob ? 75 : 0, [jobOf('old')]]);
+      if (!hasJob) return;
+      expect(stderr).toContain('1 newer job could not be carried');
+      const [, file] = /import (\S+) into a second cluster/.exec(stderr)!;
+      expect(await cluster.ok('export', file!)).toContain('queue:mail');
     },
   );
 

@@ -10,6 +10,7 @@ import { checkNewFile, isBucketUrl } from '../../core/tools/object-store/index.j
 import {
   cannotCarry,
   carryJobs,
+  countSavedJobs,
   jobsToCarry,
   prepareCarrying,
   readProgress,
@@ -60,24 +61,49 @@ export async function carryAfterExchange(
 
 /**
  * Finds the jobs that an earlier run may not have carried, for a command without --keep-jobs. Resolves to
- * undefined if the store has no queues.
+ * undefined if the store has no queues or the moment was no flush, and to the obstacle if there is one.
  */
 export async function findUnaskedCarrying(
   undo: Carrying['undo'],
   past: Past | undefined,
   context: UndoContext,
-): Promise<Carrying | 'impossible' | undefined> {
+): Promise<Carrying | OmnikvError | undefined> {
   try {
-    const work = await findNewerJobs(
-      past ?? (await openPastAfter(undo.before, context)),
-      undo,
-      context,
-    );
+    const opened = past ?? (await openPastAfter(undo.before, context));
+    if ((await opened.flushAt(undo.before.index, undo.before.history)) === undefined)
+      return undefined;
+    const work = await findNewerJobs(opened, undo, context);
     return work.hasQueues ? work : undefined;
   } catch (error) {
     if (!(error instanceof OmnikvError) || context.interruption.isInterrupted) throw error;
-    return 'impossible';
+    return error;
   }
+}
+
+/** Without a readable past, only the replaced keys show whether the undo has taken jobs out of their queues. */
+export async function requireNoSavedJobs(
+  { id, before }: Carrying['undo'],
+  obstacle: OmnikvError,
+  { flags, key, output }: UndoContext,
+): Promise<void> {
+  const file = fileFor(id, flags.save);
+  const count = await runStep(output, 'counting the jobs', () => countSavedJobs(file, key)).catch(
+    (error: unknown) => {
+      // The credentials for a bucket may allow only writing.
+      if (!(error instanceof OmnikvError)) throw error;
+      return undefined;
+    },
+  );
+  if (count === 0) return;
+  const jobs = count === undefined ? 'any newer jobs' : counted(count, 'newer job');
+  const message = `the flush is undone, but ${jobs} could not be carried: ${obstacle.message}`;
+  throw new OmnikvError('OMNIKV_PARTLY_DONE', message, {
+    cause: obstacle,
+    suggestions: [
+      advice`If the nodes or the archive can be read again: ${keepJobsCommand(before)}`,
+      `Otherwise import ${printable(file)} into a second cluster, and point a worker at that.`,
+    ],
+  });
 }
 
 /** For a flush that an earlier command has undone. Returns fields of the JSON result. */

@@ -87,7 +87,8 @@ export async function reviewJobs(
   const keepsJobs = isKept || (isOffered && (await offer(target, context)));
   const answer = forecastToJson(preview);
   // The first job of a store can arrive while the question is open.
-  const isUndecided = hasPerson && preview.canCarry && !preview.hasQueues;
+  // A script has not agreed to a loss, so after a late obstacle the undo checks again.
+  const isUndecided = hasPerson ? preview.canCarry && !preview.hasQueues : isOpen && !isKept;
   return { mayKeepJobs: isUndecided ? undefined : mayKeepJobs, keepsJobs, answer };
 }
 
@@ -125,7 +126,9 @@ async function canStillCarry(target: UndoTarget, context: UndoContext): Promise<
     return true;
   } catch (error) {
     if (!(error instanceof OmnikvError) || context.interruption.isInterrupted) throw error;
-    context.output.warn(`jobs that arrive before the undo leave without running: ${error.message}`);
+    context.output.warn(
+      `jobs that arrive before the undo may leave without running: ${error.message}`,
+    );
     return false;
   }
 }

@@ -26,6 +26,7 @@ import {
   findUnaskedCarrying,
   finishCarrying,
   keepJobsCommand,
+  requireNoSavedJobs,
 } from './carry-command.js';
 import { rehearseReplacement, runReplacement } from '../operations/replace-command.js';
 import { checkCarrying, reviewJobs, type JobReview } from './review-jobs.js';
@@ -113,7 +114,7 @@ async function findEarlierCarrying(
   const earlier = standingUndoOf(target);
   if (earlier === undefined) return undefined;
   const work = await findUnaskedCarrying(earlier, target.past, context);
-  if (typeof work !== 'object') return undefined;
+  if (work === undefined || work instanceof OmnikvError) return undefined;
   onReplaced();
   return work;
 }
@@ -151,8 +152,9 @@ async function settleJobs(
     jobs?.mayKeepJobs === undefined && mayCarry(context)
       ? await findUnaskedCarrying({ id, before }, undefined, context)
       : undefined;
-  if (typeof work === 'object') return await finishCarrying(work, context);
-  if (jobs?.mayKeepJobs ?? work === 'impossible')
+  if (work instanceof OmnikvError) await requireNoSavedJobs({ id, before }, work, context);
+  else if (work !== undefined) return await finishCarrying(work, context);
+  if (jobs?.mayKeepJobs ?? work !== undefined)
     context.output.note(
       advice`to bring the newer jobs back into their queues: ${keepJobsCommand(before)}`,
       { isCommand: true },
@@ -177,10 +179,7 @@ async function reportLaterFlush(
     ? `${describeFlush(later.flush)} came after it, and is not undone`
     : `it is not known whether another flush came after it: ${later.reason}`;
   const message = `the earlier undo is finished, but ${problem}`;
-  // Since 0.7.0, a script can finish an undo whose archive has become unreadable.
-  const isUnreadable =
-    !isFound && later.isArchiveIncomplete !== true && (await archiveLocations(context)).length > 0;
-  if (moment.kind !== 'latest' || isUnreadable) {
+  if (moment.kind !== 'latest') {
     output.warn(message);
     return;
   }

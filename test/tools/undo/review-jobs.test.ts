@@ -36,12 +36,13 @@ async function review(latest: Partial<Past>, flags = {}) {
   const warn = vi.spyOn(output, 'warn').mockReturnValue();
   const scope = { databases: [0], prefix: '' };
   const client = clientOf(new LocalRedis());
-  const { keepsJobs } = await reviewJobs(
+  const { keepsJobs, mayKeepJobs } = await reviewJobs(
     { past, flush: FLUSH, databases: [0], changes: [] },
     { data: { scope }, state: stateOf(addBullMq('1', 'old')) } as never,
     { client, flags, output, interruption: new Interruption() } as never,
   );
-  return { keepsJobs, warnings: warn.mock.calls.flat() };
+  const decided = mayKeepJobs === undefined && { isCheckedLater: true };
+  return { keepsJobs, warnings: warn.mock.calls.flat(), ...decided };
 }
 
 it('keeps the jobs that may still arrive, without a question', async () => {
@@ -63,6 +64,7 @@ it.for<[string, Partial<Past>]>([
       keepsJobs: false,
       warnings: [expect.stringMatching(`leave without running: .*${word}`)],
     });
+    expect(await review(past, { yes: true })).toMatchObject({ isCheckedLater: true });
     await expect(review(past, { 'keep-jobs': true })).rejects.toThrow(word);
   },
 );

@@ -10,12 +10,7 @@ import { isBefore } from './undone-flushes.js';
 export type LaterFlush =
   | { readonly kind: 'none' }
   | { readonly kind: 'found'; readonly flush: Flush }
-  | {
-      readonly kind: 'unknown';
-      readonly reason: string;
-      /** Set if an archive was readable, but has a gap or ends too early. */
-      readonly isArchiveIncomplete?: boolean;
-    };
+  | { readonly kind: 'unknown'; readonly reason: string };
 
 /** Decides whether the last flush follows the exchange of the replacement with this id. */
 export async function flushAfterExchange(
@@ -61,11 +56,9 @@ export async function findLaterFlush(
       true,
     );
     if (found.past.histories.length === 0) return later;
-    const result: LaterFlush =
-      archive === undefined
-        ? { kind: 'unknown', reason: `${later.reason}, and the archive is behind` }
-        : await step('searching for flushes', () => flushAfterExchange(archive, id, need.db));
-    return result.kind === 'unknown' ? { ...result, isArchiveIncomplete: true } : result;
+    return archive === undefined
+      ? { kind: 'unknown', reason: `${later.reason}, and the archive is behind` }
+      : await step('searching for flushes', () => flushAfterExchange(archive, id, need.db));
   } catch (error) {
     return asUnknown(error);
   }
