@@ -95,15 +95,24 @@ export function renderJoin(output: Output, report: JoinReport): JsonObject {
   };
 }
 
-/** `password` is undefined if the user chose it, and is then not repeated. */
+/**
+ * `password` is undefined if the user chose it, and is then not repeated. `gatewayUrl` is the address of
+ * the directory's own gateway, if that has a port.
+ */
 export function renderPassword(
   output: Output,
   user: UserOffer,
   password: string | undefined,
+  gatewayUrl: string | undefined,
 ): void {
   output.line(password ?? `${user.name} has the chosen password`);
   if (!output.isJson) {
-    const url = `rediss://${user.name}:PASSWORD@HOST:PORT/${user.db ?? 0}`;
+    const withLogin = (address: string) =>
+      `${address.replace('://', `://${user.name}:PASSWORD@`)}/${user.db ?? 0}`;
+    const url =
+      gatewayUrl === undefined
+        ? `${withLogin('rediss://HOST:PORT')}, or ${withLogin('redis://127.0.0.1:PORT')} at a gateway without TLS`
+        : withLogin(gatewayUrl);
     output.note(
       password === undefined
         ? `Redis clients use it as in ${url}, with special characters percent-encoded`

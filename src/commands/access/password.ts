@@ -4,7 +4,7 @@ import { advice, omnikv } from '../../core/base/advice/index.js';
 import { indexFlag, timeoutFlag } from '../../cli/base/flags.js';
 import { prefixFlag, prefixLimitOf } from '../../cli/base/prefix-flag.js';
 import { usageError } from '../../cli/base/to-omnikv-error.js';
-import { requirePasswords } from '../../cli/gateway-port.js';
+import { gatewayUrlOf, requirePasswords } from '../../cli/gateway-port.js';
 import { readFlagText } from '../../cli/operations/read-input.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { renderPassword } from '../../cli/views/render-access.js';
@@ -56,6 +56,7 @@ export default class AccessPassword extends StoreCommand {
     }
     const file = flags['password-file'];
     const chosen = file === undefined ? undefined : await readPassword(file);
+    const gatewayUrl = await gatewayUrlOf(this.reachCluster(flags));
     if (role === undefined) {
       const added = await this.withClient(flags, (client) =>
         addSecondPassword(client, args.name, { chosen, timeoutMs: flags.timeout }),
@@ -63,14 +64,14 @@ export default class AccessPassword extends StoreCommand {
       this.output.note(
         advice`once all clients have the new password: ${omnikv`access revoke ${args.name} --password old`}`,
       );
-      renderPassword(this.output, added.user, added.password);
+      renderPassword(this.output, added.user, added.password, gatewayUrl);
       return;
     }
     await requirePasswords(this.reachCluster(flags));
     const isFlushDenied = role === 'writer' && flags['no-flush'];
     const user = { role, name: args.name, ...limit, db, isFlushDenied };
     const password = await this.withClient(flags, (client) => createUser(client, user, chosen));
-    renderPassword(this.output, user, password);
+    renderPassword(this.output, user, password, gatewayUrl);
   }
 }
 
