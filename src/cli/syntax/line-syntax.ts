@@ -3,8 +3,8 @@
  *
  * Words are separated by spaces or tabs, and statements by `;`. A `#` at the start of a word begins
  * a comment. Text in single quotes is literal, double quotes support JSON's escapes, and a
- * backslash outside quotes makes the next character literal. Nothing is ever expanded. The output
- * of `quoteWord` parses back to the same word.
+ * backslash outside quotes makes the next character literal, unless that is a letter or a digit.
+ * Nothing is ever expanded. The output of `quoteWord` parses back to the same word.
  */
 
 import { LineError } from './line-error.js';
@@ -82,7 +82,7 @@ function readWord(line: string, start: number): { readonly word: Word; readonly 
   }
 }
 
-/** Finds a backslash that escapes an ordinary character, or that follows a drive as in "C:\new". */
+/** Finds a backslash that escapes ordinary punctuation, or that follows a drive as in "C:\new". */
 function lostBackslash(line: string, at: number, isWordStart: boolean): number | undefined {
   if (/^"[A-Za-z]:\\[^\\]/.test(line.slice(at, at + 5))) return at + 3;
   const special = ` \t;'"\\${isWordStart ? '#{-' : ''}`;
@@ -116,6 +116,11 @@ function readSingleQuoted(line: string, at: number): Piece {
 }
 
 function readEscaped(line: string, at: number): Piece {
+  // No program escapes these characters, so the backslash belongs to a path or a pattern.
+  if (/[\p{L}\p{N}]/u.test(line[at + 1] ?? ''))
+    throw new LineError(at, `a backslash before ${line[at + 1]} escapes nothing`, [
+      'to keep the backslash, put the word in single quotes or write \\\\',
+    ]);
   if (at + 1 < line.length) return { text: line[at + 1] ?? '', end: at + 2 };
   throw new LineError(at, 'the line ends with a backslash', [
     'an operation must fit on one line; write \\\\ for a backslash',

@@ -168,8 +168,13 @@ describe('a transaction', () => {
     expect(state.store.get('b')).toBeUndefined();
   });
 
+  it('stores no path without its backslashes', async () => {
+    expect((await type(`txn 'put path C:\\dir'`)).exit).toBe(64);
+    expect(state.store.get('path')).toBeUndefined();
+  });
+
   it('warns about a dropped backslash', async () => {
-    expect((await type(`txn 'put b C:\\dir'`)).stderr).toContain(
+    expect((await type(`txn 'put b C:\\*'`)).stderr).toContain(
       'statement 1, column 9: a backslash',
     );
   });

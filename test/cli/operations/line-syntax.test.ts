@@ -42,6 +42,7 @@ describe('a line', () => {
   it.each([
     [`put 'a`, 4, "the quote ' is never closed"],
     [`put x "a\\"`, 6, 'the quote " is never closed'],
+    ['put a D:\\data', 8, 'a backslash before d escapes nothing'],
     ['put a\\', 5, 'the line ends with a backslash'],
     [`put "a\\q"`, 6, '\\q is not an escape between double quotes'],
     [`put "\\u12x4"`, 5, '\\u is not an escape between double quotes'],

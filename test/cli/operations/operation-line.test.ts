@@ -68,7 +68,7 @@ describe('a line of words', () => {
   });
 
   it.each([
-    ['put a D:\\data\\old', 9, 'D:dataold'],
+    ['put a x\\,y', 8, 'x,y'],
     ['put a x\\-y', 8, 'x-y'],
     ['put a "D:\\temp"', 10, 'D:\temp'],
   ])('warns that %s loses a backslash, and keeps its result', (line, column, value) => {
