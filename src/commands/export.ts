@@ -107,6 +107,7 @@ export default class Export extends ClusterCommand {
     }),
     ...momentFlags(),
     ...keyFileFlag(),
+    'no-encrypt': boolean({ description: 'with --key-file: write plain data to a bucket' }),
     ...bucketFlags(),
     timeout: snapshotTimeoutFlag(),
   };
@@ -141,7 +142,7 @@ export default class Export extends ClusterCommand {
     } else if (given !== undefined) {
       const rule = 'an export is encrypted only if --output ends in .age';
       if (args.file === undefined) throw usageError('export', `--key-file has no effect: ${rule}`);
-      if (isBucketUrl(path ?? '')) this.output.warn(`the bucket gets plain data: ${rule}`);
+      if (isBucketUrl(path ?? '') && !flags['no-encrypt']) throw plainUpload(path!, rule);
     }
     const chunks = this.#chunks(args.file, flags, format);
     if (path === undefined) {
@@ -313,6 +314,16 @@ function rejectUnknownForm(key: Pick<KeyPiece, 'db' | 'key'>): never {
     suggestions: [
       advice`For Redis 7.0 or 7.2: ${again({ listpacks: 'old' })}`,
       advice`For Redis 8.8 or Valkey 9.1: ${again({ listpacks: 'new' })}`,
+    ],
+  });
+}
+
+/** The user may expect `--key-file` to encrypt the upload too, as it does for a backup. */
+function plainUpload(url: string, rule: string): OmnikvError {
+  return new OmnikvError('OMNIKV_USAGE', `the bucket would get plain data: ${rule}`, {
+    suggestions: [
+      advice`To encrypt the export: ${again({ output: `${url}.age` })}`,
+      advice`To upload plain data: ${again({ 'no-encrypt': true })}`,
     ],
   });
 }

@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
+import { readSavedAuthority } from '../../src/core/tools/backup/index.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { envelopeOf } from '../support/cli.js';
 import { advised, clusterIdOf, paste, rescueQuickly } from '../support/rescue-hosts.js';
@@ -19,8 +20,9 @@ const [archive, keyFile, temporary] = [safe.path('archive'), safe.path('key'), s
 const KEY_COUNT = 4;
 let archiver: ArchiverProcess;
 
-async function rehearse(tls: string, { source = archive, place = laptop } = {}) {
-  const words = [source, '--keep-authority', safe.path(tls), '--key-file', keyFile];
+async function rehearse(tls: string, { source = archive, place = laptop, maxLag = '1h' } = {}) {
+  const saved = ['--keep-authority', safe.path(tls), '--key-file', keyFile];
+  const words = [source, ...saved, '--max-lag', maxLag];
   const options = { process: 'own', environment: { TMPDIR: temporary } } as const;
   const result = await place.run(['rescue', ...words, '--dry-run', '--json'], options);
   expect(readdirSync(temporary)).toEqual([]);
@@ -83,6 +85,14 @@ it('counts the same keys in a backup file', async () => {
   expect(report).toMatchObject({ status: 0, keyCount: KEY_COUNT });
 });
 
+it('fails for an archive that is too far behind, and still reports its keys', async () => {
+  expect(await rehearse('old', { maxLag: '1ms' })).toMatchObject({
+    status: 4,
+    error: { code: 'OMNIKV_NOT_ARCHIVED' },
+    keyCount: KEY_COUNT,
+  });
+});
+
 it('borrows nothing from a node, whose files would be lost with the cluster', async () => {
   const { stderr, status } = await db1.run(['rescue', archive, '--key-file', keyFile, '--dry-run']);
   expect([status, stderr]).toEqual([64, expect.stringContaining('the saved tls/')]);
@@ -130,6 +140,9 @@ it('leads from a stale tls/ to a new authority, and invites each client with its
     .map((path) => readFileSync(path, 'utf8'))
     .join('');
   const line = `omnikv rescue ${archive} --advertise ${drill.addressOf(db1)} --stdin --yes`;
+  const foreign = await paste(next, `${line} --keep-authority ${safe.path('other')}`, 78, input);
+  expect(foreign.stderr).toContain("not known to be this cluster's");
+  expect(readdirSync(next.directory)).toEqual([]);
   const refused = await paste(next, line, 78, input);
   const { stdout, stderr } = await paste(next, advised(refused, '--new-authority'), 0, input);
   expect(stdout).toContain('These clients must join again: ada, shop.');
@@ -149,6 +162,8 @@ it('leads from a stale tls/ to a new authority, and invites each client with its
   await next.ok('stop');
   rmSync(next.path('data', 'node1'), { recursive: true });
   const options = { archive: safe.path('next.omnikv'), skipsUnreadable: true };
+  const other = readSavedAuthority(safe.path('other'));
+  expect(await rescueQuickly(next, { ...options, authority: other })).toContain('not known to be');
   expect(await rescueQuickly(next, { ...options, isAuthorityNew: true })).toMatch(/^restored/);
   await next.ok('start');
   expect(readFileSync(next.path('tls', 'ca.pem'), 'utf8')).not.toBe(authority);

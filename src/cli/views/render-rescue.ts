@@ -1,7 +1,6 @@
 /** What `rescue` says before and after the change. */
 
 import { advice, omnikv, START_NEW_NODE, startNodes } from '../../core/base/advice/index.js';
-import { ARCHIVE_WARNING_MS } from '../../core/base/limits.js';
 import { formatDuration } from '../../core/base/text.js';
 import { nodesWithHosts } from '../../core/management/admin/index.js';
 import { formatTime } from '../../core/tools/archive/index.js';
@@ -122,9 +121,8 @@ function noteChanges(output: Output, report: RestoreReport): void {
   // A cluster without an authority has no other host.
   if (authorityMatch !== undefined) notePredecessors(output, report);
   if (authorityMatch === 'other' || authorityMatch === 'unknown') {
-    const doubt = authorityMatch === 'other' ? 'is not' : 'may not be';
     output.warn(
-      advice`the kept authority ${doubt} the one that the old cluster used last; invite each client again that cannot follow, after ${omnikv`access revoke NAME`}`,
+      advice`the restored data does not know the kept authority, which may be from a later rotation; invite each client again that cannot follow, after ${omnikv`access revoke NAME`}`,
     );
   } else if (authorityMatch === 'same' && state.oldAccess.grants.length > 0) {
     output.note(
@@ -193,9 +191,6 @@ export function renderRehearsal(
   output.line(AUTHORITIES[authority]);
   for (const warning of rehearsal.warnings) output.warn(warning);
   for (const { name, problem } of sources.skipped) output.warn(`${name} is left out: ${problem}`);
-  // The archive of an idle cluster advances only once in that time.
-  if (sources.hasArchive && (lagMs ?? 0) > 2 * ARCHIVE_WARNING_MS)
-    output.warn('a rescue would lose all later writes; if the cluster runs, check its archiver');
   if (advertised !== undefined && addresses.length > 0 && !addresses.includes(advertised))
     output.warn(`clients would not look for ${advertised}, but only for ${addresses.join(', ')}`);
   return {

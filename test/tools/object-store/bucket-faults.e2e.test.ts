@@ -159,3 +159,16 @@ it('the built command uses the role of a service account, and that of a containe
     expect(requests.at(-1)!.headers.authorization).toContain('Credential=of-role/');
   }
 });
+
+it('an export with --key-file uploads plain data only on request', async () => {
+  const host = new TempCluster();
+  onTestFinished(() => host.dispose());
+  answers = [];
+  await host.ok('keygen', 'key');
+  const words = ['export', 'absent', '--key-file', 'key', '--output', 's3://acme/all.jsonl'];
+  const { error } = await host.json(...words);
+  expect([error?.message, requests]).toEqual([expect.stringContaining('plain data'), []]);
+  expect(error?.suggestions.join()).toMatch(/all\.jsonl\.age.*--no-encrypt/);
+  await host.run([...words, '--no-encrypt']);
+  expect(requests).not.toEqual([]);
+});

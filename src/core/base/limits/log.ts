@@ -65,3 +65,5 @@ export const MAX_REPORTED_HISTORIES = 8;
 export const MAX_ARCHIVE_ID_BYTES = 64;
 /** `status` warns of an archive that is this far behind. */
 export const ARCHIVE_WARNING_MS = 60_000;
+/** A rehearsal fails for an archive that ends earlier. The archive of an idle cluster advances once a minute. */
+export const DEFAULT_MAX_LAG_MS = 300_000;

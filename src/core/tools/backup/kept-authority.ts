@@ -67,6 +67,18 @@ export function checkKeptAuthority(options: KeptAuthorityOptions): KeptAuthority
 }
 
 /**
+ * Whether nothing connects the authority with the source's cluster. A backup from before a rotation
+ * does not know the later authority, whose name still begins with the cluster's.
+ */
+export function isForeignAuthority(options: KeptAuthorityOptions): boolean {
+  const { match } = checkKeptAuthority(options);
+  if (options.authority === undefined || match === 'same') return false;
+  const [head] = options.source.parts();
+  const { name } = describeAuthority(options.authority.certificate);
+  return head?.kind !== 'head' || !name.startsWith(`${firstNameOf(head.clusterId)} `);
+}
+
+/**
  * The other authority from which clients may have certificates. If the next authority is kept, the
  * previous one does not count: the switch has already rejected its clients, and the rotation may
  * have finished after the source (N50).

@@ -10,7 +10,7 @@ export type {
   Sources,
 } from './options.js';
 export { readRecord, removeRecord, type RescueRecord } from './record.js';
-export { rehearseRescue, unfitAuthority, type Rehearsal } from './rehearsal.js';
+export { failureOf, rehearseRescue, type Rehearsal } from './rehearsal.js';
 export { rescueEmpty } from './rescue-empty.js';
 export { SurvivorRescue } from './rescue-survivor.js';
 export { parseSecrets, type Secrets } from './secrets.js';

@@ -14,9 +14,12 @@ import {
 } from '../../base/advice/index.js';
 import { formatEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
+import type { Authority } from '../../io/certificates/index.js';
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
 import type { NetworkConfig } from '../../io/config/network-config.js';
 import { nodesWithHosts } from '../../management/admin/index.js';
+import { isForeignAuthority } from '../backup/kept-authority.js';
+import type { StateSource } from '../backup/state-source.js';
 import { isBucketUrl } from '../object-store/index.js';
 import type { UnreadableSource } from './archive-watch.js';
 import type { RescueOptions } from './options.js';
@@ -41,6 +44,20 @@ export function withNewAuthority(command: Advice): Advice {
 export const WITH_NEW_AUTHORITY = withNewAuthority(
   again({ 'keep-authority': false, 'new-authority': true }),
 );
+
+/** With another cluster's authority, no client could follow, and that cluster's hosts could act as nodes of this one. */
+export function requireOwnAuthority(source: StateSource, authority: Authority | undefined): void {
+  if (!isForeignAuthority({ source, authority, withoutAuthority: WITH_NEW_AUTHORITY })) return;
+  const message =
+    "nothing was changed: the saved tls/ is not known to be this cluster's, so it would lock out the clients";
+  throw new OmnikvError('OMNIKV_NO_CREDENTIALS', message, {
+    suggestions: [
+      "Use this cluster's latest copy of tls/, with which the clients keep working.",
+      WITH_NEW_AUTHORITY,
+      advice`If you are sure that the cluster has used this authority: ${omnikv`restore SOURCE --nodes 1 --listen HOST:PORT --keep-users --keep-authority DIR --keep-clients --replace-cluster`}`,
+    ],
+  });
+}
 
 export function notRescued(reason: string, ...suggestions: readonly Advice[]): OmnikvError {
   return new OmnikvError('OMNIKV_NOT_RESCUED', `nothing was changed: ${reason}`, { suggestions });

@@ -11,9 +11,11 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { advice, again } from '../../base/advice/index.js';
+import { advice, again, elsewhere, omnikv } from '../../base/advice/index.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import { DEFAULT_MAX_LAG_MS } from '../../base/limits.js';
 import { systemError } from '../../base/system-error.js';
+import { formatDuration } from '../../base/text.js';
 import { keyIdOf } from '../../io/certificates/index.js';
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { epochMs, nowMs } from '../../io/platform/node/real-time.js';
@@ -51,7 +53,7 @@ export interface Rehearsal {
   readonly authority: SavedAuthority;
 }
 
-/** `layout` is used only in advice. The result tells of an unfit authority; any other obstacle throws. */
+/** `layout` is used only in advice. `failureOf` checks the result; any other obstacle throws. */
 export async function rehearseRescue(
   layout: ClusterLayout,
   options: EmptyRescueOptions,
@@ -75,8 +77,31 @@ export async function rehearseRescue(
   }
 }
 
+/** Returns an error if the data could be restored, but the rescue would still fail or lose writes. */
+export function failureOf(
+  rehearsal: Rehearsal,
+  maxLagMs = DEFAULT_MAX_LAG_MS,
+): OmnikvError | undefined {
+  return unfitAuthority(rehearsal) ?? staleArchive(rehearsal, maxLagMs);
+}
+
+function staleArchive(
+  { sources, lagMs = 0 }: Rehearsal,
+  maxLagMs: number,
+): OmnikvError | undefined {
+  if (!sources.hasArchive || lagMs <= maxLagMs) return undefined;
+  const message = `by this machine's clock, the archive ends ${formatDuration(lagMs)} ago, and a rescue would lose all later writes`;
+  const hours = Math.ceil(lagMs / 3_600_000) + 1;
+  return new OmnikvError('OMNIKV_NOT_ARCHIVED', message, {
+    suggestions: [
+      advice`If the cluster runs, check its archiver on a node's host: ${elsewhere(omnikv`status`)}`,
+      advice`If the cluster has stopped, or the archive is a copy or has a long interval: ${again({ 'max-lag': `${hours}h` })}`,
+    ],
+  });
+}
+
 /** The error for a saved authority with which the rescue would fail, or would lock out the clients. */
-export function unfitAuthority({ authority }: Rehearsal): OmnikvError | undefined {
+function unfitAuthority({ authority }: Rehearsal): OmnikvError | undefined {
   if (authority !== 'retired' && authority !== 'other') return undefined;
   const message =
     authority === 'retired'
@@ -85,6 +110,9 @@ export function unfitAuthority({ authority }: Rehearsal): OmnikvError | undefine
   return new OmnikvError('OMNIKV_NO_CREDENTIALS', message, {
     suggestions: [
       advice`Save a running node's tls/ again, and rehearse with that copy: ${again()}`,
+      ...(authority === 'other'
+        ? ['If the source is older than the last rotation, rehearse with a newer one.']
+        : []),
       WITH_NEW_AUTHORITY,
     ],
   });

@@ -8,7 +8,6 @@ import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js
 import { probeAddress } from '../../io/transport/port/probe.js';
 import { requireSwappable, RescueHold } from '../../management/cluster/index.js';
 import { stopIfAborted } from '../backup/ended.js';
-import { checkKeptAuthority } from '../backup/kept-authority.js';
 import type { StateSource } from '../backup/state-source.js';
 import { ArchiverReports } from './archiver-reports.js';
 import { restartOfEmpty } from './local-node.js';
@@ -19,8 +18,8 @@ import {
   nothingReadable,
   notRescued,
   refusalOf,
+  requireOwnAuthority,
   rescueOn,
-  WITH_NEW_AUTHORITY,
   withNewAuthority,
   type Situation,
 } from './refusals.js';
@@ -55,8 +54,8 @@ export async function rescueEmpty(
   });
   const { found, source, sources, warnings } = await loadNewest(layout, options, awaitQuiet);
   try {
-    // The operator learns of a retired authority before the question.
-    checkKeptAuthority({ ...options, source, withoutAuthority: WITH_NEW_AUTHORITY });
+    // The operator learns of a retired or foreign authority before the question.
+    requireOwnAuthority(source, options.authority);
     const addresses = addressesIn(source);
     const check = () => requireSilence(found, addresses, situationOf(found, layout, options));
     await check();
