@@ -5,13 +5,14 @@ import { adviceOf, OmnikvError, reasonOf } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import { persistentClient, type Client } from '../../core/runtime/client/index.js';
 import { backupSource, saveBackup } from '../../core/tools/backup/index.js';
-import { selectedKeysIn } from '../../core/tools/import/index.js';
+import { loadSavedKeys, selectedKeysIn } from '../../core/tools/import/index.js';
 import { checkNewFile, isBucketUrl } from '../../core/tools/object-store/index.js';
+import { ALL_DATABASES } from '../../core/tools/redis-transfer/index.js';
 import {
   cannotCarry,
   carryJobs,
-  countSavedJobs,
   jobsToCarry,
+  listState,
   prepareCarrying,
   readProgress,
   restsOf,
@@ -87,13 +88,15 @@ export async function requireNoSavedJobs(
   { flags, key, output }: UndoContext,
 ): Promise<void> {
   const file = fileFor(id, flags.save);
-  const count = await runStep(output, 'counting the jobs', () => countSavedJobs(file, key)).catch(
-    (error: unknown) => {
-      // The credentials for a bucket may allow only writing.
-      if (!(error instanceof OmnikvError)) throw error;
-      return undefined;
-    },
-  );
+  const countWaiting = async (): Promise<number> => {
+    const saved = await listState(await loadSavedKeys(file, key), ALL_DATABASES);
+    return saved.jobs.filter(({ store }) => store.state !== 'running').length;
+  };
+  const count = await runStep(output, 'counting the jobs', countWaiting).catch((error: unknown) => {
+    // The credentials for a bucket may allow only writing.
+    if (!(error instanceof OmnikvError)) throw error;
+    return undefined;
+  });
   if (count === 0) return;
   const jobs = count === undefined ? 'any newer jobs' : counted(count, 'newer job');
   const message = `the flush is undone, but ${jobs} could not be carried: ${obstacle.message}`;

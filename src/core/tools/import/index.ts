@@ -24,6 +24,7 @@ export {
 } from './replace-keys.js';
 export {
   countSavedKeys,
+  loadSavedKeys,
   replacedKeysIn,
   selectedKeysIn,
   withSavedSelection,

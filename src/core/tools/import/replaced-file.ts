@@ -137,6 +137,25 @@ export async function countSavedKeys(
   }
 }
 
+/** Loads a file of replaced keys into memory. */
+export async function loadSavedKeys(
+  location: string,
+  key: EncryptionKey | undefined,
+): Promise<KvStateMachine> {
+  const machine = new KvStateMachine();
+  const { file, name } = await openBackup(location, key);
+  try {
+    for (const { part, snapshotIdx } of readOpenSnapshot(file, name)) {
+      if (part.kind === 'end') machine.endLoading(snapshotIdx);
+      else machine.load(part);
+      await setImmediate();
+    }
+  } finally {
+    file.close();
+  }
+  return machine;
+}
+
 /** Narrows the keys of a backup to the selection in its notes, if it is a file of replaced keys. */
 export function withSavedSelection(data: ImportData, notes: RedisData): ImportData {
   const record = recordOf(notes);

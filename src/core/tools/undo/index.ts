@@ -8,7 +8,7 @@ export type { State } from './job-keys.js';
 export type { QueuePlace } from './list-jobs.js';
 export { prepareCarrying, restsOf, type Carrying, type Rest } from './prepare-carrying.js';
 export { previewJobs, type JobPreview } from './preview-jobs.js';
-export { countSavedJobs } from './saved-jobs.js';
+export { listState } from './plan-carrying.js';
 export type { Fate, NewerJob } from './sort-jobs.js';
 export { ArchivePast, type Need } from './past/archive-past.js';
 export { forgetFlushes, type NodeAccess } from './past/ask-nodes.js';
