@@ -100,6 +100,40 @@ describe('FrameReader', () => {
     expect(copiedBytes).toBeLessThan(3 * frame.length);
   });
 
+  it('copies large frames once if they come in large pieces that ignore their boundaries', () => {
+    const bodies = [900_000, 70_000, 5, 300_000].map((size, at) => new Uint8Array(size).fill(at));
+    const stream = join(bodies.map((body) => forge(body)));
+    const pieces = [...cut(stream, [65_536])];
+    const copies = vi.spyOn(Uint8Array.prototype, 'set');
+    const results = readAll(new FrameReader(LIMIT), pieces);
+    const copiedBytes = copies.mock.calls.reduce((sum, [source]) => sum + source.length, 0);
+    copies.mockRestore();
+    expect(copiedBytes).toBeLessThanOrEqual(stream.length);
+    const isWhole = results.map(
+      (result, at) => result.kind === 'frame' && Buffer.compare(result.body, bodies[at]!) === 0,
+    );
+    expect(isWhole).toEqual([true, true, true, true]);
+  });
+
+  it('returns the same frames if many pieces arrive between two reads', () => {
+    const sizes = (max: number) => fc.array(fc.integer({ min: 1, max }), { minLength: 1 });
+    fc.assert(
+      fc.property(sizes(30_000), sizes(12_000), fc.integer({ min: 1, max: 9 }), (all, cuts, n) => {
+        const frames = all.map((size) => forge(Uint8Array.from({ length: size }, (_, at) => at)));
+        const reader = new FrameReader(LIMIT);
+        const pieces = [...cut(join(frames), cuts)];
+        const lengths = pieces.flatMap((piece, at) => {
+          if (at % n === 0 || at === pieces.length - 1) return readAll(reader, [piece]);
+          reader.push(piece);
+          return [];
+        });
+        expect(lengths.map((each) => each.kind === 'frame' && each.body.length)).toEqual(all);
+        expect(reader.bufferedBytes).toBe(0);
+      }),
+      { numRuns: 30 },
+    );
+  });
+
   it('N6: a limit set after the handshake holds from the next frame on', () => {
     const reader = new FrameReader(8);
     reader.push(join([forge(new Uint8Array(8)), forge(new Uint8Array(100))]));

@@ -88,3 +88,53 @@ it('G16: a subscriber gets large and small messages of one transaction whole and
   await cluster.pass(5_000);
   expect(subscriber.messages.map(([, , text]) => text)).toEqual([...messages, 'later']);
 });
+
+/** Valid UTF-8 that is not ASCII, which the native table stores as bytes. */
+function pageOf(sizeBytes: number): string {
+  return `\xc3\xa9${textOf(MiB)}`.slice(0, sizeBytes);
+}
+
+it('long strings arrive whole and in order, wherever a part ends', async () => {
+  const { gateway, connection } = start('parts');
+  const partBytes = 252 * 1_024;
+  const sizes = [20_000, partBytes, 262_145, 2 * partBytes - 13, 2 * partBytes - 11, 900_000];
+  for (const value of sizes.map(pageOf)) {
+    await connection.run(['SET', 'page', value], ['HSET', 'hash', 'f', value]);
+    const replies = await connection.run(
+      'GET page',
+      'PING',
+      'GETRANGE page 5 -6',
+      'MGET page none page',
+      'HGET hash f',
+      'APPEND page !',
+      'GET page',
+    );
+    const rest = [[value, null, value], value, value.length + 1, `${value}!`];
+    const expected = [value, '+PONG', value.slice(5, -5), ...rest];
+    expect(JSON.stringify(replies) === JSON.stringify(expected), `${value.length}`).toBe(true);
+  }
+  gateway.requests.length = 0;
+  await connection.run('GET page');
+  expect(gateway.requests.filter(({ kind }) => kind === 'redisMore')).toHaveLength(3);
+});
+
+it('a long reply shows one version, although the key changes between its parts', async () => {
+  const { gateway, connection } = start('versions');
+  const [value, writer] = [pageOf(MiB), gateway.connect()];
+  await connection.run(['SET', 'page', value]);
+  let writing: Promise<unknown> | undefined;
+  gateway.intercept = ({ kind }) => {
+    if (kind === 'redisMore') writing ??= writer.send(`SETRANGE page ${MiB - 9} x`);
+    return undefined;
+  };
+  expect((await connection.run('GET page'))[0] === value).toBe(true);
+  expect(await gateway.cluster.until(writing!)).toEqual([MiB]);
+});
+
+it('a long value can be patched and copied in the entry that sets it', async () => {
+  const { connection } = start('same entry');
+  const value = pageOf(300_000);
+  await connection.run(['SET', 'a', value], 'COPY a b', 'APPEND a !', 'EXPIRE b 100');
+  const [a, b] = await connection.run('GET a', 'GET b');
+  expect([a === `${value}!`, b === value]).toEqual([true, true]);
+});

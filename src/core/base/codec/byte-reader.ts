@@ -64,6 +64,14 @@ export class ByteReader {
     throw new DecodeFailure('a number above 2^53 - 1');
   }
 
+  /** Like `uint`, but the next read begins at the same position. */
+  peekUint(): number {
+    const from = this.#position;
+    const value = this.uint();
+    this.#position = from;
+    return value;
+  }
+
   /** Reads an integer of at most `max`. `what` names the field in the error message. */
   uintUpTo(max: number, what: string): number {
     const value = this.uint();

@@ -3,7 +3,7 @@
  * slices, compares and joins strings much faster than it creates buffers.
  */
 
-import { Buffer, isUtf8 } from 'node:buffer';
+import { Buffer, isAscii as isAsciiBuffer, isUtf8 } from 'node:buffer';
 
 import { MAX_SHORT_ASCII, shortAscii } from './short-ascii.js';
 
@@ -12,6 +12,8 @@ export type ByteString = string;
 
 /** Up to this length, a loop writes a string faster than a call into Node does. */
 const SHORT_LENGTH = 48;
+/** From this length on, Node counts the bytes of a string faster than a regular expression scans it. */
+const LONG_LENGTH = 1_024;
 const NON_ASCII = /[\u0080-\uffff]/;
 
 /** Returns the UTF-8 bytes of a string. */
@@ -29,6 +31,15 @@ export function textOfBytes(bytes: ByteString): string | undefined {
 /** Validates UTF-8 in native code, which is the fastest way for a long array. */
 export function isUtf8Array(bytes: Uint8Array): boolean {
   return isUtf8(bytes);
+}
+
+/** The UTF-8 size of a well-formed string, which native code counts fastest if the string is long. */
+export function nativeUtf8Size(text: string): number {
+  return Buffer.byteLength(text);
+}
+
+export function isAsciiArray(bytes: Uint8Array): boolean {
+  return isAsciiBuffer(bytes);
 }
 
 /** Returns `bytes[from, to)` as a flat string that shares no memory with anything else. */
@@ -72,6 +83,7 @@ function bufferOf(bytes: Uint8Array): Buffer {
 }
 
 function isAscii(text: string): boolean {
+  if (text.length >= LONG_LENGTH) return nativeUtf8Size(text) === text.length;
   // Starting a regular expression costs more than a loop over a few characters.
   if (text.length > MAX_SHORT_ASCII) return !NON_ASCII.test(text);
   let bits = 0;

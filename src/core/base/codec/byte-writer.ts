@@ -8,15 +8,16 @@
  */
 
 import { assert } from '../assert.js';
-import { utf8ByteLength } from '../text.js';
 import { writeByteString, type ByteString } from './byte-string.js';
 import { copyBytes } from './copy-bytes.js';
-import { writeUtf8 } from './utf8.js';
+import { utf8SizeBytes, writeUtf8 } from './utf8.js';
 import { writeU64 } from './fixed-width.js';
 
 const MAX_UINT_BYTES = 8;
 /** Up to this length a loop is faster than `TextEncoder`, and the length takes one byte. */
 const SHORT_TEXT = 64;
+/** A few short fields usually follow a long one, and must not double the buffer again. */
+const SPARE_SHARE = 1 / 256;
 
 export class ByteWriter {
   #buffer: Uint8Array;
@@ -34,6 +35,15 @@ export class ByteWriter {
   /** Returns a view of the written bytes. The writer must not be used afterwards. */
   finish(): Uint8Array {
     return this.#size === this.#buffer.length ? this.#buffer : this.#buffer.subarray(0, this.#size);
+  }
+
+  /**
+   * Like `finish`, for a writer that began with the shared buffer `scratch`. The result can be kept: it
+   * is a copy, unless the writer has replaced that buffer with one that is nearly full.
+   */
+  finishApartFrom(scratch: Uint8Array): Uint8Array {
+    const isNearlyFull = this.#buffer.length - this.#size <= this.#size * SPARE_SHARE;
+    return this.#buffer !== scratch && isNearlyFull ? this.finish() : this.copy();
   }
 
   /** Returns a copy of the bytes written since offset `from`. The writer remains usable. */
@@ -127,8 +137,8 @@ export class ByteWriter {
   /** Writes the byte length, followed by UTF-8. The caller must reject lone surrogates first. */
   text(text: string): void {
     if (text.length <= SHORT_TEXT && this.#tryAscii(text)) return;
-    const sizeBytes = utf8ByteLength(text);
-    assert(sizeBytes >= 0, 'ByteWriter: text with a lone surrogate');
+    const sizeBytes = utf8SizeBytes(text);
+    assert(sizeBytes !== undefined, 'ByteWriter: text with a lone surrogate');
     this.uint(sizeBytes);
     this.#reserve(sizeBytes);
     writeUtf8(text, sizeBytes, this.#buffer, this.#size);
@@ -164,7 +174,9 @@ export class ByteWriter {
   }
 
   #grow(needed: number): void {
-    const grown = new Uint8Array(Math.max(needed, 2 * this.#buffer.length));
+    const grown = new Uint8Array(
+      Math.max(needed + Math.floor(needed * SPARE_SHARE), 2 * this.#buffer.length),
+    );
     grown.set(this.#buffer.subarray(0, this.#size));
     this.#buffer = grown;
   }

@@ -50,6 +50,19 @@ export const SLAB_VIEWS: Pick<SlabCopies, 'copy'> = {
       : source.subarray(from, to),
 };
 
+/**
+ * Stands in for `copies` if the source is never overwritten. A range that takes nearly all of the
+ * source's memory is not copied, because a view of it keeps little else alive.
+ */
+export function withLargeViews(copies: SlabCopies): Pick<SlabCopies, 'copy'> {
+  return {
+    copy: (source, from, to) =>
+      to - from > MAX_SLAB_COPY_BYTES && 16 * (to - from) > 15 * source.buffer.byteLength
+        ? source.subarray(from, to)
+        : copies.copy(source, from, to),
+  };
+}
+
 export function isSlabSized({ buffer }: Uint8Array): boolean {
   return buffer.byteLength <= 2 * SLAB_BYTES;
 }

@@ -9,19 +9,21 @@
  */
 
 import { utf8ByteLength } from '../text.js';
+import { isUtf8Array, nativeUtf8Size, writeByteString } from './byte-string.js';
 import { MAX_SHORT_ASCII, shortAscii } from './short-ascii.js';
 
 const encoder = new TextEncoder();
 /** `ignoreBOM` keeps a leading U+FEFF, which is part of the key. */
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Up to this length, a loop writes ASCII faster than `TextEncoder` does. */
+/** Up to this length, a loop is faster than a call into Node. */
 const SHORT = 64;
 const FIRST_SURROGATE = 0xd800;
 const AFTER_SURROGATES = 0xe000;
 
 /** Returns the UTF-8 length in bytes, or undefined if `text` contains a lone surrogate. */
 export function utf8SizeBytes(text: string): number | undefined {
+  if (text.length > SHORT) return text.isWellFormed() ? nativeUtf8Size(text) : undefined;
   const sizeBytes = utf8ByteLength(text);
   return sizeBytes === -1 ? undefined : sizeBytes;
 }
@@ -51,11 +53,8 @@ export function writeUtf8(
   target: Uint8Array,
   offset: number,
 ): void {
-  if (sizeBytes === text.length && sizeBytes <= SHORT) {
-    for (let i = 0; i < sizeBytes; i++) target[offset + i] = text.charCodeAt(i);
-  } else {
-    encoder.encodeInto(text, target.subarray(offset, offset + sizeBytes));
-  }
+  if (sizeBytes === text.length) writeByteString(text, target, offset);
+  else encoder.encodeInto(text, target.subarray(offset, offset + sizeBytes));
 }
 
 /** Decodes `bytes[from, to)`. Returns undefined if the range is not valid UTF-8. */
@@ -71,9 +70,9 @@ export function readUtf8(bytes: Uint8Array, from: number, to: number): string | 
   }
 }
 
-/** Validates UTF-8. ASCII input is checked without allocating a string. */
+/** Validates UTF-8 without allocating a string. */
 export function isUtf8(bytes: Uint8Array): boolean {
-  return isAscii(bytes, 0, bytes.length) || readUtf8(bytes, 0, bytes.length) !== undefined;
+  return (bytes.length <= SHORT && isAscii(bytes, 0, bytes.length)) || isUtf8Array(bytes);
 }
 
 function isAscii(bytes: Uint8Array, from: number, to: number): boolean {

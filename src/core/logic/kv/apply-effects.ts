@@ -60,7 +60,7 @@ export class EffectApplier {
     this.#store = target.store;
     this.#redis = target.redis;
     this.#live = new NativeChanges(target.store);
-    this.#reader = new ByteReader(effects);
+    this.#reader = new ByteReader(effects, 'views');
     this.#index = index;
   }
 
@@ -172,7 +172,7 @@ export class EffectApplier {
     switch (effect.kind) {
       case 'set': {
         const lifetime = effect.keepsTtl ? this.#lifetimeOf(effect, native) : ENDLESS;
-        this.#setString(effect, native, effect.value, lifetime);
+        this.#setString(effect, native, stringOfSet(effect, native), lifetime);
         return;
       }
       case 'patch': {
@@ -255,6 +255,16 @@ export class EffectApplier {
     if (!this.#hasStagedTable(db)) return this.#live;
     return (this.#staged ??= new NativeChanges(this.#target.staged));
   }
+}
+
+/** The native table copies a long value straight from the entry. */
+function stringOfSet(
+  effect: Extract<Effect, { kind: 'set' }>,
+  native: string | undefined,
+): StringValue {
+  const { view } = effect;
+  const isLongNative = view !== undefined && native !== undefined && fitsNativeValue(view);
+  return isLongNative ? PagedString.ofEntry(view) : effect.value;
 }
 
 function removesMany(edit: Edit): boolean {

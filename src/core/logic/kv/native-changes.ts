@@ -88,9 +88,7 @@ export class NativeChanges {
         const stored = typeof value === 'string' ? valueOfBytes(value) : value;
         store.setWithLifetime(key, stored, index, lifetime);
       }
-      yield change.kind === 'kept' && typeof change.value === 'string'
-        ? 1 + change.value.length / STEP_BYTES
-        : 1;
+      yield change.kind === 'kept' ? 1 + copiedBytesOf(change.value) / STEP_BYTES : 1;
     }
   }
 
@@ -102,4 +100,8 @@ export class NativeChanges {
     const change = this.#changeOf(key);
     return change === undefined ? this.#store.has(key) : change.kind === 'kept';
   }
+}
+
+function copiedBytesOf(value: StringValue | undefined): number {
+  return typeof value === 'string' || value?.isInEntry === true ? value.length : 0;
 }

@@ -19,7 +19,12 @@ import {
   type Decoded,
   type ProtocolError,
 } from '../../base/codec/decoded.js';
-import { isSlabSized, SLAB_VIEWS, SlabCopies } from '../../base/codec/slab-copies.js';
+import {
+  isSlabSized,
+  SLAB_VIEWS,
+  SlabCopies,
+  withLargeViews,
+} from '../../base/codec/slab-copies.js';
 import { OmnikvError } from '../../base/errors.js';
 import { MAX_CLIENT_FRAME_BYTES, MAX_REDIS_FRAME_BYTES } from '../../base/limits.js';
 import type { ClientRequest, ClientRequestBody } from './client-messages.js';
@@ -45,6 +50,7 @@ for (const spec of Object.values(REQUESTS)) SPECS_BY_CODE[spec.code] = spec;
  * at about the same time.
  */
 const copies = new SlabCopies();
+const largeViews = withLargeViews(copies);
 
 /** A request as decoded by a server. */
 export interface ReceivedRequest<
@@ -97,7 +103,7 @@ export function decodeClientRequests(
   body: Uint8Array,
   take: (request: ReceivedRequest) => void,
 ): ProtocolError | undefined {
-  const bytesAs = isSlabSized(body) ? SLAB_VIEWS : copies;
+  const bytesAs = isSlabSized(body) ? SLAB_VIEWS : largeViews;
   return decodeEach(body, { read: readRequest, maxItems: MAX_ITEMS_PER_FRAME, bytesAs }, take);
 }
 
@@ -138,7 +144,7 @@ export function readRequest(reader: ByteReader): ReceivedRequest {
   if (isEntry && reader.offset - from > MAX_CLIENT_FRAME_BYTES) {
     throw new DecodeFailure('a command that is too large');
   }
-  const keeper = reader.bytesAs === SLAB_VIEWS ? SLAB_VIEWS : copies;
+  const keeper = typeof reader.bytesAs === 'string' ? copies : reader.bytesAs;
   const commandBytes = isEntry ? keeper.copy(reader.source, from, reader.offset) : undefined;
   return { id, deadlineMs, body, isRelayable, commandBytes };
 }

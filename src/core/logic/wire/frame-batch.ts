@@ -76,7 +76,10 @@ export class FrameBatch<Item> {
     if (writer === undefined || this.#count === 0) return undefined;
     this.#writer = undefined;
     this.#count = 0;
-    this.#typicalBytes = Math.min(frameBodyBytes(writer), TARGET_BODY_BYTES) + SPARE_BYTES;
+    const sizeBytes = frameBodyBytes(writer);
+    // A large item replaces the buffer whatever its size was.
+    this.#typicalBytes =
+      sizeBytes > TARGET_BODY_BYTES ? FIRST_GUESS_BYTES : sizeBytes + SPARE_BYTES;
     const { frameKind, maxBodyBytes } = this.#options;
     return endFrame(writer, frameKind, maxBodyBytes);
   }

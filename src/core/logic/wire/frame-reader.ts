@@ -7,8 +7,9 @@
  *
  * A frame within a single chunk is returned as a view, which keeps the whole chunk (up to 64 KiB)
  * alive. Decoders therefore copy any data that outlives the call; see `peer-codec.ts` for entries.
- * A frame that spans chunks is gathered in a buffer that grows by doubling, so the work stays
- * linear even for one-byte chunks. Bytes that have been returned are never overwritten.
+ * A frame that spans chunks is gathered in a buffer of its own size. Large chunks wait until half of
+ * the frame has arrived, so they are copied once. For small chunks the buffer grows by doubling, so
+ * the work stays linear. Bytes that have been returned are never overwritten.
  */
 
 import { crc32OfRange } from '../../base/codec/checksum.js';
@@ -30,13 +31,17 @@ export type FrameResult =
 
 const EMPTY = new Uint8Array(0);
 const UNKNOWN = -1;
+/** Smaller chunks do not wait, because their objects would take a large share of the memory. */
+const MIN_WAITING_CHUNK_BYTES = 4 * 1024;
 
 export class FrameReader {
   #maxBodyBytes: number;
-  /** The unconsumed bytes are `buffer[start, end)`. */
+  /** The unconsumed bytes are `buffer[start, end)`, followed by the waiting chunks. */
   #buffer: Uint8Array = EMPTY;
   #start = 0;
   #end = 0;
+  #waiting: Uint8Array[] = [];
+  #waitingBytes = 0;
   /** True if this reader allocated `buffer`, and may therefore append to it after `end`. */
   #isGathered = false;
   /** The size of the current frame including header and trailer, once its header is validated. */
@@ -53,7 +58,7 @@ export class FrameReader {
   }
 
   get bufferedBytes(): number {
-    return this.#end - this.#start;
+    return this.#end - this.#start + this.#waitingBytes;
   }
 
   /** The full size of the partly received frame, or 0 until its header has arrived. */
@@ -63,16 +68,10 @@ export class FrameReader {
 
   push(chunk: Uint8Array): void {
     if (this.#failure !== undefined || chunk.length === 0) return;
-    if (this.#start === this.#end) {
-      this.#buffer = chunk;
-      this.#start = 0;
-      this.#end = chunk.length;
-      this.#isGathered = false;
-    } else if (this.#isGathered && this.#buffer.length - this.#end >= chunk.length) {
-      this.#buffer.set(chunk, this.#end);
-      this.#end += chunk.length;
-    } else {
-      this.#gather(chunk);
+    if (this.bufferedBytes === 0) this.#begin(chunk);
+    else {
+      this.#waiting.push(chunk);
+      this.#waitingBytes += chunk.length;
     }
   }
 
@@ -82,11 +81,11 @@ export class FrameReader {
   next(): FrameResult | undefined {
     if (this.#failure !== undefined) return this.#failure;
     if (this.#frameBytes === UNKNOWN) {
-      if (this.bufferedBytes < FRAME_HEADER_BYTES) return undefined;
+      if (!this.#gather(FRAME_HEADER_BYTES)) return undefined;
       const error = this.#checkHeader();
       if (error !== undefined) return this.#fail(error);
     }
-    if (this.bufferedBytes < this.#frameBytes) return undefined;
+    if (!this.#gather(this.#frameBytes)) return undefined;
     const from = this.#start + FRAME_HEADER_BYTES;
     const to = this.#start + this.#frameBytes - FRAME_TRAILER_BYTES;
     if (crc32OfRange(this.#buffer, from, to) !== readU32(this.#buffer, to)) {
@@ -97,7 +96,7 @@ export class FrameReader {
     this.#start += this.#frameBytes;
     this.#frameBytes = UNKNOWN;
     // Release a fully consumed chunk so that it can be garbage collected.
-    if (this.#start === this.#end) this.#clear();
+    if (this.#start === this.#end) this.#begin(this.#takeWaiting(Infinity));
     return { kind: 'frame', frameKind, body };
   }
 
@@ -121,33 +120,50 @@ export class FrameReader {
     return undefined;
   }
 
-  /**
-   * Copies the unconsumed bytes and `chunk` into a new buffer. Spare capacity never extends beyond
-   * the current frame.
-   */
-  #gather(chunk: Uint8Array): void {
-    const rest = this.bufferedBytes;
-    const needed = rest + chunk.length;
-    const frameBytes = this.#frameBytes === UNKNOWN ? FRAME_HEADER_BYTES : this.#frameBytes;
-    const grown = new Uint8Array(Math.max(needed, Math.min(2 * needed, frameBytes)));
-    grown.set(this.#buffer.subarray(this.#start, this.#end));
-    grown.set(chunk, rest);
-    this.#buffer = grown;
-    this.#start = 0;
-    this.#end = needed;
-    this.#isGathered = true;
+  /** Moves waiting bytes into the buffer, and returns true once it has `count` unconsumed bytes. */
+  #gather(count: number): boolean {
+    if (this.#end - this.#start >= count) return true;
+    if (this.#waitingBytes === 0) return false;
+    const arrivedBytes = Math.min(count, this.bufferedBytes);
+    if (!this.#isGathered || arrivedBytes > this.#buffer.length) {
+      const mayWait = this.#waitingBytes >= this.#waiting.length * MIN_WAITING_CHUNK_BYTES;
+      if (mayWait && 2 * arrivedBytes < count) return false;
+      const rest = this.#buffer.subarray(this.#start, this.#end);
+      this.#begin(new Uint8Array(Math.min(count, 2 * arrivedBytes)));
+      this.#buffer.set(rest);
+      this.#end = rest.length;
+      this.#isGathered = true;
+    }
+    while (this.#end < arrivedBytes) {
+      const bytes = this.#takeWaiting(arrivedBytes - this.#end);
+      this.#buffer.set(bytes, this.#end);
+      this.#end += bytes.length;
+    }
+    return arrivedBytes === count;
+  }
+
+  /** Removes the first waiting chunk, or the beginning of it. */
+  #takeWaiting(maxBytes: number): Uint8Array {
+    if (this.#waitingBytes === 0) return EMPTY;
+    const chunk = this.#waiting[0]!;
+    this.#waitingBytes -= Math.min(chunk.length, maxBytes);
+    if (chunk.length <= maxBytes) return this.#waiting.shift()!;
+    this.#waiting[0] = chunk.subarray(maxBytes);
+    return chunk.subarray(0, maxBytes);
   }
 
   #fail(reason: string): FrameResult {
     this.#failure = { kind: 'error', error: protocolError(reason) };
-    this.#clear();
+    this.#waiting = [];
+    this.#waitingBytes = 0;
+    this.#begin(EMPTY);
     return this.#failure;
   }
 
-  #clear(): void {
-    this.#buffer = EMPTY;
+  #begin(buffer: Uint8Array): void {
+    this.#buffer = buffer;
     this.#start = 0;
-    this.#end = 0;
+    this.#end = buffer.length;
     this.#isGathered = false;
   }
 }

@@ -195,7 +195,7 @@ export const REPLIES: ReplyTable = {
     },
     read: (reader) => {
       const nextId = reader.uint();
-      const bytes = reader.bytes(MAX_REDIS_FRAME_BYTES, 'part');
+      const bytes = reader.view(MAX_REDIS_FRAME_BYTES, 'part');
       const busyMs = reader.uint();
       return busyMs === 0
         ? { kind: 'redisPart', bytes, nextId }

@@ -17,7 +17,7 @@ import type { BesideRecord, RowsPart } from '../kv/table/frozen-rows.js';
 import { RECORD_BYTES } from '../kv/model/record.js';
 import type { Coordination, StagedRowsPart, StateHead, StatePart } from '../kv/frozen-state.js';
 import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/model/nonce.js';
-import type { EncodedValue } from '../kv/table/row-values.js';
+import type { EncodedValue } from '../kv/model/value.js';
 import { isUtf8 } from '../../base/codec/utf8.js';
 import {
   MAX_SNAPSHOT_CHUNK_BYTES,
@@ -34,7 +34,7 @@ import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
 import { decodeAll, protocolError, type Decoded } from '../../base/codec/decoded.js';
 import { optional, record, uint, uintUpTo } from '../../base/codec/fields.js';
 import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
-import { readKey, VALUE_KIND, writeKey } from '../kv/model/value-codec.js';
+import { readKey, VALUE_KIND, writeKey, writeEncodedValue } from '../kv/model/value-codec.js';
 import { accessStateField } from '../kv/model/access.js';
 import {
   HIGHEST_LEVEL,
@@ -530,11 +530,6 @@ function readBeside(reader: ByteReader, firstRow: number): BesideRecord {
 }
 
 /** Writes the same bytes as `writeValue`, for a value that is already encoded. */
-function writeEncodedValue(writer: ByteWriter, { kind, bytes }: EncodedValue): void {
-  writer.u8(VALUE_KIND[kind]);
-  writer.bytes(bytes);
-}
-
 /** The returned bytes are a view of the reader's source. */
 function readEncodedValue(reader: ByteReader): EncodedValue {
   const kind = reader.u8();

@@ -29,7 +29,7 @@ import { REDIS_PART_BYTES } from '../../base/limits.js';
 import type { RequestOf } from '../../logic/wire/requests.js';
 import { Client, type Request, type ResponseTo, type Sender } from './client.js';
 import type { Settle } from './exchanges/exchange.js';
-import { joinParts } from './join-parts.js';
+import { fetchParts } from './fetch-parts.js';
 import { longReadOptions } from './long-read.js';
 import type { SendOptions } from './options.js';
 
@@ -39,6 +39,23 @@ const PIECES_IN_FLIGHT = 8;
 const MAX_READ_ATTEMPTS = 3;
 /** Only changes of leader make a sender upload a batch again, so this many mean that it cannot work. */
 const MAX_UPLOADS = 10;
+
+/**
+ * A write whose bytes may differ at each attempt. V8 keeps the getter of an object literal in the old
+ * generation, where it would hold every finished batch until the next full collection.
+ */
+export class ChangingBatch implements RedisBatch {
+  readonly kind = 'redis';
+  readonly #current: () => Uint8Array;
+
+  constructor(current: () => Uint8Array) {
+    this.#current = current;
+  }
+
+  get batch(): Uint8Array {
+    return this.#current();
+  }
+}
 
 export class LargeBatches implements Sender {
   readonly #client: Client;
@@ -186,7 +203,8 @@ export async function readWhole(
           longReadOptions(options, part.busyMs),
         );
       }
-      return await joinParts(part, (id) => client.send({ kind: 'redisMore', id }, options));
+      const fetchPart = (id: number) => client.send({ kind: 'redisMore', id }, options);
+      return Buffer.concat(await fetchParts(part, fetchPart));
     } catch (error) {
       // A new leader does not have the rest of its predecessor's answer.
       if (errorIdOf(error) !== 'OMNIKV_HISTORY_GONE' || attempt === MAX_READ_ATTEMPTS) throw error;
@@ -196,14 +214,11 @@ export async function readWhole(
 
 /** The client reads `batch` at every attempt, and the caller may have dropped units by then (G6). */
 function withReference(request: RedisBatch, reference: Uint8Array | undefined): RedisBatch {
-  return {
-    kind: 'redis',
-    get batch(): Uint8Array {
-      const { batch } = request;
-      const isLarge = reference !== undefined && batch.length > MAX_REDIS_ENTRY_BYTES;
-      return isLarge ? reference : allowHeldReply(batch);
-    },
-  };
+  return new ChangingBatch(() => {
+    const { batch } = request;
+    const isLarge = reference !== undefined && batch.length > MAX_REDIS_ENTRY_BYTES;
+    return isLarge ? reference : allowHeldReply(batch);
+  });
 }
 
 function batchOf(args: readonly string[]): Uint8Array {

@@ -16,11 +16,17 @@ import {
   type ByteString,
 } from '../../../base/codec/byte-string.js';
 import { readUtf8, writeUtf8 } from '../../../base/codec/utf8.js';
-import { stringHeapBytes } from './heap-size.js';
-import type { Value } from './value.js';
+import { stringHeapBytes, utf8HeapBytes } from './heap-size.js';
+import type { EncodedValue, Value } from './value.js';
 
 /** A write copies a string of up to this length whole. Every `PagedString` is longer. */
 export const MAX_UNPAGED_BYTES = 16 * 1_024;
+
+/**
+ * The native table gives a longer value memory of its own, because malloc returns a freed buffer of this
+ * size to the system. Commands and replies pass such a value on without a copy.
+ */
+export const MAX_SLOT_BUFFER_BYTES = 256 * 1_024;
 
 /** Both forms have `length`, `charCodeAt` and `slice`. */
 export type StringValue = ByteString | PagedString;
@@ -38,6 +44,8 @@ interface Base {
   heapBytes?: number;
   /** Set if the bytes are a view of a slot of the native table, or a copy of one. */
   readonly slot?: 'view' | 'copy';
+  /** Set if the bytes are a view of a log entry. */
+  readonly isInEntry?: true;
 }
 
 const PAGE_BYTES = 256;
@@ -81,6 +89,11 @@ export class PagedString {
     return new PagedString({ bytes, heapBytes: 0, slot: 'view' });
   }
 
+  /** Returns a view of a log entry. The state must copy it, or it would keep the entry alive. */
+  static ofEntry(bytes: Uint8Array): PagedString {
+    return new PagedString({ bytes, isInEntry: true });
+  }
+
   /** `sizeBytes` is the UTF-8 size of the text. */
   static ofText(text: string, sizeBytes: number): PagedString {
     const bytes = new Uint8Array(sizeBytes);
@@ -92,13 +105,17 @@ export class PagedString {
   get heapBytes(): number {
     const base = this.#base;
     const { bytes } = base;
-    base.heapBytes ??= stringHeapBytes(typeof bytes === 'string' ? bytes : textOf(bytes));
+    base.heapBytes ??= heapBytesOf(bytes);
     return base.heapBytes + (base.heapBytes > 0 ? this.length - bytes.length : 0) + this.pageBytes;
   }
 
   /** Whether the string was copied from a slot, and so shares no memory with the state. */
   get isCopy(): boolean {
     return this.#base.slot === 'copy' && this.pageBytes === 0;
+  }
+
+  get isInEntry(): boolean {
+    return this.#base.isInEntry === true;
   }
 
   /** The position must be below `length`. */
@@ -112,9 +129,15 @@ export class PagedString {
 
   /** The positions must be in order, and from 0 to `length`. */
   slice(from = 0, to = this.length): ByteString {
+    const bytes = this.view(from, to);
+    return typeof bytes === 'string' ? bytes : readByteString(bytes);
+  }
+
+  /** Like `slice` or `toArray`, whichever copies less. */
+  view(from: number, to: number): ByteString | Uint8Array {
     const { bytes } = this.#base;
     if (typeof bytes === 'string' && this.#isInBase(to)) return bytes.slice(from, to);
-    return readByteString(this.toArray(from, to));
+    return this.toArray(from, to);
   }
 
   /** Like `slice`. The caller must not change the result. */
@@ -122,6 +145,12 @@ export class PagedString {
     const { bytes } = this.#base;
     if (typeof bytes !== 'string' && this.#isInBase(to)) return bytes.subarray(from, to);
     return this.#copyInto(new Uint8Array(to - from), from);
+  }
+
+  /** The native value without decoding it. The caller must not change the bytes. */
+  toEncoded(): EncodedValue {
+    const bytes = this.toArray();
+    return { kind: isUtf8Array(bytes) ? 'text' : 'bytes', bytes };
   }
 
   toValue(): TextOrBytes {
@@ -162,8 +191,9 @@ export class PagedString {
     return bytes === before.#base.bytes ? this.pageBytes - before.pageBytes : bytes.length;
   }
 
-  /** Returns an equal string that stays valid when the store changes. */
+  /** Returns an equal string that stays valid when the store changes, and that the state may keep. */
   detached(): PagedString {
+    if (this.isInEntry) return PagedString.of(new Uint8Array(this.toArray()));
     if (this.#base.slot !== 'view') return this;
     return new PagedString({
       bytes: this.#copyInto(new Uint8Array(this.length), 0),
@@ -194,6 +224,11 @@ export class PagedString {
 
 export function valueOfStored(value: StoredValue): Value {
   return value instanceof PagedString ? value.toValue() : value;
+}
+
+function heapBytesOf(bytes: Base['bytes']): number {
+  if (typeof bytes === 'string') return stringHeapBytes(bytes);
+  return isUtf8Array(bytes) ? utf8HeapBytes(bytes) : 0;
 }
 
 function textOf(bytes: Uint8Array): string | undefined {

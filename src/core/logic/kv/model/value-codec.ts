@@ -10,7 +10,7 @@
  *     versioned: version | value
  */
 
-import type { VersionedValue, Value } from './value.js';
+import type { EncodedValue, VersionedValue, Value } from './value.js';
 import { checkKey, checkKeys, checkValue, refuse } from './validate.js';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, MAX_VALUE_BYTES } from '../../../base/limits.js';
 import type { ByteReader } from '../../../base/codec/byte-reader.js';
@@ -67,6 +67,11 @@ export function writeCheckedValue(writer: ByteWriter, value: Value): void {
       writer.bytes(value.value);
       return;
   }
+}
+
+export function writeEncodedValue(writer: ByteWriter, { kind, bytes }: EncodedValue): void {
+  writer.u8(VALUE_KIND[kind]);
+  writer.bytes(bytes);
 }
 
 export function readValue(reader: ByteReader): Value {

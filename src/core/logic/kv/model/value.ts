@@ -14,6 +14,12 @@ export type Value =
   | { readonly kind: 'text'; readonly value: string }
   | { readonly kind: 'bytes'; readonly value: Uint8Array };
 
+/** A value as bytes. A string is encoded as valid UTF-8. */
+export interface EncodedValue {
+  readonly kind: 'text' | 'bytes';
+  readonly bytes: Uint8Array;
+}
+
 export interface VersionedValue {
   readonly value: Value;
   /** The log index of the entry that last wrote the value. */

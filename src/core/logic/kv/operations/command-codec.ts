@@ -91,9 +91,8 @@ const scratch = new Uint8Array(SCRATCH_BYTES);
 export function encodeCommand(command: Command): Uint8Array {
   const writer = new ByteWriter(scratch);
   writeCommand(writer, command);
-  // Return a copy of the exact size, because the log retains it. V8 allocates up to 64 bytes
-  // cheaply on its own heap.
-  return writer.copy();
+  // The log retains the result. V8 allocates up to 64 bytes cheaply on its own heap.
+  return writer.finishApartFrom(scratch);
 }
 
 /**

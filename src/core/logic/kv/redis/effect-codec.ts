@@ -5,7 +5,7 @@
  */
 
 import { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { readTtl, writeTtl } from '../model/expiry.js';
@@ -17,6 +17,7 @@ import {
   REDIS_DATABASES,
   SAVED_NOTES_DATABASE,
 } from '../model/format-constants.js';
+import { MAX_UNPAGED_BYTES } from '../model/paged-string.js';
 import { readContent, writeContent } from './content-codec.js';
 import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.js';
 import type { Edit, Effect, KeyEffect } from './model/effect.js';
@@ -43,6 +44,21 @@ const EXPIRE_AT_TAG = 10;
 const EVICTED = 2;
 /** A `patch` that ends with the number of bytes that it replaces, from feature level 5 on. */
 const SPLICE_TAG = 15;
+
+class LongSet {
+  readonly kind = 'set';
+
+  constructor(
+    readonly db: number,
+    readonly key: ByteString,
+    readonly view: Uint8Array,
+    readonly keepsTtl: boolean,
+  ) {}
+
+  get value(): ByteString {
+    return readByteString(this.view);
+  }
+}
 
 export function writeEffect(writer: ByteWriter, effect: Effect): void {
   if (effect.kind === 'clear' && effect.hasNative === true) {
@@ -122,7 +138,7 @@ export function readEffect(reader: ByteReader): Effect {
   const key = readRedisKey(reader);
   switch (tag) {
     case TAGS.set:
-      return { kind: 'set', db, key, value: readElement(reader), keepsTtl: reader.bool() };
+      return readSet(reader, db, key);
     case TAGS.patch:
     case SPLICE_TAG: {
       const offset = reader.uint();
@@ -156,6 +172,13 @@ export function readEffect(reader: ByteReader): Effect {
     default:
       return { kind: 'edit', db, key, edit: formatOfTag(tag).read(reader) };
   }
+}
+
+/** A reader of views leaves a long value in place, from where the native table copies its bytes. */
+function readSet(reader: ByteReader, db: number, key: ByteString): Effect {
+  if (reader.bytesAs !== 'views' || reader.peekUint() <= MAX_UNPAGED_BYTES)
+    return { kind: 'set', db, key, value: readElement(reader), keepsTtl: reader.bool() };
+  return new LongSet(db, key, reader.view(MAX_REDIS_VALUE_BYTES, 'value'), reader.bool());
 }
 
 export function readDatabase(reader: ByteReader): number {

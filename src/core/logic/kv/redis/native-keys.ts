@@ -25,7 +25,7 @@ export function nativeKeyOf(db: number, key: ByteString): string | undefined {
 }
 
 /** A larger string stays in the Redis data, where only Redis clients can read it. */
-export function fitsNativeValue(bytes: StringValue): boolean {
+export function fitsNativeValue(bytes: StringValue | Uint8Array): boolean {
   return bytes.length <= MAX_VALUE_BYTES;
 }
 

@@ -11,7 +11,8 @@
 
 import { SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
 import { Arena } from './arena.js';
-import { RowValues, type EncodedValue } from './row-values.js';
+import type { EncodedValue } from '../model/value.js';
+import { RowValues } from './row-values.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 import { FREE, KEY_LENGTH_AT, RECORD_BYTES } from '../model/record.js';
 

@@ -11,28 +11,20 @@
  * replies can share. A value's location is not replicated state, and differs between nodes.
  */
 
-import { isUtf8Array } from '../../../base/codec/byte-string.js';
+import { isAsciiArray, readByteString } from '../../../base/codec/byte-string.js';
 import type { SlabCopies } from '../../../base/codec/slab-copies.js';
 import { readUtf8, writeUtf8 } from '../../../base/codec/utf8.js';
 import { stringHeapBytes } from '../model/heap-size.js';
-import { valueSizeBytes, type Value } from '../model/value.js';
+import { valueSizeBytes, type EncodedValue, type Value } from '../model/value.js';
 import { Arena } from './arena.js';
-import { PagedString, type StringValue } from '../model/paged-string.js';
+import { MAX_SLOT_BUFFER_BYTES, PagedString, type StringValue } from '../model/paged-string.js';
 import { OWNER_BYTES, Slots } from './slots.js';
 import { wordCountOf, type ValueBuffer } from './value-buffer.js';
 
 export type TextOrBytes = Exclude<Value, { readonly kind: 'u64' }>;
 
-/** A value as bytes. A string is encoded as valid UTF-8. */
-export interface EncodedValue {
-  readonly kind: TextOrBytes['kind'];
-  readonly bytes: Uint8Array;
-}
-
-/** Longer ASCII text is a string on the heap. */
+/** Longer ASCII text is a string on the heap. Other values get a slot up to `MAX_SLOT_BUFFER_BYTES`. */
 export const MAX_SLOT_VALUE_BYTES = 16 * 1_024;
-/** Other values get a slot up to the size from which malloc returns a freed buffer to the system. */
-const MAX_SLOT_BUFFER_BYTES = 256 * 1_024;
 
 const PAGE_BITS = 10;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
@@ -107,10 +99,7 @@ export class RowValues {
     if (form === 0) return undefined;
     if (!isLarge(form)) return { kind: kindOf(form), bytes: this.#bytesOf(row, form) };
     const large = this.#large.get(row)!;
-    if (large instanceof PagedString) {
-      const array = large.toArray();
-      return { kind: isUtf8Array(array) ? 'text' : 'bytes', bytes: array };
-    }
+    if (large instanceof PagedString) return large.toEncoded();
     const { kind, value } = large;
     if (kind === 'bytes') return { kind, bytes: value };
     const bytes = new Uint8Array(form >> KIND_BITS);
@@ -120,8 +109,8 @@ export class RowValues {
 
   /** Sets the row's value. Binary values are copied. */
   set(row: number, value: TextOrBytes | PagedString): void {
-    if (value instanceof PagedString && value.isCopy) {
-      this.set(row, value.toValue());
+    if (value instanceof PagedString && (value.isCopy || value.isInEntry)) {
+      this.setEncoded(row, value.toEncoded());
       return;
     }
     if (value instanceof PagedString) {
@@ -141,15 +130,15 @@ export class RowValues {
   }
 
   setEncoded(row: number, value: EncodedValue): void {
-    const { length } = value.bytes;
-    if (value.kind === 'text' && length > MAX_SLOT_VALUE_BYTES) {
-      this.set(row, decode(value));
-      return;
-    }
-    const form = formOf(length > MAX_SLOT_BUFFER_BYTES ? 'large' : value.kind, length);
+    const { kind, bytes } = value;
+    const isString = kind === 'text' && bytes.length > MAX_SLOT_VALUE_BYTES && isAsciiArray(bytes);
+    const fitsSlot = !isString && bytes.length <= MAX_SLOT_BUFFER_BYTES;
+    const form = formOf(fitsSlot ? kind : 'large', bytes.length);
     this.#allocate(row, form);
-    if (isLarge(form)) this.#setLarge(row, decode(value));
-    else this.#bytesOf(row, form).set(value.bytes);
+    if (fitsSlot) this.#bytesOf(row, form).set(bytes);
+    else if (isString) this.#setLarge(row, { kind, value: readByteString(bytes) });
+    else
+      this.#setLarge(row, kind === 'text' ? PagedString.of(new Uint8Array(bytes)) : decode(value));
   }
 
   /**

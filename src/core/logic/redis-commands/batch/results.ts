@@ -21,7 +21,12 @@ export type UnitResult = {
 } &
   /** The reply of one command, or the null of an EXEC whose watched key has changed. */
   (
-    | { readonly kind: 'reply'; readonly reply: ByteString }
+    | {
+        readonly kind: 'reply';
+        readonly reply: ByteString;
+        /** A long reply as it has arrived. Each use of `reply` then joins these pieces. */
+        readonly pieces?: readonly Uint8Array[];
+      }
     /** The reply of each command of an EXEC. */
     | { readonly kind: 'transaction'; readonly replies: readonly ByteString[] }
     /** A blocking command found nothing. `reply` is for its timeout. */
@@ -29,6 +34,16 @@ export type UnitResult = {
     /** The unit changed nothing. `error` is the text of its error reply, which begins with a code. */
     | { readonly kind: 'discarded'; readonly error: ByteString }
   );
+
+class ReplyInPieces {
+  readonly kind = 'reply';
+
+  constructor(readonly pieces: readonly Uint8Array[]) {}
+
+  get reply(): ByteString {
+    return this.pieces.map((piece) => readByteString(piece)).join('');
+  }
+}
 
 export function wouldWrite(result: UnitResult): boolean {
   return result.kind === 'discarded' && saysWouldWrite(result.error);
@@ -113,14 +128,17 @@ function writeStrings(writer: ByteWriter, strings: readonly ByteString[]): void 
   for (const string of strings) writer.byteString(string);
 }
 
-/** Decodes a whole answer, whose parts have been joined. Throws `DecodeFailure`. */
-export function decodeResults(bytes: Uint8Array): BatchResult {
+/**
+ * Decodes an answer. The parts in `more` continue the reply with which `bytes` ends, and are ignored
+ * unless that is a `rest`. Throws `DecodeFailure`.
+ */
+export function decodeResults(bytes: Uint8Array, more?: readonly Uint8Array[]): BatchResult {
   const reader = new ByteReader(bytes);
-  const text = readByteString(bytes);
+  let text: ByteString | undefined;
   const string = (): ByteString => {
     const length = reader.uint();
     reader.skip(length);
-    return text.slice(reader.offset - length, reader.offset);
+    return (text ??= readByteString(bytes)).slice(reader.offset - length, reader.offset);
   };
   const strings = (): ByteString[] =>
     Array.from({ length: reader.uintUpTo(reader.remainingBytes, 'count') }, string);
@@ -128,7 +146,7 @@ export function decodeResults(bytes: Uint8Array): BatchResult {
   const results: UnitResult[] = [];
   let notes: { scriptReads?: ByteString[]; scriptCalls?: Arguments[] } | undefined;
   const add = (result: UnitResult): void => {
-    results.push(notes === undefined ? result : { ...result, ...notes });
+    results.push(notes === undefined ? result : Object.assign(result, notes));
     notes = undefined;
   };
   for (;;) {
@@ -143,7 +161,9 @@ export function decodeResults(bytes: Uint8Array): BatchResult {
       const wait = { keys, timeoutMs, retry: retry.length > 0 ? retry : undefined };
       add({ kind, reply, wait });
     } else if (kind === 'rest') {
-      add({ kind: 'reply', reply: text.slice(reader.offset) });
+      const first = bytes.subarray(reader.offset);
+      if (more === undefined) add({ kind: 'reply', reply: readByteString(first) });
+      else add(new ReplyInPieces([first, ...more]));
       return { results, stop: 'none', sinceIdx };
     } else return { results, stop: kind, sinceIdx };
   }

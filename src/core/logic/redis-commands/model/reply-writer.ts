@@ -1,6 +1,6 @@
 /** Encodes replies as RESP2 or RESP3, and collects them so that one write can carry many. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
 
 export type { ProtocolVersion };
@@ -56,6 +56,9 @@ export class ReplyWriter {
         return;
       case 'bigNumber':
         this.#output += isResp3 ? `(${reply.text}\r\n` : bulk(reply.text);
+        return;
+      case 'bytes':
+        this.#output += bulk(readByteString(reply.bytes));
         return;
       case 'boolean':
         this.#output += isResp3 ? `#${reply.value ? 't' : 'f'}\r\n` : `:${Number(reply.value)}\r\n`;

@@ -28,6 +28,8 @@ export type Reply =
   | { readonly kind: 'double' | 'bigNumber'; readonly text: ByteString }
   /** RESP2 writes the integer 1 or 0. */
   | { readonly kind: 'boolean'; readonly value: boolean }
+  /** A long bulk string that never changes. Only `Context.bulk` creates one. */
+  | { readonly kind: 'bytes'; readonly bytes: Uint8Array }
   | LazyReply;
 
 export type ProtocolVersion = 2 | 3;

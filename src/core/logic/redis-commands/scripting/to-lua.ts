@@ -1,5 +1,6 @@
 /** Converts the reply to a command into the value that `redis.call` returns. */
 
+import { readByteString } from '../../../base/codec/byte-string.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { LuaTable, toNumber, type Value } from '../../lua/index.js';
 import type { Context } from '../model/command.js';
@@ -45,6 +46,8 @@ export function valueOfReply(reply: Reply, context: Context, variables?: Variabl
     case 'map':
     case 'set':
       return valueOfItems(reply.kind, reply.items, context, variables);
+    case 'bytes':
+      return readByteString(reply.bytes);
     case 'lazy':
       return valueOfItems(reply.aggregate, [...reply.items], context, variables);
   }

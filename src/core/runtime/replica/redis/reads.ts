@@ -9,9 +9,8 @@
  */
 
 import { assertRule } from '../../../base/assert.js';
-import { arrayOfBytes } from '../../../base/codec/byte-string.js';
 import type { Executed } from '../../../logic/redis-commands/execution/batch-executor.js';
-import { heldBytesOf, piecesOf } from '../../../logic/redis-commands/model/reply-pieces.js';
+import { heldBytesOf, partsOf } from '../../../logic/redis-commands/model/reply-pieces.js';
 import { MAX_UNREAD_ANSWER_BYTES } from '../../../base/limits.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { DEADLINE_PASSED, refuse, type Read, type Refusal } from '../requests/request.js';
@@ -48,7 +47,8 @@ interface OpenAnswer {
   untilMs: number;
 }
 
-const PART_BYTES = 256 * 1_024;
+/** The frame of a part stays below the size from which malloc asks the system for each buffer. */
+const PART_BYTES = 252 * 1_024;
 const MAX_OPEN_ANSWERS = 1_024;
 /** An answer is dropped if its gateway fetches neither it nor an older one for this long. */
 const OPEN_ANSWER_MS = 10_000;
@@ -199,8 +199,7 @@ export class Reads {
   }
 
   /** Returns false, and sends nothing, if the answer must wait for memory. */
-  #sendFirst(read: Read, executed: Executed): boolean {
-    const { results, rest } = executed;
+  #sendFirst(read: Read, { results, rest }: Executed): boolean {
     if (rest === undefined && results.length <= PART_BYTES) {
       read.sink.reply(read.requestId, { kind: 'redisPart', bytes: results, nextId: 0 });
       return true;
@@ -209,7 +208,7 @@ export class Reads {
     const isSmall = heldBytes <= SMALL_ANSWER_BYTES && this.#open.size < MAX_OPEN_ANSWERS;
     if (!isSmall && this.#isFull()) return false;
     if (rest !== undefined) this.#options.stateMachine.store.redis.pin();
-    const parts = partsOf(executed);
+    const parts = partsOf(results, rest, PART_BYTES);
     const next = parts.next().value!;
     const firstId = this.#lastId + 1;
     this.#send(read, { parts, next, serial: read.serial, heldBytes, firstId, untilMs: 0 });
@@ -266,12 +265,4 @@ export class Reads {
     this.#waitingBytes = 0;
     return waiting;
   }
-}
-
-function* partsOf({ results, rest }: Executed): Generator<Uint8Array, undefined> {
-  for (let at = 0; at < results.length; at += PART_BYTES)
-    yield results.subarray(at, at + PART_BYTES);
-  if (rest === undefined) return undefined;
-  for (const piece of piecesOf(rest.reply, rest.protocol, PART_BYTES)) yield arrayOfBytes(piece);
-  return undefined;
 }

@@ -58,9 +58,11 @@ export class ChangeBacklog {
   }
 
   addChange(index: number, key: string, value: StoredValue | Removal): void {
-    const isBinary = typeof value === 'object' && value.kind === 'bytes';
-    const own = isBinary ? { ...value, value: new Uint8Array(value.value) } : value;
-    this.#items.push({ index, key, value: own });
+    this.#items.push({
+      index,
+      key,
+      value: typeof value === 'object' ? apartFromEntry(value) : value,
+    });
     this.record(CATCH_UP_FACTOR * costOf(key, value));
   }
 
@@ -122,4 +124,10 @@ export class ChangeBacklog {
 function costOf(key: string, value: StoredValue | Removal): number {
   if (typeof value === 'string' || value.kind === 'u64') return CHANGE_BYTES + key.length;
   return CHANGE_BYTES + key.length + (value.kind === undefined ? value : value.value).length;
+}
+
+/** A view would keep its whole log entry alive. */
+function apartFromEntry(value: StoredValue): StoredValue {
+  if (value.kind === undefined) return value.detached();
+  return value.kind === 'bytes' ? { ...value, value: new Uint8Array(value.value) } : value;
 }

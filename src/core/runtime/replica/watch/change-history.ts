@@ -9,7 +9,7 @@
  * values have a ring of their own, so that they do not push out the history of other keys.
  *
  * A record has one of three forms. The last two are puts of large values, and point into that ring,
- * which holds a `PagedString` by reference (G42). `|` separates consecutive fields:
+ * which holds a stored `PagedString` by reference (G42). `|` separates consecutive fields:
  *
  *     record: a change as in kv/model/change.ts, or
  *             index | 0 | key | page of the value | offset | size, or
@@ -21,7 +21,12 @@ import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { CHANGE_CODE, type Removal } from '../../../logic/kv/model/change.js';
 import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.js';
-import { readKey, VALUE_KIND, writeCheckedValue } from '../../../logic/kv/model/value-codec.js';
+import {
+  readKey,
+  VALUE_KIND,
+  writeCheckedValue,
+  writeEncodedValue,
+} from '../../../logic/kv/model/value-codec.js';
 import { valueSizeBytes } from '../../../logic/kv/model/value.js';
 import { HISTORY_BYTES, HISTORY_VALUE_BYTES, WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
 import { PageRing, type Page } from './page-ring.js';
@@ -112,19 +117,22 @@ export class ChangeHistory {
 
   put(index: number, key: string, value: StoredValue): void {
     const isPaged = value.kind === undefined;
-    if (isPaged) {
+    if (isPaged && !value.isInEntry) {
       const { number, held } = this.#values.hold(value);
       const record = this.#begin(index, PUT_OF_PAGED_STRING, key);
       for (const field of [number, held.length - 1, value.length]) record.uint(field);
       return;
     }
-    if (value.kind === 'u64' || value.value.length <= MAX_INLINE_LENGTH) {
+    if (!isPaged && (value.kind === 'u64' || value.value.length <= MAX_INLINE_LENGTH)) {
       writeCheckedValue(this.#begin(index, CHANGE_CODE.put, key), value);
       return;
     }
-    const page = this.#values.pageFor(valueSizeBytes(value) + VALUE_HEADER_BYTES);
+    const page = this.#values.pageFor(
+      (isPaged ? value.length : valueSizeBytes(value)) + VALUE_HEADER_BYTES,
+    );
     const offset = page.writer.sizeBytes;
-    writeCheckedValue(page.writer, value);
+    if (isPaged) writeEncodedValue(page.writer, value.toEncoded());
+    else writeCheckedValue(page.writer, value);
     const writer = this.#begin(index, PUT_OF_LARGE_VALUE, key);
     writer.uint(page.number);
     writer.uint(offset);

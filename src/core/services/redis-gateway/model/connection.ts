@@ -9,6 +9,7 @@ import type {
   KeyPositions,
 } from '../../../logic/redis-commands/model/command.js';
 import type { ProtocolVersion, Reply } from '../../../logic/redis-commands/model/reply.js';
+import type { ReplyBytes } from './encode-reply.js';
 
 /** The state of a connection that decides how the leader executes its commands. */
 export interface Caller {
@@ -67,7 +68,7 @@ export interface Connection extends Caller {
    * Receives the RESP bytes of one reply for each command, in the order of the commands. They are
    * empty for a command that answers with push messages.
    */
-  reply(bytes: ByteString): void;
+  reply(bytes: ReplyBytes): void;
   /** Follows each series of replies. `Pipeline.isFull` and `isIdle` may have changed. */
   flush(): void;
   /**

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import { ReplyWriter } from '../../../logic/redis-commands/model/reply-writer.js';
 import {
   errorReply,
@@ -15,6 +15,21 @@ export function encodeReply(reply: Reply, protocol: ProtocolVersion): ByteString
   writer.write(reply);
   writer.flush();
   return bytes;
+}
+
+/** The RESP bytes of one reply. A long one stays in the pieces in which it has left the leader. */
+export type ReplyBytes = ByteString | readonly Uint8Array[];
+
+/** This much of a reply shows whether it is an error, and which one. */
+const START_BYTES = 64;
+
+export function startOf(reply: ReplyBytes): ByteString {
+  if (typeof reply === 'string') return reply;
+  // The first part of an answer may end before the reply begins.
+  return reply
+    .slice(0, 2)
+    .map((piece) => readByteString(piece.subarray(0, START_BYTES)))
+    .join('');
 }
 
 export function isError(reply: ByteString): boolean {

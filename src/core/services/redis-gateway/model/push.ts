@@ -6,9 +6,9 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { ProtocolVersion, Reply } from '../../../logic/redis-commands/model/reply.js';
 import { encodeReply } from './encode-reply.js';
 
-/** Bytes that wait in the reply queues of several connections. */
+/** Bytes that wait in the reply queues of one or more connections. */
 export interface SharedBytes {
-  readonly buffer: Buffer;
+  readonly buffer: Uint8Array;
   holderCount: number;
 }
 

@@ -1,8 +1,6 @@
 /** Fetches the parts of large replies, in bounded memory (G2). */
 
-import { Buffer } from 'node:buffer';
-
-import { joinParts, type AnswerPart } from '../../../runtime/client/join-parts.js';
+import { fetchParts, type AnswerPart } from '../../../runtime/client/fetch-parts.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { MAX_REDIS_REPLY_BYTES, REDIS_PARTIAL_REPLY_BYTES } from '../../../base/limits.js';
 import { memoryAdvice } from '../model/memory-limits.js';
@@ -20,8 +18,8 @@ export class LargeReads {
     this.#cluster = cluster;
   }
 
-  /** Resolves to the whole answer. Rejects with `OMNIKV_TRANSACTION_TOO_LARGE` beyond the limit. */
-  async join(firstPart: Uint8Array, firstId: number): Promise<Uint8Array> {
+  /** Resolves to all parts of the answer. Rejects with `OMNIKV_TRANSACTION_TOO_LARGE` beyond the limit. */
+  async fetch(firstPart: Uint8Array, firstId: number): Promise<Uint8Array[]> {
     let end!: () => void;
     const ended = new Promise<void>((resolve) => (end = resolve));
     this.#reads.add(ended);
@@ -36,11 +34,10 @@ export class LargeReads {
       sizeBytes += bytes.length;
       this.#heldBytes += bytes.length;
       if (firstPart.length + sizeBytes > this.#maxBytes) throw replyTooLarge(this.#maxBytes);
-      return { bytes: Buffer.from(bytes), nextId };
+      return { bytes, nextId };
     };
     try {
-      // Each part is copied, because a view would keep a whole slab of the transport alive.
-      return await joinParts({ bytes: Buffer.from(firstPart), nextId: firstId }, fetchPart);
+      return await fetchParts({ bytes: firstPart, nextId: firstId }, fetchPart);
     } finally {
       this.#heldBytes -= sizeBytes;
       this.#reads.delete(ended);

@@ -30,7 +30,13 @@ export type RedisValue = StringValue | Collection;
 /** The effects on one key. */
 export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
   | /** Replaces whatever the key holds by a string, and removes its TTL unless `keepsTtl`. */
-    { readonly kind: 'set'; readonly value: ByteString; readonly keepsTtl: boolean }
+    {
+      readonly kind: 'set';
+      readonly value: ByteString;
+      readonly keepsTtl: boolean;
+      /** A long value as a view of the entry. Each use of `value` then copies it. */
+      readonly view?: Uint8Array;
+    }
   /**
    * Overwrites part of a string, which is created or padded with zeros as needed. The TTL stays. With
    * `replacedCount`, which needs feature level 5, `bytes` replace that many bytes, and the rest moves.

@@ -58,12 +58,14 @@ export function copyWork(length: number): number {
 
 /** Returns a string or a range of it as plain bytes, and charges for the copy that a paged one needs. */
 export function bytesIn(meter: Meter, value: StringValue, from = 0, to = value.length): ByteString {
-  if (typeof value !== 'string') {
-    // A loop may read many shorter strings without keeping any.
-    if (to - from > MAX_VALUE_BYTES) meter.allocate(to - from);
-    meter.charge((to - from) >>> 5);
-  }
+  if (typeof value !== 'string') chargeForCopy(meter, to - from);
   return value.slice(from, to);
+}
+
+export function chargeForCopy(meter: Meter, length: number): void {
+  // A loop may read many shorter strings without keeping any.
+  if (length > MAX_VALUE_BYTES) meter.allocate(length);
+  meter.charge(length >>> 5);
 }
 
 /** Prepares a hash for a command that lists or samples it. Ended fields may still be stored (G59). */

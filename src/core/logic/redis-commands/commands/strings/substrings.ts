@@ -6,7 +6,6 @@ import { readCommand, writeCommand, type Command, type Context } from '../../mod
 import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.js';
-import { bytesIn } from '../common/costs.js';
 
 /** Redis's own limit on a string, which has other errors than omnikv's smaller one. */
 export const MAX_REDIS_STRING_BYTES = 512 * 1_024 * 1_024;
@@ -33,7 +32,7 @@ function getRange(args: ArgumentCursor, context: Context): Reply {
   const { start, end, isBackwards } = indexesOf(args);
   const value = context.db.stringView(key) ?? '';
   const { from, to } = isBackwards ? EMPTY_SPAN : stringSpanOf(start, end, value.length);
-  return bytesIn(context, value, from, to);
+  return context.bulk(value, from, to);
 }
 
 /** Reads `start end`. They are backwards if both count from the end, and are in the wrong order. */

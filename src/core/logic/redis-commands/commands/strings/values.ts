@@ -48,8 +48,7 @@ interface Options {
 }
 
 export const VALUE_COMMANDS: readonly Command[] = [
-  // GET key
-  readCommand('get', 2, (args, { db }) => db.string(args.next()) ?? null, { hints: ['fast'] }),
+  readCommand('get', 2, get, { hints: ['fast'] }),
   readCommand('mget', -2, mget, { keys: ALL_KEYS, hints: ['fast'] }),
   writeCommand('set', -3, set, { hints: ['denyoom', 'RW access update variable_flags'] }),
   writeCommand('setnx', 3, setIfAllAbsent, { hints: ['fast', 'denyoom', 'OW insert'] }),
@@ -64,6 +63,12 @@ export const VALUE_COMMANDS: readonly Command[] = [
   writeCommand('getex', -2, getex, { hints: ['fast'] }),
 ];
 
+/** GET key */
+function get(args: ArgumentCursor, context: Context): Reply {
+  const value = context.db.stringView(args.next());
+  return typeof value === 'object' ? context.bulk(value) : (value ?? null);
+}
+
 /** MGET key [key ...] */
 function mget(args: ArgumentCursor, context: Context): Reply {
   const values = args.rest().map((key) => {
@@ -71,7 +76,7 @@ function mget(args: ArgumentCursor, context: Context): Reply {
     if (!isString(value)) return null;
     // A repeated key can make the reply far larger than the store.
     context.allocate(value.length);
-    return bytesIn(context, value);
+    return context.bulk(value);
   });
   return context.items('array', values.length, values);
 }

@@ -1,4 +1,4 @@
-/** Joins an answer to a Redis read that the leader sends in several parts. */
+/** Collects an answer to a Redis read that the leader sends in several parts. */
 
 export interface AnswerPart {
   readonly bytes: Uint8Array;
@@ -6,14 +6,14 @@ export interface AnswerPart {
   readonly nextId: number;
 }
 
-export async function joinParts(
+export async function fetchParts(
   first: AnswerPart,
   fetchPart: (id: number) => Promise<AnswerPart>,
-): Promise<Uint8Array> {
+): Promise<Uint8Array[]> {
   const parts = [first.bytes];
   for (let part = first; part.nextId !== 0;) {
     part = await fetchPart(part.nextId);
     parts.push(part.bytes);
   }
-  return Buffer.concat(parts);
+  return parts;
 }
