@@ -47,7 +47,7 @@ const MODULES = {
   certificates: { imports: ['kv/model', 'platform/node/node-file-system', REPLACE_FILE, OWN_PROGRAMS, WITHOUT_EXECA], types: ['config', PORTS], node: ['crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
   storage:   { imports: ['kv/model/format-constants', 'wire', BALLOT, PORTS, REPLACE_FILE], types: ['omnipaxos'], packages: ['zod'] },
   founding:  { imports: ['certificates', 'kv/model'], node: ['crypto'] },
-  transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME, 'platform/system'], types: ['omnipaxos'], node: ['dns', 'events', 'http', 'net', 'tls'] },
+  transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME, 'platform/system', 'platform/memory/dead-buffers'], types: ['omnipaxos'], node: ['dns', 'events', 'http', 'net', 'tls'] },
   'port-services': { imports: ['certificates', 'founding', 'kv/model', 'platform/audit-log', 'wire/audit-details'], types: ['transport/port', 'wire/node-conditions'] },
   replica:   { imports: ['redis-commands', 'kv', 'omnipaxos', 'storage', 'wire', 'platform/audit-log', PORTS] },
   server:    { imports: ['certificates', 'config', 'founding', 'job-queues', 'kv', 'omnipaxos', 'platform', 'port-services', 'redis-commands/batch', 'replica', 'storage', 'transport', 'wire'], types: ['redis-commands/model'], node: ANY, packages: ['zod'] },

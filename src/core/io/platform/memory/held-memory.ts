@@ -11,6 +11,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 import { machine } from '../machine.js';
+import { DeadBuffers } from './dead-buffers.js';
 import { PagePool } from './page-pool.js';
 
 export interface MemoryPorts {
@@ -22,6 +23,7 @@ export interface MemoryPorts {
   limitHeapGrowth(sizeBytes: number): void;
   /** See `PagePool.trim`. */
   trimPool?(isShort: boolean): void;
+  readonly deadBuffers?: DeadBuffers;
 }
 
 export interface HeldMemoryOptions {
@@ -79,10 +81,12 @@ export class HeldMemory {
   }
 
   start(): void {
+    this.#ports.deadBuffers?.start();
     this.#timer = setTimeout(() => this.start(), this.sample()).unref();
   }
 
   stop(): void {
+    this.#ports.deadBuffers?.stop();
     clearTimeout(this.#timer);
   }
 
@@ -165,6 +169,10 @@ function processPorts(): MemoryPorts {
       // A background thread frees dead buffers, and the next collection waits for it.
       gc(true);
     },
+    deadBuffers: new DeadBuffers({
+      bufferBytes: () => getHeapStatistics().external_memory,
+      collectYoungSoon: () => setImmediate(() => gc(true)),
+    }),
     trimPool(isShort) {
       if (hasPool) pool.trim(isShort);
     },

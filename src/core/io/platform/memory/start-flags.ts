@@ -35,6 +35,8 @@ const COMPILER: readonly Flag[] = [
 ];
 // By default, V8 grows the young generation to 2 × 16 MB or more, and does not release that memory.
 const SMALL_YOUNG_HEAP: Flag = { flag: '--max-semi-space-size=8' };
+// Buffers count towards this limit, and must not reach it before `DeadBuffers` frees them.
+const SPACE_FOR_BUFFERS: Flag = { flag: '--initial-old-space-size=48', versions: [24, 26] };
 
 const FLAGS: Record<Program, (machineBytes: number) => readonly Flag[]> = {
   node: (machineBytes) => [
@@ -56,8 +58,11 @@ const FLAGS: Record<Program, (machineBytes: number) => readonly Flag[]> = {
     // memory budget bounds the data, and `HeldMemory` the garbage.
     { flag: `--max-old-space-size=${Math.floor(Math.max(machineBytes, MIN_HEAP_BYTES) / MiB)}` },
   ],
-  gateway: (machineBytes) =>
-    gatewayShareOf(machineBytes) <= 1_024 * MiB ? [SMALL_YOUNG_HEAP, ...COMPILER] : COMPILER,
+  gateway: (machineBytes) => [
+    ...(gatewayShareOf(machineBytes) <= 1_024 * MiB ? [SMALL_YOUNG_HEAP] : []),
+    ...(gatewayShareOf(machineBytes) > 256 * MiB ? [SPACE_FOR_BUFFERS] : []),
+    ...COMPILER,
+  ],
   // The listing of a long archive makes much garbage. By default, Node.js 24 can then grow the young
   // generation to 128 MB, and the old one to four times its live objects.
   archiver: () => [SMALL_YOUNG_HEAP, { flag: '--heap-growing-percent=50', versions: [20, 26] }],
