@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
 
+import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import type { TempCluster } from '../support/temp-cluster.js';
@@ -47,7 +48,7 @@ async function expectLogins(copy: TempCluster, dir: string, { logins = [] }: Rel
 }
 
 async function expectServedLevel(copy: TempCluster, dir: string): Promise<void> {
-  const { level } = await copy.json('upgrade', '--dir', dir);
+  const { level } = JSON.parse(await copy.okOnce('upgrade', '--json', '--dir', dir));
   expect(level).toBeGreaterThanOrEqual(8);
 }
 
@@ -167,7 +168,7 @@ it.for(STAGGERED)(
     const [first, second, third] = commit === '220eb36' ? [1, 3, 4] : [1, 2, 3];
     await patiently('start');
     await patiently('wait --for synced');
-    await patiently(`leader move ${first}`);
+    await untilHandedOver(() => patiently(`leader move ${first}`));
     await released(`crash ${third}`);
     await patiently('put on-two 1');
     await released(`pause ${second}`);

@@ -136,8 +136,11 @@ it('confines a writer to its prefix, and rejects it on both ends once it is revo
     expect((await shop.json(...words)).status, words.join(' ')).toBe(77);
   }
   const DIGEST = /"digest":"/;
-  expect(await shop.ok('status', '--json', ...PATIENT)).not.toMatch(DIGEST);
-  await until(async () => DIGEST.test(await db3.ok('status', '--json', ...PATIENT)), 'a digest');
+  expect(await shop.okOnce('status', '--json', ...PATIENT)).not.toMatch(DIGEST);
+  await until(
+    async () => DIGEST.test(await db3.okOnce('status', '--json', ...PATIENT)),
+    'a digest',
+  );
   expect((await db3.json('access', 'list')).credentials).toMatchObject([
     { name: 'ada', role: 'admin', prefix: null, prefixes: [] },
     { name: 'shop', role: 'writer', prefix: 'shop/', prefixes: ['shop/'] },

@@ -8,6 +8,7 @@ import type { Client } from '../../src/core/runtime/client/index.js';
 import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.js';
 import { fileOf } from '../logic/rdb/local-files.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
 
 const DEADLINE_MS = 4_102_444_800_123;
 let cluster: TempCluster;
@@ -68,7 +69,11 @@ it.each([
   ['batch', `${'scan plain\n'.repeat(12)}scan q:\n`],
   ['shell', 'scan q:\n'],
 ])('%s prints what it has, and fails because it has skipped a key', async (line, input) => {
-  const { status, stdout, stderr } = await cluster.run(line.split(' '), { input });
+  // A local read waits only half a second for its search, and then says that it has no answer.
+  const { status, stdout, stderr } = await until(async () => {
+    const result = await cluster.run(line.split(' '), { input });
+    return !(line.includes('local') && result.stderr.includes('cannot tell')) && result;
+  }, 'a finished search');
   expect([status, stdout]).toEqual([1, expect.stringContaining('q:id')]);
   expect(stdout + stderr).toMatch(/OMNIKV_KEYS_SKIPPED.*skipped 1 key: \\?"q:wait/s);
 });

@@ -96,7 +96,10 @@ it('an emptied segment that the snapshot covers stops no write, and its flush is
   truncateSync(`${log}/${first}`, 0);
   await until(() => !readdirSync(log).includes(first), 'the trim');
   await kv.put('later', 'yes');
-  expect(await cluster.ok('logs', '1')).toContain('segmentGivenUp');
+  await until(
+    async () => (await cluster.ok('logs', '1')).includes('segmentGivenUp'),
+    'its log line',
+  );
   const { stderr } = await cluster.run(['undo', '--dry-run']);
   expect(stderr.replaceAll(/\s+/g, ' ')).toContain('were deleted or damaged');
   await cluster.ok('restart');

@@ -82,6 +82,12 @@ class Run {
   async scene(isWanted: (scene: Scene) => boolean): Promise<Scene> {
     return await until(async () => (await this.scenes()).scenes.find(isWanted), 'a scene');
   }
+
+  /** The first such scene from now on. */
+  async laterScene(isWanted: (scene: Scene) => boolean): Promise<Scene> {
+    const lastSeq = (await this.scenes()).scenes.at(-1)?.seq ?? 0;
+    return await this.scene((scene) => scene.seq > lastSeq && isWanted(scene));
+  }
 }
 
 describe('the dashboard', () => {
@@ -92,7 +98,12 @@ describe('the dashboard', () => {
     const crashed = await run.do('crash', 'leader');
     const leader = Number(/^node (\d) killed$/.exec(crashed.answer ?? '')?.[1]);
     expect(crashed).toMatchObject({ state: 'done', answer: `node ${leader} killed` });
-    const next = await run.scene(({ picture }) => ![undefined, leader].includes(picture.leader));
+    // Another node may also have led in a scene before the crash.
+    const next = await run.scene(
+      ({ picture }) =>
+        ![undefined, leader].includes(picture.leader) &&
+        picture.nodes.some(({ pid, state }) => pid === leader && state === 'down'),
+    );
     expect(next.sentence).toContain(`node ${next.picture.leader} leads`);
     const { scenes, deeds } = await run.scenes();
     const told = scenes.flatMap(({ events }) => events.map(({ text }) => text));
@@ -163,14 +174,21 @@ describe('the dashboard', () => {
     const run = new Run(['--no-open']);
     await run.ask('POST', '/api/writers', { nodes: [1, 2] });
     const keys = ['omnikv.dashboard/1', 'omnikv.dashboard/2'];
-    await run.scene(({ writers }) => writers.every(({ outcomes }) => outcomes.includes('done')));
+    // The scenes from before that request have no writers.
+    await run.scene(
+      ({ writers }) => writers.filter(({ outcomes }) => outcomes.includes('done')).length === 2,
+    );
     expect(await cluster.ok('scan', 'omnikv.dashboard/', '--keys')).toBe(keys.join('\n'));
     await run.do('pause', '2');
-    await run.scene(({ writers }) => {
+    await run.laterScene(({ writers }) => {
       const [one, two] = writers.map(({ outcomes }) => outcomes.at(-1));
       return one === 'done' && two !== 'done';
     });
     await run.do('resume');
+    // An exit waits only briefly for a leader, and a write that node 2 still holds could recreate its key.
+    await run.laterScene(({ writers }) =>
+      writers.every(({ outcomes }) => outcomes.at(-1) === 'done'),
+    );
     expect(await run.end('SIGINT')).toBe(0);
     expect(await cluster.ok('scan', 'omnikv.dashboard/', '--keys')).toBe('');
   });
@@ -181,7 +199,7 @@ describe('the dashboard', () => {
     await run.scene(({ writers }) => writers.some(({ outcomes }) => outcomes.includes('done')));
     const url = await run.url();
     await run.end('SIGKILL');
-    expect(await cluster.ok('status')).toContain('3 of 3');
+    expect(await cluster.okOnce('status')).toContain('3 of 3');
     expect(statSync(cluster.path('run/dashboard.json')).mode & 0o777).toBe(0o600);
     const next = new Run(['--no-open']);
     expect(await next.url()).toBe(url);

@@ -90,8 +90,10 @@ describe('omnikv disk', () => {
     await cluster.ok('stop', '2');
     expect(eventsOf(2).at(-1)).toBe('stopped');
     await cluster.ok('start', '2');
-    const events = eventsOf(2);
-    expect(events.slice(events.lastIndexOf('starting'))).toContain('disk-fault');
+    await until(() => {
+      const events = eventsOf(2);
+      return events.slice(events.lastIndexOf('stopped')).includes('disk-fault');
+    }, 'the new process to log the fault');
     await cluster.ok('disk', 'all', '--stall');
     await cluster.ok('crash', 'all');
     const { error } = await cluster.json('recover', '--timeout', '1s');

@@ -12,6 +12,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 
 import { ERROR_IDS } from '../../src/core/base/errors.js';
 import { ServerCluster, type ServerProcess } from '../support/server-process.js';
+import { until } from '../support/until.js';
 
 const GREEDY = fileURLToPath(new URL('../support/greedy-clients.js', import.meta.url));
 const OPEN_FILES = 320;
@@ -80,7 +81,8 @@ it('idle clients cannot starve the log of descriptors: segments rotate, and no n
   const value = { kind: 'text', value: 'x'.repeat(SEGMENT_BYTES / 8) } as const;
   for (let turn = 0; turn < 100; turn++) await client.put('key', value);
   for (const [at, pid] of cluster.pids.entries()) {
-    expect(segmentCount(pid)).toBeGreaterThan((before[at] ?? 0) + 10);
+    // One node may still be storing what the others have acknowledged.
+    await until(() => segmentCount(pid) > (before[at] ?? 0) + 10, `new segments of node ${pid}`);
   }
   expect(nodes.map(({ child }) => child.exitCode ?? child.signalCode)).toEqual([null, null, null]);
 }, 300_000);

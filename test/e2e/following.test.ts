@@ -88,9 +88,8 @@ it('a worker gets no new error, and an archiver with an empty archive does not e
   // A gateway accepts no connection while it waits for the old cluster's replies, so it must not wait.
   expect(await atSidecar).toBe('closed');
   expect(printed).toMatch(/connections-cut .* graceMs="0"/);
-  expect(readFileSync(app.path('logs', 'redis.log'), 'utf8')).toMatch(
-    /connections-cut.*"graceMs":0/,
-  );
+  const log = () => readFileSync(app.path('logs', 'redis.log'), 'utf8');
+  await until(() => /connections-cut.*"graceMs":0/.test(log()), log);
   await archiver.upToDate();
   expect(await db.ok('status')).not.toContain('locked out');
   expect(await archiver.stop('SIGTERM')).toBe(0);

@@ -54,5 +54,6 @@ it('a gateway is listed while it runs and missed after it stops, and both ends s
   await shows(status, /is locked out: its certificate \(writer shop\)/);
   expect(await cluster.json('status')).toMatchObject({ status: 0, health: 'healthy' });
   expect(await cluster.ok('metrics')).toContain('\nomnikv_redis_expected 0\n');
-  expect(readFileSync(application.path('logs', 'redis.log'), 'utf8')).toContain('"locked-out"');
+  const log = () => readFileSync(application.path('logs', 'redis.log'), 'utf8');
+  await until(() => log().includes('"locked-out"'), log);
 }, 120_000);

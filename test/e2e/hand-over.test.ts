@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TempCluster } from '../support/temp-cluster.js';
-import { pace } from '../support/until.js';
+import { pace, until } from '../support/until.js';
 import { endpointsOf } from '../support/endpoints.js';
 import { openHandle, type Client } from '../support/handle.js';
 
@@ -81,7 +81,7 @@ describe('leader move', () => {
       }
     });
     expect(moves).toBeGreaterThan(0);
-    expect(countOf('took-over') - before).toBeGreaterThanOrEqual(moves);
+    await until(() => countOf('took-over') - before >= moves, 'each move in a log');
   });
 
   it('picks a successor if none is named, accepts the current leader, and rejects unknown nodes', async () => {
@@ -121,7 +121,7 @@ describe('stop', () => {
     });
     // A stopping leader waits only briefly, so on a busy machine some stops end in an election.
     // test/runtime/replica/hand-over.test.ts covers the hand-over itself in virtual time.
-    expect(countOf('took-over')).toBeGreaterThan(before);
+    await until(() => countOf('took-over') > before, 'a hand-over in a log');
   });
 
   it('stops a whole cluster, after which the leader commands exit with 69', async () => {

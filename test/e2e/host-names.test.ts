@@ -5,7 +5,9 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
+import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { DEADLINE_MS } from '../support/until.js';
 
 /** No other test uses these loopback addresses, so none can take a port between two steps. */
 const NAMES = ['127.0.0.71', '127.0.0.72', '127.0.0.73'] as const;
@@ -32,7 +34,8 @@ it('status shows names that arguments and flags accept', async () => {
   const { stdout } = await db1.run(['status']);
   expect([...stdout.matchAll(/^. \d +(\S+)/gm)].map(([, name]) => name)).toEqual(NAMES);
   expect(await db1.json('metrics', TWO)).toMatchObject({ node: 2 });
-  expect(await db1.json('leader', 'move', TWO)).toMatchObject({ leader: 2 });
+  const moved = await untilHandedOver(() => db1.ok('leader', 'move', TWO, '--json'));
+  expect(JSON.parse(moved)).toMatchObject({ leader: 2 });
   await db1.ok('put', 'key', '5', '--node', THREE);
   expect(await db1.ok('get', 'key', '--node', THREE)).toBe('5');
   const invited = await db1.run(['invite', 'node', '--replace', THREE]);
@@ -67,14 +70,19 @@ it('a removal names its host, and says which dead node it waits for', async () =
   expect(removal.stdout).toContain(`node 3 (${THREE}) is out`);
 });
 
-it('the audit log says who has removed which host, and that the other removal did not happen', () => {
-  const lines = [db1.path('logs', 'node1.log'), db2.path('logs', 'node2.log')]
-    .flatMap((path) => readFileSync(path, 'utf8').trim().split('\n'))
-    .map((line) => JSON.parse(line) as { action?: string; outcome?: string; details?: object });
+it('the audit log says who has removed which host, and that the other removal did not happen', async () => {
+  const lines = () =>
+    [db1.path('logs', 'node1.log'), db2.path('logs', 'node2.log')]
+      .flatMap((path) => readFileSync(path, 'utf8').split('\n').slice(0, -1))
+      .map((line) => JSON.parse(line) as { action?: string; outcome?: string; details?: object });
   const changes = (outcome: string) =>
-    lines.filter((line) => line.action === 'reconfigure' && line.outcome === outcome);
+    lines().filter((line) => line.action === 'reconfigure' && line.outcome === outcome);
   const details = { removed: [3], removedAddresses: [`${THREE}:${port}`] };
-  expect(changes('done')).toMatchObject([{ claimedLogin: 'ada', details }]);
+  // A node writes its log in the background.
+  await expect
+    .poll(() => [changes('done'), lines().findLast(({ action }) => action === 'membersChanged')], {
+      timeout: DEADLINE_MS,
+    })
+    .toMatchObject([[{ claimedLogin: 'ada', details }], { details }]);
   expect(changes('rejected')[0]).toMatchObject({ details: { removed: [2] } });
-  expect(lines.findLast(({ action }) => action === 'membersChanged')).toMatchObject({ details });
 });

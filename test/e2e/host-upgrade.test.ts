@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
+import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { contentsOf, differingKeys, recordedContents } from '../compat/contents.js';
 import { releaseFile } from '../compat/package-under-test.js';
 import { ROOT } from '../style/sources.js';
@@ -15,6 +16,7 @@ import { PATIENT } from '../support/patient-timeout.js';
 import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
 
 const HOSTS = ['db1', 'db2', 'db3'];
 const BEGINNINGS = [
@@ -31,7 +33,8 @@ it.for(BEGINNINGS)(
     const previous = (dir: string, line: string) =>
       command(...line.split(' '), '--dir', dir, ...PATIENT);
     const current = (dir: string, line: string) => root.ok(...line.split(' '), '--dir', dir);
-    const levelOf = async () => (await root.json('upgrade', '--dir', 'db1')).level as number;
+    const overview = async () => JSON.parse(await root.okOnce('upgrade', '--json', '--dir', 'db1'));
+    const levelOf = async () => (await overview()).level as number;
     onTestFinished(async () => {
       for (const dir of ['app', ...HOSTS]) await root.run(['stop', '--force', '--dir', dir]);
       await root.dispose();
@@ -63,13 +66,15 @@ it.for(BEGINNINGS)(
       for (const [at, dir] of HOSTS.entries()) {
         await release(dir, 'restart --rolling');
         // Each release leads followers of the other one.
-        if (at === 0) await release(dir, 'leader move 1');
+        if (at === 0) await untilHandedOver(() => release(dir, 'leader move 1'));
       }
       await release('db1', 'verify');
       expect(await levelOf()).toBe(8);
     }
     expect(await stopJobs()).toBeGreaterThan(0);
 
+    // A restart does not wait for the first report of its archiver, which names the release.
+    await until(async () => (await overview()).canFinish === true, "the archiver's report");
     await current('db1', 'upgrade finish --yes');
     const keys = contentsOf(await current('db1', 'export'));
     const restored = isRestored ? recordedContents('38d8db21')['level-4.backup']! : {};

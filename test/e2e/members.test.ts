@@ -8,6 +8,7 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { findCluster } from '../../src/core/management/cluster/index.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
@@ -158,7 +159,7 @@ describe('omnikv member', () => {
   it('finds a node whose configuration file is gone, stops it, and replaces it', async () => {
     await begin(3);
     rmSync(cluster.path('config/node2.toml'));
-    expect(await cluster.ok('status', '--detail')).toMatch(/^2 +\d+/m);
+    expect(await cluster.okOnce('status', '--detail')).toMatch(/^2 +\d+/m);
     expect(await cluster.ok('stop')).toContain('node 2 stopped');
     const { status, stderr } = await cluster.run(['start']);
     expect([status, stderr]).toEqual([78, expect.stringContaining('member replace 2')]);
@@ -179,7 +180,7 @@ describe('omnikv member', () => {
     expect(nodeLogs()).not.toContain('"took-over"');
     await cluster.ok('member', 'remove', 'leader', '1');
     // The leader has handed over before it left, so that writes never wait for two changes at once.
-    expect(nodeLogs()).toContain('"took-over"');
+    await until(() => nodeLogs().includes('"took-over"'), 'the hand-over in a log');
     await load.hasGoneOn();
     const [last, other, ...rest] = (await members()) as readonly number[];
     const { stderr } = await cluster.run(['member', 'remove', ...rest.map(String)]);
@@ -229,7 +230,7 @@ describe('omnikv member', () => {
 
   it('proposes no change that would lose the quorum, and reports its timeout (M6)', async () => {
     await begin(3);
-    await cluster.ok('leader', 'move', '1');
+    await untilHandedOver(() => cluster.ok('leader', 'move', '1'));
     await cluster.ok('crash', '2');
     await load.hasGoneOn();
     const { status, error } = await cluster.json('member', 'remove', '3', '--timeout', '2s');

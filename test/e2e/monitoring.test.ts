@@ -100,7 +100,8 @@ describe('the metrics', () => {
         for (const pid of ['1', '2', '3']) texts.push(`${await cluster.ok('metrics', pid)}\n`);
         const found = new Set(texts.join('').match(/^\w+/gm));
         missing = [...wanted].filter((name) => !found.has(name));
-        return missing.length === 0;
+        // After an election between two scrapes, both leaders would have counted the queue.
+        return missing.length === 0 && texts.join('').match(/^omnikv_is_leader 1$/gm)?.length === 1;
       },
       () => `the metrics ${missing.join(', ')}`,
     );

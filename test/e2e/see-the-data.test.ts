@@ -149,8 +149,13 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
 
   it('shows a new queue with its trend, and links to its keys', async () => {
     const [wait, failed] = ['wait', 'failed'].map((state) => `${ODD_QUEUE}:${state}`);
-    await redis.hset(`${ODD_QUEUE}:meta`, 'opts.maxLenEvents', 10_000);
-    await redis.multi().rpush(wait!, 'a', 'b').zadd(failed!, 1, 'c').exec();
+    // A sample between two of these writes would make the trend begin at no jobs.
+    await redis
+      .multi()
+      .hset(`${ODD_QUEUE}:meta`, 'opts.maxLenEvents', 10_000)
+      .rpush(wait!, 'a', 'b')
+      .zadd(failed!, 1, 'c')
+      .exec();
     await textOf('.queues li').toContain(`${ODD_QUEUE} BullMQ, database 32 waiting`);
     await redis.rpush(wait!, 'd', 'e');
     await textOf('.queues li .parts').toBe('wait 4 ▲ 2failed 1');

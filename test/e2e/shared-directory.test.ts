@@ -125,7 +125,7 @@ it('the commands of a cluster with ports, a gateway and a backup leave similar n
   await client.run('authority renew');
   await one.run('authority switch --force --yes; authority finish --yes; authority rotate');
   await client.run('authority renew');
-  await one.run('authority replace --save new-tls --force --yes --timeout 10s');
+  await one.run('authority replace --save new-tls --force --yes');
   await two.run('destroy --yes');
   // A node agrees only after it has missed the other one for 30 s.
   await one.runOnceAccepted('member abandon 2 --yes');

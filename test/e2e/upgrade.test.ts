@@ -49,7 +49,8 @@ it(
     onTestFinished(() => cluster.dispose());
     const previous = await releasedCommand(SUPPORTED_COMMIT, cluster.directory);
     await cluster.ok('init', '--redis', '--backup', '../archive');
-    for (const line of ['start', 'put by-previous c', 'verify', 'stop'])
+    // Only a command that names the backup waits for the archiver's first snapshot.
+    for (const line of ['start', 'start backup', 'put by-previous c', 'verify', 'stop'])
       await previous(...line.split(' '), ...PATIENT);
     expect(await previous('export', '../archive')).toContain('"by-previous"');
     await cluster.ok('start');

@@ -65,12 +65,12 @@ describe('a running cluster recreates (S12)', () => {
     const socketOf = (pid: number): string => cluster.path('run', `node${pid}.sock`);
     await until(() => [1, 2, 3].every((pid) => existsSync(socketOf(pid))), 'sockets made again');
     expect(await cluster.ok('get', 'key')).toBe('5');
-    expect((await cluster.json('status')).health).toBe('healthy');
+    expect((await cluster.statusOnce(0)).health).toBe('healthy');
     // Broken links are redialled at the new sockets.
     await cluster.ok('restart', '1');
     await cluster.ok('wait', '--for', 'synced');
     expect(cluster.livingProcesses()).toEqual(expect.arrayContaining(before.slice(1)));
-    expect((await cluster.json('status')).health).toBe('healthy');
+    expect((await cluster.statusOnce(0)).health).toBe('healthy');
   });
 
   it('the short socket directory, in the same place or in one that start chooses (N2)', async () => {

@@ -15,6 +15,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../bench/ports.js';
 import { CHANGING_COMMANDS, COMMAND_PLACES } from '../../src/core/base/advice/command-places.js';
 import { envelopeOf } from '../support/cli.js';
+import { untilArchiver } from '../support/kept-backup.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 async function started(name: string, ...flags: string[]): Promise<TempCluster> {
@@ -123,7 +124,9 @@ describe('S17: a second directory', () => {
       renameSync(cluster.path(name), disk);
       symlinkSync(disk, cluster.path(name));
     }
-    for (const line of ['start', 'put key 5', 'stop']) await cluster.ok(...line.split(' '));
+    // Only a command that names the backup waits for the archiver's first snapshot.
+    for (const line of ['start', 'start backup', 'put key 5', 'stop'])
+      await cluster.ok(...line.split(' '));
     const cp = (flags: string) => execFileSync('cp', [flags, cluster.directory, copy]);
     const okInCopy = async (...lines: string[]) => {
       for (const line of lines) {
@@ -141,6 +144,7 @@ describe('S17: a second directory', () => {
       cp('-a');
       await cluster.ok('start');
       await okInCopy('restart 2', 'put key 6', 'restart', 'put key 7');
+      await untilArchiver(cluster, 'running');
       expect(await cluster.ok('get', 'key')).toBe('7');
       await cluster.ok('stop');
       expect(cluster.livingProcesses()).toEqual([]);

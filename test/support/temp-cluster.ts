@@ -70,6 +70,22 @@ export class TempCluster {
     }, `status ${exit}`);
   }
 
+  /**
+   * Like `ok`, for `status` and `upgrade`. They do not wait, so they fail during an election, and
+   * `status` also while the links of a new node are still connecting.
+   */
+  async okOnce(...args: readonly string[]): Promise<string> {
+    let last = '';
+    return await until(
+      async () => {
+        const { status, stdout, stderr } = await this.run(args);
+        last = stdout + stderr;
+        return status === 0 && stdout.replace(/\n$/, '');
+      },
+      () => `omnikv ${args.join(' ')} to succeed:\n${last}`,
+    );
+  }
+
   /** Runs a command that must succeed, and returns its standard output without the last newline. */
   async ok(...args: readonly string[]): Promise<string> {
     const result = await this.run(args);

@@ -78,6 +78,8 @@ describe('a backup', () => {
 
     const four = await start('new', 4, { ids: [2, 4] });
     await four.reconfigure([1, 2, 4]);
+    // The others may have decided the change, and node 1 must know of node 4 to restart with it.
+    await until(() => nodes[0].members.includes(4), 'node 1 to learn of the change');
     await closeAll([...nodes, four]);
     const again = await Promise.all([
       start('new', 1, { restoreFrom }),

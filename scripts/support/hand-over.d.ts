@@ -1,0 +1,1 @@
+export function untilHandedOver<Result>(move: () => Promise<Result>): Promise<Result>;
