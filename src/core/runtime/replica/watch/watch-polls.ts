@@ -240,15 +240,17 @@ export class WatchPolls {
 
   /** Returns the size of the response. */
   #sendChanges({ poll, records, next }: Ready): number {
-    const changes = this.#history.encode(records, poll.since);
+    const { since, sink } = poll;
+    const changes = this.#history.encode(records, since, sink.version);
     if (changes !== undefined) {
       this.#reply(poll, changes, next);
       return changes.length;
     }
     // Only the last entry can be too large for a response (W2). The watch still gets the others.
     const lastIdx = records.at(-1)!.index;
-    const earlier = records.filter(({ index }) => index >= poll.since && index < lastIdx);
-    const rest = earlier.length === 0 ? undefined : this.#history.encode(earlier, poll.since);
+    const earlier = records.filter(({ index }) => index >= since && index < lastIdx);
+    const rest =
+      earlier.length === 0 ? undefined : this.#history.encode(earlier, since, sink.version);
     if (rest === undefined) this.#rejectAsGone(poll);
     else this.#reply(poll, rest, lastIdx);
     return rest?.length ?? 0;
