@@ -367,6 +367,18 @@ describe('the watch', () => {
     expect(leader.redis.onEvent).toBeUndefined();
   });
 
+  it('counts a message whose priority is no number', async () => {
+    const leader = new Leader();
+    const properties = {
+      delivery_tag: 'tag',
+      delivery_info: { routing_key: 'celery' },
+      priority: { toString: 1 },
+    };
+    leader.run('LPUSH', 'celery', JSON.stringify({ body: '', properties }));
+    await leader.scrape();
+    expect(leader.sum(/^omnikv_queue_jobs\{.*waiting/)).toBe(1);
+  });
+
   it('yields to the event loop between large jobs', async () => {
     const leader = new Leader();
     for (let at = 0; at < 20; at++) sidekiq.add(leader, `${at}`);

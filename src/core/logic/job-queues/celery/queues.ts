@@ -6,7 +6,14 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
-import { bytesIn, endsOf, objectOf, parsePayload, type Payload } from '../model/elements.js';
+import {
+  bytesIn,
+  endsOf,
+  numberIn,
+  objectOf,
+  parsePayload,
+  type Payload,
+} from '../model/elements.js';
 import type { KeyReader } from '../model/key-reader.js';
 
 export const DEFAULT_SEPARATOR = '\x06\x16';
@@ -136,6 +143,6 @@ export function messageOf(payload: Payload): Message | undefined {
     id: bytesIn(objectOf(payload.headers).id ?? properties.correlation_id) ?? tag,
     exchange: bytesIn(delivery.exchange) ?? '',
     routingKey: bytesIn(delivery.routing_key) ?? '',
-    priority: Number(properties.priority) || 0,
+    priority: numberIn(properties.priority) ?? 0,
   };
 }
