@@ -44,18 +44,22 @@ test.each<Edit>([
 test.each([
   { add: (name: string) => ['SADD', 'key', name], remove: 'SREM', flatSize: 512 },
   { add: (name: string) => ['HSET', 'key', name, '1'], remove: 'HDEL', flatSize: 128 },
-  { add: (name: string) => ['ZADD', 'key', '1', name], remove: 'ZREM', flatSize: 128 },
+  { add: (name: string) => ['ZADD', 'key', '1', name], remove: 'ZREM', flatSize: 160 },
 ])('converting a collection is charged: $remove', ({ add, remove, flatSize }) => {
   const redis = new LocalRedis();
-  redis.exec(...names(flatSize - 1).map(add));
-  expect(repeat(redis, 100, add('last'), [remove, 'key', 'last'])).toMatch(/^\*200/);
-  redis.run(...add('more'));
-  expect(repeat(redis, 100, add('last'), [remove, 'key', 'last'])).toMatch(OUT_OF_WORK);
+  for (const name of names(flatSize - 1)) redis.run(...add(name));
+  // Each copy has the flat form again.
+  const reset = ['COPY', 'flat', 'key', 'REPLACE'];
+  redis.run('COPY', 'key', 'flat');
+  expect(repeat(redis, 100, reset, add('last'))).toMatch(/^\*200/);
+  redis.run('COPY', 'key', 'flat', 'REPLACE');
+  expect(repeat(redis, 100, reset, add('more'))).toMatch(OUT_OF_WORK);
+  expect(repeat(redis, 100, add('more'), [remove, 'key', 'more'])).toMatch(/^\*200/);
 });
 
 test('a scan that must index a flat collection is charged for all its elements', () => {
   const redis = new LocalRedis();
-  redis.run('SADD', 'flat', ...names(512));
+  redis.run('SADD', 'flat', ...names(160));
   redis.run('SADD', 'indexed', ...names(513));
   expect(repeat(redis, 100, ['SSCAN', 'indexed', '0', 'COUNT', '1'])).toMatch(/^\*100/);
   expect(repeat(redis, 100, ['SSCAN', 'flat', '0', 'COUNT', '1'])).toMatch(OUT_OF_WORK);

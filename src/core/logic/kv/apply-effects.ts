@@ -10,8 +10,16 @@ import { ENDLESS, type Lifetime } from './model/expiry.js';
 import { FIRST_STAGING_DATABASE, TABLE_SWAP_LEVEL } from './model/format-constants.js';
 import { NativeChanges, STEP_BYTES } from './native-changes.js';
 import type { Store } from './store.js';
+import { EditRuns, MAX_RUN_BYTES, MAX_RUN_SIZE, type RunTarget } from './redis/edit-runs.js';
 import { readEffect } from './redis/effect-codec.js';
-import type { Edit, Effect, Exchange, KeyEffect } from './redis/model/effect.js';
+import type {
+  Edit,
+  EditEffect,
+  Effect,
+  Exchange,
+  KeyEffect,
+  RedisValue,
+} from './redis/model/effect.js';
 import { countEviction } from './redis/eviction.js';
 import { fitsNativeValue, nativeKeyOf } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
@@ -40,12 +48,13 @@ const EXCHANGED_KEY_STEPS = 8;
 /** A longer range of a collection is removed in several steps. */
 const MAX_RANGE_COUNT = 256;
 
-export class EffectApplier {
+export class EffectApplier implements RunTarget {
   readonly #store: Store;
   readonly #redis: RedisData;
   readonly #reader: ByteReader;
   readonly #index: number;
   readonly #target: EffectTarget;
+  readonly #runs: EditRuns = new EditRuns(this);
   #live: NativeChanges;
   /** Undefined until an effect concerns the staged table. */
   #staged: NativeChanges | undefined;
@@ -76,8 +85,8 @@ export class EffectApplier {
         const from = reader.offset;
         const { replayWork } = this;
         const effect = readEffect(reader);
-        this.#apply(effect);
-        this.#store.observer.onEffect?.(this.#index, effect);
+        this.#runs.add(effect, reader.offset - from);
+        if (reader.remainingBytes === 0) this.#runs.flush();
         steps +=
           1 + (reader.offset - from) / STEP_BYTES + (this.replayWork - replayWork) / STEP_WORK;
         if (effect.kind === 'edit' && effect.edit.kind === 'listAppend') steps += LEAF_STEPS;
@@ -89,6 +98,18 @@ export class EffectApplier {
       }
     }
     return false;
+  }
+
+  applyOne(effect: Effect): void {
+    this.#apply(effect);
+    this.#store.observer.onEffect?.(this.#index, effect);
+  }
+
+  /** The first effect has already removed any native key of that name. */
+  applyRun({ db, key }: EditEffect, edits: readonly Edit[]): void {
+    this.#redis.writable(db).edit(key, edits);
+    for (const edit of edits)
+      this.#store.observer.onEffect?.(this.#index, { kind: 'edit', db, key, edit });
   }
 
   #apply(effect: Effect): void {
@@ -124,12 +145,14 @@ export class EffectApplier {
   }
 
   *#removeRange({ db, key }: KeyEffect, edit: RangeEdit): Generator<number, void> {
+    const valueOf = (): RedisValue | undefined => this.#redis.database(db).get(key)?.value;
     const sizeOf = (): number => {
-      const value = this.#redis.database(db).get(key)?.value;
+      const value = valueOf();
       return isCollection(value) ? value.size : 0;
     };
-    for (let left = edit.count; left > 0; left -= MAX_RANGE_COUNT) {
-      const [count, oldSize] = [Math.min(left, MAX_RANGE_COUNT), sizeOf()];
+    const stepCount = removedAtOnce(valueOf(), edit);
+    for (let left = edit.count; left > 0; left -= stepCount) {
+      const [count, oldSize] = [Math.min(left, stepCount), sizeOf()];
       this.#applyToKey({ kind: 'edit', db, key, edit: { ...edit, count } });
       if (oldSize - sizeOf() < count) return;
       yield count;
@@ -265,6 +288,21 @@ function stringOfSet(
   const { view } = effect;
   const isLongNative = view !== undefined && native !== undefined && fitsNativeValue(view);
   return isLongNative ? PagedString.ofEntry(view) : effect.value;
+}
+
+/** A sorted set updates its index in one pass for each step, or indexes the few members that stay. */
+function removedAtOnce(value: RedisValue | undefined, edit: RangeEdit): number {
+  if (!isCollection(value) || value.type !== 'zset' || edit.kind !== 'zsetRemoveRange')
+    return MAX_RANGE_COUNT;
+  const { size } = value;
+  const { rank, count } = edit;
+  if (count <= MAX_RANGE_COUNT || rank + count > size) return MAX_RANGE_COUNT;
+  const removedBytes = value.bytesBetween(rank, rank + count);
+  const restBytes = value.bytesBetween(0, size) - removedBytes;
+  const isRestFew = size - count < Math.min(count, MAX_RUN_SIZE);
+  if (isRestFew && restBytes <= Math.min(removedBytes, MAX_RUN_BYTES)) return count;
+  const fittingCount = Math.floor((MAX_RUN_BYTES * count) / removedBytes);
+  return Math.max(MAX_RANGE_COUNT, Math.min(fittingCount, MAX_RUN_SIZE));
 }
 
 function removesMany(edit: Edit): boolean {

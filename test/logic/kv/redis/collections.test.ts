@@ -94,8 +94,10 @@ function setModel(): Model<'set'> {
       expectSame([...set.members()].sort(), [...model].sort());
       expectSame(scanned(set).sort(), [...model].sort());
       expectSame(
-        ranksOf(set.size).map((rank) => set.at(rank)),
-        set.members(),
+        ranksOf(set.size)
+          .map((rank) => set.at(rank))
+          .sort(),
+        [...model].sort(),
       );
       const members = [...model, anyName(prng)];
       expectSame(
@@ -227,13 +229,17 @@ describe('a sorted set that defers its scores equals one that does not', () => {
     'a removal': (set) => set.apply({ kind: 'zsetRemove', member: '7' }),
     'a removal of most members': (set) =>
       set.apply({ kind: 'zsetRemoveRange', rank: 2, count: set.size - 9 }),
+    'a removal of a long range': (set) =>
+      set.apply({ kind: 'zsetRemoveRange', rank: 5, count: 40 }),
+    'a removal beyond the end': (set) =>
+      set.apply({ kind: 'zsetRemoveRange', rank: set.size - 9, count: 40 }),
     'a long member': (set) => set.apply(put('m'.repeat(20_000), 1)),
     'many more scores': (set) => ranksOf(2_100).forEach((rank) => set.apply(put(`${rank}`, -rank))),
   };
 
   it.each(Object.entries(USES))('before and after %s', (name, use) => {
     const prng = new Prng(name);
-    for (const size of [127, 128, 129, 300]) {
+    for (const size of [128, 160, 161, 300]) {
       const edits = ranksOf(size).map((rank) => put(`${rank}`, rank));
       const original = built('zset', edits);
       const [plain, deferred] = [original.fork(), DeferredSortedSet.of(original.fork())];
@@ -243,8 +249,8 @@ describe('a sorted set that defers its scores equals one that does not', () => {
         plain.apply(edit);
         deferred.apply(edit);
         if (step === 100) expect(use(deferred)).toEqual(use(plain));
-        expect(deferred.scoreOf(member)).toBe(plain.scoreOf(member));
         expectSame(sizesOf(deferred), sizesOf(plain));
+        expect(deferred.scoreOf(member)).toBe(plain.scoreOf(member));
       }
       expectSame(deferred.rebuild(), plain.rebuild());
       expectSame(original.rebuild(), edits);

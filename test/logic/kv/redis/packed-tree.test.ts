@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 
+import { ItemBatch } from '../../../../src/core/logic/kv/redis/collections/item-batch.js';
 import {
   isSmall,
   itemOf,
@@ -99,6 +100,49 @@ it.each(SEEDS)('bisection finds every item of a sorted tree, also among ties (se
   }
   expectEqual(tree, model);
 });
+
+it.each(SEEDS)(
+  'a batch in any order equals its single edits, and leaves forks alone (seed %i)',
+  (seed) => {
+    const prng = new Prng(seed);
+    const singly = new PackedTree(SCORED);
+    let tree = new PackedTree(SCORED);
+    for (let round = 0; round < 24; round++) {
+      const [before, original] = [singly.items(), tree];
+      const isRemoval = round % 8 > 4;
+      const spread = prng.pick([0, 1, 1e-320, 1e305]);
+      const newItem = (): Item => {
+        const name = `${prng.int(0, 300)}`.padEnd(prng.chance(0.03) ? 100 : 0, '\xff');
+        return itemOf(name, '', prng.pick([-Infinity, Infinity, -0, spread * prng.int(-900, 900)]));
+      };
+      const count = prng.pick([1, 50, 3_000]);
+      const items = Array.from({ length: count }, () =>
+        prng.chance(isRemoval ? 0.9 : 0.1) && before.length > 0 ? prng.pick(before) : newItem(),
+      );
+      const batch = new ItemBatch(SCORED, 1);
+      for (const item of items) {
+        batch.add(item);
+        const rank = singly.rankOf(item.score, item.name);
+        if (rank >= 0) singly.remove(rank);
+        if (!isRemoval) singly.insert(rank < 0 ? ~rank : rank, item);
+      }
+      const keys = new Set(items.map(({ score, name }) => `${score} ${name}`));
+      const old: string[] = [];
+      tree = original.fork();
+      tree[isRemoval ? 'removeAll' : 'putAll'](batch, (item) => old.push(textOf(item)));
+      const after = singly.items();
+      expectEqual(tree, after);
+      expectEqual(original, before);
+      expect(old).toEqual(
+        before.filter(({ score, name }) => keys.has(`${score} ${name}`)).map(textOf),
+      );
+      expect(after.every(({ score, name }, rank) => tree.rankOf(score, name) === rank)).toBe(true);
+      const rank = prng.int(0, after.length);
+      const bytes = after.slice(0, rank).reduce((sum, { name }) => sum + name.length, 0);
+      expect(tree.contentBytesBefore(rank)).toBe(bytes);
+    }
+  },
+);
 
 it('removing a range reads only the leaves at its two ends', () => {
   const format = new LeafFormat({});

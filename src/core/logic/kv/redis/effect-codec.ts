@@ -108,7 +108,13 @@ function sizeOfFields(change: Effect | Edit): number | undefined {
     return sizeOfUint(change.at) + sizeOf(change.value);
   if (kind === 'listRemove') return sizeOfUint(change.at) + sizeOfUint(change.count);
   if (kind === 'zsetPut') return sizeOf(change.member) + 8;
-  if (kind === 'setAdd') return sizeOf(change.member);
+  if (kind === 'setAdd' || kind === 'setRemove' || kind === 'zsetRemove')
+    return sizeOf(change.member);
+  if (kind === 'hashRemove') return sizeOf(change.field);
+  if (kind === 'pendingPut') {
+    const nameBytes = sizeOf(change.group) + sizeOf(change.consumer) + sizeOf(change.id);
+    return nameBytes + sizeOfUint(change.deliveredMs) + sizeOfUint(change.deliveryCount);
+  }
   return kind === 'drop' ? 1 : undefined;
 }
 

@@ -26,7 +26,7 @@ export interface BudgetLimits {
 }
 
 export type Ceiling =
-  /** A unit that earns much work, or outlasts `timeMs`, stops early and runs again with a fixed ceiling. */
+  /** A unit that needs much earned work, or outlasts `timeMs`, stops early and runs again with a fixed ceiling. */
   | { readonly kind: 'deferred'; readonly timeMs: number; readonly elapsedMs: () => number }
   /** The unit's user has lost the right to earn work for now. */
   | { readonly kind: 'lowered' }
@@ -184,7 +184,10 @@ export class Budget implements Meter {
     if (ceiling?.kind === 'deferred') {
       const needsAddedWork = usedWork > allowedWork - addedWork;
       if (needsAddedWork) this.#usedWork = allowedWork - addedWork;
-      const hasEarnedMuch = Math.min(usedWork, this.#earnedWork) > DEFERRAL_SHARE * maxWork;
+      // Built-in commands always end, so they start again only if they outgrow the fixed budget.
+      const hasEarnedMuch = this.#hasScript
+        ? Math.min(usedWork, this.#earnedWork) > DEFERRAL_SHARE * maxWork
+        : usedWork > maxWork;
       // The clock cannot interrupt a step that is charged in advance, such as the removal of a range.
       const isLong = stepWork > DEFERRAL_SHARE * maxWork || ceiling.elapsedMs() > ceiling.timeMs;
       if (needsAddedWork || hasEarnedMuch || isLong) throw new NeedsCeiling();

@@ -76,9 +76,14 @@ export class Draft {
   /** Returns the collection that an edit has changed. */
   add(effect: Effect): Collection | undefined {
     // The effect is listed first, so that `rewind` also undoes one that fails halfway.
+    this.list(effect);
+    return this.overlay.apply(effect);
+  }
+
+  /** Like `add`, but the caller applies the effect to the overlay, or rewinds. */
+  list(effect: Effect): void {
     this.#effects.push(effect);
     this.#log(effect);
-    return this.overlay.apply(effect);
   }
 
   /** Adds an event. It changes nothing, so it is not among `effects`, which the checks examine. */
@@ -138,10 +143,9 @@ export class Draft {
   #replay(): RedisOverlay {
     const overlay = new RedisOverlay(this.#state);
     const { effects: earlier, ttlsStartMs } = this.#earlier;
-    for (const effect of earlier) overlay.apply(effect);
+    overlay.applyAll(earlier);
     if (ttlsStartMs !== undefined) overlay.startTtls(ttlsStartMs);
-    for (let at = earlier.length; at < this.#effects.length; at++)
-      overlay.apply(this.#effects[at]!);
+    overlay.applyAll(this.ownEffects);
     return overlay;
   }
 }

@@ -12,7 +12,13 @@ import { FLAT_HASH } from '../../kv/redis/collections/hash.js';
 import { itemOf, NO_CONTENT } from '../../kv/redis/collections/leaf.js';
 import { fitsLeaf } from '../../kv/redis/collections/tree-nodes.js';
 import { sizeOfEffect } from '../../kv/redis/effect-codec.js';
-import type { Edit, Effect, KeyEffect, RedisValue } from '../../kv/redis/model/effect.js';
+import type {
+  Edit,
+  EditEffect,
+  Effect,
+  KeyEffect,
+  RedisValue,
+} from '../../kv/redis/model/effect.js';
 import { isString, typeOfEdit } from '../../kv/redis/model/values.js';
 import { ENTRIES } from '../../kv/redis/stream/entry.js';
 import { takenCountOf } from '../space/footprint.js';
@@ -99,8 +105,6 @@ function resultOf(series: Series, overlay: RedisOverlay): Series | undefined {
   const expire = keepsTtl ? series.findLast(({ kind }) => kind === 'expire') : undefined;
   return result && (expire === undefined ? [result] : [result, expire]);
 }
-
-type EditEffect = Extract<KeyEffect, { kind: 'edit' }>;
 
 /** Returns undefined if the collection is not small, or if its edits take fewer bytes. */
 function contentOf(

@@ -21,11 +21,19 @@ import type { Page } from '../../kv/redis/collections/collection.js';
 import { DeferredSortedSet } from '../../kv/redis/collections/deferred-sorted-set.js';
 import type { QueuePage } from '../../kv/redis/directory/key-directory.js';
 import { copiedBytesOf } from '../../kv/redis/directory/record.js';
-import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/model/effect.js';
+import { EditRuns } from '../../kv/redis/edit-runs.js';
+import type {
+  Collection,
+  Edit,
+  Effect,
+  KeyEffect,
+  RedisValue,
+} from '../../kv/redis/model/effect.js';
 import { fitsNativeValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
 import type { RedisDatabase, RedisEntry } from '../../kv/redis/redis-data.js';
 import {
   applyEdit,
+  applyEdits,
   createCollection,
   fieldExpiriesOf,
   isDroppedWhenEmpty,
@@ -196,6 +204,22 @@ export class RedisOverlay {
     }
   }
 
+  /** Equals `apply` for each edit. Only the last may leave the collection empty. */
+  applyEdits(db: number, key: ByteString, edits: readonly Edit[]): Collection | undefined {
+    return this.#applyToKey({ kind: 'edit', db, key, edit: edits[0]! }, edits);
+  }
+
+  /** Equals `apply` for each effect. */
+  applyAll(effects: readonly Effect[]): void {
+    if (effects.length === 0) return;
+    const runs = new EditRuns({
+      applyOne: (effect) => this.apply(effect),
+      applyRun: ({ db, key }, edits) => this.applyEdits(db, key, edits),
+    });
+    for (const effect of effects) runs.add(effect, 0);
+    runs.flush();
+  }
+
   /** Turns the TTLs that the effects have set into deadlines, as a clock entry will. */
   startTtls(nowMs: number): void {
     for (const layer of this.#layers) {
@@ -307,7 +331,7 @@ export class RedisOverlay {
     return { items, cursor: page.cursor === 0 ? 0 : page.cursor + offset, examined };
   }
 
-  #applyToKey(effect: KeyEffect): Collection | undefined {
+  #applyToKey(effect: KeyEffect, edits?: readonly Edit[]): Collection | undefined {
     const { db, key } = effect;
     const layer = this.#layerOf(db);
     const old = this.#find(layer, key);
@@ -322,7 +346,7 @@ export class RedisOverlay {
         ? Math.min(oldBytes, MAX_UNPAGED_BYTES)
         : copiedBytesOf(old.value);
     }
-    const changed = this.#changed(old, effect);
+    const changed = this.#changed(old, effect, edits);
     const edited = effect.kind === 'edit' ? (changed!.value as Collection) : undefined;
     const slot = edited !== undefined && isDroppedWhenEmpty(edited) ? undefined : changed;
     if (slot !== old) this.#put(layer, key, slot);
@@ -344,7 +368,7 @@ export class RedisOverlay {
     return edited;
   }
 
-  #changed(old: Slot | undefined, effect: KeyEffect): Slot | undefined {
+  #changed(old: Slot | undefined, effect: KeyEffect, edits?: readonly Edit[]): Slot | undefined {
     const lifetime = old ?? ENDLESS;
     switch (effect.kind) {
       case 'set':
@@ -378,7 +402,8 @@ export class RedisOverlay {
         const own = isOwn
           ? shared!
           : deferring(shared?.fork() ?? createCollection(typeOfEdit(effect.edit)));
-        applyEdit(own, effect.edit);
+        if (edits === undefined) applyEdit(own, effect.edit);
+        else applyEdits(own, edits);
         return isOwn ? old : slotOf(own, lifetime, true);
       }
     }

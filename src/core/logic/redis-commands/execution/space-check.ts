@@ -4,7 +4,6 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
 import type { SpaceUse } from '../../kv/model/eviction.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import { FLAT_HASH } from '../../kv/redis/collections/hash.js';
 import type { Effect } from '../../kv/redis/model/effect.js';
 import { belongsToReplacement } from '../../kv/redis/replacement.js';
 import type { UnitResult } from '../batch/results.js';
@@ -16,7 +15,7 @@ import { creditOf } from '../space/takes.js';
 import type { Draft, DraftMark } from './draft.js';
 import { RedisOverlay } from './redis-overlay.js';
 import { Postponed, type Scope, type UnitContext } from './unit-context.js';
-import { collectionOfContent, isCollection } from '../../kv/redis/model/values.js';
+import { collectionOfContent, isCollection, smallFormatOf } from '../../kv/redis/model/values.js';
 
 /** Frees space in the databases that have an eviction policy. One instance serves one round. */
 export interface Evictor {
@@ -147,11 +146,14 @@ function checkStaging(
   throw awaitsSnapshot === true ? new Postponed('needsMemory') : new DiscardError(staging.error);
 }
 
-/** The checks examine each field of a hash, also if one edit puts several. */
+/** The checks examine each field of a hash and each element of a list, also if one edit adds several. */
 function unpacked(effect: Effect): Effect | Effect[] {
-  if (effect.kind !== 'edit' || effect.edit.kind !== 'hashPutAll') return effect;
-  const hash = collectionOfContent('hash', FLAT_HASH.measure(effect.edit.value)!);
-  return [...hash.rebuild()].map((edit) => ({ ...effect, edit }));
+  if (effect.kind !== 'edit') return effect;
+  const { edit: all } = effect;
+  if (all.kind !== 'hashPutAll' && all.kind !== 'listAppend') return effect;
+  const type = all.kind === 'hashPutAll' ? 'hash' : 'list';
+  const collection = collectionOfContent(type, smallFormatOf(type).measure(all.value)!);
+  return [...collection.rebuild()].map((edit) => ({ ...effect, edit }));
 }
 
 /** The keys that the effects write. */

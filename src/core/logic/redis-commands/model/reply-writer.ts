@@ -6,7 +6,7 @@ import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
 export type { ProtocolVersion };
 
 /** Output is passed on at about this size, so that no reply has to fit into one string. */
-const PIECE_BYTES = 64 * 1024;
+export const PIECE_BYTES = 64 * 1024;
 
 export class ReplyWriter {
   protocol: ProtocolVersion = 2;

@@ -75,7 +75,6 @@ export function footprintOf(effects: readonly Effect[], keys: KeyFacts): Footpri
     takenCount += lostCount;
     if (lostCount > 0) losses.set(key, (losses.get(key) ?? 0) + lostCount);
     if (edit.kind === 'listInsert') gains.set(key, (gains.get(key) ?? 0) + 1);
-    else if (edit.kind === 'listAppend') gains.set(key, Infinity);
     else if (edit.kind === 'hashPut') createsHash ||= keys.collectionOf(db, key) === undefined;
   }
   // An entry that accompanies a finished job, or the progress of an existing one, is an event.

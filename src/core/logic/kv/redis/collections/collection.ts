@@ -32,14 +32,26 @@ export interface Editable<Self, Edit> {
   rebuild(): Iterable<Edit>;
 }
 
-export interface Packable<Edit> {
-  /** The packed content of a small collection, or else undefined. */
-  readonly small: SmallContent | undefined;
+export interface Extensible<Edit> {
   /**
-   * Applies edits that continue `rebuild` in one step, which packs whole leaves. Returns false, and
-   * changes nothing, if they must be applied one by one.
+   * Applies many edits in one step, which packs whole leaves. Returns false, and changes nothing, if
+   * they must be applied one by one.
    */
   extend(edits: readonly Edit[]): boolean;
+}
+
+export interface Packable<Edit> extends Extensible<Edit> {
+  /** The packed content of a small collection, or else undefined. */
+  readonly small: SmallContent | undefined;
+}
+
+/** A collection that is flat while it is small, and has an index of its names otherwise. */
+interface Convertible {
+  /**
+   * A change of the form visits every element. Near the size limits the form depends on the history, so it
+   * may decide what a command is charged, but never its result.
+   */
+  readonly form: 'flat' | 'flatWithHashes' | 'indexed';
 }
 
 /** A put replaces the field's expiry. The last three edits need feature level 6. */
@@ -61,7 +73,7 @@ export type HashEdit =
 export type HashField = readonly [field: ByteString, value: ByteString];
 
 /** A small hash keeps the order of insertion, as in Redis. */
-export interface Hash extends Editable<Hash, HashEdit>, Packable<HashEdit> {
+export interface Hash extends Editable<Hash, HashEdit>, Packable<HashEdit>, Convertible {
   readonly type: 'hash';
   /** Undefined unless a field has an expiry. Such a hash is never `small`. */
   readonly expiries: Omit<FieldExpiries, 'set' | 'endBefore'> | undefined;
@@ -98,10 +110,10 @@ export type SetEdit =
   | { readonly kind: 'setRemove'; readonly member: ByteString };
 
 /** A small set of integers is in numeric order, as in Redis. */
-export interface MemberSet extends Editable<MemberSet, SetEdit>, Packable<SetEdit> {
+export interface MemberSet extends Editable<MemberSet, SetEdit>, Packable<SetEdit>, Convertible {
   readonly type: 'set';
   has(member: ByteString): boolean;
-  /** `rank` must be below `size`. */
+  /** Serves random choices, so the order need not be that of `members`. `rank` must be below `size`. */
   at(rank: number): ByteString;
   members(): Iterable<ByteString>;
   /** Returns about `count` members. */
@@ -120,12 +132,15 @@ export interface ScoredMember {
 }
 
 /** The members are ordered by score, and then by their bytes. Ranks count from 0. */
-export interface SortedSet extends Editable<SortedSet, SortedSetEdit>, Packable<SortedSetEdit> {
+export interface SortedSet
+  extends Editable<SortedSet, SortedSetEdit>, Packable<SortedSetEdit>, Convertible {
   readonly type: 'zset';
   scoreOf(member: ByteString): number | undefined;
   rankOf(member: ByteString): number | undefined;
   /** `rank` must be below `size`. */
   at(rank: number): ScoredMember;
+  /** The bytes of the members from rank `from` up to, but not including, `to`, which must exist. */
+  bytesBetween(from: number, to: number): number;
   /** Counts the members for which `isBefore` holds, by bisection. They must precede all others. */
   countBefore(isBefore: (score: number, member: ByteString) => boolean): number;
   /** Yields the ranks from `from` up to, but not including, `to`; the last first if reversed. */

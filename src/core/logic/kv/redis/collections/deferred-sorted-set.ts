@@ -1,11 +1,12 @@
 /**
- * A sorted set that postpones sorting its new scores. Moving a member copies three leaves, and the
- * leader's overlay is usually thrown away before any command reads the order. The state itself never
- * holds such a set.
+ * A sorted set that postpones sorting its new scores, and removing a long range. Moving a member copies
+ * three leaves, and the leader's overlay is usually thrown away before any command reads the order. The
+ * state itself never holds such a set.
  */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.js';
+import { MIN_BULK_SIZE } from './item-batch.js';
 import type { SmallContent } from './leaf.js';
 import { MAX_FLAT_SIZE } from './name-index.js';
 import { sizeBytesOf, storedBytesOf } from './usage.js';
@@ -20,16 +21,18 @@ export class DeferredSortedSet implements SortedSet {
   readonly #set: SortedSet;
   /** The scores that `#set` lacks. After the order was needed once, nothing is deferred any more. */
   #scores: Map<ByteString, number> | undefined = new Map();
-  /** The deferred members that are new, and their bytes. */
+  /** The removal of a range that `#set` still has. No score is deferred at the same time. */
+  #removal: SortedSetEdit | undefined;
+  /** By how much the deferred edits change the number of members, and their bytes. */
   #addedCount = 0;
   #addedBytes = 0;
 
   /**
    * Takes over a set, which the caller must no longer use. A flat set is returned as it is, because
-   * its packed content must be complete after every edit.
+   * its packed content must be complete after every edit, and the edit that indexes it is charged for that.
    */
   static of(set: SortedSet): SortedSet {
-    return set.size > MAX_FLAT_SIZE ? new DeferredSortedSet(set) : set;
+    return set.form === 'indexed' ? new DeferredSortedSet(set) : set;
   }
 
   private constructor(set: SortedSet) {
@@ -52,11 +55,17 @@ export class DeferredSortedSet implements SortedSet {
     return this.#set.small;
   }
 
+  get form(): SortedSet['form'] {
+    return this.#set.form;
+  }
+
   scoreOf(member: ByteString): number | undefined {
-    return this.#scores?.get(member) ?? this.#set.scoreOf(member);
+    if (this.#scores === undefined) return this.#sorted().scoreOf(member);
+    return this.#scores.get(member) ?? this.#set.scoreOf(member);
   }
 
   apply(edit: SortedSetEdit): void {
+    if (edit.kind === 'zsetRemoveRange' && this.#defersRemoval(edit)) return;
     const scores = this.#scores;
     const isFull = scores === undefined || scores.size === MAX_DEFERRED_SCORES;
     if (isFull || edit.kind !== 'zsetPut' || edit.member.length > MAX_MEMBER_BYTES) {
@@ -82,6 +91,10 @@ export class DeferredSortedSet implements SortedSet {
     return this.#sorted().at(rank);
   }
 
+  bytesBetween(from: number, to: number): number {
+    return this.#sorted().bytesBetween(from, to);
+  }
+
   countBefore(isBefore: (score: number, member: ByteString) => boolean): number {
     return this.#sorted().countBefore(isBefore);
   }
@@ -95,21 +108,33 @@ export class DeferredSortedSet implements SortedSet {
   }
 
   extend(edits: readonly SortedSetEdit[]): boolean {
-    return this.#sorted().extend(edits);
+    const mayDefer = (this.#scores?.size ?? Infinity) + edits.length <= MAX_DEFERRED_SCORES;
+    return mayDefer && edits[0]!.kind === 'zsetPut' ? false : this.#sorted().extend(edits);
   }
 
   rebuild(): Iterable<SortedSetEdit> {
     return this.#sorted().rebuild();
   }
 
+  #defersRemoval(edit: Extract<SortedSetEdit, { kind: 'zsetRemoveRange' }>): boolean {
+    const { rank, count } = edit;
+    if (count < MIN_BULK_SIZE || rank + count > this.size || this.size - count <= MAX_FLAT_SIZE)
+      return false;
+    this.#addedBytes = -this.bytesBetween(rank, rank + count);
+    this.#addedCount = -count;
+    this.#removal = edit;
+    return true;
+  }
+
   #growth(bytesOf: typeof sizeBytesOf): number {
     return bytesOf('zset', this.size, this.#addedBytes) - bytesOf('zset', this.#set.size, 0);
   }
 
-  /** Returns the set with all deferred scores in it. */
+  /** Returns the set with all deferred edits in it. */
   #sorted(): SortedSet {
     this.#scores?.forEach((score, member) => this.#set.apply({ kind: 'zsetPut', member, score }));
-    this.#scores = undefined;
+    if (this.#removal !== undefined) this.#set.apply(this.#removal);
+    this.#scores = this.#removal = undefined;
     this.#addedCount = this.#addedBytes = 0;
     return this.#set;
   }

@@ -7,7 +7,7 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { ENDLESS, isDue, NO_EXPIRY, type Expiry, type Lifetime } from '../../model/expiry.js';
-import { itemOf, LeafFormat, type Item } from './leaf.js';
+import { itemOf, LeafFormat, MAX_LOOSE_SIZE, type Item } from './leaf.js';
 import { hashOfName, indexOfItems, MAX_FLAT_SIZE, nameOf } from './name-index.js';
 import { PackedTree } from './packed-tree.js';
 
@@ -110,7 +110,7 @@ export class FieldExpiries {
       else byName?.insert(~at, item);
     } else if (at >= 0) byName?.remove(at);
     if (this.size <= MAX_FLAT_SIZE) this.#byName = undefined;
-    else this.#byName ??= indexOfItems(BY_NAME, byExpiry.items());
+    else if (this.size > MAX_LOOSE_SIZE) this.#byName ??= indexOfItems(BY_NAME, byExpiry.items());
   }
 
   endBefore(logMs: number): void {

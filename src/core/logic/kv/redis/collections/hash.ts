@@ -1,25 +1,49 @@
 /**
- * A hash is flat, in the order of insertion, while it has few fields, and an index otherwise. One
- * that shrinks becomes flat again, so that a hash from a snapshot continues in the same order.
+ * A hash has the order of insertion while it has few fields, and the order of an index otherwise. One that
+ * shrinks keeps that order and appends its new fields, as a hash from a snapshot would.
+ *
+ * Such a hash may well grow again. A flat hash that is nearly in the order of an index is therefore
+ * sorted in place, and stays flat a little beyond the limit.
  */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { ENDLESS, NO_EXPIRY, type Lifetime } from '../../model/expiry.js';
 import type { Hash, HashEdit, HashField, Page } from './collection.js';
 import { FieldExpiries } from './field-expiries.js';
-import { isSmall, itemOf, LeafFormat, type Item, type SmallContent } from './leaf.js';
-import { hashOfName, indexOfItems, MAX_FLAT_SIZE, pageOfIndex } from './name-index.js';
+import { ItemBatch } from './item-batch.js';
+import {
+  isSmall,
+  itemOf,
+  LeafFormat,
+  MAX_LOOSE_SIZE,
+  type Item,
+  type SmallContent,
+} from './leaf.js';
+import {
+  hashOfName,
+  hashOfRange,
+  indexOfItems,
+  MAX_FLAT_SIZE,
+  pageOfFlat,
+  pageOfIndex,
+} from './name-index.js';
 import { PackedTree } from './packed-tree.js';
 import { FIELD_EXPIRY_BYTES, sizeBytesOf, STORED_EXPIRY_BYTES, storedBytesOf } from './usage.js';
 
 export const FLAT_HASH = new LeafFormat({ hasValue: true });
 const INDEXED = new LeafFormat({ hasValue: true, hasHash: true });
+/** Building an index is faster than moving more fields than this. */
+const MAX_MOVED_FIELDS = 16;
+/** A hash with fewer fields will not reach the limit soon. */
+const MIN_SIZE_WITH_HASHES = MAX_FLAT_SIZE - MAX_MOVED_FIELDS;
 
 export class StoredHash implements Hash {
   readonly type = 'hash';
   /** The tree also has the fields that have ended, until a clock entry removes them. */
   #fields: PackedTree;
   #expiries: FieldExpiries | undefined;
+  /** The hash of each field of a flat tree that has been beyond the limit. Forks share the array. */
+  #hashes: readonly number[] | undefined;
 
   constructor(fields = new PackedTree(FLAT_HASH), expiries?: FieldExpiries) {
     this.#fields = fields;
@@ -64,8 +88,15 @@ export class StoredHash implements Hash {
       : undefined;
   }
 
+  get form(): Hash['form'] {
+    if (this.#fields.format === INDEXED) return 'indexed';
+    return this.#hashes === undefined ? 'flat' : 'flatWithHashes';
+  }
+
   fork(): StoredHash {
-    return new StoredHash(this.#fields.fork(), this.#expiries?.fork());
+    const fork = new StoredHash(this.#fields.fork(), this.#expiries?.fork());
+    fork.#hashes = this.#hashes;
+    return fork;
   }
 
   withoutEnded(): StoredHash {
@@ -101,15 +132,10 @@ export class StoredHash implements Hash {
 
   page(cursor: number, count: number): Page<HashField> {
     const [fields, expiries] = [this.#fields, this.#expiries];
-    const isFlat = fields.format !== INDEXED;
-    if (isFlat && cursor === 0 && count >= this.size)
+    if (fields.size <= MAX_FLAT_SIZE && cursor === 0 && count >= this.size)
       return { items: [...this.entries()], cursor: 0 };
-    const page = pageOfIndex(
-      isFlat ? indexOfItems(INDEXED, fields.items()) : fields,
-      cursor,
-      count,
-      pairOf,
-    );
+    const pageOf = fields.format === INDEXED ? pageOfIndex : pageOfFlat;
+    const page = pageOf(fields, cursor, count, pairOf);
     if (expiries === undefined) return page;
     return { ...page, items: page.items.filter(([field]) => !expiries.hasEnded(field)) };
   }
@@ -124,11 +150,25 @@ export class StoredHash implements Hash {
   }
 
   extend(edits: readonly HashEdit[]): boolean {
-    if (this.#fields.format !== INDEXED || !edits.every((edit) => edit.kind === 'hashPut'))
-      return false;
-    return this.#fields.appendSorted(
-      edits.map(({ field, value }) => itemOf(field, value, 0, hashOfName(field))),
-    );
+    if (this.#expiries !== undefined) return false;
+    const arePuts = edits.every(({ kind }) => kind === 'hashPut' || kind === 'hashPutAll');
+    if (!arePuts && !edits.every(({ kind }) => kind === 'hashRemove')) return false;
+    let at = 0;
+    // The order of a flat hash depends on that of the edits.
+    while (at < edits.length && this.#fields.format !== INDEXED) this.apply(edits[at++]!);
+    if (at === edits.length) return true;
+    const batch = new ItemBatch(INDEXED, edits.length - at);
+    const add = (field: ByteString, value?: ByteString): void =>
+      batch.add(itemOf(field, value, 0, hashOfName(field)));
+    for (const edit of edits.slice(at)) {
+      if (edit.kind === 'hashPutAll') forEachField(edit.value, add);
+      else if (edit.kind === 'hashPut') add(edit.field, edit.value);
+      else if (edit.kind === 'hashRemove') add(edit.field);
+    }
+    if (arePuts) this.#fields.putAll(batch);
+    else this.#fields.removeAll(batch);
+    this.#flattenIfFew();
+    return true;
   }
 
   *rebuild(): Iterable<HashEdit> {
@@ -156,11 +196,59 @@ export class StoredHash implements Hash {
       if (rank >= 0 && fields.valueEquals(rank, value)) return;
       const item = itemOf(field, value, 0, hash);
       if (rank >= 0) fields.replace(rank, item);
-      else fields.insert(isIndexed ? ~rank : fields.size, item);
-    } else if (rank >= 0) fields.remove(rank);
-    if (fields.size > MAX_FLAT_SIZE === isIndexed) return;
-    const items = fields.items();
-    this.#fields = isIndexed ? PackedTree.of(FLAT_HASH, items) : indexOfItems(INDEXED, items);
+      else if (isIndexed) fields.insert(~rank, item);
+      else this.#addToFlat(item);
+    } else if (rank >= 0) {
+      fields.remove(rank);
+      const keepsHashes = fields.size >= MIN_SIZE_WITH_HASHES;
+      this.#hashes = keepsHashes ? this.#hashes?.toSpliced(rank, 1) : undefined;
+      this.#flattenIfFew();
+    }
+  }
+
+  #addToFlat(item: Item): void {
+    const fields = this.#fields;
+    if (fields.size < MAX_FLAT_SIZE) {
+      this.#hashes = this.#hashes?.toSpliced(fields.size, 0, hashOfName(item.name));
+      fields.insert(fields.size, item);
+    } else if (fields.size === MAX_LOOSE_SIZE || !this.#sortInPlace(item)) {
+      this.#fields = indexOfItems(INDEXED, [...fields.items(), item]);
+      this.#hashes = undefined;
+    }
+  }
+
+  /**
+   * Adds a field, and gives the flat tree the order of an index. Returns false, and adds nothing, if too
+   * many fields are out of place, or if two have the same hash.
+   */
+  #sortInPlace(added: Item): boolean {
+    const fields = this.#fields;
+    const old = this.#hashes ?? fields.mapNames(hashOfRange);
+    let sortedCount = 1;
+    while (sortedCount < old.length && old[sortedCount - 1]! < old[sortedCount]!) sortedCount++;
+    if (old.length - sortedCount > MAX_MOVED_FIELDS) return false;
+    const hashes = old.slice(0, sortedCount);
+    const place = (item: Item, hash: number): boolean => {
+      const later = hashes.findIndex((other) => other >= hash);
+      if (hashes[later] === hash) return false;
+      const rank = later < 0 ? hashes.length : later;
+      fields.remove(hashes.length);
+      fields.insert(rank, item);
+      hashes.splice(rank, 0, hash);
+      return true;
+    };
+    for (let rank = sortedCount; rank < old.length; rank++)
+      if (!place(fields.at(rank)!, old[rank]!)) return false;
+    if (!place(added, hashOfName(added.name))) return false;
+    // A copy has no spare capacity.
+    this.#hashes = hashes.slice();
+    return true;
+  }
+
+  #flattenIfFew(): void {
+    const fields = this.#fields;
+    if (fields.format !== INDEXED || fields.size > MAX_FLAT_SIZE) return;
+    this.#fields = PackedTree.of(FLAT_HASH, fields.items());
   }
 
   #setLifetime(field: ByteString, lifetime: Lifetime): void {
@@ -180,10 +268,14 @@ export class StoredHash implements Hash {
       this.#fields = new PackedTree(FLAT_HASH, FLAT_HASH.measure(leaf));
       return;
     }
-    for (let at = 0; at < leaf.length; at = FLAT_HASH.next(leaf, at)) {
-      const { name, value } = FLAT_HASH.read(leaf, at);
-      this.#set(name, value, ENDLESS);
-    }
+    forEachField(leaf, (field, value) => this.#set(field, value, ENDLESS));
+  }
+}
+
+function forEachField(leaf: ByteString, use: (field: ByteString, value: ByteString) => void): void {
+  for (let at = 0; at < leaf.length; at = FLAT_HASH.next(leaf, at)) {
+    const { name, value } = FLAT_HASH.read(leaf, at);
+    use(name, value);
   }
 }
 

@@ -7,7 +7,7 @@
  * the bytes of the edit that adds the item, so a snapshot can copy them.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
+import { writeByteString, type ByteString } from '../../../../base/codec/byte-string.js';
 
 export interface Item {
   readonly name: ByteString;
@@ -20,6 +20,10 @@ export function itemOf(name: ByteString, value = '', score = 0, hash = 0): Item 
   return { name, value, score, hash };
 }
 
+export function weightOf({ name, value }: Item): number {
+  return name.length + value.length;
+}
+
 /** A collection with at most this many items, and this many bytes in them, is a single leaf. */
 export const MAX_SMALL_SIZE = 128;
 export const MAX_SMALL_CONTENT_BYTES = 12 * 1_024;
@@ -27,6 +31,13 @@ export const MAX_SMALL_CONTENT_BYTES = 12 * 1_024;
 export function isSmall(size: number, contentBytes: number): boolean {
   return size <= MAX_SMALL_SIZE && contentBytes <= MAX_SMALL_CONTENT_BYTES;
 }
+
+/**
+ * A collection that outgrows the small form keeps its structure up to these limits, and returns to it only
+ * when it is small again. One whose size hovers around a limit is therefore not rebuilt at every edit.
+ */
+export const MAX_LOOSE_SIZE = 160;
+export const MAX_LOOSE_CONTENT_BYTES = 16 * 1_024;
 
 /** The whole content of a small collection. */
 export interface SmallContent {
@@ -45,6 +56,8 @@ export interface LeafFields {
   readonly maxPackedBytes?: number;
 }
 
+/** No string in a leaf needs more bytes for its length. */
+export const MAX_LENGTH_BYTES = 2;
 const SCORE_BYTES = 8;
 const HASH_BYTES = 4;
 /** V8 copies a shorter slice of a string. A longer one refers to the original. */
@@ -53,7 +66,7 @@ const MIN_SLICE_LENGTH = 13;
 const { fromCharCode } = String;
 const scoreView = new DataView(new ArrayBuffer(SCORE_BYTES));
 /** Where each item of the leaf that is being searched begins, and where the last one ends. */
-const offsets = new Int32Array(MAX_SMALL_SIZE + 1);
+const offsets = new Int32Array(MAX_LOOSE_SIZE + 1);
 
 /** Sorted items are ordered by their hash, or else by their score, and then by their name. */
 export class LeafFormat {
@@ -80,6 +93,21 @@ export class LeafFormat {
     if (this.hasValue) bytes += lengthOf(value) + value;
     if (this.#hasScore) bytes += bytesOfScore(score);
     return this.#hasHash ? bytes + bytesOfWord(hash) : bytes;
+  }
+
+  /** Like `encode`, into an array that has enough space. Returns the offset after the item. */
+  write({ name, value, score, hash }: Item, bytes: Uint8Array, offset: number): number {
+    let at = writeString(name, bytes, offset);
+    if (this.hasValue) at = writeString(value, bytes, at);
+    if (this.#hasScore) {
+      scoreView.setFloat64(0, score, true);
+      at = writeWord(
+        scoreView.getInt32(4, true),
+        bytes,
+        writeWord(scoreView.getInt32(0, true), bytes, at),
+      );
+    }
+    return this.#hasHash ? writeWord(hash, bytes, at) : at;
   }
 
   /** Decodes the item at an offset. The result does not keep the leaf alive. */
@@ -245,16 +273,29 @@ function stringEquals(leaf: ByteString, offset: number, other: ByteString): bool
   return end - startOfString(leaf, offset) === other.length && leaf.endsWith(other, end);
 }
 
-/** No string in a leaf needs more than two bytes for its length. */
 function lengthOf({ length }: ByteString): ByteString {
   return length < 0x80 ? fromCharCode(length) : fromCharCode((length & 0x7f) | 0x80, length >>> 7);
+}
+
+function writeString(string: ByteString, bytes: Uint8Array, offset: number): number {
+  const { length } = string;
+  let at = offset;
+  if (length >= 0x80) bytes[at++] = (length & 0x7f) | 0x80;
+  bytes[at++] = length < 0x80 ? length : length >>> 7;
+  writeByteString(string, bytes, at);
+  return at + length;
+}
+
+function writeWord(word: number, bytes: Uint8Array, at: number): number {
+  for (let byte = 0; byte < 4; byte++) bytes[at + byte] = word >>> (8 * byte);
+  return at + 4;
 }
 
 export function startOfString(leaf: ByteString, offset: number): number {
   return offset + 1 + (leaf.charCodeAt(offset) >>> 7);
 }
 
-function endOfString(leaf: ByteString, offset: number): number {
+export function endOfString(leaf: ByteString, offset: number): number {
   const first = leaf.charCodeAt(offset);
   if (first < 0x80) return offset + 1 + first;
   return offset + 2 + (first & 0x7f) + (leaf.charCodeAt(offset + 1) << 7);

@@ -3,6 +3,7 @@ import type { List, ListEdit } from './collection.js';
 import { itemOf, LeafFormat, type SmallContent } from './leaf.js';
 import { nameOf } from './name-index.js';
 import { PackedTree } from './packed-tree.js';
+import { fitsLeaf } from './tree-nodes.js';
 import { sizeBytesOf, storedBytesOf } from './usage.js';
 
 export const LIST = new LeafFormat({});
@@ -47,12 +48,13 @@ export class StoredList implements List {
     if (edit.kind === 'listInsert') this.#values.insert(edit.at, itemOf(edit.value));
     else if (edit.kind === 'listReplace') this.#values.replace(edit.at, itemOf(edit.value));
     else if (edit.kind === 'listRemove') this.#values.remove(edit.at, edit.count);
-    else this.#values.append(new PackedTree(LIST, LIST.measure(edit.value)).items());
+    else this.#append(LIST.measure(edit.value)!);
   }
 
   extend(edits: readonly ListEdit[]): boolean {
     if (!edits.every((edit) => edit.kind === 'listInsert')) return false;
-    if (edits.some(({ at }, index) => at !== this.size + index)) return false;
+    const { size } = this;
+    if (edits.some(({ at }, index) => at !== size + index)) return false;
     this.#values.append(edits.map(({ value }) => itemOf(value)));
     return true;
   }
@@ -60,5 +62,12 @@ export class StoredList implements List {
   rebuild(): Iterable<ListEdit> {
     let at = 0;
     return this.#values.range(({ name }) => ({ kind: 'listInsert', at: at++, value: name }));
+  }
+
+  #append(content: SmallContent): void {
+    const values = this.#values;
+    if (values.small === undefined && fitsLeaf(content.size, content.leaf.length))
+      values.appendLeaf(content);
+    else values.append(new PackedTree(LIST, content).items());
   }
 }

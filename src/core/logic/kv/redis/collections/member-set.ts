@@ -1,15 +1,28 @@
-/** A set is flat, with integers in numeric order, while it has few members, and an index otherwise. */
+/**
+ * A set with few members has the flat order, with integers in numeric order, and a larger one has the order
+ * of its index. One that shrinks keeps its index until its order is read, because it may well grow again.
+ */
 
 import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import type { MemberSet, Page, SetEdit } from './collection.js';
-import { itemOf, LeafFormat, type SmallContent } from './leaf.js';
-import { hashOfName, indexOfItems, MAX_FLAT_MEMBERS, nameOf, pageOfIndex } from './name-index.js';
+import { ItemBatch } from './item-batch.js';
+import { itemOf, LeafFormat, MAX_LOOSE_SIZE, MAX_SMALL_SIZE, type SmallContent } from './leaf.js';
+import {
+  hashOfName,
+  indexOfItems,
+  MAX_FLAT_MEMBERS,
+  nameOf,
+  pageOfFlat,
+  pageOfIndex,
+} from './name-index.js';
 import { PackedTree } from './packed-tree.js';
 import { sizeBytesOf, storedBytesOf } from './usage.js';
 
 export const FLAT_SET = new LeafFormat({});
 const INDEXED = new LeafFormat({ hasHash: true });
 const MINUS = 0x2d;
+/** No budget counts a conversion that a read causes, so a set with more bytes is converted by its edit. */
+const MAX_POSTPONED_BYTES = 2 * 1_024 * 1_024;
 
 export class StoredSet implements MemberSet {
   readonly type = 'set';
@@ -35,6 +48,10 @@ export class StoredSet implements MemberSet {
     return this.#members.small;
   }
 
+  get form(): MemberSet['form'] {
+    return this.#members.format === INDEXED ? 'indexed' : 'flat';
+  }
+
   fork(): MemberSet {
     return new StoredSet(this.#members.fork());
   }
@@ -48,14 +65,17 @@ export class StoredSet implements MemberSet {
   }
 
   members(): Iterable<ByteString> {
-    return this.#members.range(nameOf);
+    return this.#ordered().range(nameOf);
   }
 
   page(cursor: number, count: number): Page<ByteString> {
-    const members = this.#members;
-    if (members.format === INDEXED) return pageOfIndex(members, cursor, count, nameOf);
-    if (cursor === 0 && count >= this.size) return { items: [...this.members()], cursor: 0 };
-    return pageOfIndex(indexOfItems(INDEXED, members.items()), cursor, count, nameOf);
+    const { size } = this;
+    if (size <= MAX_FLAT_MEMBERS && cursor === 0 && count >= size)
+      return { items: [...this.members()], cursor: 0 };
+    // Further pages will follow.
+    if (size > MAX_LOOSE_SIZE && this.#mayKeepIndex()) this.#convertTo(INDEXED);
+    const pageOf = this.#members.format === INDEXED ? pageOfIndex : pageOfFlat;
+    return pageOf(this.#members, cursor, count, nameOf);
   }
 
   apply({ kind, member }: SetEdit): void {
@@ -64,23 +84,49 @@ export class StoredSet implements MemberSet {
     const rank = this.#rankOf(member, hash);
     if (kind === 'setAdd' && rank < 0) members.insert(~rank, itemOf(member, '', 0, hash));
     else if (kind === 'setRemove' && rank >= 0) members.remove(rank);
-    const isIndexed = members.format === INDEXED;
-    if (members.size > MAX_FLAT_MEMBERS === isIndexed) return;
-    const items = members.items();
-    if (isIndexed) items.sort((a, b) => compareMembers(a.name, b.name));
-    this.#members = isIndexed ? PackedTree.of(FLAT_SET, items) : indexOfItems(INDEXED, items);
+    this.#settle();
   }
 
   extend(edits: readonly SetEdit[]): boolean {
-    if (this.#members.format !== INDEXED || edits.some(({ kind }) => kind !== 'setAdd'))
-      return false;
-    return this.#members.appendSorted(
-      edits.map(({ member }) => itemOf(member, '', 0, hashOfName(member))),
-    );
+    const { kind } = edits[0]!;
+    if (this.#members.format !== INDEXED && edits.length <= MAX_FLAT_MEMBERS) return false;
+    if (edits.some((edit) => edit.kind !== kind)) return false;
+    const batch = new ItemBatch(INDEXED, edits.length);
+    for (const { member } of edits) batch.add(itemOf(member, '', 0, hashOfName(member)));
+    this.#convertTo(INDEXED);
+    if (kind === 'setAdd') this.#members.putAll(batch);
+    else this.#members.removeAll(batch);
+    this.#settle();
+    return true;
   }
 
   rebuild(): Iterable<SetEdit> {
-    return this.#members.range(({ name }) => ({ kind: 'setAdd', member: name }));
+    return this.#ordered().range(({ name }) => ({ kind: 'setAdd', member: name }));
+  }
+
+  /** Converts the set after an edit, unless that can wait. */
+  #settle(): void {
+    if (this.size > MAX_FLAT_MEMBERS || !this.#mayKeepIndex()) this.#ordered();
+  }
+
+  /** The packed content of a small set must be flat. */
+  #mayKeepIndex(): boolean {
+    return this.size > MAX_SMALL_SIZE && this.#members.contentBytes <= MAX_POSTPONED_BYTES;
+  }
+
+  /** Returns the members in the order that belongs to their number. */
+  #ordered(): PackedTree {
+    this.#convertTo(this.size > MAX_FLAT_MEMBERS ? INDEXED : FLAT_SET);
+    return this.#members;
+  }
+
+  /** The old tree stays intact, so even a read may convert a set that has forks or iterators. */
+  #convertTo(format: LeafFormat): void {
+    if (this.#members.format === format) return;
+    const items = this.#members.items();
+    if (format === FLAT_SET) items.sort((a, b) => compareMembers(a.name, b.name));
+    this.#members =
+      format === FLAT_SET ? PackedTree.of(format, items) : indexOfItems(format, items);
   }
 
   #hashOf(member: ByteString): number {

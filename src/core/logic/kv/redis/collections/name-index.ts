@@ -7,6 +7,7 @@
  */
 
 import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
+import { ItemBatch } from './item-batch.js';
 import { itemOf, type Item, type LeafFormat } from './leaf.js';
 import { PackedTree } from './packed-tree.js';
 
@@ -33,13 +34,18 @@ const HASHED_END_BYTES = 4_096;
 const FNV_OFFSET = 0x811c9dc5 | 0;
 const FNV_PRIME = 0x01000193;
 
-/** FNV-1a, with a final mix because the order uses the high bits. Of a huge name, only the ends count. */
 export function hashOfName(name: ByteString): number {
-  if (name.length > MAX_HASHED_BYTES) {
-    return hashOfName(name.slice(0, HASHED_END_BYTES) + name.slice(-HASHED_END_BYTES));
+  return hashOfRange(name, 0, name.length);
+}
+
+/** FNV-1a, with a final mix because the order uses the high bits. Of a huge name, only the ends count. */
+export function hashOfRange(bytes: ByteString, from: number, to: number): number {
+  if (to - from > MAX_HASHED_BYTES) {
+    const [start, end] = [from + HASHED_END_BYTES, to - HASHED_END_BYTES];
+    return hashOfName(bytes.slice(from, start) + bytes.slice(end, to));
   }
   let hash = FNV_OFFSET;
-  for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), FNV_PRIME);
+  for (let at = from; at < to; at++) hash = Math.imul(hash ^ bytes.charCodeAt(at), FNV_PRIME);
   return mixed(hash);
 }
 
@@ -58,12 +64,34 @@ export function compareNamed(a: Named, b: Named): number {
   return a.hash - b.hash || compareBytes(a.name, b.name);
 }
 
+export function withHash({ name, value, score }: Item): Item {
+  return itemOf(name, value, score, hashOfName(name));
+}
+
 /** The format must have a hash. */
 export function indexOfItems(format: LeafFormat, items: readonly Item[]): PackedTree {
-  const hashed = items.map(({ name, value, score }) =>
-    itemOf(name, value, score, hashOfName(name)),
-  );
-  return PackedTree.of(format, hashed.sort(compareNamed));
+  const batch = new ItemBatch(format, items.length);
+  for (const item of items) batch.add(withHash(item));
+  const index = new PackedTree(format);
+  index.putAll(batch);
+  return index;
+}
+
+/** Returns the page that an index of a flat tree would, and decodes only the items near that page. */
+export function pageOfFlat<Shown>(
+  flat: PackedTree,
+  cursor: number,
+  count: number,
+  show: (item: Item) => Shown,
+): Page<Shown> {
+  const hashes = flat.mapNames(hashOfRange);
+  const later = new Int32Array(hashes.filter((hash) => hash >= cursor)).sort();
+  const lastHash = later[Math.max(1, count) - 1] ?? Infinity;
+  const items: Item[] = [];
+  hashes.forEach((hash, rank) => {
+    if (hash >= cursor && hash <= lastHash) items.push(withHash(flat.at(rank)!));
+  });
+  return { items: items.sort(compareNamed).map(show), cursor: later[items.length] ?? 0 };
 }
 
 export function pageOfIndex<Shown>(

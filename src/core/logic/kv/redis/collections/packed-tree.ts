@@ -7,15 +7,30 @@
  */
 
 import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
+import type { ItemBatch } from './item-batch.js';
 import {
-  compareName,
+  endOfString,
   isSmall,
+  MAX_LOOSE_CONTENT_BYTES,
+  MAX_LOOSE_SIZE,
   spliced,
+  startOfString,
+  weightOf,
   type Item,
   type LeafFormat,
   type SmallContent,
 } from './leaf.js';
-import { Branch, MIN_WIDTH, NodeEditor, weightOf, type TreeNode } from './tree-nodes.js';
+import { LeafPacker } from './leaf-packer.js';
+import { Merger, type Changes } from './merger.js';
+import {
+  Branch,
+  compareFirst,
+  firstLeafOf,
+  MIN_WIDTH,
+  NodeEditor,
+  sumOf,
+  type TreeNode,
+} from './tree-nodes.js';
 
 let lastOwner = 0;
 
@@ -56,7 +71,7 @@ export class PackedTree {
   /** Undefined unless the sequence is small. */
   get small(): SmallContent | undefined {
     const leaf = this.#root;
-    if (typeof leaf !== 'string') return undefined;
+    if (typeof leaf !== 'string' || !isSmall(this.#size, this.#contentBytes)) return undefined;
     return { leaf, size: this.#size, contentBytes: this.#contentBytes };
   }
 
@@ -177,6 +192,37 @@ export class PackedTree {
     return [...this.range((item) => item)];
   }
 
+  /** Maps each name, which is given as a range of a string, without decoding its item. */
+  mapNames<Result>(map: (bytes: ByteString, from: number, to: number) => Result): Result[] {
+    const { format } = this;
+    const results: Result[] = [];
+    const visit = (node: TreeNode): void => {
+      if (node instanceof Branch) node.children.forEach(visit);
+      else if (typeof node !== 'string') results.push(map(node.name, 0, node.name.length));
+      else {
+        for (let at = 0; at < node.length; at = format.next(node, at))
+          results.push(map(node, startOfString(node, at), endOfString(node, at)));
+      }
+    };
+    visit(this.#root);
+    return results;
+  }
+
+  /** The bytes of the names and values of the first `count` items, which must exist. */
+  contentBytesBefore(count: number): number {
+    if (count === this.#size) return this.#contentBytes;
+    let node: TreeNode = this.#root;
+    let [left, sum] = [count, 0];
+    while (node instanceof Branch) {
+      const { children, sizes, weights }: Branch = node;
+      let at = 0;
+      for (; left >= sizes[at]!; left -= sizes[at++]!) sum += weights[at]!;
+      node = children[at]!;
+    }
+    if (typeof node !== 'string') return sum;
+    return sum + this.format.contentBytesOf(node, 0, this.format.skip(node, 0, left));
+  }
+
   /** An insertion at `size` appends. A rank beyond that is ignored. */
   insert(rank: number, item: Item): void {
     if (rank >= 0 && rank <= this.#size) this.#edit(rank, 0, item);
@@ -189,8 +235,7 @@ export class PackedTree {
       this.#build([...this.items(), ...items]);
       return;
     }
-    const editor = this.#ownEditor();
-    this.#root = editor.append(editor.own(root), items);
+    this.#root = this.#appended(this.#ownEditor().own(root), items);
     this.#forgetSearch();
     this.#size += items.length;
     for (const item of items) this.#contentBytes += weightOf(item);
@@ -211,18 +256,14 @@ export class PackedTree {
     this.#contentBytes += contentBytes;
   }
 
-  /** Appends the items if that keeps a sorted tree sorted. Otherwise it returns false. */
-  appendSorted(items: readonly Item[]): boolean {
-    const { format } = this;
-    let last = this.at(this.#size - 1);
-    for (const item of items) {
-      const [order, lastOrder] = [format.orderOf(item), last && format.orderOf(last)];
-      if (last && (order < lastOrder! || (order === lastOrder && item.name <= last.name)))
-        return false;
-      last = item;
-    }
-    this.append(items);
-    return true;
+  /** Adds items to a sorted tree. Each replaces its equal, which `onOld` gets. */
+  putAll(batch: ItemBatch, onOld?: Changes['onOld']): void {
+    this.#merge({ batch, areRemoved: false, onOld });
+  }
+
+  /** Removes the equals of the items from a sorted tree, and passes each to `onOld`. */
+  removeAll(batch: ItemBatch, onOld?: Changes['onOld']): void {
+    this.#merge({ batch, areRemoved: true, onOld });
   }
 
   /** A rank that does not exist is ignored. */
@@ -250,7 +291,7 @@ export class PackedTree {
       const to = format.skip(root, from, count);
       const addedBytes = item === undefined ? 0 : weightOf(item);
       const contentBytes = this.#contentBytes + addedBytes - format.contentBytesOf(root, from, to);
-      if (isSmall(size, contentBytes)) {
+      if (size <= MAX_LOOSE_SIZE && contentBytes <= MAX_LOOSE_CONTENT_BYTES) {
         this.#root = spliced(root, from, to, item === undefined ? '' : format.encode(item));
         this.#size = size;
         this.#contentBytes = contentBytes;
@@ -267,10 +308,38 @@ export class PackedTree {
     root = editor.own(root);
     this.#contentBytes += editor.edit(root, rank, count, item);
     this.#size = size;
+    this.#setRoot(root);
+  }
+
+  #merge(changes: Changes): void {
+    if (changes.batch.size === 0) return;
+    const [editor, old] = [this.#ownEditor(), this.#root];
+    const root = new Merger(editor, changes).merge(
+      old instanceof Branch ? old : editor.rootOf(old),
+    );
+    this.#forgetSearch();
+    this.#size = sumOf(root.sizes);
+    this.#contentBytes = sumOf(root.weights);
+    this.#setRoot(root);
+  }
+
+  #setRoot(edited: Branch): void {
+    const editor = this.#ownEditor();
+    let root = edited;
     while (root.children.length === 1 && root.children[0] instanceof Branch)
       root = root.children[0];
-    this.#root = editor.isTooWide(root) ? editor.parentOf(root) : root;
-    if (isSmall(size, this.#contentBytes)) this.#root = editor.leafOf(root);
+    if (isSmall(this.#size, this.#contentBytes)) this.#root = editor.leafOf(root);
+    else this.#root = editor.isTooWide(root) ? editor.parentOf(root) : root;
+  }
+
+  /** Appends items to a root of this tree, and returns the new root. */
+  #appended(oldRoot: Branch, items: readonly Item[]): Branch {
+    const editor = this.#ownEditor();
+    let root = oldRoot;
+    const packer = new LeafPacker(this.format, (node) => (root = editor.appendToRoot(root, node)));
+    for (const item of items) packer.add(item);
+    packer.flush();
+    return root;
   }
 
   #build(items: readonly Item[]): void {
@@ -279,7 +348,7 @@ export class PackedTree {
     this.#contentBytes = items.reduce((sum, item) => sum + weightOf(item), 0);
     this.#root = isSmall(this.#size, this.#contentBytes)
       ? items.map((item) => this.format.encode(item)).join('')
-      : this.#ownEditor().append(this.#ownEditor().rootOf(''), items);
+      : this.#appended(this.#ownEditor().rootOf(''), items);
   }
 
   /** Notes the result of the search of a leaf, and returns the rank. */
@@ -323,15 +392,4 @@ export class PackedTree {
     }
     return -1;
   }
-}
-
-function firstLeafOf(node: TreeNode): ByteString | Item {
-  let first = node;
-  while (first instanceof Branch) first = first.children[0]!;
-  return first;
-}
-
-function compareFirst(node: TreeNode, name: ByteString): number {
-  const first = firstLeafOf(node);
-  return typeof first === 'string' ? compareName(first, 0, name) : compareBytes(first.name, name);
 }

@@ -2,8 +2,16 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.js';
-import { itemOf, LeafFormat, type Item, type SmallContent } from './leaf.js';
-import { hashOfName, indexOfItems, MAX_FLAT_SIZE, nameOf, pageOfIndex } from './name-index.js';
+import { ItemBatch, MIN_BULK_SIZE } from './item-batch.js';
+import { itemOf, LeafFormat, MAX_LOOSE_SIZE, type Item, type SmallContent } from './leaf.js';
+import {
+  hashOfName,
+  indexOfItems,
+  MAX_FLAT_SIZE,
+  pageOfFlat,
+  pageOfIndex,
+  withHash,
+} from './name-index.js';
 import { PackedTree } from './packed-tree.js';
 import { sizeBytesOf, storedBytesOf } from './usage.js';
 
@@ -38,6 +46,10 @@ export class StoredSortedSet implements SortedSet {
     return this.#byRank.small;
   }
 
+  get form(): SortedSet['form'] {
+    return this.#byName === undefined ? 'flat' : 'indexed';
+  }
+
   fork(): SortedSet {
     return new StoredSortedSet(this.#byRank.fork(), this.#byName?.fork());
   }
@@ -57,6 +69,10 @@ export class StoredSortedSet implements SortedSet {
     return scoredOf(this.#byRank.at(rank)!);
   }
 
+  bytesBetween(from: number, to: number): number {
+    return this.#byRank.contentBytesBefore(to) - this.#byRank.contentBytesBefore(from);
+  }
+
   countBefore(isBefore: (score: number, member: ByteString) => boolean): number {
     return this.#byRank.countBefore(({ score, name }) => isBefore(score, name));
   }
@@ -66,22 +82,35 @@ export class StoredSortedSet implements SortedSet {
   }
 
   page(cursor: number, count: number): Page<ScoredMember> {
-    if (this.#byName === undefined && cursor === 0 && count >= this.size) {
+    if (this.size > MAX_FLAT_SIZE) return pageOfIndex(this.#index(), cursor, count, scoredOf);
+    if (cursor === 0 && count >= this.size)
       return { items: [...this.range(0, this.size)], cursor: 0 };
-    }
-    return pageOfIndex(this.#byName ?? this.#createIndex(), cursor, count, scoredOf);
+    return pageOfFlat(this.#byRank, cursor, count, scoredOf);
   }
 
   apply(edit: SortedSetEdit): void {
     if (edit.kind === 'zsetRemoveRange') this.#removeRange(edit.rank, edit.count);
     else this.#set(edit.member, edit.kind === 'zsetPut' ? edit.score : undefined);
-    if (this.size <= MAX_FLAT_SIZE) this.#byName = undefined;
-    else this.#byName ??= this.#createIndex();
+    this.#settle();
   }
 
-  /** A snapshot has the members in the order of their ranks, so each needs its own place in the index. */
-  extend(): boolean {
-    return false;
+  extend(edits: readonly SortedSetEdit[]): boolean {
+    if (this.#byName === undefined && edits.length <= MAX_FLAT_SIZE) return false;
+    const { kind } = edits[0]!;
+    const named = new ItemBatch(BY_NAME, edits.length);
+    for (const edit of edits) {
+      if (edit.kind !== kind || edit.kind === 'zsetRemoveRange') return false;
+      const score = edit.kind === 'zsetPut' ? edit.score : 0;
+      named.add(itemOf(edit.member, '', score, hashOfName(edit.member)));
+    }
+    const old = new ItemBatch(BY_RANK, Math.min(this.size, edits.length));
+    if (kind === 'zsetPut') this.#index().putAll(named, (item) => old.add(item));
+    else this.#index().removeAll(named, (item) => old.add(item));
+    this.#byRank.removeAll(old);
+    if (kind === 'zsetPut')
+      this.#byRank.putAll(lastScoresOf(edits as readonly ScoredMember[], named));
+    this.#settle();
+    return true;
   }
 
   rebuild(): Iterable<SortedSetEdit> {
@@ -106,17 +135,45 @@ export class StoredSortedSet implements SortedSet {
 
   #removeRange(rank: number, count: number): void {
     const byName = this.#byName;
-    if (byName !== undefined && count < this.size) {
-      for (const member of this.#byRank.range(nameOf, rank, rank + count)) {
-        byName.remove(byName.rankOf(hashOfName(member), member));
+    const removedCount = Math.min(count, this.size - rank);
+    // Indexing the members that stay is cheaper than removing more and longer ones.
+    const removesMost =
+      2 * removedCount > this.size &&
+      2 * this.bytesBetween(rank, rank + removedCount) >= this.#byRank.contentBytes;
+    if (removesMost) this.#byName = undefined;
+    else if (byName !== undefined) {
+      const items = this.#byRank.range(withHash, rank, rank + count);
+      if (removedCount < MIN_BULK_SIZE)
+        for (const { hash, name } of items) byName.remove(byName.rankOf(hash, name));
+      else {
+        const batch = new ItemBatch(BY_NAME, removedCount);
+        for (const item of items) batch.add(item);
+        byName.removeAll(batch);
       }
-    } else this.#byName = undefined;
+    }
     this.#byRank.remove(rank, count);
   }
 
-  #createIndex(): PackedTree {
-    return indexOfItems(BY_NAME, this.#byRank.items());
+  /** Between the two sizes, a set has an index only if it was larger or has been scanned. */
+  #settle(): void {
+    if (this.size <= MAX_FLAT_SIZE) this.#byName = undefined;
+    else if (this.size > MAX_LOOSE_SIZE) this.#index();
   }
+
+  #index(): PackedTree {
+    return (this.#byName ??= indexOfItems(BY_NAME, this.#byRank.items()));
+  }
+}
+
+/** Returns the items for the tree of ranks. `named` has the same members, and tells which of them repeat. */
+function lastScoresOf(members: readonly ScoredMember[], named: ItemBatch): ItemBatch {
+  const isLast = new Uint8Array(members.length);
+  for (const position of named.sorted()) isLast[position] = 1;
+  const batch = new ItemBatch(BY_RANK, members.length);
+  members.forEach(({ member, score }, position) => {
+    if (isLast[position] === 1) batch.add(itemOf(member, '', score));
+  });
+  return batch;
 }
 
 function scoredOf({ name, score }: Item): ScoredMember {

@@ -1,15 +1,15 @@
 /** The nodes of a `PackedTree`, and how they are edited, split and merged. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { copyOf, spliced, type Item, type LeafFormat } from './leaf.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
+import { compareName, copyOf, spliced, weightOf, type Item, type LeafFormat } from './leaf.js';
 
 /**
  * Every edit copies its leaf, and a search walks it. The leaf of a collection that was small until now is
  * larger, and is split by the edits that reach it.
  */
-const MAX_LEAF_SIZE = 32;
+export const MAX_LEAF_SIZE = 32;
 const MAX_LEAF_BYTES = 2_048;
-const MAX_WIDTH = 32;
+export const MAX_WIDTH = 32;
 /** A node with fewer items or children is merged with a neighbour, if both fit. */
 export const MIN_WIDTH = 8;
 
@@ -40,13 +40,16 @@ export class Branch {
     );
   }
 
+  push(child: TreeNode, size: number, weight: number, order: number): void {
+    this.children.push(child);
+    this.sizes.push(size);
+    this.weights.push(weight);
+    this.orders.push(order);
+  }
+
   removeChild(at: number): void {
     for (const array of [this.children, this.sizes, this.weights, this.orders]) array.splice(at, 1);
   }
-}
-
-export function weightOf({ name, value }: Item): number {
-  return name.length + value.length;
 }
 
 /** Edits the nodes of one tree, and copies each branch of another tree before it changes it. */
@@ -59,30 +62,6 @@ export class NodeEditor {
     readonly owner: number,
   ) {}
 
-  /** Appends items to a root of this tree, and returns the new root. This is faster than single edits. */
-  append(oldRoot: Branch, items: readonly Item[]): Branch {
-    let root = oldRoot;
-    let run: ByteString[] = [];
-    let runBytes = 0;
-    const add = (node: TreeNode): void => {
-      root = this.appendToRoot(root, node);
-    };
-    for (const item of items) {
-      const node = this.#nodeOf(item);
-      if (typeof node !== 'string' || !fitsLeaf(run.length + 1, runBytes + node.length)) {
-        add(run.join(''));
-        [run, runBytes] = [[], 0];
-      }
-      if (typeof node !== 'string') add(node);
-      else {
-        run.push(node);
-        runBytes += node.length;
-      }
-    }
-    add(run.join(''));
-    return root;
-  }
-
   /** Returns the new root. */
   appendToRoot(root: Branch, node: TreeNode): Branch {
     this.#appendNode(root, node);
@@ -92,7 +71,7 @@ export class NodeEditor {
   /** Returns a root whose only child is the leaf, or that has none if the leaf is empty. */
   rootOf(leaf: ByteString): Branch {
     const root = new Branch(this.owner);
-    this.#insertChild(root, 0, leaf);
+    this.insertChild(root, 0, leaf);
     return root;
   }
 
@@ -138,7 +117,7 @@ export class NodeEditor {
         branch.removeChild(at);
       }
     }
-    this.#mergeAround(branch, first, at);
+    this.mergeAround(branch, first, at);
     return growth;
   }
 
@@ -196,33 +175,33 @@ export class NodeEditor {
   #replaceChild(branch: Branch, at: number, nodes: readonly TreeNode[]): void {
     branch.removeChild(at);
     const oldWidth = branch.children.length;
-    for (const node of nodes.toReversed()) this.#insertChild(branch, at, node);
+    for (const node of nodes.toReversed()) this.insertChild(branch, at, node);
     const endAt = at + branch.children.length - oldWidth;
-    this.#mergeAround(branch, at, endAt);
+    this.mergeAround(branch, at, endAt);
   }
 
   #appendNode(branch: Branch, node: TreeNode): void {
     const at = branch.children.length - 1;
     const last = branch.children[at];
     if (!(last instanceof Branch)) {
-      this.#insertChild(branch, at + 1, node);
+      this.insertChild(branch, at + 1, node);
       return;
     }
     const own = this.own(last);
     this.#appendNode(own, node);
     branch.removeChild(at);
     if (this.isTooWide(own)) this.#insertHalves(branch, at, own);
-    else this.#insertChild(branch, at, own);
+    else this.insertChild(branch, at, own);
   }
 
   #insertHalves(branch: Branch, at: number, wide: Branch): void {
     const half = wide.children.length >> 1;
-    this.#insertChild(branch, at, wide.slice(this.owner, half));
-    this.#insertChild(branch, at, wide.slice(this.owner, 0, half));
+    this.insertChild(branch, at, wide.slice(this.owner, half));
+    this.insertChild(branch, at, wide.slice(this.owner, 0, half));
   }
 
   /** Ignores an empty leaf. */
-  #insertChild(branch: Branch, at: number, node: TreeNode): void {
+  insertChild(branch: Branch, at: number, node: TreeNode): void {
     if (node === '') return;
     const { format } = this;
     let [size, weight, order] = [0, 0, 0];
@@ -240,7 +219,7 @@ export class NodeEditor {
   }
 
   /** Merges what is narrow among the children from `at` up to `endAt` and their two neighbours. */
-  #mergeAround(branch: Branch, at: number, endAt: number): void {
+  mergeAround(branch: Branch, at: number, endAt: number): void {
     const { children, sizes, weights } = branch;
     for (let left = Math.min(endAt, children.length - 1) - 1; left >= Math.max(0, at - 1); left--) {
       const merged = this.#merged(branch, left);
@@ -282,6 +261,18 @@ export function fitsLeaf(size: number, leafBytes: number): boolean {
   return size <= MAX_LEAF_SIZE && leafBytes <= MAX_LEAF_BYTES;
 }
 
-function sumOf(numbers: readonly number[]): number {
+export function firstLeafOf(node: TreeNode): ByteString | Item {
+  let first = node;
+  while (first instanceof Branch) first = first.children[0]!;
+  return first;
+}
+
+/** Compares the name of the first item below a node with `name`. */
+export function compareFirst(node: TreeNode, name: ByteString): number {
+  const first = firstLeafOf(node);
+  return typeof first === 'string' ? compareName(first, 0, name) : compareBytes(first.name, name);
+}
+
+export function sumOf(numbers: readonly number[]): number {
   return numbers.reduce((sum, each) => sum + each, 0);
 }

@@ -72,6 +72,8 @@ export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
   | { readonly kind: 'edit'; readonly edit: Edit }
 );
 
+export type EditEffect = Extract<KeyEffect, { kind: 'edit' }>;
+
 /** Exchanges the selected keys of a database with its staging area, from feature level 6 on. */
 export interface Exchange {
   readonly kind: 'exchange';

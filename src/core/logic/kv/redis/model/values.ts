@@ -3,7 +3,8 @@
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { ENDLESS, expiryOfTtl, type Lifetime } from '../../model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.js';
-import type { Editable, Hash, Packable } from '../collections/collection.js';
+import { MIN_BULK_SIZE } from '../collections/item-batch.js';
+import type { Editable, Extensible, Hash } from '../collections/collection.js';
 import { EDIT_FORMATS } from './edit-codec.js';
 import type {
   Collection,
@@ -64,14 +65,9 @@ export function applyEdit(collection: Collection, edit: Edit): void {
   (collection as Editable<Collection, Edit>).apply(edit);
 }
 
-/** Like `applyEdit` for each edit, but faster for the edits of a snapshot. */
+/** Like `applyEdit` for each edit, but faster for many of one kind. */
 export function applyEdits(collection: Collection, edits: readonly Edit[]): void {
-  if (
-    edits.length > 1 &&
-    collection.type !== 'stream' &&
-    (collection as Packable<Edit>).extend(edits)
-  )
-    return;
+  if (edits.length >= MIN_BULK_SIZE && (collection as Extensible<Edit>).extend(edits)) return;
   for (const edit of edits) applyEdit(collection, edit);
 }
 

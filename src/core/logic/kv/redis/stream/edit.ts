@@ -141,13 +141,26 @@ export const STREAM_EDIT_FORMATS: { readonly [Kind in StreamEdit['kind']]: Forma
   groupRemove: format(38, 'groupRemove', { group }),
   consumerPut: format(39, 'consumerPut', { group, consumer, seenMs: uint }),
   consumerRemove: format(40, 'consumerRemove', { group, consumer }),
-  pendingPut: format(41, 'pendingPut', {
-    group,
-    consumer,
-    id,
-    deliveredMs: uint,
-    deliveryCount: uint,
-  }),
+  // One read may deliver very many entries, so this codec avoids the loop too.
+  pendingPut: {
+    tag: 41,
+    type: 'stream',
+    write(writer, edit) {
+      writer.byteString(edit.group);
+      writer.byteString(edit.consumer);
+      writer.byteString(edit.id);
+      writer.uint(edit.deliveredMs);
+      writer.uint(edit.deliveryCount);
+    },
+    read: (reader) => ({
+      kind: 'pendingPut',
+      group: group.read(reader),
+      consumer: consumer.read(reader),
+      id: id.read(reader),
+      deliveredMs: reader.uint(),
+      deliveryCount: reader.uint(),
+    }),
+  },
   pendingRemove: format(42, 'pendingRemove', { group, id }),
   consumerSeen: format(43, 'consumerSeen', {
     group,

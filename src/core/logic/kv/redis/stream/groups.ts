@@ -149,6 +149,31 @@ export class Groups implements ReadonlyGroups {
     }
   }
 
+  /**
+   * Applies `pendingPut` to each record with one search for all, if they are the result of one read: one
+   * consumer's, with ascending ids, among which none is pending yet. Otherwise it returns false.
+   */
+  deliver(records: readonly Pending[]): boolean {
+    const first = records[0]!;
+    const owner = this.consumer(first.group, first.consumer);
+    if (owner === undefined) return false;
+    const { group, consumer } = owner;
+    const isNext = (each: Pending, at: number): boolean =>
+      each.group === group &&
+      each.consumer === consumer &&
+      (at === 0 || records[at - 1]!.id < each.id);
+    if (!records.every(isNext)) return false;
+    if (this.pending(group, { from: first.id, to: records.at(-1)!.id }).size > 0) return false;
+    let rank = rankOf(this.#pending, thenById(byGroup(group), first.id));
+    let ownedRank = rankOf(this.#owned, thenById(byConsumer(group, consumer), first.id));
+    for (const each of records) {
+      const pending = recordOf(owner, each);
+      this.#pending.insert(rank++, pending);
+      this.#owned.insert(ownedRank++, pending);
+    }
+    return true;
+  }
+
   *rebuild(): Iterable<GroupEdit> {
     for (const group of this.#groups.range()) yield { kind: 'groupPut', ...group };
     for (const consumer of this.#consumers.range()) yield consumerEdit(consumer);
@@ -166,10 +191,8 @@ export class Groups implements ReadonlyGroups {
   #putPending(edit: Pending): void {
     const owner = this.consumer(edit.group, edit.consumer);
     if (owner === undefined) return;
-    // Using the owner's strings keeps one copy of the names in memory.
-    const { group, consumer } = owner;
-    const { id, deliveredMs, deliveryCount } = edit;
-    const pending = { group, consumer, id, deliveredMs, deliveryCount };
+    const pending = recordOf(owner, edit);
+    const { group, consumer, id } = pending;
     const replaced = put(this.#pending, thenById(byGroup(group), id), pending);
     if (replaced?.consumer !== consumer) this.#disown(replaced);
     put(this.#owned, thenById(byConsumer(group, consumer), id), pending);
@@ -179,6 +202,14 @@ export class Groups implements ReadonlyGroups {
     if (pending === undefined) return;
     remove(this.#owned, thenById(byConsumer(pending.group, pending.consumer), pending.id));
   }
+}
+
+/** Using the owner's strings keeps one copy of the names in memory. */
+function recordOf(
+  { group, consumer }: Consumer,
+  { id, deliveredMs, deliveryCount }: Pending,
+): Pending {
+  return { group, consumer, id, deliveredMs, deliveryCount };
 }
 
 function byGroup(group: ByteString): Order<Pick<Group, 'group'>> {
@@ -196,6 +227,10 @@ function thenById(order: Order<Pending>, from: StreamId, to = from): Order<Pendi
   return (item) => order(item) || (item.id < from ? -1 : Number(item.id > to));
 }
 
+function rankOf<Item>(tree: Tree<Item>, order: Order<NoInfer<Item>>): number {
+  return tree.countBefore((each) => order(each) < 0);
+}
+
 function find<Item>(tree: Tree<Item>, order: Order<NoInfer<Item>>): Item | undefined {
   const item = tree.firstFrom((each) => order(each) < 0);
   return item !== undefined && order(item) === 0 ? item : undefined;
@@ -203,7 +238,7 @@ function find<Item>(tree: Tree<Item>, order: Order<NoInfer<Item>>): Item | undef
 
 /** Returns the record that was replaced. */
 function put<Item>(tree: Tree<Item>, order: Order<NoInfer<Item>>, item: Item): Item | undefined {
-  const rank = tree.countBefore((each) => order(each) < 0);
+  const rank = rankOf(tree, order);
   const old = tree.at(rank);
   if (old !== undefined && order(old) === 0) {
     tree.replace(rank, item);
@@ -215,7 +250,7 @@ function put<Item>(tree: Tree<Item>, order: Order<NoInfer<Item>>, item: Item): I
 
 /** Returns the record that was removed. */
 function remove<Item>(tree: Tree<Item>, order: Order<NoInfer<Item>>): Item | undefined {
-  const rank = tree.countBefore((each) => order(each) < 0);
+  const rank = rankOf(tree, order);
   const old = tree.at(rank);
   if (old === undefined || order(old) !== 0) return undefined;
   tree.remove(rank);

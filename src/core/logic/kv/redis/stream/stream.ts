@@ -1,7 +1,7 @@
 /** A Redis stream: its entries in the order of their ids, its counters and its consumer groups. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Editable } from '../collections/collection.js';
+import type { Editable, Extensible } from '../collections/collection.js';
 import { copyOf, itemOf } from '../collections/leaf.js';
 import { nameOf } from '../collections/name-index.js';
 import { PackedTree } from '../collections/packed-tree.js';
@@ -13,7 +13,9 @@ import { ID_BYTES, MIN_ID, type StreamId } from './id.js';
 
 const NO_GROUPS: ReadonlyGroups = new Groups();
 
-export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
+export class Stream
+  implements Editable<Stream, StreamEdit>, Extensible<StreamEdit>, StreamCounters
+{
   readonly type = 'stream';
   readonly #entries: PackedTree;
   /** Is created by the first edit of a group, because most streams have none. */
@@ -117,6 +119,12 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
       default:
         (this.#groups ??= new Groups()).apply(edit);
     }
+  }
+
+  extend(edits: readonly StreamEdit[]): boolean {
+    return (
+      edits.every((edit) => edit.kind === 'pendingPut') && this.#groups?.deliver(edits) === true
+    );
   }
 
   /** An export relies on this order: the groups, the entries, and then the counters. */

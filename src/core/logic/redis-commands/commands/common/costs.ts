@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Hash, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
-import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE } from '../../../kv/redis/collections/name-index.js';
+import { MAX_FLAT_MEMBERS } from '../../../kv/redis/collections/name-index.js';
 import { copiedBytesOf } from '../../../kv/redis/directory/record.js';
 import type { RedisValue } from '../../../kv/redis/model/effect.js';
 import type { Meter } from '../../model/command.js';
@@ -22,6 +22,9 @@ export const ITEM_BYTES = 48;
 /** The tree of a larger collection does not fit the processor's caches. */
 const MAX_CACHED_SIZE = 32_768;
 
+/** Up to this size, the values of a hash are charged like its fields, which saves a pass over them. */
+const MAX_ESTIMATED_BYTES = 256 * 1_024;
+
 export function seekWork(size: number): number {
   return size > MAX_CACHED_SIZE ? 2 * SEEK_WORK : SEEK_WORK;
 }
@@ -31,23 +34,22 @@ export function lookupWork(element: ByteString, size = 0): number {
   return seekWork(size) + (element.length >>> 3);
 }
 
-export function hashWork(name: ByteString): number {
+function hashWork(name: ByteString): number {
   return name.length >>> 4;
 }
 
-export function maxFlatSizeOf({ type }: Indexable): number {
-  return type === 'set' ? MAX_FLAT_MEMBERS : MAX_FLAT_SIZE;
-}
-
-/** Converting between the flat and the indexed form visits every element. */
+/**
+ * Converting between two forms visits each element of the flat one, and hashes its name. The other
+ * elements of a large collection have been charged for when they were added.
+ */
 export function conversionWork(collection: Indexable): number {
-  const { size } = collection;
-  let work = size * SEEK_WORK;
-  if (collection.type === 'set') for (const name of collection.members()) work += hashWork(name);
-  else if (collection.type === 'hash') {
-    if (collection.expiries?.endedCount) return work;
-    for (const [field] of collection.entries()) work += hashWork(field);
-  } else for (const { member } of collection.range(0, size)) work += hashWork(member);
+  const { size, storedBytes } = collection;
+  const visitWork = Math.min(size, MAX_FLAT_MEMBERS) * SEEK_WORK;
+  if (collection.type !== 'hash' || storedBytes <= MAX_ESTIMATED_BYTES || size > MAX_FLAT_MEMBERS)
+    return visitWork + Math.floor(storedBytes / 16);
+  if (collection.expiries?.endedCount) return visitWork;
+  let work = visitWork;
+  for (const [field] of collection.entries()) work += hashWork(field);
   return work;
 }
 

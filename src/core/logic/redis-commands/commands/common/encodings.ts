@@ -53,6 +53,8 @@ export function isCompact(meter: Meter, collection: Indexable): boolean {
   const { type, size } = collection;
   if (fieldExpiriesOf(collection)?.endedCount) return false;
   if (size > MAX_PACKED_SIZES[type]) return false;
+  // Most larger sets have no integer at all, which spares each page of their scans a pass.
+  if (type === 'set' && size > MAX_PACKED_STRINGS && !isInteger(collection.at(0))) return false;
   meter.charge(size * SEEK_WORK);
   if (type === 'hash') return [...collection.entries()].every((pair) => pair.every(isShort));
   if (type === 'set')

@@ -1,8 +1,10 @@
 /** The key-space events that the commands of several types share. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { Edit } from '../../../kv/redis/model/effect.js';
 import type { Context } from '../../model/command.js';
 import type { EventClass } from '../../model/notifications.js';
+import { distinct } from './member-map.js';
 
 /** Deletes a key and reports that. Returns whether the key existed. */
 export function deleteKey(context: Context, key: ByteString): boolean {
@@ -23,20 +25,36 @@ export function notifyRemoval(
   if (sizeLeft === 0) context.notify('generic', 'del', key);
 }
 
-/** Replaces whatever the key holds by a collection of the items, and returns their number. */
-export function storeResult<Item>(
+/** Replaces whatever the key holds by the collection that the edits build, and returns their number. */
+export function storeResult(
   context: Context,
-  eventClass: EventClass,
+  type: 'list' | 'set' | 'zset',
   event: string,
   key: ByteString,
-  items: readonly Item[],
-  add: (item: Item, at: number) => void,
+  edits: readonly Edit[],
 ): number {
-  if (items.length === 0) deleteKey(context, key);
+  if (edits.length === 0) deleteKey(context, key);
   else {
     context.db.delete(key);
-    items.forEach(add);
-    context.notify(eventClass, event, key);
+    context.db.editAll(key, type, edits);
+    context.notify(type, event, key);
   }
-  return items.length;
+  return edits.length;
+}
+
+/** Removes elements by their names, which must exist but may repeat. Reports that, and returns their number. */
+export function removeNamed(
+  context: Context,
+  type: 'hash' | 'set' | 'zset',
+  event: string,
+  key: ByteString,
+  names: readonly ByteString[],
+): number {
+  if (names.length === 0) return 0;
+  const edits = distinct(context, names).map((name): Edit => {
+    if (type === 'hash') return { kind: 'hashRemove', field: name };
+    return { kind: type === 'set' ? 'setRemove' : 'zsetRemove', member: name };
+  });
+  notifyRemoval(context, type, event, key, context.db.editAll(key, type, edits));
+  return edits.length;
 }

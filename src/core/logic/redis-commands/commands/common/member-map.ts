@@ -26,13 +26,23 @@ export class MemberMap<Value> {
     return this.#values.get(member);
   }
 
-  /** Stores the value that `update` derives from the member's current one. */
-  update(member: ByteString, update: (old: Value | undefined) => Value): void {
+  /** Stores the value that `update` derives from the member's current one, which it may also return. */
+  update(member: ByteString, update: (old: Value | undefined) => Value | undefined): void {
     const old = this.get(member);
+    const value = update(old);
+    if (value === old) return;
     if (old === undefined) {
       this.#meter.allocate(ITEM_BYTES);
       if (member.length > MAX_HASHED_LENGTH) this.#longCount += 1;
     }
-    this.#values.set(member, update(old));
+    this.#values.set(member, value!);
   }
+}
+
+/** Returns the first occurrence of each name. */
+export function distinct(meter: Meter, names: readonly ByteString[]): readonly ByteString[] {
+  if (names.length < 2) return names;
+  const seen = new MemberMap<true>(meter);
+  for (const name of names) seen.update(name, () => true);
+  return [...seen.entries.keys()];
 }

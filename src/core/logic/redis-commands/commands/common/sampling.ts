@@ -9,6 +9,8 @@ import { reserveItems, SEEK_WORK, seekWork } from './costs.js';
 interface Ranked<Item> {
   readonly size: number;
   at(rank: number): Item;
+  /** All elements, if `at` does not have the order in which Redis lists them. */
+  members?(): Iterable<Item>;
 }
 
 const MAX_PAIRS = 2n ** 62n - 1n;
@@ -46,6 +48,7 @@ export function pickDistinct<Item>(
   const { size } = collection;
   if (count >= size) {
     reserveItems(context, size, SEEK_WORK);
+    if (collection.members !== undefined) return [...collection.members()];
     return Array.from({ length: size }, (_, rank) => collection.at(rank));
   }
   reserveItems(context, 2 * count, seekWork(size));

@@ -10,7 +10,7 @@ import type { Context, Meter } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import { Glob } from '../../model/glob.js';
 import type { Reply } from '../../model/reply.js';
-import { conversionWork, maxFlatSizeOf, reserveItems, SEEK_WORK, type Indexable } from './costs.js';
+import { conversionWork, reserveItems, SEEK_WORK, type Indexable } from './costs.js';
 import { isCompact } from './encodings.js';
 
 const CURSOR = /^(?:([+-]?)0{0,64}(\d{1,20}))?$/;
@@ -100,8 +100,8 @@ export function scanElements<Item>(
     context,
     isCompact(context, collection) ? collection.size : count,
     (limit) => {
-      // A flat collection may build a temporary index for each page.
-      if (collection.size <= maxFlatSizeOf(collection)) context.charge(conversionWork(collection));
+      // A flat collection hashes all of its names for a page.
+      if (collection.form !== 'indexed') context.charge(conversionWork(collection));
       const { items, cursor: next }: Page<Item> = collection.page(cursor, limit);
       const endedCount = Math.min(limit, fieldExpiriesOf(collection)?.endedCount ?? 0);
       context.charge((items.length + 3 * endedCount) * SEEK_WORK);

@@ -13,7 +13,7 @@ import {
 import { syntaxError } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import { lookupWork, reserveItems } from '../common/costs.js';
-import { putScore } from '../sorted-sets/scored-members.js';
+import { putScores } from '../sorted-sets/scored-members.js';
 import { pointOf, scoreOf, textOf, type Point } from './geohash.js';
 import { distanceReply, pointReply, PRINT_WORK, readPoint, readUnit } from './quantities.js';
 import { distanceBetween } from './sphere.js';
@@ -55,17 +55,9 @@ function add(args: ArgumentCursor, context: Context): Reply {
   while (args.hasNext()) {
     members.push({ score: scoreOf(readPoint(args, context)), member: args.next() });
   }
-  let zset = context.db.collection(key, 'zset');
-  let [addedCount, changedCount] = [0, 0];
-  for (const { member, score } of members) {
-    context.charge(lookupWork(member, zset?.size));
-    const old = zset?.scoreOf(member);
-    if (score === old || (old === undefined ? onlyExisting : onlyNew)) continue;
-    zset = putScore(context.db, key, member, score);
-    changedCount += 1;
-    if (old === undefined) addedCount += 1;
-  }
-  if (changedCount > 0) context.notify('zset', 'zadd', key);
+  const { addedCount, changedCount } = putScores(context, 'zadd', key, members, (old, given) =>
+    (old === undefined ? onlyExisting : onlyNew) ? undefined : given,
+  );
   return countsMoved ? changedCount : addedCount;
 }
 

@@ -20,7 +20,7 @@ import { CommandError, DiscardError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { bytesIn, copyWork, ITEM_BYTES, withoutEnded } from '../common/costs.js';
 import { MILLISECONDS, ttlOf, UNIX_MILLISECONDS } from '../common/times.js';
-import { putScore } from '../sorted-sets/scored-members.js';
+import { scoreEditOf } from '../sorted-sets/scored-members.js';
 
 const BAD_FORMAT = 'ERR Bad data format';
 const PART_WORK = 16;
@@ -79,10 +79,10 @@ function restore(args: ArgumentCursor, context: Context): Reply {
   if (typeof parts[0] === 'string') db.set(key, parts[0]);
   else {
     db.delete(key);
-    for (const edit of parts as readonly Edit[]) {
-      if (edit.kind === 'zsetPut') putScore(db, key, edit.member, edit.score);
-      else db.edit(key, typeOfEdit(edit), edit);
-    }
+    const edits = (parts as readonly Edit[]).map((edit) =>
+      edit.kind === 'zsetPut' ? scoreEditOf(edit) : edit,
+    );
+    db.editAll(key, typeOfEdit(edits[0]!), edits);
   }
   if (ttl !== undefined) db.expire(key, ttl);
   context.notify('generic', 'restore', key);

@@ -2,7 +2,12 @@
 
 import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.js';
-import type { List, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
+import type {
+  List,
+  ListEdit,
+  MemberSet,
+  SortedSet,
+} from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { parseWeight } from '../../model/double.js';
@@ -88,9 +93,12 @@ function sort(key: ByteString, options: Options, context: Context): Reply {
       ? elements
       : elements.flatMap((element) => gets.map((pattern) => lookUp(pattern, element, context)));
   if (target === undefined) return context.items('array', values.length, values);
-  return storeResult(context, 'list', 'sortstore', target, values, (value, at) =>
-    db.edit(target, 'list', { kind: 'listInsert', at, value: value ?? '' }),
-  );
+  const edits = values.map((value, at): ListEdit => ({
+    kind: 'listInsert',
+    at,
+    value: value ?? '',
+  }));
+  return storeResult(context, 'list', 'sortstore', target, edits);
 }
 
 /** Returns the elements within the limit, in order. */

@@ -1,7 +1,7 @@
 /** The commands that add, read, find and remove the elements of a list. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { List } from '../../../kv/redis/collections/collection.js';
+import type { List, ListEdit } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerFrom, signedCountOf } from '../../model/arguments.js';
 import {
@@ -54,11 +54,12 @@ function pushCommand(
   const run = (args: ArgumentCursor, context: Context): Reply => {
     const { db } = context;
     const key = args.next();
-    let size = db.collection(key, 'list')?.size ?? 0;
-    if (size === 0 && !creates) return 0;
-    for (; args.hasNext(); size++) {
-      db.edit(key, 'list', { kind: 'listInsert', at: isAtHead ? 0 : size, value: args.next() });
-    }
+    const oldSize = db.collection(key, 'list')?.size ?? 0;
+    if (oldSize === 0 && !creates) return 0;
+    const edits: ListEdit[] = [];
+    for (let at = oldSize; args.hasNext(); at++)
+      edits.push({ kind: 'listInsert', at: isAtHead ? 0 : at, value: args.next() });
+    const size = db.editAll(key, 'list', edits);
     context.notify('list', isAtHead ? 'lpush' : 'rpush', key);
     return size;
   };

@@ -19,7 +19,7 @@ import { keyCountOf } from '../common/blocking.js';
 import { held, ITEM_BYTES, reserveItems, STEP_WORK } from '../common/costs.js';
 import { storeResult } from '../common/events.js';
 import { MemberMap } from '../common/member-map.js';
-import { contains } from './members.js';
+import { additionOf, contains } from './members.js';
 
 type Operands = readonly (MemberSet | undefined)[];
 type Operation = (meter: Meter, sets: Operands) => ByteString[];
@@ -45,9 +45,7 @@ function commandsOf(name: string, operation: Operation): Command[] {
   const store = (args: ArgumentCursor, context: Context): Reply => {
     const target = args.next();
     const members = operation(context, operandsOf(context, args.rest()));
-    return storeResult(context, 'set', storeName, target, members, (member) =>
-      context.db.edit(target, 'set', { kind: 'setAdd', member }),
-    );
+    return storeResult(context, 'set', storeName, target, members.map(additionOf));
   };
   return [
     readCommand(name, -2, read, { keys: ALL_KEYS }),

@@ -1,7 +1,7 @@
 /** The commands on the members of one set. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { MemberSet } from '../../../kv/redis/collections/collection.js';
+import type { MemberSet, SetEdit } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { countOf, signedCountOf } from '../../model/arguments.js';
 import {
@@ -15,7 +15,7 @@ import {
 import { syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { lookupWork } from '../common/costs.js';
-import { notifyRemoval } from '../common/events.js';
+import { notifyRemoval, removeNamed } from '../common/events.js';
 import { pickDistinct, pickMany, pickOne } from '../common/sampling.js';
 import { scanElements } from '../common/scanning.js';
 import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
@@ -23,14 +23,8 @@ import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
 const EMPTY_SET: Reply = { kind: 'set', items: [] };
 
 export const SET_MEMBER_COMMANDS: readonly Command[] = [
-  // SADD key member [member ...]
-  writeCommand('sadd', -3, (args, context) => editAll(args, context, 'setAdd'), {
-    hints: ['fast', 'denyoom', 'RW insert'],
-  }),
-  // SREM key member [member ...]
-  writeCommand('srem', -3, (args, context) => editAll(args, context, 'setRemove'), {
-    hints: ['fast', 'RW delete'],
-  }),
+  writeCommand('sadd', -3, add, { hints: ['fast', 'denyoom', 'RW insert'] }),
+  writeCommand('srem', -3, remove, { hints: ['fast', 'RW delete'] }),
   writeCommand('smove', 4, move, {
     keys: TWO_KEYS,
     hints: ['fast', 'RW access delete', 'RW insert'],
@@ -80,22 +74,28 @@ export function contains(meter: Meter, set: MemberSet | undefined, member: ByteS
   return set?.has(member) === true;
 }
 
-/** Returns the number of members that it added or removed. */
-function editAll(args: ArgumentCursor, context: Context, kind: 'setAdd' | 'setRemove'): Reply {
+export function additionOf(member: ByteString): SetEdit {
+  return { kind: 'setAdd', member };
+}
+
+/** SADD key member [member ...] */
+function add(args: ArgumentCursor, context: Context): Reply {
   const key = args.next();
-  let set = context.db.collection(key, 'set');
+  const set = context.db.collection(key, 'set');
   const oldSize = set?.size ?? 0;
-  let count = 0;
-  while (args.hasNext()) {
-    const member = args.next();
-    if (contains(context, set, member) === (kind === 'setAdd')) continue;
-    set = context.db.edit(key, 'set', { kind, member });
-    count += 1;
-  }
-  if (count === 0) return 0;
-  if (kind === 'setAdd') context.notify('set', 'sadd', key);
-  else notifyRemoval(context, 'set', 'srem', key, oldSize - count);
-  return count;
+  const members = args.rest().filter((member) => !contains(context, set, member));
+  if (members.length === 0) return 0;
+  const size = context.db.editAll(key, 'set', members.map(additionOf));
+  context.notify('set', 'sadd', key);
+  return size - oldSize;
+}
+
+/** SREM key member [member ...] */
+function remove(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const set = context.db.collection(key, 'set');
+  const members = args.rest().filter((member) => contains(context, set, member));
+  return removeNamed(context, 'set', 'srem', key, members);
 }
 
 /** SMOVE source destination member */
@@ -112,7 +112,7 @@ function move(args: ArgumentCursor, context: Context): Reply {
   const { size } = db.edit(key, 'set', { kind: 'setRemove', member });
   notifyRemoval(context, 'set', 'srem', key, size);
   if (isInTarget) return 1;
-  db.edit(targetKey, 'set', { kind: 'setAdd', member });
+  db.edit(targetKey, 'set', additionOf(member));
   context.notify('set', 'sadd', targetKey);
   return 1;
 }
@@ -129,7 +129,8 @@ function pop(args: ArgumentCursor, context: Context): Reply {
   const sizeLeft = set.size - members.length;
   const dropsRest = sizeLeft === 0 && members.length > MAX_TAKEN_ONE_BY_ONE;
   const removed = dropsRest ? members.slice(0, MAX_TAKEN_ONE_BY_ONE) : members;
-  for (const member of removed) db.edit(key, 'set', { kind: 'setRemove', member });
+  const edits = removed.map((member): SetEdit => ({ kind: 'setRemove', member }));
+  if (edits.length > 0) db.editAll(key, 'set', edits);
   if (dropsRest) db.delete(key);
   if (members.length > 0) notifyRemoval(context, 'set', 'spop', key, sizeLeft);
   return count === undefined ? members[0]! : { kind: 'set', items: members };

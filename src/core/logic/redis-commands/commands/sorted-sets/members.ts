@@ -15,10 +15,10 @@ import { doubleOf, doubleReply, formatDouble, SCORE_WORK } from '../../model/dou
 import { CommandError, syntaxError, wrongArity } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import { lookupWork } from '../common/costs.js';
-import { notifyRemoval } from '../common/events.js';
+import { removeNamed } from '../common/events.js';
 import { pickMany, pickOne, sampleOf } from '../common/sampling.js';
 import { scanElements } from '../common/scanning.js';
-import { membersReply, putScore } from './scored-members.js';
+import { membersReply, putScores, scoreOf } from './scored-members.js';
 
 /** The options of ZADD, as bits. */
 const NX = 1;
@@ -74,15 +74,6 @@ export const SORTED_SET_MEMBER_COMMANDS: readonly Command[] = [
   ),
 ];
 
-function scoreOf(
-  meter: Meter,
-  zset: SortedSet | undefined,
-  member: ByteString,
-): number | undefined {
-  meter.charge(lookupWork(member, zset?.size));
-  return zset?.scoreOf(member);
-}
-
 function scoreReply(meter: Meter, zset: SortedSet | undefined, member: ByteString): Reply {
   const score = scoreOf(meter, zset, member);
   if (score === undefined) return null;
@@ -102,19 +93,15 @@ function add(args: ArgumentCursor, context: Context, impliedFlags: number): Repl
     context.charge(score.length);
     pairs.push({ score: doubleOf(score), member: args.next() });
   }
-  let zset = context.db.collection(key, 'zset');
-  let addedCount = 0;
-  let changedCount = 0;
   let score: number | undefined;
-  for (const { member, score: given } of pairs) {
-    const old = scoreOf(context, zset, member);
-    score = nextScore(flags, old, given);
-    if (score === undefined || score === old) continue;
-    zset = putScore(context.db, key, member, score);
-    changedCount += 1;
-    if (old === undefined) addedCount += 1;
-  }
-  if (changedCount > 0) context.notify('zset', flags & INCR ? 'zincr' : 'zadd', key);
+  const event = flags & INCR ? 'zincr' : 'zadd';
+  const { addedCount, changedCount } = putScores(
+    context,
+    event,
+    key,
+    pairs,
+    (old, given) => (score = nextScore(flags, old, given)),
+  );
   if (flags & INCR) return score === undefined ? null : doubleReply(score);
   return flags & CH ? changedCount : addedCount;
 }
@@ -144,17 +131,9 @@ function nextScore(flags: number, old: number | undefined, given: number): numbe
 /** ZREM key member [member ...] */
 function remove(args: ArgumentCursor, context: Context): Reply {
   const key = args.next();
-  let zset = context.db.collection(key, 'zset');
-  const oldSize = zset?.size ?? 0;
-  let count = 0;
-  while (args.hasNext()) {
-    const member = args.next();
-    if (scoreOf(context, zset, member) === undefined) continue;
-    zset = context.db.edit(key, 'zset', { kind: 'zsetRemove', member });
-    count += 1;
-  }
-  if (count > 0) notifyRemoval(context, 'zset', 'zrem', key, oldSize - count);
-  return count;
+  const zset = context.db.collection(key, 'zset');
+  const members = args.rest().filter((member) => scoreOf(context, zset, member) !== undefined);
+  return removeNamed(context, 'zset', 'zrem', key, members);
 }
 
 /** ZRANK key member [WITHSCORE], and likewise ZREVRANK */

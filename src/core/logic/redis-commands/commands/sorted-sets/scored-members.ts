@@ -1,12 +1,17 @@
 /** Replies with the members of a sorted set, and stores and removes them. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
-import type { Context, Database } from '../../model/command.js';
+import type {
+  ScoredMember,
+  SortedSet,
+  SortedSetEdit,
+} from '../../../kv/redis/collections/collection.js';
+import type { Context, Meter } from '../../model/command.js';
 import { doubleReply, SCORE_WORK } from '../../model/double.js';
 import type { Reply } from '../../model/reply.js';
-import { hashWork, seekWork } from '../common/costs.js';
+import { lookupWork, seekWork } from '../common/costs.js';
 import { mapped, pairsReply, type Span } from '../common/elements.js';
+import { MemberMap } from '../common/member-map.js';
 import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
 import { notifyRemoval, storeResult } from '../common/events.js';
 
@@ -31,13 +36,49 @@ export function membersReply(
 }
 
 /** Stores -0 as 0, as Redis does in a small sorted set. */
-export function putScore(
-  db: Database,
+export function scoreEditOf({ member, score }: ScoredMember): SortedSetEdit {
+  return { kind: 'zsetPut', member, score: score === 0 ? 0 : score };
+}
+
+/**
+ * Stores the score that `decide` derives for each member from its old and its given one, unless that is
+ * undefined. A member may occur several times. Reports `event` if a score has changed.
+ */
+export function putScores(
+  context: Context,
+  event: string,
   key: ByteString,
+  members: readonly ScoredMember[],
+  decide: (old: number | undefined, given: number) => number | undefined,
+): { readonly addedCount: number; readonly changedCount: number } {
+  const zset = context.db.collection(key, 'zset');
+  const oldSize = zset?.size ?? 0;
+  const earlier = members.length > 1 ? new MemberMap<number>(context) : undefined;
+  const edits: SortedSetEdit[] = [];
+  for (const { member, score: given } of members) {
+    const change = (earlierScore?: number): number | undefined => {
+      const old = earlierScore ?? (zset && scoreOf(context, zset, member));
+      const score = decide(old, given);
+      if (score === undefined || score === old) return earlierScore;
+      edits.push(scoreEditOf({ member, score }));
+      return score;
+    };
+    if (earlier === undefined) change();
+    else earlier.update(member, change);
+  }
+  if (edits.length === 0) return { addedCount: 0, changedCount: 0 };
+  const size = context.db.editAll(key, 'zset', edits);
+  context.notify('zset', event, key);
+  return { addedCount: size - oldSize, changedCount: edits.length };
+}
+
+export function scoreOf(
+  meter: Meter,
+  zset: SortedSet | undefined,
   member: ByteString,
-  score: number,
-): SortedSet {
-  return db.edit(key, 'zset', { kind: 'zsetPut', member, score: score === 0 ? 0 : score });
+): number | undefined {
+  meter.charge(lookupWork(member, zset?.size));
+  return zset?.scoreOf(member);
 }
 
 /** Replaces whatever the key holds, reports `event`, and returns the number of members. */
@@ -47,13 +88,11 @@ export function storeMembers(
   key: ByteString,
   members: readonly ScoredMember[],
 ): Reply {
-  return storeResult(context, 'zset', event, key, members, ({ member, score }) =>
-    putScore(context.db, key, member, score),
-  );
+  return storeResult(context, 'zset', event, key, members.map(scoreEditOf));
 }
 
 /**
- * Each member leaves the index by a lookup of its own. If a large sorted set is emptied, only
+ * Each member must leave the index too. If a large sorted set is emptied, only
  * `visibleCount` members do, and the rest is dropped with the key. See `MAX_TAKEN_ONE_BY_ONE`.
  */
 export function removeRanks(
@@ -69,8 +108,8 @@ export function removeRanks(
   if (count === 0) return;
   const dropsRest = count === size && size > MAX_TAKEN_ONE_BY_ONE;
   const removedCount = dropsRest ? visibleCount : count;
-  context.charge(removedCount * seekWork(size));
-  for (const { member } of zset.range(from, from + removedCount)) context.charge(hashWork(member));
+  const hashedBytes = zset.bytesBetween(from, from + removedCount);
+  context.charge(removedCount * seekWork(size) + Math.floor(hashedBytes / 16));
   context.db.edit(key, 'zset', { kind: 'zsetRemoveRange', rank: from, count: removedCount });
   if (dropsRest) context.db.delete(key);
   notifyRemoval(context, 'zset', event, key, size - count);

@@ -7,16 +7,22 @@ import type { Group } from '../../../kv/redis/stream/edit.js';
 import { MIN_ID, type StreamId } from '../../../kv/redis/stream/id.js';
 import { incremented, type Stream } from '../../../kv/redis/stream/stream.js';
 
-/** Returns a group's `readCount` after it has read the next entry, whose id is `id`. */
+/** Returns a group's `readCount` after it has read the next entries, which have these ids. */
 export function readCountAfter(
   stream: Stream,
-  { lastId, readCount }: Pick<Group, 'lastId' | 'readCount'>,
-  id: StreamId,
+  group: Group,
+  ids: readonly StreamId[],
 ): number | undefined {
-  const isCounted =
-    readCount !== undefined && lastId >= stream.idAt(0) && !hasGapFrom(stream, lastId);
-  if (isCounted) return incremented(readCount);
-  return addedUpTo(stream, id);
+  let { lastId, readCount } = group;
+  const firstId = stream.idAt(0);
+  for (const [at, id] of ids.entries()) {
+    // If one entry can be counted, so can all later ones.
+    if (readCount !== undefined && lastId >= firstId && !hasGapFrom(stream, lastId))
+      return incremented(readCount, ids.length - at);
+    readCount = addedUpTo(stream, id);
+    lastId = id;
+  }
+  return readCount;
 }
 
 /** Returns the number of entries that the group has yet to read. */

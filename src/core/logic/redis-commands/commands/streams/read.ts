@@ -170,20 +170,17 @@ function groupPosition(text: ByteString): StreamId {
 
 function deliverNew(group: OpenGroup, request: Request, context: Context): Reply[] {
   const { consumer } = request.reader!;
-  let { lastId, readCount } = group.state;
-  const entries = entriesAfter(group.stream, lastId, request.count, context);
+  const { state } = group;
+  const entries = entriesAfter(group.stream, state.lastId, request.count, context);
   if (entries.length === 0) {
     // A new entry wakes all blocked readers, and those that come too late should not each write.
     if (!context.isRetry) group.noteAttempt(consumer);
     return [];
   }
   group.see(consumer, { isActive: request.needsAck });
-  for (const entry of entries) {
-    const id = idOfEntry(entry);
-    readCount = readCountAfter(group.stream, { lastId, readCount }, id);
-    lastId = id;
-    if (request.needsAck) group.assign(lastId, consumer, 1);
-  }
+  const ids = entries.map(idOfEntry);
+  const [lastId, readCount] = [ids.at(-1)!, readCountAfter(group.stream, state, ids)];
+  if (request.needsAck) group.deliver(ids, consumer);
   group.advance(lastId, readCount);
   return entries.map((entry) => chargedEntryReply(entry, context));
 }

@@ -1,0 +1,69 @@
+/**
+ * Collects the edits that repeat an effect's kind on its key, so that a collection can take them in one
+ * step. A command with many elements logs an effect for each.
+ */
+
+import { MAX_LEAF_SIZE } from './collections/tree-nodes.js';
+import type { Edit, EditEffect, Effect } from './model/effect.js';
+
+/** No series of one of these empties a collection and then refills it, which would remove its TTL. */
+const KINDS: ReadonlySet<Edit['kind']> = new Set([
+  'hashPut',
+  'hashPutAll',
+  'hashRemove',
+  'setAdd',
+  'setRemove',
+  'zsetPut',
+  'zsetRemove',
+  'pendingPut',
+]);
+
+/** These bound the memory of one step and its time, which is about that of a slice (R8). */
+export const MAX_RUN_SIZE = 16_384;
+export const MAX_RUN_BYTES = 1_024 * 1_024;
+
+export interface RunTarget {
+  applyOne(effect: Effect): void;
+  /** The edits follow `first`, which has been applied, and have its kind and its key. */
+  applyRun(first: EditEffect, edits: readonly Edit[]): void;
+}
+
+export class EditRuns {
+  readonly #target: RunTarget;
+  #first: EditEffect | undefined;
+  #edits: Edit[] | undefined;
+  #size = 0;
+  #sizeBytes = 0;
+
+  constructor(target: RunTarget) {
+    this.#target = target;
+  }
+
+  /** Applies the effect, whose encoding has this size, now or with a later call. */
+  add(effect: Effect, sizeBytes: number): void {
+    if (effect.kind === 'edit' && this.#continues(effect)) {
+      (this.#edits ??= []).push(effect.edit);
+      this.#size += effect.edit.kind === 'hashPutAll' ? MAX_LEAF_SIZE : 1;
+      this.#sizeBytes += sizeBytes;
+      if (this.#size >= MAX_RUN_SIZE || this.#sizeBytes >= MAX_RUN_BYTES) this.flush();
+      return;
+    }
+    this.flush();
+    this.#first = effect.kind === 'edit' ? effect : undefined;
+    this.#target.applyOne(effect);
+  }
+
+  /** Applies the edits that are waiting. */
+  flush(): void {
+    const edits = this.#edits;
+    if (edits === undefined) return;
+    this.#edits = undefined;
+    this.#size = this.#sizeBytes = 0;
+    this.#target.applyRun(this.#first!, edits);
+  }
+
+  #continues({ db, key, edit: { kind } }: EditEffect): boolean {
+    const first = this.#first;
+    return kind === first?.edit.kind && key === first.key && db === first.db && KINDS.has(kind);
+  }
+}

@@ -1,0 +1,141 @@
+/** A command with many elements builds whole leaves, and must equal one command for each element. */
+
+import { describe, expect, it } from 'vitest';
+
+import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
+import { isCollection } from '../../../src/core/logic/kv/redis/model/values.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { sweep } from '../../support/sweep.js';
+import { LocalRedis, unitOf } from './local-redis.js';
+
+const SEEDS = Array.from({ length: sweep({ part: 1, whole: 20 }) }, (_, seed) => seed);
+
+function contentOf({ store }: LocalRedis): string {
+  const value = store.redis.database(0).get('k')?.value;
+  return JSON.stringify([isCollection(value) ? [...value.rebuild()] : value, store.usedBytes]);
+}
+
+const numberOf = (reply: string): number => Number(reply.slice(1));
+const nameOf = (prng: Prng): string =>
+  `${prng.int(0, 900)}`.padEnd(prng.chance(0.02) ? prng.pick([97, 200, 1_100]) : 0, '\xff');
+const scoreOf = (prng: Prng): string => prng.pick(['-0', '1', 'inf', `${prng.int(-99, 99) / 8}`]);
+
+type Step = readonly [start: string, elementOf: (prng: Prng) => string[]];
+const named = (prng: Prng): string[] => [nameOf(prng)];
+const scored = (prng: Prng): string[] => [scoreOf(prng), nameOf(prng)];
+const STEPS: Record<string, readonly Step[]> = {
+  hash: [
+    ['HSET k', (prng) => [nameOf(prng), nameOf(prng)]],
+    ['HDEL k', named],
+  ],
+  list: [
+    ['RPUSH k', named],
+    ['LPUSH k', named],
+  ],
+  set: [
+    ['SADD k', named],
+    ['SREM k', named],
+  ],
+  'sorted set': [
+    ...['ZADD k', 'ZADD k CH', 'ZADD k NX', 'ZADD k XX CH', 'ZADD k GT CH'].map((start): Step => [
+      start,
+      scored,
+    ]),
+    ['GEOADD k CH', (prng) => [`${prng.int(0, 2)}`, '0', nameOf(prng)]],
+    ['ZREM k', named],
+    ['ZREM k', named],
+  ],
+};
+
+describe.each(Object.entries(STEPS))('a %s', (type, steps) => {
+  it.each(SEEDS)('takes many elements at once as it takes them singly (seed %i)', (seed) => {
+    const prng = new Prng(`${type} ${seed}`);
+    const [bulk, singly] = [new LocalRedis(), new LocalRedis()];
+    for (let round = 0; round < 12; round++) {
+      const [start, elementOf] = prng.pick(steps);
+      const elements = Array.from({ length: prng.pick([2, 40, 129, 600, 1_500]) }, () =>
+        elementOf(prng),
+      );
+      const replies = elements.map((each) => numberOf(singly.run(...start.split(' '), ...each)));
+      const expected = type === 'list' ? replies.at(-1) : replies.reduce((sum, each) => sum + each);
+      // The dump shows the leader's overlay, and the content shows what the log has built.
+      const [{ results }] = bulk.round([
+        unitOf([
+          [...start.split(' '), ...elements.flat()],
+          ['DUMP', 'k'],
+        ]),
+      ]) as [ReturnType<LocalRedis['read']>];
+      expect(results).toMatchObject([{ replies: [`:${expected}\r\n`, singly.run('DUMP', 'k')] }]);
+      expect(contentOf(bulk) === contentOf(singly), `after ${start} in round ${round}`).toBe(true);
+    }
+  });
+});
+
+const numbersTo = (count: number): string[] => Array.from({ length: count }, (_, at) => `${at}`);
+
+it.each(['HSET', 'RPUSH'])(
+  '%s logs a leaf for many elements, and not an effect for each',
+  (name) => {
+    const redis = new LocalRedis();
+    redis.run(name, 'k', ...numbersTo(6_400));
+    expect([...readEffects(redis.entries[0]!)].length).toBeLessThanOrEqual(200);
+  },
+);
+
+it('a write of more elements than a node applies in one step arrives whole', () => {
+  const redis = new LocalRedis();
+  const members = numbersTo(40_000);
+  redis.run('ZADD', 'k', ...members.flatMap((member) => [member, member]));
+  expect(redis.run('ZREMRANGEBYSCORE', 'k', '1000', '(20000')).toBe(':19000\r\n');
+  expect(redis.run('ZMSCORE', 'k', '999', '1000', '19999', '20000')).toBe(
+    '*4\r\n$3\r\n999\r\n$-1\r\n$-1\r\n$5\r\n20000\r\n',
+  );
+  expect(redis.run('ZINTERCARD', '2', 'k', 'k')).toBe(':21000\r\n');
+  expect(redis.run('ZREMRANGEBYRANK', 'k', '0', '-201')).toBe(':20800\r\n');
+  expect(redis.run('ZRANK', 'k', '39999')).toBe(':199\r\n');
+  expect(redis.run('ZSCORE', 'k', '39799')).toBe('$-1\r\n');
+});
+
+it('a large write stays when a later one of its round is discarded halfway', () => {
+  const redis = new LocalRedis();
+  const members = numbersTo(2_000);
+  const tooLong = 'k'.repeat(100_000);
+  const [first, second, third] = redis
+    .round(
+      [unitOf([['SADD', 'k', ...members]])],
+      [
+        unitOf([
+          ['SREM', 'k', ...members.slice(100)],
+          ['GET', tooLong],
+        ]),
+      ],
+      [unitOf([['SCARD', 'k']])],
+    )
+    .map(({ results }) => results[0]);
+  expect([first, second, third]).toMatchObject([
+    { reply: ':2000\r\n' },
+    { kind: 'discarded' },
+    { reply: ':2000\r\n' },
+  ]);
+  expect(redis.run('SCARD', 'k')).toBe(':2000\r\n');
+});
+
+it('a set that has shrunk to 512 integers lists them in numeric order', () => {
+  const redis = new LocalRedis();
+  const listed = numbersTo(512).map((number) => `$${number.length}\r\n${number}\r\n`);
+  for (const read of ['SMEMBERS k', 'SRANDMEMBER k 600', 'SPOP k 600']) {
+    redis.run('SADD', 'k', ...numbersTo(513));
+    redis.run('SREM', 'k', '512');
+    expect(redis.run(...read.split(' '))).toBe(`*512\r\n${listed.join('')}`);
+  }
+});
+
+it('a large write within the fixed budget does not start again, whereas a script that may be endless does', () => {
+  const redis = new LocalRedis();
+  const ceiling = { kind: 'deferred', timeMs: 1, elapsedMs: () => 0 } as const;
+  redis.limits = { ...redis.limits, maxWork: 1_000_000, ceiling };
+  expect(redis.run('SADD', 'k', ...numbersTo(6_000))).toBe(':6000\r\n');
+  const script = "for at = 1, 2000 do redis.call('SADD', 'other', at) end";
+  expect(() => redis.run('EVAL', script, '0')).toThrow('the batch is long');
+  expect(() => redis.run('SADD', 'other', ...numbersTo(20_000))).toThrow('the batch is long');
+});
