@@ -27,6 +27,7 @@ import { parseImportLine, ReplacedByLines } from '../cli/operations/import-lines
 import { openSource, type SourceContext } from '../cli/operations/import-sources.js';
 import {
   checkSelection,
+  excuseDryRun,
   rehearseReplacement,
   runReplacement,
   selectFrom,
@@ -218,15 +219,14 @@ export default class Import extends BatchCommand {
   }
 
   async #rehearse(data: ImportData, flags: ImportFlags): Promise<Outcome> {
+    let client: Client | undefined;
     try {
-      const outcome = await this.#copy(await this.openClient(flags), data, flags);
+      client = await this.openClient(flags);
+      const outcome = await this.#copy(client, data, flags);
       if (outcome.failure !== undefined) throw outcome.failure.cause;
-      if (outcome.refusal !== undefined)
-        this.output.note(`the import would fail: ${outcome.refusal.message}`);
-      return outcome;
+      return { ...outcome, error: outcome.refusal };
     } catch (error) {
-      if (!(error instanceof OmnikvError) || error.code === 'OMNIKV_ABORTED') throw error;
-      this.output.note(`compared nothing with a cluster: ${error.message}`);
+      excuseDryRun(this.output, error, client !== undefined && error !== this.#clockFailure);
       return { imported: 0 };
     }
   }
@@ -278,8 +278,7 @@ export default class Import extends BatchCommand {
       const suggestions = [
         advice`Delete those keys, add --prefix, or leave them as they are: ${again({ 'keep-existing': true })}`,
       ];
-      if (!flags['dry-run']) throw new OmnikvError('OMNIKV_INVALID_KEY', message, { suggestions });
-      this.output.warn(`the import would fail: ${message}`);
+      throw new OmnikvError('OMNIKV_INVALID_KEY', message, { suggestions });
     }
     this.output.note(
       `${flags['dry-run'] ? 'would replace' : 'replaces'} ${listKeys(existing, 'existing key')}`,
@@ -320,8 +319,7 @@ export default class Import extends BatchCommand {
     const done = dryRun
       ? `would import ${counted(keys - (kept?.count ?? 0) - equalCount, 'key')}`
       : `imported ${counted(imported, 'key')}`;
-    const line = refusal ? `would import none of ${counted(keys, 'key')}` : done;
-    if (error === undefined) this.output.line(`${line} (${details.join(', ')})`);
+    if (error === undefined) this.output.line(`${done} (${details.join(', ')})`);
     const counts = {
       ...(!data.isStore && { duplicates }),
       skipped,

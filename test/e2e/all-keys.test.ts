@@ -149,8 +149,12 @@ describe('an import', () => {
   });
 
   it('of plain values writes nothing if a collection is in its way', async () => {
-    const { stderr } = await cluster.run(['import'], { input: 'key,value\nplain,1\nq:wait,1\n' });
-    expect(stderr).toContain('cannot replace 1 Redis collection: "q:wait"');
+    const input = 'key,value\nplain,1\nq:wait,1\n';
+    for (const flags of [[], ['--dry-run']]) {
+      const { status, stderr } = await cluster.run(['import', ...flags], { input });
+      expect(stderr).toContain('cannot replace 1 Redis collection: "q:wait"');
+      expect(status).toBe(64);
+    }
     expect(await cluster.ok('get', 'plain')).toBe('v');
   });
 

@@ -61,7 +61,8 @@ describe.skipIf(!HAS_REDIS)('a Redis', () => {
     expect(await compare()).toMatchObject({ status: 1, equal: 1, different: 1, extra: 1 });
     for (const flags of [[], ['--merge'], ['--replace']]) {
       const rehearsal = await cluster.json('import', redis.url, '--dry-run', ...flags);
-      expect(rehearsal).toMatchObject({ status: 0, replaced: 1, unchanged: 1 });
+      const status = flags.length === 0 ? 1 : 0;
+      expect(rehearsal).toMatchObject({ status, replaced: 1, unchanged: 1 });
     }
     await cluster.ok('import', redis.url, '--compare', '--only', 'jobs');
     await cluster.ok('import', redis.url, '--replace', '--yes');

@@ -364,7 +364,11 @@ describe('with --yes', () => {
 
   it('changes nothing if it can carry no newer job, until it is told what to do with them', async () => {
     const words = await flushBefore(unique);
-    expect((await cluster.run([...words, '--dry-run'])).stderr).toContain('the undo would fail');
+    const forecast = { status: 64, dryRun: true, queues: [expect.anything()] };
+    expect(await cluster.json(...words, '--dry-run')).toMatchObject(forecast);
+    // Without --yes, a person could still agree to the loss.
+    const asking = await cluster.run([...words.filter((word) => word !== '--yes'), '--dry-run']);
+    expect([asking.status, asking.stderr]).toEqual([0, expect.stringContaining('would fail')]);
     const refused = await cluster.run(words);
     expect([refused.status, await waiting()]).toEqual([64, [unique]]);
     expect(await cluster.ok(...printedIn(refused, / --keep-jobs/))).toContain('saved the jobs');

@@ -75,7 +75,8 @@ describe.skipIf(lacksHosts() || lacksLibraries())('cluster clients on a fourth h
 
       // Every gateway has all keys, so an import needs only one of them.
       const url = `rediss://jobs:${String(password)}@db${third}:6379`;
-      const dryRun = await app.run(['import', url, '--redis-ca', 'redis-ca.pem', '--dry-run']);
+      const flags = ['--redis-ca', 'redis-ca.pem', '--dry-run', '--merge'];
+      const dryRun = await app.run(['import', url, ...flags]);
       expect(dryRun).toMatchObject({ status: 0 });
     },
   );

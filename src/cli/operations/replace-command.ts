@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 
 import { advice, again } from '../../core/base/advice/index.js';
 import { bytesOfText } from '../../core/base/codec/byte-string.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { EXIT, OmnikvError } from '../../core/base/errors.js';
 import { describeShortfall } from '../../core/tools/formats/index.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import {
@@ -19,7 +19,7 @@ import {
   type ReplaceStep,
 } from '../../core/tools/import/index.js';
 import { checkNewFile, isBucketUrl, resolveLocation } from '../../core/tools/object-store/index.js';
-import { isUrl, RejectionError } from '../../core/tools/redis-transfer/index.js';
+import { errorOfRejection, isUrl, RejectionError } from '../../core/tools/redis-transfer/index.js';
 import { applyBucketFlags } from '../base/bucket-flags.js';
 import {
   contentFlags,
@@ -128,6 +128,17 @@ export function selectFrom(
   );
 }
 
+/**
+ * A dry run needs no cluster, but it fails with a cluster's rejection, as the real run would. `hasAsked`
+ * is false if the error arose before the first comparison, as in a directory without a cluster.
+ */
+export function excuseDryRun(output: Output, cause: unknown, hasAsked: boolean): void {
+  const error = cause instanceof RejectionError ? errorOfRejection('cannot compare', cause) : cause;
+  if (!(error instanceof OmnikvError) || error.code === 'OMNIKV_ABORTED') throw error;
+  if (hasAsked && error.exit !== EXIT.unavailable) throw error;
+  output.note(`compared nothing with a cluster: ${error.message}`);
+}
+
 /** A dry run stages nothing, and succeeds without a cluster. Closes the data, and returns the JSON result. */
 export async function rehearseReplacement(
   data: ImportData,
@@ -142,8 +153,7 @@ export async function rehearseReplacement(
     preview = await showPreview(data, { ...context, client });
   } catch (error) {
     client?.close();
-    if (!(error instanceof OmnikvError || error instanceof RejectionError)) throw error;
-    output.note(`compared nothing with a cluster: ${error.message}`);
+    excuseDryRun(output, error, client !== undefined);
   } finally {
     data.close();
   }

@@ -28,6 +28,8 @@ export interface JobReview {
   readonly mayKeepJobs: boolean | undefined;
   readonly keepsJobs: boolean;
   readonly answer: JsonObject;
+  /** In a dry run with --yes, the error with which the undo would end. */
+  readonly refusal?: OmnikvError | undefined;
 }
 
 /** Throws unless the newer jobs can be told from the restored ones. */
@@ -79,17 +81,18 @@ export async function reviewJobs(
   const isKept =
     isAsked || (isOpen && (hasNoneToKeep ? await canStillCarry(target, context) : !hasPerson));
   noteForecast(output, preview, isKept ? 'kept' : isOffered ? 'offered' : 'leave');
-  if (isDefault && !hasPerson && flush !== undefined && flags.only === undefined) {
-    const refusal = objectionToLoss(preview, target, isKept);
-    if (refusal !== undefined && flags.yes === true && flags['dry-run'] !== true) throw refusal;
-    if (refusal !== undefined) output.warn(`with --yes, the undo would fail: ${refusal.message}`);
-  }
+  const isUnasked = isDefault && !hasPerson && flush !== undefined && flags.only === undefined;
+  const objection = isUnasked ? objectionToLoss(preview, target, isKept) : undefined;
+  const refusal = flags.yes === true ? objection : undefined;
+  if (refusal !== undefined && flags['dry-run'] !== true) throw refusal;
+  if (objection !== undefined && refusal === undefined)
+    output.warn(`with --yes, the undo would fail: ${objection.message}`);
   const keepsJobs = isKept || (isOffered && (await offer(target, context)));
   const answer = forecastToJson(preview);
   // The first job of a store can arrive while the question is open.
   // A script has not agreed to a loss, so after a late obstacle the undo checks again.
   const isUndecided = hasPerson ? preview.canCarry && !preview.hasQueues : isOpen && !isKept;
-  return { mayKeepJobs: isUndecided ? undefined : mayKeepJobs, keepsJobs, answer };
+  return { mayKeepJobs: isUndecided ? undefined : mayKeepJobs, keepsJobs, answer, refusal };
 }
 
 /** A script reads no preview, so it must say that it gives up all newer jobs. */

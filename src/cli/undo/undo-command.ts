@@ -77,6 +77,7 @@ async function undoKeys(context: UndoContext, onReplaced: () => void): Promise<J
       )
     : await runReplacement({ ...context, ...steps, name: 'undo', wording, onReplaced });
   const answer = { ...source?.answer, ...jobs?.answer, ...result };
+  if (jobs?.refusal !== undefined) throw new AnsweredError(jobs.refusal, answer);
   if (finishedId !== undefined && result.resumed === true)
     await reportLaterFlush(finishedId, answer, context);
   return answer;
