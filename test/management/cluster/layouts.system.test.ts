@@ -24,6 +24,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { errorIdOf } from '../../../src/core/base/errors.js';
 import { machine } from '../../../src/core/io/platform/machine.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
 import { storeBackupConfig } from '../../../src/core/management/cluster/archiver/backup-setup.js';
 import { renewIdentity } from '../../../src/core/management/cluster/directory/cluster-identity.js';
 import {
@@ -32,6 +33,7 @@ import {
 } from '../../../src/core/management/cluster/directory/node-disks.js';
 import {
   adoptCluster,
+  awaitRescue,
   destroyCluster,
   findCluster,
   initCluster,
@@ -412,6 +414,19 @@ describe("a node's disk", () => {
     expect(filesIn(site.root)).toEqual(before);
     rmSync(join(first, 'data/node2'));
     await COMMANDS.replace(first);
+  });
+
+  it('keeps its rescued node when a copy from the time of the rescue is run', async () => {
+    const { site, first } = newSite();
+    await init(first);
+    site.separate(join(first, 'data/node2'), 'link');
+    const [hold, copy] = [await RescueHold.take(first), join(site.root, 'copy')];
+    await hold.reserveDisks(3);
+    await init(hold.staged.directory);
+    execFileSync('cp', ['-a', first, copy]);
+    await hold.swap(() => undefined).finally(() => hold.release());
+    await awaitRescue(copy, { http: undefined, logger: silentLogger });
+    expect(existsSync(join(first, 'data/node2/IDENTITY'))).toBe(true);
   });
 
   it('loses the staged node of a rescue that is given up', async () => {
