@@ -8,6 +8,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -76,6 +77,14 @@ it("adds its patterns once to the user's files, and creates no file that would t
   expect(place.read('tls/.gitignore')).toContain('\n/ca.key\n');
   const paths = readdirSync(place.directory, { recursive: true, encoding: 'utf8' });
   expect(paths.filter((path) => path.endsWith('.npmignore'))).toEqual(['config/.npmignore']);
+});
+
+it("creates files that are as readable as the project's own, because another user may build or commit it", () => {
+  const { directory } = project({ ...PACKAGE, Dockerfile: '' });
+  ignorePath(join(directory, 'backup.key'));
+  const readersOf = (name: string) => statSync(join(directory, name)).mode & 0o444;
+  for (const name of ['.gitignore', '.dockerignore'])
+    expect(readersOf(name)).toBe(readersOf('Dockerfile'));
 });
 
 it("adds the patterns of a later release, and respects the user's edits", () => {
