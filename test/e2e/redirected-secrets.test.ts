@@ -1,6 +1,6 @@
 /** A shell creates the file of a redirection with its umask, which usually lets every user read it. */
 
-import { statSync, writeFileSync } from 'node:fs';
+import { chmodSync, statSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
@@ -8,6 +8,7 @@ import { freePorts } from '../../bench/ports.js';
 import { cliEnvironment } from '../support/cli.js';
 import { OMNIKV } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
 
 const cluster = new TempCluster();
 
@@ -19,9 +20,9 @@ beforeAll(async () => {
 
 afterAll(async () => await cluster.dispose());
 
-async function modeAfter(line: string): Promise<string> {
+async function modeAfter(line: string, umask = '022'): Promise<string> {
   const options = { cwd: cluster.directory, env: cliEnvironment(), extendEnv: false };
-  await execa('sh', ['-c', `umask 022; "$@" ${line}`, 'sh', ...OMNIKV], options);
+  await execa('sh', ['-c', `umask ${umask}; "$@" ${line}`, 'sh', ...OMNIKV], options);
   return (statSync(cluster.path(line.split(' ').at(-1)!)).mode & 0o777).toString(8);
 }
 
@@ -42,4 +43,24 @@ it('keeps the mode of a file that has content, or that gets no secret', async ()
   const before = (statSync(cluster.path('notes')).mode & 0o777).toString(8);
   expect(await modeAfter('token >> notes')).toBe(before);
   expect(await modeAfter('export --output data.jsonl > summary')).toBe('644');
+});
+
+it.each([
+  ['640', '640'],
+  ['644', '600'],
+])('overwrites a file of mode %s, and leaves it with mode %s', async (before, after) => {
+  const path = cluster.path(`nightly${before}`);
+  writeFileSync(path, 'yesterday\n');
+  chmodSync(path, before);
+  // Only the time of its creation shows that the file is not the shell's.
+  await until(() => {
+    chmodSync(path, before);
+    return statSync(path).ctimeMs > statSync(path).birthtimeMs;
+  }, 'a later time');
+  const isKnown = statSync(path).birthtimeMs > 0;
+  expect(await modeAfter(`token > nightly${before}`)).toBe(isKnown ? after : '600');
+});
+
+it('closes a new file to the group too', async () => {
+  expect(await modeAfter('token > of-group', '027')).toBe('600');
 });

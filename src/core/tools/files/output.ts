@@ -45,12 +45,15 @@ export function isStandardOutput(path: string): boolean {
 
 /**
  * Call this before a secret or data is printed. The shell creates the file of a redirection with its
- * umask, which usually lets every user read it. A file with content keeps the mode that it was given.
+ * umask, which usually lets every user read it. A file with content keeps the mode that it was given, and so
+ * does an older one that only its group shares, which the shell has just emptied.
  */
 export function makePrivateIfNew(descriptor = 1): void {
   try {
     const status = fs.fstatSync(descriptor);
-    if (status.isFile() && status.size === 0) fs.fchmodSync(descriptor, 0o600);
+    const isOlder = status.birthtimeMs > 0 && status.ctimeMs > status.birthtimeMs;
+    const isPrepared = isOlder && (status.mode & 0o007) === 0;
+    if (status.isFile() && status.size === 0 && !isPrepared) fs.fchmodSync(descriptor, 0o600);
   } catch {
     // The file is another user's, or its file system has no modes.
   }
