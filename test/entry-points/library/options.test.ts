@@ -42,6 +42,10 @@ it.each<[string, () => unknown]>([
     'did you mean appliedIdx?',
     () => build({ clusterName: 'a', snapshots: { ...snapshots, appliedIndex: () => 0 } }),
   ],
+  [
+    'did you mean everyEntries?',
+    () => build({ clusterName: 'a', snapshots: { ...snapshots, everyEntry: 5 } }),
+  ],
   ['did you mean isJoining?', () => construct({ joining: true })],
   [
     '1 + 1 is not more than the 3 servers',
@@ -61,7 +65,8 @@ it.each<[string, () => unknown]>([
 
 it('the constructor takes the fields of a configuration, and snapshots may have fields of their own', () => {
   construct({ ...new OmniPaxosConfig(OPTIONS), isJoining: undefined });
-  build({ clusterName: 'shop', snapshots: { ...snapshots, state: [], entries: 0 } });
+  const own = { state: [], entries: 0, appliedIndex: 0, appliedIds: new Set(), applied: 0 };
+  build({ clusterName: 'shop', snapshots: { ...snapshots, ...own } });
 });
 
 it('no error of the library advises a command of omnikv', async () => {

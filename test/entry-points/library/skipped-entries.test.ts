@@ -17,6 +17,12 @@ describe('a fromIdx beyond the log (Z23)', () => {
     );
   });
 
+  it('does not throw on a joiner whose state was copied from a member', () => {
+    const network = Network.of(THREE).write(1, 'a');
+    network.start(4, { isJoining: true });
+    expect([...network.at(4).takeDecided({ fromIdx: 1 })]).toEqual([]);
+  });
+
   it('throws once the server is synchronised, even after new entries, until the index is reset', () => {
     const network = Network.of(THREE).write(1, 'a');
     take(network, 2);
