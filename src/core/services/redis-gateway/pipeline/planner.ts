@@ -4,7 +4,6 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
 import { integerOf, optionOf } from '../../../logic/redis-commands/model/arguments.js';
 import { onlyReads, type Arguments } from '../../../logic/redis-commands/model/command.js';
-import { NULL_ARRAY } from '../../../logic/redis-commands/model/reply.js';
 import { checkSignature, fullNameOf } from '../../../logic/redis-commands/model/signature.js';
 import type { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
 import {
@@ -13,7 +12,7 @@ import {
   MAX_GATEWAY_REPLY_BYTES,
 } from '../../../base/limits.js';
 import type { Connection, ConnectionCommand } from '../model/connection.js';
-import { encodeError, encodeReply, isError, OK_BYTES } from '../model/encode-reply.js';
+import { encodeError, isError, OK_BYTES } from '../model/encode-reply.js';
 import type { MemoryLimits } from '../model/memory-limits.js';
 import { commandUnit, transactionUnit } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
@@ -240,9 +239,11 @@ export class Planner<C extends Connection> {
         return OK_BYTES;
       case 'watch': {
         if (isOpen) return encodeError('ERR WATCH inside MULTI is not allowed');
-        const watch = (): Promise<void> =>
-          transaction.watch(args.slice(1), this.#connection, this.#context.batcher);
-        return { kind: 'task', run: () => watch().then(() => OK_BYTES, encodeFailedRead) };
+        const unit = transaction.beginWatch(args.slice(1), this.#connection);
+        if (typeof unit !== 'object') return unit === undefined ? OK_BYTES : encodeError(unit);
+        const plan = new UnitPlan(unit, true);
+        plan.watchesFor = transaction;
+        return plan;
       }
       case 'exec':
         if (!isOpen) return encodeError('ERR EXEC without MULTI');
@@ -265,25 +266,25 @@ export class Planner<C extends Connection> {
     if (transaction.hasFailed) {
       return encodeError('EXECABORT Transaction discarded because of previous errors.');
     }
-    if (transaction.isWatchBroken) return encodeReply(NULL_ARRAY, connection.protocol);
     const queued = transaction.queued!;
-    const watches = [...transaction.watches.values()];
+    const { isWatching } = transaction;
     const bodies: Bodies = new Map();
     const parts = queued.map((each) => this.#partOf(each, bodies));
     const commands = parts.filter((part) => typeof part === 'object');
-    if (commands.length === 0 && watches.length === 0) {
+    if (commands.length === 0 && !isWatching) {
       return { kind: 'task', run: () => this.#splice(queued, parts, []) };
     }
     // The leader takes a unit without commands for one that was dropped.
     const unit: Unit = {
-      ...transactionUnit(commands.length > 0 ? commands : [['ping']], connection, watches),
+      ...transactionUnit(commands.length > 0 ? commands : [['ping']], connection),
       isUnlisted: commands.length === 0,
       hadBodies: bodies.size > 0 && queued.some(({ command }) => takesBody(command)),
     };
     // Watches are checked among the writes, so that they notice a pop for a client that was woken.
-    const isRead = watches.length === 0 && queued.every(({ command }) => !mayWrite(command));
+    const isRead = !isWatching && queued.every(({ command }) => !mayWrite(command));
     const plan = new UnitPlan(unit, isRead);
     if (bodies.size > 0) plan.bodies = bodies;
+    if (isWatching) plan.executes = transaction;
     if (
       commands.length === 0 ||
       queued.some(({ command }, at) => command.kind !== 'data' || typeof parts[at] !== 'object')
@@ -291,7 +292,7 @@ export class Planner<C extends Connection> {
       plan.isLast = true;
       plan.finish = (replies) => this.#splice(queued, parts, replies);
     }
-    if (queued.length === 1 && watches.length === 0 && isFlush(queued[0]!.command)) {
+    if (queued.length === 1 && !isWatching && isFlush(queued[0]!.command)) {
       plan.isLast = true;
     }
     return plan;

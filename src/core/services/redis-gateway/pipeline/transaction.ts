@@ -1,17 +1,15 @@
 /** The state of one connection's MULTI and WATCH, from the first WATCH until EXEC or DISCARD. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Watch } from '../../../logic/redis-commands/batch/batch.js';
+import type { Unit, Watch } from '../../../logic/redis-commands/batch/batch.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { CommandError } from '../../../logic/redis-commands/model/errors.js';
-import type { Connection } from '../model/connection.js';
+import type { Caller } from '../model/connection.js';
 import {
   ARGUMENT_OVERHEAD_BYTES,
   describeTooLarge,
   type MemoryLimits,
 } from '../model/memory-limits.js';
 import { copyOf, transactionUnit } from '../model/units.js';
-import type { Batcher } from '../requests/batcher.js';
 import type { Command } from './command-table.js';
 
 export interface Queued<C> {
@@ -27,8 +25,11 @@ export class Transaction<C> {
   queued: Queued<C>[] | undefined;
   /** A command was rejected instead of queued, so EXEC must fail. */
   hasFailed = false;
-  /** A WATCH has failed. EXEC must then not run, because the client may have ignored the error. */
-  isWatchBroken = false;
+  /**
+   * The WATCH commands that have failed, or have no result yet. EXEC must not run after a failure,
+   * because the client may have ignored the error.
+   */
+  unsettledWatchCount = 0;
   /** The queued commands and the watched keys were dropped, so EXEC must fail. */
   isAbandoned = false;
   /** The memory of the queued commands and the watched keys. */
@@ -63,26 +64,33 @@ export class Transaction<C> {
     this.isAbandoned = true;
   }
 
-  /** Records the index and the existence of each key that is not watched yet. */
-  async watch(names: readonly ByteString[], caller: Connection, batcher: Batcher): Promise<void> {
-    const { db } = caller;
-    const wasBroken = this.isWatchBroken;
-    this.isWatchBroken = true;
-    const keys = [...new Set(names)].filter((key) => !this.watches.has(`${db} ${key}`));
-    if (keys.length > 0) {
-      const error = this.#reserve(keys, keys.length);
-      if (error !== undefined) throw new CommandError(error);
-      const commands = keys.map((key) => ['exists', key]);
-      const unit = { ...transactionUnit(commands, caller), isUnlisted: true };
-      const { result, sinceIdx } = await batcher.readFor(unit, caller);
-      if (result.kind === 'discarded') throw new CommandError(result.error);
-      if (result.kind !== 'transaction' || this.isAbandoned) return;
-      keys.map(copyOf).forEach((key, at) => {
-        const existed = result.replies[at] !== ':0\r\n';
-        this.watches.set(`${db} ${key}`, { db, key, sinceIdx, existed });
-      });
-    }
-    this.isWatchBroken = wasBroken;
+  get isWatching(): boolean {
+    return this.watches.size + this.unsettledWatchCount > 0;
+  }
+
+  /**
+   * Returns the unit that looks up the keys which are not watched yet, or undefined if there are none,
+   * or an error. The unit's result goes to `settleWatch`.
+   */
+  beginWatch(names: readonly ByteString[], caller: Caller): Unit | ByteString | undefined {
+    const keys = [...new Set(names)].filter((key) => !this.watches.has(`${caller.db} ${key}`));
+    if (keys.length === 0) return undefined;
+    this.unsettledWatchCount++;
+    const commands = keys.map((key) => ['exists', key]);
+    return (
+      this.#reserve(keys, keys.length) ?? { ...transactionUnit(commands, caller), isUnlisted: true }
+    );
+  }
+
+  /** Records which keys existed. Every change after the lookup is in an entry from `sinceIdx` on. */
+  settleWatch({ commands, db }: Unit, replies: readonly ByteString[], sinceIdx: number): void {
+    this.unsettledWatchCount--;
+    if (this.hasFailed || this.isAbandoned) return;
+    commands.forEach(([, name], at) => {
+      const key = copyOf(name!);
+      const watch = { db, key, sinceIdx, existed: replies[at] !== ':0\r\n' };
+      if (!this.watches.has(`${db} ${key}`)) this.watches.set(`${db} ${key}`, watch);
+    });
   }
 
   #reserve(args: Arguments, itemCount: number): ByteString | undefined {
