@@ -18,22 +18,6 @@ function ask<Value>(
   return briefly(gateway.cluster.ports.scheduler, request);
 }
 
-/** Resolves to no fields if the leader does not answer in time. */
-export async function readLookupFields(client: ClientState): Promise<Fields> {
-  const [counts, fieldCount] = await Promise.all([
-    ask(HIDDEN.lookupCounts, client),
-    ask(HIDDEN.expiredFieldCount, client),
-  ]);
-  if (counts === undefined) return {};
-  const { expiredCount, hitCount, missCount } = counts;
-  return {
-    ...(fieldCount !== undefined && { expired_subkeys: fieldCount }),
-    expired_keys: expiredCount,
-    keyspace_hits: hitCount,
-    keyspace_misses: missCount,
-  };
-}
-
 /** Adds the leader's counts of commands to those of the gateway. */
 export async function readCommandFields(client: ClientState): Promise<Fields> {
   const counts = new CommandCounts();

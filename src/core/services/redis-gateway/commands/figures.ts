@@ -18,6 +18,10 @@ export interface Figures {
   readonly keyCounts?: readonly number[] | undefined;
   /** For each database, the number of hashes with an expiring field. */
   readonly expiringHashCounts?: readonly number[] | undefined;
+  readonly lookups?:
+    | Readonly<Record<'hitCount' | 'missCount' | 'expiredCount', number>>
+    | undefined;
+  readonly expiredFieldCount?: number | undefined;
   /** While no leader answers, this is the last answer that the gateway has got. */
   readonly eviction?: EvictionFigures | undefined;
 }
@@ -33,12 +37,17 @@ const lastEviction = new WeakMap<GatewayState, EvictionFigures>();
 /** Clients send INFO when they connect, so it waits only about as long as an election takes. */
 const DEADLINE_MS = 1_000;
 
+const COMMANDS = [
+  HIDDEN.usage,
+  HIDDEN.keyCounts,
+  HIDDEN.eviction,
+  HIDDEN.expiringHashCounts,
+  HIDDEN.lookupCounts,
+  HIDDEN.expiredFieldCount,
+].map((each) => each.encode([]));
+
 export async function readFigures(client: ClientState): Promise<Figures> {
-  const batch = encodeBatch(
-    [HIDDEN.usage, HIDDEN.keyCounts, HIDDEN.eviction, HIDDEN.expiringHashCounts].map((each) =>
-      commandUnit(each.encode([]), client),
-    ),
-  );
+  const batch = encodeBatch(COMMANDS.map((args) => commandUnit(args, client)));
   try {
     const options = { deadlineMs: DEADLINE_MS };
     const { bytes } = await client.gateway.cluster.send({ kind: 'redisRead', batch }, options);
@@ -48,7 +57,9 @@ export async function readFigures(client: ClientState): Promise<Figures> {
     const eviction = HIDDEN.eviction.tryDecode(answers[2]);
     if (eviction !== undefined) lastEviction.set(client.gateway, eviction);
     const expiringHashCounts = HIDDEN.expiringHashCounts.tryDecode(answers[3]);
-    return { usage, keyCounts, expiringHashCounts, eviction };
+    const lookups = HIDDEN.lookupCounts.tryDecode(answers[4]);
+    const expiredFieldCount = HIDDEN.expiredFieldCount.tryDecode(answers[5]);
+    return { usage, keyCounts, expiringHashCounts, eviction, lookups, expiredFieldCount };
   } catch (error) {
     if (!(error instanceof OmnikvError || error instanceof DecodeFailure)) throw error;
     return { eviction: lastEviction.get(client.gateway) };

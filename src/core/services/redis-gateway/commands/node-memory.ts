@@ -4,6 +4,7 @@
  */
 
 import { OmnikvError } from '../../../base/errors.js';
+import { residentBytes } from '../../../io/platform/node/resident-bytes.js';
 import type { NodeStatus } from '../../../logic/wire/node-status.js';
 import type { GatewayState } from './client-state.js';
 
@@ -18,7 +19,10 @@ interface Reading {
 
 const readings = new WeakMap<GatewayState, Reading>();
 
-/** Any node will do, because each holds all data. Resolves to undefined if none answers in time. */
+/**
+ * Resolves to the memory of a node plus the gateway's, or to undefined if no node answers in time. Any
+ * node will do, because each holds all data.
+ */
 export function readNodeMemory(gateway: GatewayState): Promise<number | undefined> {
   const nowMs = gateway.cluster.ports.clock.nowMs();
   const last = readings.get(gateway);
@@ -31,7 +35,7 @@ export function readNodeMemory(gateway: GatewayState): Promise<number | undefine
 async function ask({ cluster }: GatewayState): Promise<number | undefined> {
   try {
     const { json } = await cluster.send({ kind: 'status' }, { deadlineMs: DEADLINE_MS });
-    return (JSON.parse(json) as NodeStatus).memoryBytes;
+    return (JSON.parse(json) as NodeStatus).memoryBytes + residentBytes();
   } catch (error) {
     if (!(error instanceof OmnikvError)) throw error;
     return undefined;
