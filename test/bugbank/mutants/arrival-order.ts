@@ -16,9 +16,9 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/services/redis-gateway/events/subscriptions.ts',
-        find: 'await new Promise((resolve) => this.#write(resolve));',
+        find: 'await this.#count(subscriber, readEndIdx);',
         replace:
-          'const countedIdx = await new Promise<number | undefined>((done) => this.#write(done));' +
+          'const countedIdx = await this.#count(subscriber, readEndIdx);' +
           'await join.started; join.startIdx = countedIdx ?? join.startIdx;',
       },
     ],

@@ -7,6 +7,7 @@ import {
   type RedisEvent,
 } from '../../../src/core/logic/redis-commands/batch/events.js';
 import { REDIS_MESSAGE_HISTORY_BYTES } from '../../../src/core/base/limits.js';
+import { SUBSCRIPTIONS_DATABASE } from '../../../src/core/logic/kv/model/format-constants.js';
 import { EventFeed } from '../../../src/core/runtime/replica/redis/event-feed.js';
 import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
 
@@ -118,4 +119,37 @@ it('a node that is first asked in the middle of an entry admits that it has miss
   node.feed.submit(waiter, { ...POLL, since: 0, wantsKeys: true, isExtended: true }, undefined);
   Object.assign(node.state, { appliedIdx: 1, isReadable: true });
   expect(node.read('wantsKeys', 0)).toHaveLength(17);
+});
+
+describe('a poll for messages that has found none', () => {
+  function start() {
+    const node = new Node();
+    const answeredIds: number[] = [];
+    const sinks = [0, 1].map(() => ({ reply: (id: number) => void answeredIds.push(id) }));
+    const poll = (requestId: number, gateway: number, waitMs: number): void => {
+      const waiter = { sink: sinks[gateway]!, requestId, arrivedAtMs: 0, deadlineAtMs: 5_000 };
+      const since = node.state.appliedIdx;
+      node.feed.submit(waiter, { ...POLL, wantsMessages: true, since, waitMs }, undefined);
+      node.feed.answer(0, 0);
+    };
+    return { node, answeredIds, poll };
+  }
+
+  it('ends when its own gateway asks for messages at once', () => {
+    const { answeredIds, poll } = start();
+    poll(1, 0, 2_000);
+    poll(2, 1, 2_000);
+    poll(3, 0, 0);
+    expect(answeredIds).toEqual([1, 3]);
+  });
+
+  it('ends with the entry of an UNSUBSCRIBE, and the next one waits again', () => {
+    const { node, answeredIds, poll } = start();
+    poll(1, 0, 2_000);
+    const edit = { kind: 'hashRemove', field: 'news' } as const;
+    const db = SUBSCRIPTIONS_DATABASE;
+    node.feed.record(node.state.appliedIdx++, { kind: 'edit', db, key: 'channel g', edit });
+    poll(2, 0, 2_000);
+    expect(answeredIds).toEqual([1]);
+  });
 });

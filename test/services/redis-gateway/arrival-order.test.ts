@@ -55,10 +55,16 @@ async function received(connection = subscriber): Promise<string[]> {
   return connection.messages.map((message) => message.slice(-2).join(' '));
 }
 
-describe.each([
-  ['the first subscriber of a gateway in RESP2', 2, false],
-  ['a further subscriber in RESP3', 3, true],
-])('G66: %s', (_, protocol, isFeedRunning) => {
+describe.each<[string, number, () => unknown, string]>([
+  ['the first subscriber of a gateway in RESP2', 2, () => undefined, CHECK],
+  ['a further subscriber in RESP3', 3, () => scenarios.startFeed(gateway), CHECK],
+  [
+    'a subscriber that needs no check',
+    2,
+    () => gateway.connect().run('SUBSCRIBE unrelated'),
+    COUNTS,
+  ],
+])('G66: %s', (_, protocol, prepare, slowRequest) => {
   test.each<[string, CommandLine[], string]>([
     ['SUBSCRIBE a', ['PUBLISH a 1'], 'a 1'],
     ['SUBSCRIBE a', ['MULTI', 'PUBLISH a 1', 'EXEC'], 'a 1'],
@@ -69,8 +75,8 @@ describe.each([
     ['PSUBSCRIBE __keyspace@0__:*', ['SET k 1'], '__keyspace@0__:k set'],
   ])('with a slow %s gets the message of a later %j', async (command, later, message) => {
     await subscriber.run(`HELLO ${protocol}`);
-    if (isFeedRunning) await gateway.connect().run('SUBSCRIBE unrelated');
-    delay(gateway, 'request', CHECK, 1_500);
+    await prepare();
+    delay(gateway, 'request', slowRequest, 1_500);
     const { replies } = await sendOnly(subscriber, command);
     await other.run(...later);
     await cluster.pass(100);
@@ -165,7 +171,7 @@ test('G66: a rejected SUBSCRIBE gets no message, and holds back no other', async
 test('G66: a new subscriber is disconnected if its held messages exceed the limit, or if the nodes have dropped one', async () => {
   const small = cluster.startGateway({ unreadBytes: 100_000 });
   const [flooded, behind] = [small.connect(), small.connect()];
-  await small.connect().run('SUBSCRIBE unrelated');
+  await scenarios.startFeed(small);
   delay(small, 'request', CHECK, 2_000);
   await sendOnly(flooded, 'SUBSCRIBE a');
   await sendOnly(behind, 'SUBSCRIBE b');

@@ -28,6 +28,14 @@ export function contains(request: Request, text: string): boolean {
   return 'batch' in request && Buffer.from(request.batch).includes(text);
 }
 
+let listenerCount = 0;
+
+/** Subscribes as a user, so that the gateway still checks the next SUBSCRIBE of its own clients. */
+export async function startFeed(gateway: SimulatedGateway): Promise<void> {
+  const listener = await gateway.logIn(await gateway.addUser(`listener${++listenerCount}`));
+  await listener.run('SUBSCRIBE unrelated');
+}
+
 /** The request with which a gateway checks a SUBSCRIBE. */
 export const CHECK = 'omnikv.topics';
 
@@ -114,7 +122,7 @@ export async function getsNothingThatWasAcknowledgedBefore(): Promise<void> {
     if (request.kind !== 'redisEvents') send(request, options, settle);
     else gateway.life.after(200, () => send(request, options, settle));
   };
-  await gateway.connect().run('SUBSCRIBE keeps-the-feed-running');
+  await startFeed(gateway);
   delay(gateway, 'request', CHECK, 400);
   await remote.run('PUBLISH news old');
   const confirmation = subscriber.send('SUBSCRIBE news');

@@ -157,3 +157,35 @@ test('a subscriber that does not read is disconnected', async () => {
   await cluster.pass(CLIENT_READ_TIMEOUT_MS);
   expect(subscriber.isClosed).toBe(true);
 });
+
+test('a later SUBSCRIBE needs no read, unless the leader may reject its name', async () => {
+  await subscriber.run('SUBSCRIBE first');
+  await gateway.connect().run('SUBSCRIBE shared');
+  gateway.requests.length = 0;
+  for (const channel of ['own', 'shared', 'own', 'shared']) {
+    await subscriber.run(`SUBSCRIBE ${channel}`);
+    await publisher.run(`PUBLISH ${channel} 1`);
+    await subscriber.run(`UNSUBSCRIBE ${channel}`);
+  }
+  expect(subscriber.messages).toHaveLength(4);
+  expect(gateway.requests.filter(({ kind }) => kind === 'redisRead')).toEqual([]);
+  expect(await subscriber.run(`SUBSCRIBE ${'c'.repeat(70_000)}`, 'SUBSCRIBE last')).toEqual([
+    expect.stringContaining('a channel or pattern has at most'),
+    ['subscribe', 'last', 2],
+  ]);
+});
+
+test('a later SUBSCRIBE waits for the quorum, and counts when it is confirmed', async () => {
+  await subscriber.run('SUBSCRIBE first');
+  gateway.intercept = ({ kind }) =>
+    kind === 'redisEvents' ? undefined : new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum');
+  let reply: unknown;
+  const subscribing = subscriber.send('SUBSCRIBE late').then(([first]) => (reply = first));
+  await cluster.pass(1_000);
+  expect(reply).toBeUndefined();
+  gateway.intercept = () => undefined;
+  expect(await cluster.until(subscribing)).toEqual(['subscribe', 'late', 2]);
+  expect(await publisher.run('PUBLISH late 1')).toEqual([1]);
+  await subscriber.run('UNSUBSCRIBE late');
+  expect(subscriber.messages).toEqual([['message', 'late', '1']]);
+});

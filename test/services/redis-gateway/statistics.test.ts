@@ -7,6 +7,8 @@ import {
   Recorder,
   type Discard,
 } from '../../../src/core/logic/redis-commands/execution/recorder.js';
+import { answerOf } from '../../../src/core/logic/redis-commands/batch/answers.js';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
 import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';
 import { statisticsOf } from '../../../src/core/logic/redis-commands/statistics/node-statistics.js';
@@ -18,6 +20,7 @@ import {
   transactionUnit,
 } from '../../../src/core/services/redis-gateway/model/units.js';
 import { DiscardLog } from '../../../src/core/runtime/replica/redis/discard-log.js';
+import { LocalRedis, unitOf } from '../../logic/redis-commands/local-redis.js';
 import { TestSocket } from './gateway-harness.js';
 import { encodeArguments } from './resp-streams.js';
 import {
@@ -450,4 +453,25 @@ test.each([
 test("a library's probe for a missing feature is an error reply, but no failure", async () => {
   await redis.run('CLIENT MAINT_NOTIFICATIONS ON', 'CLIENT NONSENSE');
   expect(gateway.gateway.totals).toMatchObject({ errorReplies: 2, declinedProbes: 1 });
+});
+
+test('INFO commands share a reading only if they arrived together, with nothing between them', async () => {
+  const keyCounts = (replies: unknown[]) => JSON.stringify(replies).match(/(?<=db0:keys=)\d+/g);
+  await redis.run('SET a 1');
+  gateway.requests.length = 0;
+  expect(keyCounts(await redis.run('INFO', 'INFO', 'INFO'))).toEqual(['1', '1', '1']);
+  expect(gateway.requests.filter(({ kind }) => kind === 'redisRead')).toHaveLength(1);
+  await cluster.startGateway().connect().run('SET b 1');
+  expect(keyCounts(await redis.run('INFO', 'SET c 1', 'INFO'))).toEqual(['2', '3']);
+});
+
+test('PUBLISH counts a subscriber that an earlier unit of its round has recorded', () => {
+  const local = new LocalRedis();
+  const record = (count: number) => [
+    ...HIDDEN.recordSubscribers.encode(['gateway', 1_000, 'update', 'channel', 'news', count]),
+  ];
+  const publish = ['PUBLISH', 'news', 'hello'];
+  const units = [publish, record(2), publish, record(0), publish].map((args) => unitOf([args]));
+  const answers = local.round(units)[0]!.results.map(answerOf);
+  expect([answers[0], answers[2], answers[4]]).toEqual([0, 2, 0]);
 });

@@ -30,7 +30,7 @@ export type TopicKind = (typeof TOPIC_KINDS)[number];
 
 /** Sharded channels are a name space of their own. In the log, their names end with this. */
 const SHARD_SUFFIX = '\0\u00ffshard';
-const MAX_CHANNEL_BYTES = MAX_REDIS_KEY_BYTES - SHARD_SUFFIX.length;
+export const MAX_CHANNEL_BYTES = MAX_REDIS_KEY_BYTES - SHARD_SUFFIX.length;
 const PAGE_KEYS = 1_000;
 
 /** Returns the sharded channel that a channel of the log stands for, if it stands for one. */
@@ -52,12 +52,19 @@ export function hiddenKeys(context: Context, prefix: ByteString): ByteString[] {
 }
 
 /** Returns the counts of every gateway. */
-function recordsOf(context: Context, kind: TopicKind): Hash[] {
+function recordsOf(context: Context, kind: TopicKind): readonly Hash[] {
+  const known = context.subscriberRecords.get(kind);
+  if (known !== undefined) return known;
   const db = context.database(SUBSCRIPTIONS_DATABASE);
-  return hiddenKeys(context, `${kind} `).flatMap((key) => db.collection(key, 'hash') ?? []);
+  const records = hiddenKeys(context, `${kind} `).flatMap(
+    (key) => db.collection(key, 'hash') ?? [],
+  );
+  context.subscriberRecords.set(kind, records);
+  return records;
 }
 
-function countOf(records: readonly Hash[], name: ByteString): number {
+function countOf(records: readonly Hash[], name: ByteString, context: Context): number {
+  context.charge(10 * (1 + records.length));
   return records.reduce((sum, record) => sum + Number(record.get(name) ?? 0), 0);
 }
 
@@ -92,7 +99,7 @@ function publish(args: ArgumentCursor, context: Context): Reply {
     throw new DiscardError('NOPERM omnikv reserves this channel for Sentinel discovery');
   }
   const count =
-    countOf(recordsOf(context, 'channel'), channel) +
+    countOf(recordsOf(context, 'channel'), channel, context) +
     countPatternSubscribers(recordsOf(context, 'pattern'), channel, context);
   // A subscriber of a gateway that may not write is not counted, so a count of 0 proves nothing.
   context.publish(channel, message);
@@ -105,7 +112,7 @@ function publishToShard(args: ArgumentCursor, context: Context): Reply {
   const message = args.next();
   checkChannel(context, channel);
   context.publish(channel + SHARD_SUFFIX, message);
-  return countOf(recordsOf(context, 'shard'), channel);
+  return countOf(recordsOf(context, 'shard'), channel, context);
 }
 
 const HELP = [
@@ -137,8 +144,7 @@ function describe(args: ArgumentCursor, context: Context): Reply {
     const records = recordsOf(context, kind);
     return args.rest().flatMap((channel) => {
       context.checkRights(channel);
-      context.charge(10 * (1 + records.length));
-      return [channel, countOf(records, channel)];
+      return [channel, countOf(records, channel, context)];
     });
   }
   if (args.left > 1) {

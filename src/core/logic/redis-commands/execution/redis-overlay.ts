@@ -15,9 +15,10 @@ import {
   REDIS_DATABASES,
   REPLACEMENT_DATABASE,
   SETTINGS_DATABASE,
+  SUBSCRIPTIONS_DATABASE,
 } from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
-import type { Page } from '../../kv/redis/collections/collection.js';
+import type { Hash, Page } from '../../kv/redis/collections/collection.js';
 import { DeferredSortedSet } from '../../kv/redis/collections/deferred-sorted-set.js';
 import type { QueuePage } from '../../kv/redis/directory/key-directory.js';
 import { copiedBytesOf } from '../../kv/redis/directory/record.js';
@@ -122,6 +123,8 @@ export class RedisOverlay {
   stagedBytes = 0;
   /** The overlay cannot show the result of an exchange, so nothing may run on it after one (G49). */
   hasExchange = false;
+  /** The gateways' numbers of subscribers by kind of topic, which one search finds for a whole round. */
+  subscriberRecords: Map<string, readonly Hash[]> | undefined;
 
   constructor(state: State) {
     this.#state = state;
@@ -352,6 +355,7 @@ export class RedisOverlay {
     if (slot !== old) this.#put(layer, key, slot);
     layer.keyCount += Number(slot !== undefined) - Number(old !== undefined);
     layer.expiringCount += Number(hasTtl(slot)) - Number(hasTtl(old));
+    if (db === SUBSCRIPTIONS_DATABASE) this.subscriberRecords = undefined;
     if (db === SETTINGS_DATABASE && !isLibraryKey(key)) {
       this.#eventFlags = undefined;
       // Settings count as no growth, because one of them may be the remedy for a full store.

@@ -17,7 +17,10 @@ import {
   type Notification,
   type RedisEvent,
 } from '../../../logic/redis-commands/batch/events.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import {
+  REDIS_DATABASES,
+  SUBSCRIPTIONS_DATABASE,
+} from '../../../logic/kv/model/format-constants.js';
 import { covers, type Prefixes } from '../../../logic/kv/model/prefixes.js';
 import type { Effect, KeyEffect } from '../../../logic/kv/redis/model/effect.js';
 import { mayWakeReaders } from '../../../logic/kv/redis/stream/edit.js';
@@ -56,6 +59,7 @@ interface Poll extends LongPoll {
   readonly serial: number | undefined;
   /** No event for this request is in an entry below this index. */
   since: number;
+  endsAtMs: number;
 }
 
 type MessageEvent = Extract<RedisEvent, { kind: 'message' | 'notification' }>;
@@ -97,6 +101,8 @@ export class EventFeed {
   /** Until when the history of messages stays larger than usual. Undefined until the next check. */
   #largeUntilMs: number | undefined;
   #polls: Poll[] = [];
+  /** The last entry in which a gateway has given up a topic. Its UNSUBSCRIBE waits for a cursor after it. */
+  #leftIdx = -1;
 
   constructor(options: EventFeedOptions) {
     this.#options = options;
@@ -118,6 +124,8 @@ export class EventFeed {
     if (effect.kind === 'publish') {
       const { channel, message } = effect;
       this.#addMessage({ kind: 'message', index, channel, message });
+    } else if (effect.db === SUBSCRIPTIONS_DATABASE) {
+      if (effect.kind === 'edit' && effect.edit.kind === 'hashRemove') this.#leftIdx = index;
     } else if (effect.db >= REDIS_DATABASES || effect.kind === 'notify') return;
     else if (effect.kind === 'clear' || effect.kind === 'swap' || effect.kind === 'exchange') {
       for (const db of effect.kind === 'swap' ? [effect.db, effect.otherDb] : [effect.db]) {
@@ -173,6 +181,11 @@ export class EventFeed {
         this.#updateReaders(arrivedAtMs);
       }
     }
+    // A gateway that asks for messages at once has abandoned its poll, which every turn would examine.
+    if (waitMs === 0 && pollsMessages(body)) {
+      for (const poll of this.#polls)
+        if (poll.sink === sink && pollsMessages(poll.body)) poll.endsAtMs = 0;
+    }
     const endsAtMs = Math.min(arrivedAtMs + Math.min(waitMs, MAX_LONG_POLL_MS), deadlineAtMs);
     this.#polls.push({ sink, requestId, arrivedAtMs, deadlineAtMs, endsAtMs, body, serial, since });
   }
@@ -187,7 +200,9 @@ export class EventFeed {
     const { isReadable } = this.#options.stateMachine;
     assertRule(isReadable, 'G21', 'a gateway gets the events of an entry that is partly applied');
     this.#polls = this.#polls.filter((poll) => {
-      const isStale = poll.body.kind === 'redisEvents' && poll.body.since < snapshotIdx;
+      const { body } = poll;
+      const minIdx = Math.max(snapshotIdx, pollsMessages(body) ? this.#leftIdx + 1 : 0);
+      const isStale = body.kind === 'redisEvents' && body.since < minIdx;
       return !this.#answer(poll, hasWaitEnded(poll, nowMs) || isStale);
     });
   }
@@ -321,6 +336,10 @@ export class EventFeed {
     }
     return writer.finish();
   }
+}
+
+function pollsMessages(body: Poll['body']): boolean {
+  return body.kind === 'redisEvents' && body.wantsMessages;
 }
 
 /** Returns the events of the entries from `since` up to `next`, or fewer that imply them. */

@@ -1,9 +1,16 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
 
 import { OmnikvError } from '../../../base/errors.js';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
 import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
-import { isSentinelPattern } from '../../../logic/redis-commands/commands/sentinel-channels.js';
+import {
+  MAX_CHANNEL_BYTES,
+  type TopicKind,
+} from '../../../logic/redis-commands/commands/pubsub.js';
+import {
+  isSentinelChannel,
+  isSentinelPattern,
+} from '../../../logic/redis-commands/commands/sentinel-channels.js';
 import { ALL_KEYS, NO_KEYS, type Arguments } from '../../../logic/redis-commands/model/command.js';
 import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import {
@@ -24,12 +31,21 @@ async function subscribe(kind: TopicKind, args: Arguments, client: ClientState):
   const join = subscriptions.beginJoin(client, kind, args);
   if (join instanceof CommandError) throw join;
   try {
-    const prefixes = await checkRights(kind, args.slice(1), client);
-    if (!client.isClosing) await subscriptions.subscribe(join, prefixes);
+    const names = args.slice(1);
+    const isAllowed = isCertainlyAllowed(names, client);
+    const prefixes = isAllowed ? undefined : await checkRights(kind, names, client);
+    const read = isAllowed ? () => readEndIdx(kind, client) : undefined;
+    if (!client.isClosing) await subscriptions.subscribe(join, prefixes, read);
     return NO_REPLY;
   } finally {
     subscriptions.end(client, args);
   }
+}
+
+/** A Sentinel client needs the check all the same, because it must get an error during an outage. */
+function isCertainlyAllowed(names: Arguments, client: ClientState): boolean {
+  if (!client.gateway.users.mayUseAllNames(client)) return false;
+  return names.every((name) => name.length <= MAX_CHANNEL_BYTES && !isSentinelChannel(name));
 }
 
 /** Throws unless the client may subscribe. Returns its prefixes, if a name may exceed them. */
@@ -55,6 +71,7 @@ async function checkRights(
   const unit = commandUnit(HIDDEN.checkTopics.encode([kind, ...checked]), client);
   const { result } = await batcher.readFor(unit, client);
   if (result.kind === 'discarded') throw new CommandError(result.error);
+  users.notePrefixes(client, HIDDEN.checkTopics.tryDecode(lastAnswerOf(result)));
   return prefixes;
 }
 

@@ -202,9 +202,13 @@ export class Subscriptions {
 
   /**
    * Subscribes a client whose rights have been checked, and confirms each name. `prefixes` are the
-   * user's, if a name may exceed them.
+   * user's, if a name may exceed them. A caller that needed no read for the check passes `readEndIdx`.
    */
-  async subscribe(join: Join, prefixes = ALL_NAMES): Promise<void> {
+  async subscribe(
+    join: Join,
+    prefixes = ALL_NAMES,
+    readEndIdx?: () => Promise<number | undefined>,
+  ): Promise<void> {
     const { subscriber, kind, topics } = join;
     let count = countOf(subscriber, kind);
     for (const topic of topics) {
@@ -213,7 +217,7 @@ export class Subscriptions {
       if (!covers(prefixes, glob?.prefix ?? name)) filtered.add(subscriber);
     }
     this.#unreserve(join);
-    await new Promise((resolve) => this.#write(resolve));
+    await this.#count(subscriber, readEndIdx);
     join.release();
     await join.started;
     // The client was removed meanwhile.
@@ -423,6 +427,21 @@ export class Subscriptions {
     this.#sizeBytes += addedBytes;
   }
 
+  /**
+   * Writes the counts for a SUBSCRIBE, whose first index comes from the answer to some batch (G66). If
+   * there is none yet, a read provides it after any outage (G31).
+   */
+  async #count(
+    subscriber: Subscriber,
+    read?: () => Promise<number | undefined>,
+  ): Promise<number | undefined> {
+    const index = await new Promise<number | undefined>((resolve) => this.#write(resolve));
+    if (index !== undefined || read === undefined) return index;
+    if ((await read()) !== undefined) return await this.#count(subscriber);
+    this.#abort(subscriber, 'the start of the subscription cannot be read');
+    return undefined;
+  }
+
   #write(done: (sinceIdx: number | undefined) => void): void {
     this.#afterWrite.push(done);
     this.#writing ??= this.#writeWhileAsked();
@@ -545,6 +564,7 @@ export class Subscriptions {
     const { channel, message } = delivery;
     const named = this.topics.channel.get(channel);
     if (named !== undefined) this.#send(named, ['message', channel, message], delivery, receivers);
+    if (this.topics.pattern.size === 0) return;
     this.#patternBudgets.nextMessage();
     for (const topic of this.topics.pattern.values()) {
       if (!this.#matches(topic, channel)) continue;
