@@ -6,8 +6,8 @@ import { pathToFileURL } from 'node:url';
 import type * as ClientLibrary from 'omnikv/client';
 import type * as Library from 'omnikv';
 
-import { times, type Setting, type SweepRow } from './job.js';
-import { fill, INPUTS } from './redis-inputs.js';
+import { times, type Job, type Setting, type SweepRow } from './job.js';
+import { fill, INPUTS, pageOf, type Input } from './redis-inputs.js';
 
 type Store = Awaited<ReturnType<typeof ClientLibrary.connect>>;
 
@@ -26,11 +26,27 @@ function concurrently({ prng, size }: Setting, call: (n: number) => Promise<unkn
 }
 
 function client(name: string, call: (kv: Store, n: number) => Promise<unknown>): SweepRow {
+  return withClient(name, 'keys', (kv, setting) => concurrently(setting, (n) => call(kv, n)));
+}
+
+/** One caller puts or gets a text that is as long as a page. */
+function pageClient(name: string, call: (kv: Store, page: string) => Promise<unknown>): SweepRow {
+  return withClient(`${name} of a page`, 'page', (kv, { size }) => {
+    const page = pageOf(size).toString();
+    return () => call(kv, page).then(() => 1);
+  });
+}
+
+function withClient(
+  name: string,
+  input: Input,
+  runOf: (kv: Store, setting: Setting) => Job['run'],
+): SweepRow {
   const prepare = async (setting: Setting) => {
-    await fill(setting.openRedis(), INPUTS.keys(setting));
+    await fill(setting.openRedis(), INPUTS[input](setting));
     const { connect } = await load<typeof ClientLibrary>(setting, 'client');
     const kv = await connect({ dir: setting.side.directory });
-    return { run: concurrently(setting, (n) => call(kv, n)), close: () => kv.close() };
+    return { run: runOf(kv, setting), close: () => kv.close() };
   };
   return { name: `client: ${name}`, through: 'client', prepare };
 }
@@ -112,6 +128,8 @@ function reads(name: string, nextIdx: (setting: Setting, idx: number) => number)
 export const LIBRARY_ROWS: readonly SweepRow[] = [
   client('get', (kv, n) => kv.get(`key:${n}`)),
   client('put', (kv, n) => kv.put(`key:${n}`, 'value')),
+  pageClient('get', (kv) => kv.get('page')),
+  pageClient('put', (kv, page) => kv.put('page', page)),
   client('transaction', (kv, n) => kv.transaction().put(`key:${n}`, 'v').increment('n').commit()),
   client('lock + release', async (kv, n) => await (await kv.lock(`lock:${n}`)).release()),
   SUBMIT,

@@ -52,6 +52,7 @@ export const INPUTS = {
   visitors: filled('PFADD visitors', (n) => `v${n}`),
   bits: ({ size }) => [['SET', 'bits', Buffer.alloc(10 * size, 'omnikv')]],
   page: ({ size }) => [['SET', 'page', pageOf(size)]],
+  pageField: ({ size }) => [['HSET', 'pages', 'page', pageOf(size)]],
   stream: ({ size }) => times(size, (at) => `XADD stream ${at + 1}-0 job ${at}`),
 } satisfies Record<string, (setting: Setting) => Command[]>;
 

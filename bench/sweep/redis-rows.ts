@@ -135,6 +135,9 @@ export const REDIS_ROWS: readonly SweepRow[] = [
   conversation("strings: one caller's GET", (own) => own.get('k')),
   whole('strings: GET of a page', ['page'], 'GET page'),
   whole('strings: SET of a page', [], ({ size }) => ['SET', 'page', pageOf(size)]),
+  whole('strings: MGET of two pages', ['page'], 'MGET page page'),
+  whole('strings: GETRANGE of a page', ['page'], 'GETRANGE page 1 -2'),
+  whole('strings: APPEND of a page', [], ({ size }) => ['APPEND', 'w', pageOf(size)], ['DEL w']),
   small('bitmaps', 'SETBIT bits # 1, GETBIT bits #1', 'bits'),
   whole('bitmaps: BITCOUNT', ['bits'], 'BITCOUNT bits'),
   whole('bitmaps: BITOP', ['bits', 'page'], 'BITOP AND w bits page'),
@@ -147,6 +150,7 @@ export const REDIS_ROWS: readonly SweepRow[] = [
   small('hash', 'HGET hash f#', 'hash'),
   small('hash', 'HSET hash f# v#', 'hash'),
   small('hash', 'HMSET user:# name a age #, HGETALL user:#', 'none'),
+  whole('hash: HGET of a page', ['pageField'], 'HGET pages page'),
   whole('hash: HGETALL of all', ['hash'], 'HGETALL hash'),
   bulk('hash', 'HSET', (n) => `f${n} v`),
   ...swinging('hash', 'HSET f# v', 'HDEL w f#', [128, 5_000]),
@@ -189,12 +193,18 @@ export const REDIS_ROWS: readonly SweepRow[] = [
   small('HyperLogLog', 'PFADD visitors w#', 'visitors'),
   small('HyperLogLog', 'PFCOUNT visitors', 'visitors'),
   PUBLISH,
+  small('pub/sub', 'PUBSUB NUMSUB room:#', 'none'),
   conversation('pub/sub: SUBSCRIBE + UNSUBSCRIBE', async (own) => {
     await own.call('subscribe', 'room');
     await own.call('unsubscribe', 'room');
   }),
   small('transactions', 'MULTI, INCR n:#, LPUSH w #, RPOP w, EXEC', 'none'),
   small('transactions', 'WATCH n:#, MULTI, INCR n:#, EXEC', 'none'),
+  conversation('transactions: WATCH, and EXEC after its reply', async (own) => {
+    await send(own, ['WATCH w', 'GET w']);
+    await send(own, ['MULTI', 'SET w 1', 'EXEC']);
+  }),
+  pipelined('Lua: a new text', 'none', (n) => [script(`return ${n} + ${performance.now()}`)]),
   pipelined('Lua: a counter', 'none', () => [
     script("return redis.call('SET', KEYS[1], (redis.call('GET', KEYS[1]) or 0) + 1)"),
   ]),
