@@ -22,6 +22,8 @@ export type JsonNode = { readonly text: string; readonly line: number } & (
 /** The items of an array have the empty name. */
 export interface JsonMember {
   readonly name: string;
+  /** A reader looks many fields up in each record, and matches them in any letter case. */
+  readonly lowerName: string;
   readonly node: JsonNode;
 }
 
@@ -119,7 +121,9 @@ export class JsonParser {
   }
 
   write(text: string): void {
-    for (const piece of text.split(/(?<=\n)/)) {
+    for (let at = 0; at < text.length;) {
+      const piece = text.slice(at, text.indexOf('\n', at) + 1 || text.length);
+      at += piece.length;
       if (this.#place === 'lineStart' && piece.trim() !== '') {
         this.#place = /^\s*[#/]/.test(piece) ? 'comment' : 'content';
       }
@@ -174,7 +178,8 @@ export class JsonParser {
   #tokenize(piece: string): void {
     this.#heldLength += piece.length;
     try {
-      this.#tokenizer.write(piece);
+      // The tokenizer would allocate a buffer for each string, whereas this one comes from Node's pool.
+      this.#tokenizer.write(Buffer.from(piece));
     } catch (error) {
       if (!(error instanceof TokenizerError)) throw error;
       const found = unexpectedCharacterIn(error.message);
@@ -226,7 +231,7 @@ export class JsonParser {
   }
 
   #open(kind: Frame['kind']): void {
-    const [outer] = this.#frames;
+    const outer = this.#frames[0];
     const depth = this.#frames.length;
     if (depth >= MAX_DEPTH) throw new FormatError(this.#line, 'the JSON is nested too deeply');
     if (outer === undefined) this.#handler.beginDocument(kind, this.#line);
@@ -243,7 +248,7 @@ export class JsonParser {
 
   #close(kind: Frame['kind'], afterComma: Frame['expects']): void {
     const frame = this.#frames.pop();
-    if (frame?.kind !== kind || ![afterComma, 'comma'].includes(frame.expects)) {
+    if (frame?.kind !== kind || (frame.expects !== afterComma && frame.expects !== 'comma')) {
       throw this.#unexpected(`end of an ${kind}`);
     }
     const { members, line } = frame;
@@ -257,15 +262,16 @@ export class JsonParser {
     const frame = this.#frames.at(-1);
     if (frame === undefined) throw this.#unexpected('value outside an object or an array');
     frame.expects = 'comma';
+    const member = { name: frame.name, lowerName: frame.name.toLowerCase(), node };
     if (frame.members !== undefined) {
-      frame.members.push({ name: frame.name, node });
+      frame.members.push(member);
       this.#heldValueCount += 1;
       return;
     }
     this.#heldLength = 0;
     this.#heldValueCount = 0;
     if (frame.kind === 'array') this.#handler.item(node);
-    else this.#handler.member({ name: frame.name, node });
+    else this.#handler.member(member);
   }
 
   #unexpected(what: string): FormatError {

@@ -12,8 +12,10 @@ const MAX_U64_DIGITS = 20;
 
 /** Field names are matched in any letter case. */
 export function fieldOf(members: readonly JsonMember[], name: string): JsonNode | undefined {
-  const lower = name.toLowerCase();
-  return members.findLast((member) => member.name.toLowerCase() === lower)?.node;
+  const lowerName = name.toLowerCase();
+  for (let at = members.length - 1; at >= 0; at--)
+    if (members[at]!.lowerName === lowerName) return members[at]!.node;
+  return undefined;
 }
 
 /**

@@ -45,6 +45,7 @@ export interface JsonChoice extends ColumnChoice {
  * keys to values, and is not held in memory.
  */
 const MAX_RECORD_FIELDS = 32;
+const OWN_FIELDS = ['op', 'ttlms', 'ttlfrom', 'exportedrecords'];
 const RECORD_ADVICE = [
   'A record is {"key":"city","value":"Berlin"}; --key-column and --value-column name other fields.',
   '--format json-object stores each member of an object under its name',
@@ -226,8 +227,9 @@ class JsonReader implements JsonHandler {
     const isNamed = fieldOf(members, 'key') === undefined && fieldOf(members, 'name') !== undefined;
     const { keyColumn = isNamed ? 'name' : 'key', valueColumn = 'value' } = this.#choice;
     const chosen = [keyColumn.toLowerCase(), valueColumn.toLowerCase()];
-    const used = ['op', 'ttlms', 'ttlfrom', 'exportedrecords', ...chosen];
-    const unused = members.filter(({ name }) => !used.includes(name.toLowerCase()));
+    const unused = members.filter(
+      ({ lowerName }) => !chosen.includes(lowerName) && !OWN_FIELDS.includes(lowerName),
+    );
     // A condition that was ignored would overwrite the value that it was meant to protect.
     const condition = unused.find(({ name }) => op !== undefined || /^if[A-Z]/.test(name));
     if (condition !== undefined || (op !== undefined && op.text.toLowerCase() !== '"put"')) {

@@ -136,7 +136,7 @@ function byCodePoints(a: Entry, b: Entry): number {
 }
 
 function byCodeUnits(a: Entry, b: Entry): number {
-  return a[0] < b[0] ? -1 : Number(a[0] > b[0]);
+  return a[0] < b[0] ? -1 : Number(a[0] !== b[0]);
 }
 
 function parseValue(kind: Value['kind'], text: string): Value {

@@ -38,13 +38,14 @@ export interface NameComparison {
   readonly exists: ((place: KeyPlace) => boolean) | undefined;
 }
 
-/** Finds those of the keys that the cluster has. Unlike a scan, this needs no right beyond them. */
-export async function findExisting(cluster: Exchange, keys: Iterable<KeyPlace>): Promise<KeyTally> {
+/** Finds the source's keys that the cluster has. Unlike a scan, this needs no right beyond them. */
+export async function findExisting(cluster: Exchange, data: ImportData): Promise<KeyTally> {
   const tally = new KeyTally();
   const sizes = new Map<number, unknown>();
-  for (const { db, names } of groupsOf(keys)) {
+  for (const { db, names } of groupsOf(data.keys())) {
     // A user with a prefix may not count, and gets a rejection instead of a number.
     if (!sizes.has(db)) sizes.set(db, (await cluster(db, [['DBSIZE']]))[0]);
+    if (data.scope.databases.every((each) => sizes.get(each) === 0)) break;
     if (sizes.get(db) === 0) continue;
     const answers = await cluster(
       db,

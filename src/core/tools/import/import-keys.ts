@@ -161,7 +161,7 @@ async function compare(
       options.report({ kind: 'notCompared', keys, reason: reasonOf(error) });
       return undefined;
     });
-  let existing = await attempt('existing', () => findExisting(cluster, data.keys()));
+  let existing = await attempt('existing', () => findExisting(cluster, data));
   let equalCount: number | undefined;
   if (existing !== undefined && existing.count > 0 && options.mode === 'merge') {
     if (options.isDryRun) {
