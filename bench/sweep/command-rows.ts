@@ -3,16 +3,20 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { commandOf } from '../omnikv/omnikv-system.js';
+import { commandOf, statusOf } from '../omnikv/omnikv-system.js';
 import type { Job, Setting, SweepRow } from './job.js';
-import { commandsOf, fill, numbersOf } from './redis-inputs.js';
+import { commandsOf, fill, INPUTS, jobOf, numbersOf, send, type Command } from './redis-inputs.js';
 
 interface Steps {
   /** The command that creates the row's input, once. */
   readonly before?: string;
-  /** Whether the store is emptied before each run. */
-  readonly isIntoEmpty?: boolean;
+  /** Whether the store has job queues besides its strings. */
+  readonly hasJobs?: true;
+  /** The Redis commands that precede each run. */
+  readonly reset?: readonly Command[];
 }
+
+const INTO_EMPTY = { reset: ['FLUSHALL'] };
 
 async function prepareCommand(
   setting: Setting,
@@ -32,18 +36,26 @@ async function prepareCommand(
   await writeFile(join(scratch, 'in.csv'), `key,value\n${records.join('\n')}\n`);
   const client = setting.openRedis();
   const pairs = records.map((record) => record.join(' '));
-  await fill(client, commandsOf('MSET', pairs));
+  await fill(client, [
+    ...commandsOf('MSET', pairs),
+    ...(steps.hasJobs ? INPUTS.jobs(setting) : []),
+  ]);
   if (steps.before !== undefined) await run(steps.before);
+  let words = line;
   return {
-    run: () => run(line).then(() => 1),
+    run: () => run(words).then(() => 1),
     async reset() {
+      if (line.includes('INDEX')) {
+        const nodes = await statusOf(side.directory, commandOf(side.rootPath!));
+        words = line.replace('INDEX', `${Math.max(...nodes.map((node) => node.appliedIdx))}`);
+      }
       await rm(join(scratch, 'out'), { force: true });
-      if (steps.isIntoEmpty === true) await client.call('FLUSHALL');
+      await send(client, steps.reset ?? []);
     },
   };
 }
 
-/** A word that begins with `@` names a file in the row's directory. */
+/** A word that begins with `@` names a file in the row's directory. `INDEX` is the first entry of `reset`. */
 function command(line: string, steps: Steps = {}): SweepRow {
   const name = `omnikv ${line.replaceAll('@', '')}`;
   return {
@@ -55,17 +67,25 @@ function command(line: string, steps: Steps = {}): SweepRow {
 
 export const COMMAND_ROWS: readonly SweepRow[] = [
   command('put a 1'),
+  command('get user:1 --only-node 1'),
   command('status'),
   command('why'),
-  command('metrics'),
-  command('queues'),
+  command('metrics', { hasJobs: true }),
+  command('queues', { hasJobs: true }),
   command('scan user:1 --limit 100'),
+  command('scan user:1 --db 0 --limit 100'),
   command('export --output @out'),
   command('backup @out'),
-  command('import @in.jsonl', { isIntoEmpty: true }),
-  command('import @in.csv', { isIntoEmpty: true }),
-  command('import @in.rdb', { isIntoEmpty: true, before: 'export --output @in.rdb' }),
-  command('import @in.omnikv', { isIntoEmpty: true, before: 'backup @in.omnikv' }),
+  command('backup @out --key-file @key', { before: 'keygen @key' }),
+  command('rescue @in.omnikv --dry-run --new-authority', { before: 'backup @in.omnikv' }),
+  command('import @in.jsonl', INTO_EMPTY),
+  command('import @in.csv', INTO_EMPTY),
+  command('import @in.rdb', { ...INTO_EMPTY, before: 'export --output @in.rdb' }),
+  command('import @in.omnikv', { ...INTO_EMPTY, before: 'backup @in.omnikv' }),
   command('import @in.csv --compare'),
-  command('import @in.csv --replace --yes'),
+  command('import @in.csv --replace --yes --save @out'),
+  command('undo --before INDEX --yes --save @out', {
+    hasJobs: true,
+    reset: ['FLUSHDB', 'SADD queues q0', `LPUSH queue:q0 ${jobOf(-1)}`],
+  }),
 ];

@@ -1,6 +1,6 @@
 /** The rows for the client, `replicate` and the log library, which run in this process. */
 
-import { rm } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as ClientLibrary from 'omnikv/client';
@@ -51,7 +51,7 @@ function withClient(
   return { name: `client: ${name}`, through: 'client', prepare };
 }
 
-async function startMachine(setting: Setting) {
+async function startMachine(setting: Setting, options: { readonly restoreFrom?: string } = {}) {
   const { defineMachine, replicate } = await load<typeof Library>(setting, 'index');
   const tally = defineMachine({
     name: 'tally/1',
@@ -59,33 +59,58 @@ async function startMachine(setting: Setting) {
     apply: ({ counts }, n: number) => void counts.set(n, counts.get(n)! + 1),
   });
   const peers = { 1: join(setting.scratch, '1.sock') };
-  return await replicate(tally, { dir: join(setting.scratch, '1'), node: 1, peers });
+  return await replicate(tally, { dir: join(setting.scratch, '1'), node: 1, peers, ...options });
 }
 
-const SUBMIT: SweepRow = {
-  name: 'replicate: submit',
-  through: 'library',
-  async prepare(setting) {
-    const node = await startMachine(setting);
-    return { run: concurrently(setting, (n) => node.submit(n)), close: () => node.close() };
-  },
-};
+type Node = Awaited<ReturnType<typeof startMachine>>;
 
-const BACKUP: SweepRow = {
-  name: 'replicate: backup',
-  through: 'library',
-  async prepare(setting) {
+/** A release whose nodes lack the method does not run the row. */
+function machine(
+  name: string,
+  method: keyof Node,
+  jobOf: (node: Node, setting: Setting) => Job | Promise<Job>,
+): SweepRow {
+  const prepare = async (setting: Setting) => {
     const node = await startMachine(setting);
     const close = () => node.close();
-    if ((node as Partial<typeof node>).backup === undefined) return void (await close());
-    const file = join(setting.scratch, 'backup');
+    if (!(method in node)) return void (await close());
+    return { ...(await jobOf(node, setting)), close };
+  };
+  return { name: `replicate: ${name}`, through: 'library', prepare };
+}
+
+const MACHINE_ROWS = [
+  machine('submit', 'submit', (node, setting) => ({
+    run: concurrently(setting, (n) => node.submit(n)),
+  })),
+  machine('a submit that wakes a waitFor', 'waitFor', (node, setting) => ({
+    run: concurrently(setting, async (n) => {
+      const count = await node.read(({ counts }) => counts.get(n)!);
+      await Promise.all([node.waitFor(({ counts }) => counts.get(n)! > count), node.submit(n)]);
+    }),
+  })),
+  machine('status', 'status', (node) => ({ run: () => node.status().then(() => 1) })),
+  machine('backup', 'backup', (node, { scratch }) => ({
+    run: () => node.backup(join(scratch, 'backup')).then(() => 1),
+    reset: () => rm(join(scratch, 'backup'), { force: true }),
+  })),
+  machine('a start with restoreFrom', 'backup', async (node, setting) => {
+    const [restoreFrom, scratch] = [join(setting.scratch, 'backup'), join(setting.scratch, 'new')];
+    await node.backup(restoreFrom);
     return {
-      run: () => node.backup(file).then(() => 1),
-      reset: () => rm(file, { force: true }),
-      close,
+      async run() {
+        const restored = await startMachine({ ...setting, scratch }, { restoreFrom });
+        await restored.read(({ counts }) => counts.size);
+        await restored.close();
+        return 1;
+      },
+      async reset() {
+        await rm(scratch, { recursive: true, force: true });
+        await mkdir(scratch);
+      },
     };
-  },
-};
+  }),
+];
 
 /** Opens a single server on disk, and appends as many entries as the size says. */
 async function openLog(setting: Setting) {
@@ -132,8 +157,7 @@ export const LIBRARY_ROWS: readonly SweepRow[] = [
   pageClient('put', (kv, page) => kv.put('page', page)),
   client('transaction', (kv, n) => kv.transaction().put(`key:${n}`, 'v').increment('n').commit()),
   client('lock + release', async (kv, n) => await (await kv.lock(`lock:${n}`)).release()),
-  SUBMIT,
-  BACKUP,
+  ...MACHINE_ROWS,
   {
     name: 'log: append',
     through: 'library',

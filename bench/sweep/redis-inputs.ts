@@ -7,6 +7,7 @@ import { times, type Setting } from './job.js';
 export type Command = string | readonly (string | number | Buffer)[];
 
 const ITEMS_PER_COMMAND = 1_000;
+const QUEUE_COUNT = 10;
 
 export async function send(client: RedisClient, commands: readonly Command[]): Promise<unknown[]> {
   const words = commands.map((each) => (typeof each === 'string' ? each.split(' ') : each));
@@ -54,9 +55,22 @@ export const INPUTS = {
   page: ({ size }) => [['SET', 'page', pageOf(size)]],
   pageField: ({ size }) => [['HSET', 'pages', 'page', pageOf(size)]],
   stream: ({ size }) => times(size, (at) => `XADD stream ${at + 1}-0 job ${at}`),
+  jobs: (setting) => [
+    ...commandsOf(
+      'SADD queues',
+      times(QUEUE_COUNT, (at) => `q${at}`),
+    ),
+    ...numbersOf(setting).map((n) => `LPUSH queue:q${n % QUEUE_COUNT} ${jobOf(n)}`),
+  ],
 } satisfies Record<string, (setting: Setting) => Command[]>;
 
 export type Input = keyof typeof INPUTS;
+
+/** A job as Sidekiq stores it. */
+export function jobOf(n: number): string {
+  const jid = String(n).padStart(24, '0');
+  return JSON.stringify({ class: 'Mail', queue: 'q0', jid, args: [n], enqueued_at: 1.7e9 });
+}
 
 /** A cached page of nine bytes for each element of the other inputs. */
 export function pageOf(size: number): Buffer {
