@@ -8,6 +8,7 @@ import { readByteString, type ByteString } from '../../../base/codec/byte-string
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { decodeAll } from '../../../base/codec/decoded.js';
+import { SlabCopies } from '../../../base/codec/slab-copies.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import type { Arguments } from '../model/command.js';
 import type { ProtocolVersion } from '../model/reply.js';
@@ -84,10 +85,13 @@ export function unitBytes({ commands, watches }: Unit): number {
   return sizeBytes;
 }
 
+/** A batch lives until it is answered, and its sender has few in flight. */
+const slabs = new SlabCopies();
+
 export function encodeBatch(units: readonly Unit[]): Uint8Array {
   let sizeBytes = HEADER_BYTES;
   for (const unit of units) sizeBytes += unitBytes(unit);
-  const writer = new ByteWriter(new Uint8Array(sizeBytes));
+  const writer = new ByteWriter(slabs.allocate(sizeBytes));
   for (const unit of units) writeUnit(writer, unit);
   return writer.finish();
 }
@@ -189,8 +193,10 @@ export class BatchReader {
     const flags = reader.u8();
     const dbAndFlag = reader.uintUpTo(WANTS_SCRIPT_CALLS + REDIS_DATABASES - 1, 'database');
     const user = reader.uint();
-    const commands: Arguments[] = [];
-    for (let left = reader.uint(); left > 0; left--) commands.push(this.#command());
+    const count = reader.uint();
+    // An array that grows from empty allocates space for many more items.
+    const commands: Arguments[] = count === 0 ? [] : [this.#command()];
+    while (commands.length < count) commands.push(this.#command());
     const isTransaction = (flags & FLAGS.isTransaction) !== 0;
     if (!isTransaction && commands.length > 1) throw new DecodeFailure('a unit of many commands');
     const hasWatches = (flags & FLAGS.hasWatches) !== 0;

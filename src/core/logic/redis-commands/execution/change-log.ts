@@ -38,14 +38,15 @@ export class ChangeLog {
   }
 
   addEffect(index: number, effect: Effect): void {
+    const { kind } = effect;
     // Staged keys would push out the history that the clients' transactions need.
-    if (effect.kind === 'publish' || effect.db >= REPLACEMENT_DATABASE) return;
-    if (effect.kind === 'clear') this.#add(index, FLUSHED, effect.db);
-    else if (effect.kind === 'exchange') this.#add(index, SWAPPED, effect.db);
-    else if (effect.kind === 'swap') {
+    if (kind === 'publish' || effect.db >= REPLACEMENT_DATABASE) return;
+    if (kind === 'clear') this.#add(index, FLUSHED, effect.db);
+    else if (kind === 'exchange') this.#add(index, SWAPPED, effect.db);
+    else if (kind === 'swap') {
       this.#add(index, SWAPPED, effect.db);
       this.#add(index, SWAPPED, effect.otherDb);
-    } else if (effect.kind !== 'notify') this.addKey(index, effect.db, effect.key);
+    } else if (kind !== 'notify') this.addKey(index, effect.db, effect.key);
   }
 
   /**

@@ -27,6 +27,7 @@ export interface EarlierEffects {
 
 /** No budget counts the search for net results, and nodes apply each of them in one step. */
 const MAX_NETTED_EFFECTS = 8_192;
+const NO_BYTES = new Uint8Array(0);
 const NO_EFFECTS: EarlierEffects = { effects: [] };
 
 export class Draft {
@@ -40,7 +41,7 @@ export class Draft {
   overlay: RedisOverlay;
 
   /** The draft encodes its effects into `buffer` until they outgrow it. */
-  constructor(state: State, buffer: Uint8Array = new Uint8Array(64), earlier = NO_EFFECTS) {
+  constructor(state: State, buffer: Uint8Array = NO_BYTES, earlier = NO_EFFECTS) {
     this.#writer = new ByteWriter(buffer);
     this.#state = state;
     this.#earlier = earlier;
@@ -99,6 +100,7 @@ export class Draft {
    * other effects are checked where they are created.
    */
   encodedSince(mark: DraftMark, isNet = false): Uint8Array {
+    if (mark.loggedCount === this.#logged.length) return NO_BYTES;
     const singles = this.#logged.slice(mark.loggedCount);
     const isBounded =
       singles.length <= MAX_NETTED_EFFECTS &&

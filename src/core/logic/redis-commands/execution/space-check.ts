@@ -37,7 +37,9 @@ export interface Evictor {
 }
 
 /** The limit for the staging area of a replacement, which the quota does not count. */
-interface StagingSpace extends Pick<FreeSpace, 'sizeBytes' | 'error'> {
+interface StagingSpace {
+  readonly sizeBytes: number;
+  readonly error: ByteString;
   /** The part of `sizeBytes` that is left to clients. */
   readonly marginBytes: number;
 }
@@ -48,7 +50,8 @@ export interface FreeSpace {
   readonly sizeBytes: number;
   /** The disk has space only for the entries of commands that delete or pop (D19). */
   readonly isOnlyForDeletes: boolean;
-  readonly error: ByteString;
+  /** A text with figures is built only for a unit that is rejected. */
+  readonly error: ByteString | (() => ByteString);
   /** Without it, only a unit that does not grow the state is accepted beyond the limit. */
   readonly reserve?: WorkerReserve;
   readonly evictor?: Evictor | undefined;
@@ -81,7 +84,7 @@ export function checkSpace(
     checkStaging(draft, mark, freeSpace, context);
     return;
   }
-  const { isOnlyForDeletes, reserve, evictor, exhausted = [], isStrained = false } = freeSpace;
+  const { isOnlyForDeletes, reserve, evictor, isStrained = false } = freeSpace;
   const sizeBytes = evictor?.freeBytes ?? freeSpace.sizeBytes;
   const { overlay } = draft;
   const replyBytes = replyBytesOf(result);
@@ -89,6 +92,7 @@ export function checkSpace(
   let isNearLimit = isOnlyForDeletes || isStrained || overlay.growthBytes + creditBytes > sizeBytes;
   if (!isNearLimit && replyBytes < LARGE_REPLY_BYTES) return;
   const effects = draft.effects.slice(mark.effectCount).flatMap(unpacked);
+  const { exhausted = [] } = freeSpace;
   let growthBytes = overlay.growthBytes - mark.growthBytes;
   let isTooLarge = growthBytes > 0 && overlay.growthBytes > sizeBytes;
   if (growthBytes <= 0 && exhausted.length > 0) {
@@ -126,7 +130,8 @@ export function checkSpace(
   if (reserve?.admits(claim) ?? fits) return;
   if (freeSpace.awaitsSnapshot === true) throw new Postponed('needsMemory');
   freeSpace.onRejected?.();
-  throw new DiscardError(freeSpace.error);
+  const { error } = freeSpace;
+  throw new DiscardError(typeof error === 'string' ? error : error());
 }
 
 /** Staged keys may evict, but never use the reserve (G51). The renewal of their lease always fits. */

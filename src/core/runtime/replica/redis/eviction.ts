@@ -116,7 +116,7 @@ export class Eviction {
 
   /** Whether this node leads and needs a round, for native writes or to shrink the store. */
   get wantsRound(): boolean {
-    if (this.#policies.size === 0) return false;
+    if (this.#policies().size === 0) return false;
     const { pid, consensus, stateMachine, diskRoom, waitingWrites } = this.#options;
     if (consensus.getCurrentLeader()?.pid !== pid || !stateMachine.isReadable) return false;
     if (diskRoom() !== 'enough') return false;
@@ -138,7 +138,7 @@ export class Eviction {
   prepareFor(batchBytes: number): Refusal | undefined {
     const { memoryGuard, clock } = this.#options;
     const ampleBytes = COMMAND_MARGINS[0] * batchBytes;
-    if (ampleBytes <= MAX_REDIS_UNIT_BYTES || this.#policies.size === 0) return undefined;
+    if (ampleBytes <= MAX_REDIS_UNIT_BYTES || this.#policies().size === 0) return undefined;
     if (memoryGuard?.isSqueezed === true)
       return ampleBytes > memoryGuard.headroom.commandBytes ? AWAITS_SNAPSHOT : undefined;
     const sizes = COMMAND_MARGINS.map((margin) => margin * batchBytes);
@@ -151,7 +151,7 @@ export class Eviction {
 
   /** Called before a turn appends anything. */
   beginTurn(): void {
-    if (this.#policies.size === 0) return;
+    if (this.#policies().size === 0) return;
     const { consensus, stateMachine } = this.#options;
     const ballot = consensus.getCurrentLeader()?.ballot;
     if (!ballot || !this.#ballot || !ballotsEqual(ballot, this.#ballot)) this.cancelRound();
@@ -166,7 +166,7 @@ export class Eviction {
     this.#isStrained = this.#options.memoryGuard?.isStrained === true;
   }
 
-  get #policies(): Policies {
+  #policies(): Policies {
     const { policies } = this.#options.settings();
     if (policies !== this.#adopted) this.#adopt(policies);
     return policies;
@@ -182,12 +182,12 @@ export class Eviction {
   }
 
   readonly noteUse = (db: number, key: ByteString): void => {
-    if (this.#policies.size === 0 || db >= REDIS_DATABASES) return;
+    if (this.#policies().size === 0 || db >= REDIS_DATABASES) return;
     if ((this.#lruMask & (1 << db)) !== 0) this.#recency!.noteUse(key);
   };
 
   noteRead(body: ClientRequest['body']): void {
-    if (this.#policies.size === 0) return;
+    if (this.#policies().size === 0) return;
     if (body.kind === 'get') this.noteUse(0, bytesOfText(body.key));
     else if (body.kind === 'getMany')
       for (const key of body.keys) this.noteUse(0, bytesOfText(key));
@@ -200,7 +200,7 @@ export class Eviction {
 
   /** Says whether a native write may be proposed. */
   admit(proposal: Proposal, operation: Operation): Clearance | 'wait' {
-    if (this.#policies.size === 0) return 'admitted';
+    if (this.#policies().size === 0) return 'admitted';
     const clearance = this.#cleared.get(proposal);
     if (clearance !== undefined) return clearance;
     const growthBytes = maxGrowthOf(operation);
@@ -212,11 +212,11 @@ export class Eviction {
 
   /** Returns the evictor for the commands of a new round, if a database has a policy. */
   beginRound(evictedEarlier: SpaceUse | undefined): RoundEvictor | undefined {
-    if (this.#policies.size === 0) return (this.#evictor = undefined);
+    if (this.#policies().size === 0) return (this.#evictor = undefined);
     this.cancelRound();
     const headroom = this.#headroom();
     this.#freeBytes = leastOf(headroom);
-    this.#evictor = new RoundEvictor(this.#policies, this.#recency, headroom, evictedEarlier);
+    this.#evictor = new RoundEvictor(this.#policies(), this.#recency, headroom, evictedEarlier);
     return this.#evictor;
   }
 

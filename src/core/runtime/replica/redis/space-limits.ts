@@ -105,27 +105,34 @@ export class SpaceLimits {
     const memory = memoryGuard?.headroom;
     const isOnlyForDeletes = diskRoom() !== 'enough';
     let sizeBytes = quotaBytes - usedBytes;
-    let error = QUOTA_USED_UP;
+    let error: FreeSpace['error'] = QUOTA_USED_UP;
     let onRejected: (() => void) | undefined;
     const isStrained = memoryGuard?.isStrained === true;
     const memoryBytes = Math.min(memory?.freeBytes ?? Infinity, isStrained ? 0 : Infinity);
     if (memoryGuard !== undefined && memoryBytes < sizeBytes) {
-      [sizeBytes, error] = [memoryBytes, `MISCONF ${bytesOfText(memoryGuard.message)}`];
+      sizeBytes = memoryBytes;
+      error = () => `MISCONF ${bytesOfText(memoryGuard.message)}`;
       onRejected = memoryGuard.noteRejection;
     }
     if (isOnlyForDeletes) [sizeBytes, error] = [Math.min(0, sizeBytes), DISK_ERROR];
     this.#usedAtDiskGuard = isOnlyForDeletes ? (this.#usedAtDiskGuard ?? usedBytes) : undefined;
     this.#wasFull = sizeBytes <= 0;
-    const reserve = this.#reserve(memory);
-    const exhausted = memory?.exhausted;
-    const staging = isOnlyForDeletes
-      ? { sizeBytes, marginBytes: 0, error }
-      : this.#stagingSpace(memory);
-    const space = { sizeBytes, isOnlyForDeletes, error, reserve, staging, exhausted, isStrained };
     // Evicting a key frees no disk space until the next snapshot.
-    if (isOnlyForDeletes) return space;
-    const awaitsSnapshot = evictor !== undefined && memoryGuard?.isSqueezed === true;
-    return { ...space, onRejected, awaitsSnapshot, evictor: isStrained ? undefined : evictor };
+    const mayEvict = evictor !== undefined && !isOnlyForDeletes;
+    return {
+      sizeBytes,
+      isOnlyForDeletes,
+      error,
+      reserve: this.#reserve(memory),
+      staging: isOnlyForDeletes
+        ? { sizeBytes, marginBytes: 0, error: DISK_ERROR }
+        : this.#stagingSpace(memory),
+      exhausted: memory?.exhausted,
+      isStrained,
+      onRejected: isOnlyForDeletes ? undefined : onRejected,
+      awaitsSnapshot: mayEvict && memoryGuard?.isSqueezed === true,
+      evictor: mayEvict && !isStrained ? evictor : undefined,
+    };
   }
 
   /** Staging stops short of the guard, so that it makes no client's write fail (G51). */

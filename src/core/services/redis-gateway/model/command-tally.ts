@@ -37,7 +37,8 @@ export class CommandTally {
     if (keyPrefix !== '' && key.startsWith(keyPrefix)) counted.lead++;
     else if (counted.lead > 0) counted.lead--;
     else {
-      const [segment] = WORD_SEGMENT.exec(key.slice(0, MAX_SEGMENT_BYTES + 1)) ?? [];
+      const start = key.slice(0, MAX_SEGMENT_BYTES + 1);
+      const segment = start.includes(':') ? WORD_SEGMENT.exec(start)?.[0] : undefined;
       counted.keyPrefix = segment === undefined ? '' : copyOf(segment);
       counted.lead = segment === undefined ? 0 : 1;
     }

@@ -5,6 +5,7 @@ import { inGroup, type Grouped } from '../../../logic/redis-commands/model/comma
 import {
   ALL_KEYS,
   NO_KEYS,
+  withOneShape,
   type Arguments,
   type Command as LeaderCommand,
   type CommandSignature,
@@ -67,11 +68,12 @@ export class CommandTable<C> {
     const data = REDIS_COMMANDS.filter(({ isInternal }) => isInternal !== true).map(
       (command): Grouped<DataCommand> => ({ ...command, kind: 'data' }),
     );
-    for (const command of [
+    const all = [
       ...data,
       ...inGroup('transactions', ...TRANSACTION_COMMANDS),
       ...connectionCommands,
-    ]) {
+    ];
+    for (const command of withOneShape(all)) {
       this.#byName.set(command.name, command).set(command.name.toUpperCase(), command);
     }
     this.commands = [...new Set(this.#byName.values())];
