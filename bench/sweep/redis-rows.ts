@@ -93,6 +93,30 @@ const script = (text: string, ...args: readonly number[]): Command => [
 ];
 const copyOf = (input: Input): Command[] => [`COPY ${input} w REPLACE`];
 
+/** One command removes half of the elements of a copy. */
+function halving(name: string, command: string, input: Input, prefix: string): SweepRow {
+  const commandFor = (setting: Setting) => {
+    const numbers = numbersOf(setting).slice(setting.size / 2);
+    return `${command} w ${numbers.map((n) => prefix + n).join(' ')}`;
+  };
+  return whole(`${name}: ${command} of half`, [input], commandFor, copyOf(input));
+}
+
+/** A rate limiter drops the oldest request of its window, and adds a new one. */
+function limiter(size: number): SweepRow {
+  const name = `sorted set: a sliding window of ${size}`;
+  const prepare = (setting: Setting) => {
+    let now = size;
+    const commandsFor = () => [`ZREMRANGEBYSCORE w 0 ${now - size}`, `ZADD w ${now} r${now++}`];
+    const setUp = commandsOf(
+      'ZADD w',
+      times(size, (at) => `${at} r${at}`),
+    );
+    return pipelined(name, 'none', commandsFor, setUp).prepare(setting);
+  };
+  return { name, through: 'redis', prepare };
+}
+
 const RESTORE: SweepRow = {
   name: 'keys: RESTORE of a hash',
   through: 'redis',
@@ -140,12 +164,14 @@ export const REDIS_ROWS: readonly SweepRow[] = [
   whole('strings: APPEND of a page', [], ({ size }) => ['APPEND', 'w', pageOf(size)], ['DEL w']),
   small('bitmaps', 'SETBIT bits # 1, GETBIT bits 1#', 'bits'),
   whole('bitmaps: BITCOUNT', ['bits'], 'BITCOUNT bits'),
+  whole('bitmaps: BITPOS', ['lastBit'], 'BITPOS lastBit 1'),
   whole('bitmaps: BITOP', ['bits', 'page'], 'BITOP AND w bits page'),
   small('keys', 'EXISTS key:#, TTL key:#, TYPE key:#', 'keys'),
   small('keys', 'RENAME key:# moved, RENAME moved key:#', 'keys'),
   whole('keys: SCAN', ['keys'], 'SCAN 0 COUNT 1000'),
   whole('keys: KEYS', ['keys'], 'KEYS key:1*'),
   whole('keys: SORT', ['list'], 'SORT list LIMIT 0 100'),
+  whole('keys: SORT ALPHA STORE', ['list'], 'SORT list ALPHA STORE w', ['DEL w']),
   RESTORE,
   small('expiry', 'PEXPIRE key:# 1000000, PTTL key:#, PERSIST key:#', 'keys'),
   small('databases', 'MOVE key:# 1, SELECT 1, MOVE key:# 0, SELECT 0', 'keys'),
@@ -155,6 +181,7 @@ export const REDIS_ROWS: readonly SweepRow[] = [
   whole('hash: HGET of a page', ['pageField'], 'HGET pages page'),
   whole('hash: HGETALL of all', ['hash'], 'HGETALL hash'),
   bulk('hash', 'HSET', (n) => `f${n} v`),
+  halving('hash', 'HDEL', 'hash', 'f'),
   ...swinging('hash', 'HSET f# v', 'HDEL w f#', [128, 5_000]),
   small('list', 'LPUSH list #, RPOP list', 'list'),
   small('job queues', 'LMOVE queue:q0 queue:q0 RIGHT LEFT', 'jobs'),
@@ -162,6 +189,7 @@ export const REDIS_ROWS: readonly SweepRow[] = [
   small('list', 'LMOVE list list LEFT RIGHT', 'list'),
   whole('list: LRANGE of all', ['list'], 'LRANGE list 0 -1'),
   bulk('list', 'RPUSH', (n) => `${n}`),
+  ...swinging('list', `RPUSH ${'job'.repeat(30)}#`, 'RPOP w', [128, 5_000]),
   conversation('list: RPUSH that wakes a BLPOP', (own, other) =>
     Promise.all([other.call('BLPOP', 'w', '0'), own.call('RPUSH', 'w', 'job')]),
   ),
@@ -173,6 +201,10 @@ export const REDIS_ROWS: readonly SweepRow[] = [
   small('sorted set', 'ZINCRBY zset 1.5 m#, ZRANK zset m#', 'zset'),
   small('sorted set', 'ZRANGEBYSCORE zset # +inf LIMIT 0 10', 'zset'),
   small('sorted set', 'ZREMRANGEBYSCORE hits 0 #, ZADD hits # r#, ZCARD hits', 'none'),
+  limiter(1_000),
+  pipelined('sorted set: ZRANGE with fractions', 'fractions', (n) => [
+    `ZRANGE fractions ${n} ${n + 19} WITHSCORES`,
+  ]),
   whole(
     'sorted set: trim half',
     ['zset'],
@@ -195,6 +227,7 @@ export const REDIS_ROWS: readonly SweepRow[] = [
   whole('geo: GEOSEARCH', ['places'], 'GEOSEARCH places FROMLONLAT 0.5 0.5 BYRADIUS 2 km ASC'),
   small('HyperLogLog', 'PFADD visitors w#', 'visitors'),
   small('HyperLogLog', 'PFCOUNT visitors', 'visitors'),
+  small('HyperLogLog', 'PFADD visitors w#, PFCOUNT visitors', 'visitors'),
   PUBLISH,
   small('pub/sub', 'PUBSUB NUMSUB room:#', 'none'),
   conversation('pub/sub: SUBSCRIBE + UNSUBSCRIBE', async (own) => {

@@ -65,3 +65,16 @@ test('counting and merging are charged', () => {
   for (const name of ['pfcount', 'pfmerge'])
     expect(redis.run(name, ...keys)).toMatch(/units of work/);
 });
+
+test('a remembered count follows every change of its counter, and of the same key in another database', () => {
+  const redis = new LocalRedis();
+  for (let step = 0; step < 120; step++) {
+    redis.db = Number(step % 7 === 0);
+    const count = step % 40 === 10 ? 5_000 : 3;
+    redis.run('PFADD', 'k', ...Array.from({ length: count }, (_, at) => `${step}:${at}`));
+    if (step % 40 === 39) redis.run('DEL', 'k');
+    // The count of several keys is never remembered.
+    const expected = redis.run('PFCOUNT', 'k', 'missing');
+    expect([redis.run('PFCOUNT', 'k'), redis.run('PFCOUNT', 'k')]).toEqual([expected, expected]);
+  }
+});

@@ -25,6 +25,14 @@ const MAX_FRACTION_BITS = 60;
 const HALF_UNIT = 1n << 63n;
 const HIDDEN_BIT = 1n << 52n;
 
+/** Grisu2 errs by less than this share of the number's last bit. */
+const MAX_ERROR = 1 / 250;
+/** The powers of ten that a double holds exactly. */
+const EXACT_POWERS = Array.from({ length: 23 }, (_, power) => Number(`1e${power}`));
+/** A double may not hold all digits, so only this many of the last are compared. */
+const END_DIGITS = 8;
+const SPLITTER = 2 ** 27 + 1;
+
 const bits = new DataView(new ArrayBuffer(8));
 const scales = new Map<number, Scale>();
 const powersOfTen: bigint[] = [];
@@ -36,9 +44,37 @@ export function decimalOf(number: number): Decimal {
   const digits = text[0]! + text.slice(2, markAt);
   const exponent = Number(text.slice(markAt + 1));
   const lastPower = exponent + 1 - digits.length;
-  // A price is at least 1/250 of a bit away from the next double's range, and Grisu2 errs by less.
-  const isPrice = lastPower < 0 && lastPower >= -3 && digits.length <= 15;
-  return isPrice ? { digits, exponent } : grisu2(number, lastPower);
+  return isClearCase(number, digits, -lastPower) ? { digits, exponent } : grisu2(number, lastPower);
+}
+
+/**
+ * Whether Grisu2 must choose these digits too, which are the shortest and closest. That holds if their
+ * distance from the number is clearly below half of their last place, and half of the number's last bit.
+ */
+function isClearCase(number: number, digits: string, placeCount: number): boolean {
+  const scale = placeCount > 0 ? EXACT_POWERS[placeCount] : undefined;
+  if (scale === undefined) return false;
+  const product = number * scale;
+  const end = Number(digits.slice(-END_DIGITS));
+  const distance = Math.abs(
+    (product % 10 ** END_DIGITS) - end + errorOfProduct(number, scale, product),
+  );
+  bits.setFloat64(0, number);
+  const high = bits.getUint32(0);
+  // The range below a power of two is half as wide.
+  const share = (high & 0xf_ffff) === 0 && bits.getUint32(4) === 0 ? 1 / 4 : 1 / 2;
+  bits.setUint32(0, high & 0x7ff0_0000);
+  bits.setUint32(4, 0);
+  const lastBit = bits.getFloat64(0) * Number.EPSILON * scale;
+  return distance + MAX_ERROR * lastBit < Math.min(share * lastBit, 1 / 2);
+}
+
+/** Returns exactly what the rounded product lacks, by Dekker's method of splitting each factor in halves. */
+function errorOfProduct(a: number, b: number, product: number): number {
+  const aHigh = SPLITTER * a - (SPLITTER * a - a);
+  const bHigh = SPLITTER * b - (SPLITTER * b - b);
+  const [aLow, bLow] = [a - aHigh, b - bHigh];
+  return aHigh * bHigh - product + aHigh * bLow + aLow * bHigh + aLow * bLow;
 }
 
 /** No text of the number can end at a higher power of ten than `maxLastPower`. */

@@ -10,6 +10,7 @@ import {
   type ByteString,
 } from '../../../../base/codec/byte-string.js';
 import { MAX_LENGTH_BYTES, weightOf, type Item, type LeafFormat } from './leaf.js';
+import { sortedPositionsOf } from './number-sort.js';
 
 /** Fewer edits than this are faster one by one. */
 export const MIN_BULK_SIZE = 32;
@@ -75,73 +76,17 @@ export class ItemBatch {
   }
 
   #sort(): Int32Array {
-    const { orders } = this;
-    const positions = sortedPositionsOf(orders);
-    let count = 0;
-    for (let at = 0, end = 1; at < positions.length; at = end++) {
-      const order = orders[positions[at]!];
-      while (end < positions.length && orders[positions[end]!] === order) end++;
-      if (end === at + 1) positions[count++] = positions[at]!;
-      else
-        for (const each of this.#sortedByName(positions.subarray(at, end)))
-          positions[count++] = each;
-    }
-    return positions.subarray(0, count);
-  }
-
-  #sortedByName(positions: Int32Array): number[] {
-    return Array.from(positions, (position) => ({ position, name: this.nameAt(position) }))
-      .sort((a, b) => compareBytes(a.name, b.name) || a.position - b.position)
-      .filter(({ name }, at, all) => name !== all[at + 1]?.name)
-      .map(({ position }) => position);
-  }
-}
-
-/** A bucket with more numbers than this is not sorted by insertion. */
-const MAX_INSERTED_COUNT = 16;
-
-/**
- * Hashes and most scores are spread evenly, so distributing them over as many buckets leaves little to
- * compare. This is several times faster than the sort of an array, which remains for crowded buckets.
- */
-function sortedPositionsOf(numbers: readonly number[]): Int32Array {
-  const { length } = numbers;
-  let [min, max] = [Infinity, -Infinity];
-  for (const number of numbers) {
-    if (number < min && number > -Infinity) min = number;
-    if (number > max && number < Infinity) max = number;
-  }
-  const scale = length / (max - min);
-  const isScalable = scale > 0 && scale < Infinity;
-  const bucketOf = (number: number): number =>
-    isScalable ? Math.floor(Math.max(0, Math.min(length, (number - min) * scale))) : 0;
-  const starts = new Int32Array(length + 2);
-  for (const number of numbers) starts[bucketOf(number)]! += 1;
-  for (let bucket = 1; bucket < starts.length; bucket++) starts[bucket]! += starts[bucket - 1]!;
-  const positions = new Int32Array(length);
-  for (let at = length - 1; at >= 0; at--) positions[--starts[bucketOf(numbers[at]!)]!] = at;
-  for (let bucket = 0; bucket <= length; bucket++)
-    sortRange(positions, starts[bucket]!, starts[bucket + 1]!, numbers);
-  return positions;
-}
-
-function sortRange(
-  positions: Int32Array,
-  from: number,
-  to: number,
-  numbers: readonly number[],
-): void {
-  if (to - from > MAX_INSERTED_COUNT) {
-    // The difference of equal infinities is NaN.
-    const sorted = [...positions.subarray(from, to)].sort((a, b) => numbers[a]! - numbers[b]! || 0);
-    positions.set(sorted, from);
-    return;
-  }
-  for (let next = from + 1; next < to; next++) {
-    const position = positions[next]!;
-    let at = next;
-    for (; at > from && numbers[positions[at - 1]!]! > numbers[position]!; at--)
-      positions[at] = positions[at - 1]!;
-    positions[at] = position;
+    let hasRepeats = false as boolean;
+    const positions = sortedPositionsOf(this.orders, (ties) => {
+      const named: { position: number; name: ByteString }[] = [];
+      for (const position of ties) named.push({ position, name: this.nameAt(position) });
+      named.sort((a, b) => compareBytes(a.name, b.name));
+      named.forEach(({ position, name }, at) => {
+        const isRepeated = name === named[at + 1]?.name;
+        hasRepeats ||= isRepeated;
+        ties[at] = isRepeated ? -1 : position;
+      });
+    });
+    return hasRepeats ? positions.filter((position) => position >= 0) : positions;
   }
 }

@@ -200,14 +200,19 @@ export class LeafFormat {
   /** Returns the index of the item with this name, or -1. The leaf need not be sorted. */
   indexOf(leaf: ByteString, name: ByteString): number {
     const { length } = name;
-    const lastByte = length === 0 ? 0 : name.charCodeAt(length - 1);
+    // Most names differ in their length, at their end, or where an earlier one has differed.
+    let probe = length - 1;
     for (let at = 0, index = 0; at < leaf.length; index++) {
       const start = startOfString(leaf, (this.foundOffset = at));
       at = endOfString(leaf, at);
-      // Most names differ in their length or at their end.
       const mayMatch =
-        at - start === length && (length === 0 || leaf.charCodeAt(at - 1) === lastByte);
-      if (mayMatch && leaf.endsWith(name, at)) return index;
+        at - start === length &&
+        (length === 0 || leaf.charCodeAt(start + probe) === name.charCodeAt(probe));
+      if (mayMatch) {
+        if (leaf.endsWith(name, at)) return index;
+        probe = length - 1;
+        while (leaf.charCodeAt(start + probe) === name.charCodeAt(probe)) probe--;
+      }
       at = (this.hasValue ? endOfString(leaf, at) : at) + this.tailBytes;
     }
     return -1;

@@ -89,18 +89,18 @@ export class Merger {
     let leftCount = size;
     for (let at = from; at < to; at++) {
       const position = this.#positions[at]!;
-      const order = batch.orders[position]!;
       const keptFrom = offset;
       let keptCount = 0;
       let sign = -1;
       for (; keptCount < leftCount; keptCount++) {
         const end = format.next(leaf, offset);
         const other = format.orderBefore(leaf, end);
+        const order = batch.orders[position]!;
         sign = other === order ? compareName(leaf, offset, batch.nameAt(position)) : other - order;
         if (sign >= 0) break;
         offset = end;
       }
-      packer.addFromLeaf(leaf, keptFrom, offset, keptCount);
+      if (keptCount > 0) packer.addFromLeaf(leaf, keptFrom, offset, keptCount);
       leftCount -= keptCount;
       if (sign === 0) {
         onOld?.(format.read(leaf, offset));

@@ -10,8 +10,9 @@ import {
 } from '../../model/command.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { Counter } from './counter.js';
-import { cachedCountOf, EMPTY_COUNTER } from './format.js';
-import { estimateOf, observationOf, PASS_WORK, REGISTER_COUNT } from './registers.js';
+import { cachedCountOf, checkHeader, EMPTY_COUNTER, isDense } from './format.js';
+import { estimateOfCounter } from './recent-counts.js';
+import { estimateOf, histogramOf, observationOf, PASS_WORK, REGISTER_COUNT } from './registers.js';
 
 const HASH_WORK = 10;
 const MAX_COUNT = 2n ** 63n - 1n;
@@ -49,16 +50,24 @@ function add(args: ArgumentCursor, context: Context): Reply {
  * writes none, so that it needs neither a log entry nor the rights of a writer.
  */
 function count(args: ArgumentCursor, context: Context): Reply {
-  const isSingle = args.left === 1;
-  const registers = new Uint8Array(REGISTER_COUNT);
   context.charge(PASS_WORK);
-  while (args.hasNext()) {
-    const counter = new Counter(context, args.next());
-    const cached = isSingle ? cachedCountOf(counter.stored ?? EMPTY_COUNTER) : undefined;
-    if (cached !== undefined) return cached;
-    counter.mergeInto(registers);
+  if (args.left > 1) {
+    const registers = new Uint8Array(REGISTER_COUNT);
+    while (args.hasNext()) new Counter(context, args.next()).mergeInto(registers);
+    return countReply(estimateOf(histogramOf(registers)));
   }
-  const estimate = estimateOf(registers);
+  const key = args.next();
+  const stored = context.db.string(key) ?? EMPTY_COUNTER;
+  checkHeader(stored);
+  const cached = cachedCountOf(stored);
+  if (cached !== undefined) return cached;
+  // The charge must not depend on what this node happens to remember.
+  context.charge(isDense(stored) ? PASS_WORK : stored.length);
+  return countReply(estimateOfCounter(key, stored));
+}
+
+function countReply(estimate: number): Reply {
+  if (Number.isSafeInteger(estimate)) return estimate;
   return estimate > MAX_COUNT ? MAX_COUNT : BigInt(estimate);
 }
 

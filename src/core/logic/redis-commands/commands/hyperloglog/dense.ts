@@ -1,8 +1,9 @@
 /** The dense encoding has six bits for each register, and fills each byte from its lowest bit. */
 
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { EditedString } from './edited-string.js';
 import { HEADER_BYTES } from './format.js';
-import { REGISTER_COUNT, type Registers } from './registers.js';
+import { REGISTER_COUNT, type Histogram, type Registers } from './registers.js';
 
 const BITS = 6;
 const MASK = 2 ** BITS - 1;
@@ -14,6 +15,22 @@ export function mergeDense(bytes: Uint8Array, registers: Registers): void {
     for (const end = index + 4; index < end; index++, group >>= BITS) {
       if ((group & MASK) > registers[index]!) registers[index] = group & MASK;
     }
+  }
+}
+
+/** Adds the registers between two offsets of a counter to a histogram, or subtracts them. */
+export function tallyDense(
+  stored: ByteString,
+  from: number,
+  to: number,
+  histogram: Histogram,
+  sign: 1 | -1,
+): void {
+  for (let at = from; at < to; at += 3) {
+    const group =
+      stored.charCodeAt(at) | (stored.charCodeAt(at + 1) << 8) | (stored.charCodeAt(at + 2) << 16);
+    for (let shift = 0; shift < 4 * BITS; shift += BITS)
+      histogram[(group >> shift) & MASK]! += sign;
   }
 }
 

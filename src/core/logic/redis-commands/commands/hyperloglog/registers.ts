@@ -20,6 +20,9 @@ export const PASS_WORK = REGISTER_COUNT / 4;
 /** One byte for each register. */
 export type Registers = Uint8Array;
 
+/** How many registers have each value. */
+export type Histogram = Uint16Array;
+
 export interface Observation {
   readonly index: number;
   /** The position, from 1, of the lowest bit above the index that is set. */
@@ -37,14 +40,18 @@ function lowestBitOf(word: number): number {
   return word === 0 ? 32 : 31 - Math.clz32(word & -word);
 }
 
+export function histogramOf(registers: Registers): Histogram {
+  const histogram = new Uint16Array(64);
+  for (let index = 0; index < registers.length; index++) histogram[registers[index]!]! += 1;
+  return histogram;
+}
+
 /**
  * Estimates the number of distinct elements with the improved estimator of Otmar Ertl, "New
  * cardinality estimation algorithms for HyperLogLog sketches" (2017), which Redis uses too. The result
  * is infinite if every register is saturated.
  */
-export function estimateOf(registers: Registers): number {
-  const histogram = new Uint16Array(64);
-  for (let index = 0; index < REGISTER_COUNT; index++) histogram[registers[index]!]! += 1;
+export function estimateOf(histogram: Histogram): number {
   let sum = REGISTER_COUNT * tau(1 - histogram[MAX_RANK]! / REGISTER_COUNT);
   for (let rank = MAX_RANK - 1; rank >= 1; rank--) sum = (sum + histogram[rank]!) / 2;
   sum += REGISTER_COUNT * sigma(histogram[0]! / REGISTER_COUNT);

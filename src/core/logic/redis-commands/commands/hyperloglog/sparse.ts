@@ -52,7 +52,10 @@ function encodeRun(value: number, length: number): number[] {
 }
 
 /** Raises each of `registers` to the counter's value. Throws unless the runs cover them exactly. */
-export function mergeSparse({ bytes, length }: EditedString, registers: Registers): void {
+export function mergeSparse(
+  { bytes, length }: Pick<EditedString, 'bytes' | 'length'>,
+  registers: Registers,
+): void {
   let index = 0;
   for (let at = HEADER_BYTES; at < length; at += sizeOfRun(bytes[at]!)) {
     const value = valueOfRun(bytes[at]!);

@@ -8,6 +8,7 @@ import type {
   MemberSet,
   SortedSet,
 } from '../../../kv/redis/collections/collection.js';
+import { sortedPositionsOf } from '../../../kv/redis/collections/number-sort.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { parseWeight } from '../../model/double.js';
@@ -32,6 +33,8 @@ interface Options {
   readonly gets: ByteString[];
 }
 
+/** A double holds this many bytes exactly. */
+const EXACT_BYTES = 6;
 const PATTERNS: Partial<Command> = { movableKeys: { kind: 'sort' } };
 
 export const SORT_COMMANDS: readonly Command[] = [
@@ -135,21 +138,31 @@ function rangeOf(
 function sorted(elements: readonly ByteString[], options: Options, context: Context): ByteString[] {
   const { by, isAlphabetic, isDescending } = options;
   reserveItems(context, elements.length);
+  const sign = isDescending ? -1 : 1;
+  const texts: ByteString[] = [];
+  const numbers: number[] = [];
   let totalBytes = 0;
-  const weighted = elements.map((element) => {
+  for (const element of elements) {
     const weight = by === undefined ? element : lookUp(by, element, context);
     const text = isAlphabetic ? (weight ?? '') : element;
     totalBytes += text.length;
-    const number = isAlphabetic ? Number(weight !== null) : numberOf(weight ?? '0', context);
-    return { element, number, text };
-  });
+    texts.push(text);
+    numbers.push(sign * (isAlphabetic ? startOf(weight) : numberOf(weight ?? '0', context)));
+  }
   chargeForSort(context, elements.length, totalBytes);
-  const sign = isDescending ? -1 : 1;
-  weighted.sort((a, b) => {
-    if (a.number === b.number) return sign * compareBytes(a.text, b.text);
-    return a.number < b.number ? -sign : sign;
-  });
-  return weighted.map(({ element }) => element);
+  const positions = sortedPositionsOf(numbers, (ties) =>
+    ties.set([...ties].sort((a, b) => sign * compareBytes(texts[a]!, texts[b]!))),
+  );
+  return elements.map((_, rank) => elements[positions[rank]!]!);
+}
+
+/** Returns the first bytes of a weight as a number, which decides most comparisons. */
+function startOf(weight: ByteString | null): number {
+  if (weight === null) return -1;
+  let number = 0;
+  for (let at = 0; at < EXACT_BYTES; at++)
+    number = 256 * number + (at < weight.length ? weight.charCodeAt(at) : 0);
+  return number;
 }
 
 function numberOf(weight: ByteString, context: Context): number {

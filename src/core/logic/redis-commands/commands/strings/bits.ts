@@ -1,6 +1,11 @@
 /** The commands that treat a string as bits. Bit 0 is the most significant bit of the first byte. */
 
-import { readByteString, type ByteString } from '../../../../base/codec/byte-string.js';
+import {
+  fastViewOf,
+  readByteString,
+  writeByteString,
+  type ByteString,
+} from '../../../../base/codec/byte-string.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerFrom, integerOf, optionOf } from '../../model/arguments.js';
 import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
@@ -16,10 +21,9 @@ const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 const BYTES_PER_WORK = 2;
 /** A pass reads a long string in pieces of this size, so it never copies the whole. */
 const PIECE_BYTES = 8 * 1_024;
-const ONES_IN_BYTE = Uint8Array.from(
-  { length: 256 },
-  (_, byte) => byte.toString(2).replaceAll('0', '').length,
-);
+/** A pass copies each piece here, to handle four bytes at a time. */
+const words = new Int32Array(PIECE_BYTES / 4);
+const wordBytes = fastViewOf(new Uint8Array(words.buffer));
 
 export const BIT_COMMANDS: readonly Command[] = [
   readCommand('getbit', 3, getBit, { hints: ['fast'] }),
@@ -89,33 +93,60 @@ function countBits(args: ArgumentCursor, context: Context): Reply {
   let count = 0;
   let at = span.from;
   for (; at < span.to && (at & 7) !== 0; at++) count += bitAt(value, at);
-  for (const piece of piecesOf(value, at >>> 3, span.to >>> 3)) {
-    count += onesIn(piece);
-    at += 8 * piece.length;
+  for (const length of piecesOf(value, at >>> 3, span.to >>> 3, 0)) {
+    count += onesInWords(length);
+    at += 8 * length;
   }
   for (; at < span.to; at++) count += bitAt(value, at);
   return count;
 }
 
-function onesIn(bytes: ByteString): number {
+/** Counts the bits in the words of a piece, in pairs, nibbles and bytes at once. */
+function onesInWords(length: number): number {
   let count = 0;
-  for (let at = 0; at < bytes.length; at++) count += ONES_IN_BYTE[bytes.charCodeAt(at)]!;
+  for (let at = 0; 4 * at < length; at++) {
+    const pairs = (words[at]! - ((words[at]! >>> 1) & 0x5555_5555)) | 0;
+    const nibbles = (pairs & 0x3333_3333) + ((pairs >>> 2) & 0x3333_3333);
+    count += Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f_0f0f, 0x0101_0101) >>> 24;
+  }
   return count;
 }
 
-function* piecesOf(value: StringValue, from: number, to: number): Generator<ByteString> {
-  for (let at = from; at < to; at += PIECE_BYTES)
-    yield value.slice(at, Math.min(to, at + PIECE_BYTES));
+/** Copies each piece of a range into `words`, fills up its last word, and yields its length. */
+function* piecesOf(
+  value: StringValue,
+  from: number,
+  to: number,
+  filler: number,
+): Generator<number> {
+  for (let at = from; at < to; at += PIECE_BYTES) {
+    const end = Math.min(to, at + PIECE_BYTES);
+    const piece = typeof value === 'string' ? value.slice(at, end) : value.view(at, end);
+    if (typeof piece === 'string') writeByteString(piece, wordBytes, 0);
+    else wordBytes.set(piece);
+    for (let rest = piece.length; rest % 4 !== 0; rest++) wordBytes[rest] = filler;
+    yield piece.length;
+  }
 }
 
 /** How many bytes at the start of a range equal this one. */
-function runLengthOf(byte: number, pieces: Iterable<ByteString>): number {
-  let length = 0;
-  for (const piece of pieces) {
-    for (let at = 0; at < piece.length; at++) if (piece.charCodeAt(at) !== byte) return length + at;
-    length += piece.length;
+function runLengthOf(byte: number, value: StringValue, from: number, to: number): number {
+  const word = Math.imul(byte, 0x0101_0101);
+  let runLength = 0;
+  for (const length of piecesOf(value, from, to, byte)) {
+    let at = 4 * countWords(word, length);
+    while (at < length && wordBytes[at] === byte) at++;
+    if (at < length) return runLength + at;
+    runLength += length;
   }
-  return length;
+  return runLength;
+}
+
+/** How many words at the start of a piece equal this one. */
+function countWords(word: number, length: number): number {
+  let at = 0;
+  while (4 * at < length && words[at] === word) at++;
+  return at;
 }
 
 /** BITPOS key (0 | 1) [start [end [BYTE | BIT]]] */
@@ -134,7 +165,7 @@ function findBit(args: ArgumentCursor, context: Context): Reply {
   let at = from;
   while (at < to && bitAt(value, at) !== bit) {
     at += 1;
-    if ((at & 7) === 0) at += 8 * runLengthOf(skippedByte, piecesOf(value, at >>> 3, to >>> 3));
+    if ((at & 7) === 0) at += 8 * runLengthOf(skippedByte, value, at >>> 3, to >>> 3);
   }
   context.charge(Math.ceil((at - from) / 8 / BYTES_PER_WORK));
   if (at < to) return at;
@@ -172,7 +203,8 @@ function combine(args: ArgumentCursor, context: Context): Reply {
     return 0;
   }
   context.allocate(2 * length);
-  const result = new Uint8Array(length);
+  const resultWords = new Int32Array(Math.ceil(length / 4));
+  const result = new Uint8Array(resultWords.buffer, 0, length);
   if (operation === 'not') result.fill(0xff);
   if (operation === 'and') {
     const shortest = sources.reduce((least, source) => Math.min(least, source.length), length);
@@ -180,9 +212,9 @@ function combine(args: ArgumentCursor, context: Context): Reply {
   }
   for (const source of sources) {
     let at = 0;
-    for (const piece of piecesOf(source, 0, source.length)) {
-      applyOperation(operation, result.subarray(at), piece);
-      at += piece.length;
+    for (const pieceLength of piecesOf(source, 0, source.length, 0)) {
+      applyOperation(operation, resultWords.subarray(at / 4), Math.ceil(pieceLength / 4));
+      at += pieceLength;
     }
   }
   context.db.set(target, readByteString(result));
@@ -191,10 +223,8 @@ function combine(args: ArgumentCursor, context: Context): Reply {
 }
 
 /** NOT is an XOR into a result of ones. */
-function applyOperation(operation: string, result: Uint8Array, source: ByteString): void {
-  const { length } = source;
-  if (operation === 'and') for (let at = 0; at < length; at++) result[at]! &= source.charCodeAt(at);
-  else if (operation === 'or')
-    for (let at = 0; at < length; at++) result[at]! |= source.charCodeAt(at);
-  else for (let at = 0; at < length; at++) result[at]! ^= source.charCodeAt(at);
+function applyOperation(operation: string, result: Int32Array, wordCount: number): void {
+  if (operation === 'and') for (let at = 0; at < wordCount; at++) result[at]! &= words[at]!;
+  else if (operation === 'or') for (let at = 0; at < wordCount; at++) result[at]! |= words[at]!;
+  else for (let at = 0; at < wordCount; at++) result[at]! ^= words[at]!;
 }
