@@ -11,7 +11,9 @@ const QUEUE_COUNT = 10;
 
 export async function send(client: RedisClient, commands: readonly Command[]): Promise<unknown[]> {
   const words = commands.map((each) => (typeof each === 'string' ? each.split(' ') : each));
-  const replies = await client.pipeline(words.map((each) => ['callBuffer', ...each])).exec();
+  // As single arguments of a function, the words of a large command would overflow the stack.
+  const calls = words.map((each) => ['callBuffer', each[0], each.slice(1)]);
+  const replies = await client.pipeline(calls).exec();
   return replies.map(([error, reply]) => {
     if (error !== null) throw error;
     return reply;
