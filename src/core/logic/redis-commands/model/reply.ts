@@ -36,7 +36,7 @@ export type ProtocolVersion = 2 | 3;
 
 export type Aggregate = 'array' | 'map' | 'set';
 
-/** A large aggregate whose items are produced while it is sent. Only `Context.items` creates one. */
+/** An aggregate whose items are produced while it is encoded. A read must get it from `Context.items`, and no script gets one. */
 export interface LazyReply {
   readonly kind: 'lazy';
   readonly aggregate: Aggregate;

@@ -16,7 +16,7 @@ import {
 import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { keyCountOf } from '../common/blocking.js';
-import { held, ITEM_BYTES, reserveItems, STEP_WORK } from '../common/costs.js';
+import { held, ITEM_BYTES, STEP_WORK } from '../common/costs.js';
 import { storeResult } from '../common/events.js';
 import { MemberMap } from '../common/member-map.js';
 import { additionOf, contains } from './members.js';
@@ -80,9 +80,7 @@ function intersection(meter: Meter, sets: Operands, limit = 0): ByteString[] {
 }
 
 function union(meter: Meter, sets: Operands): ByteString[] {
-  const members = membersOfAll(meter, sets).entries;
-  reserveItems(meter, members.size, 1);
-  return [...members.keys()];
+  return membersOfAll(meter, sets).members;
 }
 
 function difference(meter: Meter, [first, ...rest]: Operands): ByteString[] {
@@ -93,7 +91,7 @@ function difference(meter: Meter, [first, ...rest]: Operands): ByteString[] {
   }
   // With many small sets, one lookup in their union is cheaper than a lookup in each.
   const excluded = membersOfAll(meter, others);
-  return filter(meter, first, (member) => excluded.get(member) === undefined);
+  return filter(meter, first, (member) => !excluded.has(member));
 }
 
 function membersOfAll(meter: Meter, sets: Operands): MemberMap<true> {

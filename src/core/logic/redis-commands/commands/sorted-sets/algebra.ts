@@ -179,9 +179,9 @@ function intersection(meter: Meter, { operands, aggregate, limit }: Query): Scor
 }
 
 function union(meter: Meter, { operands, aggregate }: Query): ScoredMember[] {
-  const { entries } = totalsOf(meter, bySize(operands), aggregate);
-  reserveItems(meter, entries.size);
-  return Array.from(entries, ([member, score]) => ({ member, score }));
+  const { members, values } = totalsOf(meter, bySize(operands), aggregate);
+  reserveItems(meter, members.length);
+  return members.map((member, at) => ({ member, score: values[at]! }));
 }
 
 function totalsOf(
@@ -209,7 +209,7 @@ function difference(meter: Meter, { operands: [first, ...others] }: Query): Scor
   const isExcluded = (member: ByteString): boolean =>
     excluded === undefined
       ? others.some((operand) => scoreIn(meter, operand, member) !== undefined)
-      : excluded.get(member) !== undefined;
+      : excluded.has(member);
   return filterMap(meter, first!, 0, ({ member, score }) =>
     isExcluded(member) ? undefined : score,
   );

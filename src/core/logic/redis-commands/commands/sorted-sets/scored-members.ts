@@ -59,7 +59,7 @@ export function putScores(
     const change = (earlierScore?: number): number | undefined => {
       const old = earlierScore ?? (zset && scoreOf(context, zset, member));
       const score = decide(old, given);
-      if (score === undefined || score === old) return earlierScore;
+      if (score === undefined || score === old) return undefined;
       edits.push(scoreEditOf({ member, score }));
       return score;
     };

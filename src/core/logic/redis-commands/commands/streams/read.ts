@@ -15,6 +15,7 @@ import {
 } from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
+import { mapped } from '../common/elements.js';
 import { idArgument } from './arguments.js';
 import { readCountAfter } from './lag.js';
 import { OpenGroup } from './open-group.js';
@@ -38,7 +39,7 @@ interface Request extends Readonly<Options> {
   readonly ids: readonly ByteString[];
 }
 
-type Found = readonly [key: ByteString, entries: readonly Reply[]];
+type Found = readonly [key: ByteString, entries: Reply];
 
 function parseRequest(args: ArgumentCursor, context: Context, isForGroup: boolean): Request {
   const options: Options = { count: 0, timeoutMs: undefined, reader: undefined, needsAck: true };
@@ -141,7 +142,7 @@ function xreadgroup(args: ArgumentCursor, context: Context): Reply {
     if (after !== UNDELIVERED) found.push([key, deliverAgain(group, after, request, context)]);
     else {
       const entries = deliverNew(group, request, context);
-      if (entries.length > 0) found.push([key, entries]);
+      if (entries !== undefined) found.push([key, entries]);
     }
   }
   if (found.length > 0 || timeoutMs === undefined) return replyOf(found, context);
@@ -168,21 +169,24 @@ function groupPosition(text: ByteString): StreamId {
   );
 }
 
-function deliverNew(group: OpenGroup, request: Request, context: Context): Reply[] {
+function deliverNew(group: OpenGroup, request: Request, context: Context): Reply | undefined {
   const { consumer } = request.reader!;
   const { state } = group;
   const entries = entriesAfter(group.stream, state.lastId, request.count, context);
   if (entries.length === 0) {
     // A new entry wakes all blocked readers, and those that come too late should not each write.
     if (!context.isRetry) group.noteAttempt(consumer);
-    return [];
+    return undefined;
   }
   group.see(consumer, { isActive: request.needsAck });
   const ids = entries.map(idOfEntry);
   const [lastId, readCount] = [ids.at(-1)!, readCountAfter(group.stream, state, ids)];
   if (request.needsAck) group.deliver(ids, consumer);
   group.advance(lastId, readCount);
-  return entries.map((entry) => chargedEntryReply(entry, context));
+  const items = mapped(entries, (entry) => chargedEntryReply(entry, context));
+  // A write's reply is encoded at once. Building each item only then spares the garbage collector.
+  if (context.isInScript) return [...items];
+  return { kind: 'lazy', aggregate: 'array', length: entries.length, items };
 }
 
 /** Returns the consumer's pending entries. An entry that was deleted has no fields. */
