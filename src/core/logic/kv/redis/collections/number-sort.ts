@@ -57,8 +57,8 @@ function distribute(positions: Int32Array, job: Job, depth: number): void {
 
 function finiteRangeOf(positions: Int32Array, numbers: readonly number[]) {
   let [min, max] = [Infinity, -Infinity];
-  for (let at = 0; at < positions.length; at++) {
-    const number = numbers[positions[at]!]!;
+  for (const position of positions) {
+    const number = numbers[position]!;
     if (number < min && number > -Infinity) min = number;
     if (number > max && number < Infinity) max = number;
   }

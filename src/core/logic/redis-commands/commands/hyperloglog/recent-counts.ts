@@ -7,7 +7,13 @@ import { arrayOfBytes, copyOf, type ByteString } from '../../../../base/codec/by
 import { hashOfName } from '../../../kv/redis/collections/name-index.js';
 import { tallyDense } from './dense.js';
 import { DENSE_BYTES, HEADER_BYTES, isDense } from './format.js';
-import { estimateOf, histogramOf, REGISTER_COUNT, type Histogram } from './registers.js';
+import {
+  emptyHistogram,
+  estimateOf,
+  histogramOf,
+  REGISTER_COUNT,
+  type Histogram,
+} from './registers.js';
 import { mergeSparse } from './sparse.js';
 
 interface Counted {
@@ -18,7 +24,7 @@ interface Counted {
 
 /** These take up to about 400 kB. */
 const MAX_COUNTERS = 32;
-/** Of a dense counter that has changed, only the blocks that differ are read. Each has whole registers. */
+/** If a dense counter has changed, only the blocks that differ are read. A block has whole registers. */
 const BLOCK_BYTES = 768;
 
 /** The counters by the hashes of their keys, with the oldest first. */
@@ -40,7 +46,7 @@ export function estimateOfCounter(key: ByteString, stored: ByteString): number {
 
 function denseHistogramOf(stored: ByteString, last: Counted | undefined): Histogram {
   const old = last !== undefined && isDense(last.stored) ? last : undefined;
-  const histogram = old?.histogram.slice() ?? histogramOf(new Uint8Array(0));
+  const histogram = old?.histogram.slice() ?? emptyHistogram();
   for (let from = HEADER_BYTES; from < DENSE_BYTES; from += BLOCK_BYTES) {
     const to = from + BLOCK_BYTES;
     if (old?.stored.slice(from, to) === stored.slice(from, to)) continue;

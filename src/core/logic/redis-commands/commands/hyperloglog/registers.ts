@@ -40,9 +40,13 @@ function lowestBitOf(word: number): number {
   return word === 0 ? 32 : 31 - Math.clz32(word & -word);
 }
 
+export function emptyHistogram(): Histogram {
+  return new Uint16Array(64);
+}
+
 export function histogramOf(registers: Registers): Histogram {
-  const histogram = new Uint16Array(64);
-  for (let index = 0; index < registers.length; index++) histogram[registers[index]!]! += 1;
+  const histogram = emptyHistogram();
+  for (let index = 0; index < REGISTER_COUNT; index++) histogram[registers[index]!]! += 1;
   return histogram;
 }
 
