@@ -162,3 +162,21 @@ it.each(Object.entries(KEY_SHAPES))(
     expect([...order.ascending(everything)].map((row) => rows.keyOf(row))).toEqual(expected);
   },
 );
+
+it('keeps the order when ascending runs of keys arrive between removals', () => {
+  const [tested, prng] = [new Tested(), new Prng(1)];
+  const rows = new Map<string, number>();
+  for (let round = 0; round < 60; round++) {
+    const from = prng.int(1_000, 7_000);
+    const isRemoval = round % 3 === 2;
+    for (let n = from, to = from + prng.int(1, 1_500); n < to; n++) {
+      const row = rows.get(`${n}`);
+      if (row === undefined && !isRemoval) rows.set(`${n}`, tested.add(`${n}`));
+      if (row === undefined || !isRemoval) continue;
+      tested.remove(row);
+      rows.delete(`${n}`);
+    }
+    if (prng.int(0, 1) === 0) tested.order.sortIn(prng.int(1, 500));
+    else expect(tested.keys().join()).toBe([...rows.keys()].sort().join());
+  }
+});

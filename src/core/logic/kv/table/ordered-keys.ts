@@ -56,6 +56,8 @@ export class OrderedKeys {
   #notedCount = 0;
   /** Sorted blocks of sorted rows, none empty. */
   #blocks: RowBlock[] = [];
+  /** The block and the position of the last insertion. */
+  readonly #lastPlace = { index: 0, at: 0 };
   #addedCount = 0;
   #rebuild: Rebuild | undefined;
   /** How many of the noted rows arrived during the last rebuild. */
@@ -207,14 +209,35 @@ export class OrderedKeys {
   }
 
   #insert(row: number, key: string): void {
-    const index = Math.min(this.#blockIndex(key), Math.max(this.#blocks.length - 1, 0));
-    const block = this.#blocks[index] ?? new RowBlock();
-    if (this.#blocks.length === 0) this.#blocks.push(block);
-    const at = this.#lowerBound(block, key);
+    if (this.#blocks.length === 0) {
+      this.#append(row);
+      return;
+    }
+    const place = this.#lastPlace;
+    if (!this.#belongsAtLastPlace(key)) {
+      place.index = Math.min(this.#blockIndex(key), this.#blocks.length - 1);
+      place.at = this.#lowerBound(this.#blocks[place.index]!, key);
+    }
+    const { index, at } = place;
+    const block = this.#blocks[index]!;
     // The row lost its key and got another one while its first note was waiting.
     if (at < block.count && block.at(at) === row) return;
     block.insert(at, row);
     if (block.isFull) this.#blocks.splice(index + 1, 0, block.split());
+  }
+
+  /**
+   * The newest note is taken first. If keys arrive in ascending order, as those of an import do, each
+   * one thus belongs where the previous one was inserted. The blocks may have changed since then.
+   */
+  #belongsAtLastPlace(key: string): boolean {
+    const { index, at } = this.#lastPlace;
+    const block = this.#blocks[index];
+    if (block === undefined || at >= block.count) return false;
+    const before =
+      at > 0 ? block.at(at - 1) : index > 0 ? this.#blocks[index - 1]!.last : undefined;
+    if (before !== undefined && this.#rows.compareKey(before, key) >= 0) return false;
+    return this.#rows.compareKey(block.at(at), key) >= 0;
   }
 
   #takeNoted(): number {
