@@ -56,14 +56,15 @@ export class RecordSorter {
 
   /** In the order of the keys' UTF-8 bytes. Can be iterated more than once. */
   *sorted(): Generator<KeyRecord, void> {
-    if (this.#runs.length > 0 && this.#entries.length > 0) this.#spill();
     while (this.#runs.length > MAX_MERGED_RUNS) {
       const runs = this.#runs;
       this.#runs = [];
       while (runs.length > 0) this.#writeRun(this.#merge(runs.splice(0, MAX_MERGED_RUNS)));
     }
+    // The last run stays in memory.
+    const last = this.#entries.sort(this.#compare).values();
     const entries =
-      this.#runs.length > 0 ? this.#merge(this.#runs) : this.#entries.sort(this.#compare);
+      this.#runs.length > 0 ? mergeTwo(this.#merge(this.#runs), last, this.#compare) : last;
     for (const [key, kind, text, times] of entries) {
       const record = { key, value: parseValue(kind, text) };
       yield times === undefined ? record : { ...record, ...times };
@@ -118,7 +119,7 @@ export class RecordSorter {
 
 function* mergeTwo(
   earlier: Generator<Entry, void>,
-  later: Generator<Entry, void>,
+  later: Iterator<Entry, unknown>,
   compare: (a: Entry, b: Entry) => number,
 ): Generator<Entry, void> {
   let other = later.next();
