@@ -16,7 +16,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { builtCommit, resolveCommit, SUPPORTED_COMMIT } from './support/built-commit.js';
 import { underCheckedLoad } from './support/checked-load.js';
-import { untilHandedOver } from './support/hand-over.js';
 import { startJobLoad } from './support/job-load.js';
 import { createSandbox, killIfAlive, withCleanup } from './support/omnikv.js';
 import { processesOf } from './support/processes.js';
@@ -163,7 +162,7 @@ async function upgradeAndRollBack(sandbox, earlier) {
   const undoOlderFlush = await flush(sandbox, 5);
   await sandbox.ok(['restart', '1']);
   for (const leader of ['2', '1']) {
-    await untilHandedOver(() => sandbox.ok(['leader', 'move', leader]));
+    await sandbox.ok(['leader', 'move', leader, '--timeout', '90s']);
     await restartGateway(sandbox);
   }
   if (isRaised) await expectNoFinish(sandbox, ['--yes'], /node 2, 3 runs an older omnikv/);
@@ -187,7 +186,7 @@ async function upgradeAndRollBack(sandbox, earlier) {
   if (isRaised) await finishUpgrade(sandbox, highestLevel, earlier);
   else await expectOutput(sandbox, ['upgrade', 'finish', '--json'], /alreadyFinished/);
   await writeLargeData(sandbox);
-  await untilHandedOver(() => sandbox.ok(['leader', 'move']));
+  await sandbox.ok(['leader', 'move', '--timeout', '90s']);
 }
 
 /** These are the manual's steps. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
 
-import { untilHandedOver } from '../../scripts/support/hand-over.js';
+import { untilHandedOver } from '../support/earlier-hand-over.js';
 import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import type { TempCluster } from '../support/temp-cluster.js';

@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { ROOT } from '../style/sources.js';
 import { RUN_JS } from '../support/cli.js';
 import { HostCluster } from '../support/host-cluster.js';
@@ -153,7 +152,7 @@ describe.skipIf(lacksHosts())('a cluster that was set up with invitations', () =
   it('works for a client that reaches one follower through a forwarded port', async () => {
     const cluster = await HostCluster.create(2);
     ({ hosts } = cluster);
-    await untilHandedOver(() => cluster.app.ok('leader', 'move', '1'));
+    await cluster.app.ok('leader', 'move', '1');
     const laptop = await hosts.add('laptop');
     for (const name of ['db1', 'db2']) hosts.cut('laptop', name);
     const tunnel = `net.createServer((a) => { const b = net.connect(16664, 'db2');
@@ -170,6 +169,6 @@ describe.skipIf(lacksHosts())('a cluster that was set up with invitations', () =
     expect(await laptop.ok('metrics', '1')).toContain('node="1"');
     expect(await laptop.ok('verify')).toMatch(/^2 nodes have applied/);
     await cluster.statusOnce(({ health }) => health === 'healthy', laptop);
-    await untilHandedOver(() => laptop.ok('leader', 'move', '2'));
+    await laptop.ok('leader', 'move', '2');
   });
 });

@@ -3,7 +3,6 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
 import { endpointsOf } from '../support/endpoints.js';
 import { sweep } from '../support/sweep.js';
@@ -58,7 +57,7 @@ describe('omnikv backup', () => {
     await until(() => !acknowledged.includes(0), 'a write of every writer');
     const changes = [[], [], ['leader', 'move'], ['crash', 'leader'], ['recover']];
     for (const [i, change] of changes.entries()) {
-      if (change.length > 0) await untilHandedOver(() => cluster.ok(...change));
+      if (change.length > 0) await cluster.ok(...change);
       await cluster.ok('wait', '--for', 'leader');
       const before = [...acknowledged];
       const { keyCount } = await cluster.json('backup', `load${i}`);

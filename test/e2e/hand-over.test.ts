@@ -70,10 +70,9 @@ describe('leader move', () => {
       for (let i = 0; i < 9; i++) {
         const next = ((await leader()) % 3) + 1;
         const { status, stdout, stderr } = await cluster.run(['leader', 'move', String(next)]);
-        // A hand-over has a limit in real time, which a follower on a busy machine may miss.
-        if (status !== 0) expect(stderr).toContain('OMNIKV_NOT_HANDED_OVER');
-        // A hand-over that was reported as late may still have happened.
-        else if (stdout === '') expect(stderr).toContain('is already the leader');
+        expect(status, stderr).toBe(0);
+        // An election may have made that node the leader meanwhile.
+        if (stdout === '') expect(stderr).toContain('is already the leader');
         else {
           expect(stdout).toMatch(new RegExp(`^node ${next} leads, node \\d has handed over$`, 'm'));
           moves += 1;

@@ -5,7 +5,6 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
-import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { DEADLINE_MS } from '../support/until.js';
 
@@ -34,7 +33,7 @@ it('status shows names that arguments and flags accept', async () => {
   const { stdout } = await db1.run(['status']);
   expect([...stdout.matchAll(/^. \d +(\S+)/gm)].map(([, name]) => name)).toEqual(NAMES);
   expect(await db1.json('metrics', TWO)).toMatchObject({ node: 2 });
-  const moved = await untilHandedOver(() => db1.ok('leader', 'move', TWO, '--json'));
+  const moved = await db1.ok('leader', 'move', TWO, '--json');
   expect(JSON.parse(moved)).toMatchObject({ leader: 2 });
   await db1.ok('put', 'key', '5', '--node', THREE);
   expect(await db1.ok('get', 'key', '--node', THREE)).toBe('5');

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
-import { untilHandedOver } from '../../scripts/support/hand-over.js';
+import { untilHandedOver } from '../support/earlier-hand-over.js';
 import { contentsOf, differingKeys, recordedContents } from '../compat/contents.js';
 import { releaseFile } from '../compat/package-under-test.js';
 import { ROOT } from '../style/sources.js';

@@ -2,7 +2,6 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { HostCluster, HostLoad } from '../support/host-cluster.js';
 import { lacksHosts } from '../support/hosts.js';
 
@@ -53,14 +52,14 @@ describe.skipIf(lacksHosts())('a cluster on three hosts', () => {
 
   it('replaces a host that is destroyed with its disk, although it was the only seed', async () => {
     await cluster.healthy();
-    await untilHandedOver(() => cluster.app.ok('leader', 'move', '1'));
+    await cluster.app.ok('leader', 'move', '1');
     await cluster.hosts.destroy('db1');
     await Promise.all([remote.progress(), local.progress()]);
     const { summary } = await cluster.statusOnce(({ leader }) => leader !== null, cluster.db(2));
     expect(summary).toContain('node 1 is unreachable');
     await cluster.addNode(4, cluster.db(2), '--replace', '1');
     expect((await cluster.healthy()).members).toEqual([2, 3, 4]);
-    await untilHandedOver(() => cluster.db(4).ok('leader', 'move', '4'));
+    await cluster.db(4).ok('leader', 'move', '4');
     await Promise.all([remote.progress(), local.progress()]);
   });
 

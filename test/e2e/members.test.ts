@@ -8,7 +8,6 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { findCluster } from '../../src/core/management/cluster/index.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
@@ -230,7 +229,7 @@ describe('omnikv member', () => {
 
   it('proposes no change that would lose the quorum, and reports its timeout (M6)', async () => {
     await begin(3);
-    await untilHandedOver(() => cluster.ok('leader', 'move', '1'));
+    await cluster.ok('leader', 'move', '1');
     await cluster.ok('crash', '2');
     await load.hasGoneOn();
     const { status, error } = await cluster.json('member', 'remove', '3', '--timeout', '2s');

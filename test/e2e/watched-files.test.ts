@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { isArchiveReported, readBackupsFile } from '../../src/core/io/config/backups-file.js';
 import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
@@ -80,7 +79,7 @@ it('nodes, a gateway, an archiver and the dashboard change no watched file while
 
   await setWriters([1]);
   await cluster.ok('put', 'key', '1');
-  await untilHandedOver(() => cluster.ok('leader', 'move'));
+  await cluster.ok('leader', 'move');
   await cluster.statusOnce(0);
   await setWriters([]);
   // A node saves an archive's routine report twice a minute.

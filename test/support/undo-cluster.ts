@@ -3,7 +3,6 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 
-import { untilHandedOver } from '../../scripts/support/hand-over.js';
 import { commandLine } from '../../src/core/base/text.js';
 import { cliEnvironment, RUN_JS } from './cli.js';
 import { patiently } from './patient-timeout.js';
@@ -62,7 +61,7 @@ export function snapshotsOf(cluster: TempCluster, pid: number): string[] {
 /** A backup makes the leader take a snapshot, so each node leads in turn. */
 export async function takeSnapshots(cluster: TempCluster, pids: readonly number[]): Promise<void> {
   for (const pid of pids) {
-    if (pids.length > 1) await untilHandedOver(() => cluster.ok('leader', 'move', String(pid)));
+    if (pids.length > 1) await cluster.ok('leader', 'move', String(pid));
     await cluster.ok('backup', 'snapshot.omnikv');
     rmSync(cluster.path('snapshot.omnikv'));
     // The node repairs its previous snapshot until a later record proves that the log names the new

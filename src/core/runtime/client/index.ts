@@ -18,6 +18,7 @@ export type {
   NodeHello,
 } from './dispatch/connector.js';
 export type { CallOptions, HandleOptions, ScanOptions, SendOptions } from './options.js';
+export { repeatHandOver } from './hand-over.js';
 export { persistentClient } from './persistent-client.js';
 export { ConditionFailedError, expectReply, nodeStatus } from './results.js';
 export { scanAll, scanPages, type ScanPage } from './scan-pages.js';

@@ -13,20 +13,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { READ_INDEX } from '../client/coordination/read-index.js';
 import type { Client } from '../client/client.js';
 import type { Connector } from '../client/dispatch/connector.js';
+import { repeatHandOver } from '../client/hand-over.js';
 import { checkOptions, nameOf } from '../client/kv/call-check.js';
 import { wrongCall } from '../client/kv/program-error.js';
 import type { CallOptions } from '../client/options.js';
 import { OmniPaxosConfig } from '../../io/config/omnipaxos-config.js';
 import { formatEndpoint, type Endpoint } from '../../base/endpoint.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import { OmnikvError, reasonOf } from '../../base/errors.js';
 import { KvStateMachine } from '../../logic/kv/index.js';
 import { HIGHEST_LEVEL } from '../../logic/kv/model/format-constants.js';
-import {
-  HAND_OVER_TIMEOUT_MS,
-  MAX_MACHINE_STATE_BYTES,
-  SNAPSHOT_PIECE_BYTES,
-  TICK_MS,
-} from '../../base/limits.js';
+import { MAX_MACHINE_STATE_BYTES, SNAPSHOT_PIECE_BYTES, TICK_MS } from '../../base/limits.js';
 import { decodeData } from '../../logic/machine/data-codec.js';
 import type { MachineApplication } from '../../logic/machine/machine-application.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
@@ -72,7 +68,6 @@ export interface EmbeddedNodeParts {
 
 const RECONFIGURE_DEADLINE_MS = 60_000;
 const STATUS_DEADLINE_MS = 1_000;
-const HAND_OVER_RETRY_MS = 100;
 
 export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
   State,
@@ -244,18 +239,11 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     checkOptions('handOver', options);
     const remaining = this.#countDown(options);
     try {
-      for (let isDone = false; !isDone;) {
+      const attempt = (): Promise<unknown> => {
         this.#requireRunning();
-        try {
-          await this.#client.send({ kind: 'handOver', to }, remaining());
-          isDone = true;
-        } catch (error) {
-          // The leader gives up after a second, and the member may still be starting or catching up.
-          const hasTime = remaining().deadlineMs > HAND_OVER_TIMEOUT_MS;
-          if (errorIdOf(error) !== 'OMNIKV_NOT_HANDED_OVER' || !hasTime) throw error;
-          await sleep(HAND_OVER_RETRY_MS);
-        }
-      }
+        return this.#client.send({ kind: 'handOver', to }, remaining());
+      };
+      await repeatHandOver(attempt, () => remaining().deadlineMs, sleep);
       // The old leader answers as soon as it has promised, and only a leader that serves answers a read.
       await this.#client.send(READ_INDEX, remaining());
     } catch (error) {

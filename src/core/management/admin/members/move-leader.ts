@@ -5,7 +5,8 @@
  */
 
 import { errorIdOf } from '../../../base/errors.js';
-import { nowMs } from '../../../io/platform/node/real-time.js';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
+import { repeatHandOver } from '../../../runtime/client/index.js';
 import { askUntil, requireRunning } from '../nodes/node-contact.js';
 import { findLeader } from '../nodes/find-leader.js';
 import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
@@ -51,7 +52,8 @@ export async function moveLeader(
     }
   };
   try {
-    const from = (await findLeader(cluster, timeoutMs, { onStep })).leader.pid;
+    const found = await findLeader(cluster, timeoutMs, { onStep });
+    const from = found.leader.pid;
     if (from === to)
       return { outcome: 'ledAlready', from, leader: from, isPinned: await pin(from) };
     if (
@@ -64,10 +66,16 @@ export async function moveLeader(
       ]);
     }
     onStep?.(`waiting for ${to === undefined ? 'a follower' : `node ${to}`} to take over`);
-    const { leader } = await client.send(
-      { kind: 'handOver', to: to ?? 0 },
-      { deadlineMs: leftMs() },
-    );
+    let attemptCount = 0;
+    const attempt = async (): Promise<number> => {
+      // A follower that took over late must not be asked to hand over in turn.
+      const current = attemptCount++ > 0 ? (await findLeader(cluster, leftMs())).leader.pid : from;
+      if (to === undefined && current !== from) return current;
+      return (await client.send({ kind: 'handOver', to: to ?? 0 }, { deadlineMs: leftMs() }))
+        .leader;
+    };
+    const isAlone = found.answers.length === 1;
+    const leader = await (isAlone ? attempt() : repeatHandOver(attempt, leftMs, sleep));
     // Wait until the new leader serves, so that the next command finds it ready. A timeout is not
     // an error, because the handover has already succeeded.
     await askUntil(cluster, leftMs(), (answers, isOver) => {

@@ -1,1 +1,0 @@
-export function untilHandedOver<Result>(move: () => Promise<Result>): Promise<Result>;
