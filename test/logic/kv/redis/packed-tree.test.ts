@@ -144,6 +144,18 @@ it.each(SEEDS)(
   },
 );
 
+it('a few scattered items are not worth a pass over a large tree, unless they continue it', () => {
+  const tree = PackedTree.of(
+    SCORED,
+    Array.from({ length: 20_000 }, (_, at) => itemOf('', '', at)),
+  );
+  expect([
+    tree.isWorthMerging(100, 7),
+    tree.isWorthMerging(100, 20_000),
+    tree.isWorthMerging(5_000, 7),
+  ]).toEqual([false, true, true]);
+});
+
 it('removing a range reads only the leaves at its two ends', () => {
   const format = new LeafFormat({});
   const tree = PackedTree.of(

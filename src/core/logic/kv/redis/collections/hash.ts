@@ -153,6 +153,7 @@ export class StoredHash implements Hash {
     if (this.#expiries !== undefined) return false;
     const arePuts = edits.every(({ kind }) => kind === 'hashPut' || kind === 'hashPutAll');
     if (!arePuts && !edits.every(({ kind }) => kind === 'hashRemove')) return false;
+    if (!this.#isWorthMerging(edits)) return false;
     let at = 0;
     // The order of a flat hash depends on that of the edits.
     while (at < edits.length && this.#fields.format !== INDEXED) this.apply(edits[at++]!);
@@ -179,6 +180,18 @@ export class StoredHash implements Hash {
       return { kind: 'hashPutExpiring', field, value, expiry, unixMs };
     });
     if (expiries?.endedCount) yield { kind: 'hashEnd', beforeMs: expiries.endedBeforeMs };
+  }
+
+  #isWorthMerging(edits: readonly HashEdit[]): boolean {
+    const first = edits[0]!;
+    const isPacked = first.kind === 'hashPutAll';
+    const name = isPacked
+      ? FLAT_HASH.read(first.value, 0).name
+      : 'field' in first
+        ? first.field
+        : '';
+    const count = edits.length * (isPacked ? FLAT_HASH.measure(first.value)!.size : 1);
+    return this.#fields.isWorthMerging(count, hashOfName(name));
   }
 
   /** Removes the field if there is no value. */

@@ -88,8 +88,9 @@ export class StoredSet implements MemberSet {
   }
 
   extend(edits: readonly SetEdit[]): boolean {
-    const { kind } = edits[0]!;
+    const { kind, member: first } = edits[0]!;
     if (this.#members.format !== INDEXED && edits.length <= MAX_FLAT_MEMBERS) return false;
+    if (!this.#members.isWorthMerging(edits.length, this.#hashOf(first))) return false;
     if (edits.some((edit) => edit.kind !== kind)) return false;
     const batch = new ItemBatch(INDEXED, edits.length);
     for (const { member } of edits) batch.add(itemOf(member, '', 0, hashOfName(member)));

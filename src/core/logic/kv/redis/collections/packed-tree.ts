@@ -7,7 +7,7 @@
  */
 
 import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
-import type { ItemBatch } from './item-batch.js';
+import { MIN_BULK_SIZE, type ItemBatch } from './item-batch.js';
 import {
   endOfString,
   isSmall,
@@ -31,6 +31,8 @@ import {
   sumOf,
   type TreeNode,
 } from './tree-nodes.js';
+
+const MAX_ITEMS_PER_CHANGE = 24;
 
 let lastOwner = 0;
 
@@ -254,6 +256,17 @@ export class PackedTree {
     this.#forgetSearch();
     this.#size += size;
     this.#contentBytes += contentBytes;
+  }
+
+  /**
+   * Whether `putAll` or `removeAll` is faster than single edits for this many items, of which the first has
+   * this order. A pass rewrites whole branches, so the items must be dense, or continue the tree as those
+   * of a snapshot do.
+   */
+  isWorthMerging(count: number, firstOrder = -Infinity): boolean {
+    if (count < MIN_BULK_SIZE) return false;
+    if (count * MAX_ITEMS_PER_CHANGE >= this.#size) return true;
+    return firstOrder >= this.format.orderOf(this.at(this.#size - 1)!);
   }
 
   /** Adds items to a sorted tree. Each replaces its equal, which `onOld` gets. */

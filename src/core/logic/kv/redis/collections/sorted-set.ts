@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.js';
-import { ItemBatch, MIN_BULK_SIZE } from './item-batch.js';
+import { ItemBatch } from './item-batch.js';
 import { itemOf, LeafFormat, MAX_LOOSE_SIZE, type Item, type SmallContent } from './leaf.js';
 import {
   hashOfName,
@@ -96,6 +96,7 @@ export class StoredSortedSet implements SortedSet {
 
   extend(edits: readonly SortedSetEdit[]): boolean {
     if (this.#byName === undefined && edits.length <= MAX_FLAT_SIZE) return false;
+    if (this.#byName?.isWorthMerging(edits.length) === false) return false;
     const { kind } = edits[0]!;
     const named = new ItemBatch(BY_NAME, edits.length);
     for (const edit of edits) {
@@ -143,7 +144,7 @@ export class StoredSortedSet implements SortedSet {
     if (removesMost) this.#byName = undefined;
     else if (byName !== undefined) {
       const items = this.#byRank.range(withHash, rank, rank + count);
-      if (removedCount < MIN_BULK_SIZE)
+      if (!byName.isWorthMerging(removedCount))
         for (const { hash, name } of items) byName.remove(byName.rankOf(hash, name));
       else {
         const batch = new ItemBatch(BY_NAME, removedCount);
