@@ -1,11 +1,14 @@
 /** A command with many elements builds whole leaves, and must equal one command for each element. */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
+import type { Collection, Edit } from '../../../src/core/logic/kv/redis/model/effect.js';
 import { isCollection } from '../../../src/core/logic/kv/redis/model/values.js';
+import { RedisOverlay } from '../../../src/core/logic/redis-commands/execution/redis-overlay.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { sweep } from '../../support/sweep.js';
+import { encodeEffects } from '../kv/redis/redis-state.js';
 import { LocalRedis, unitOf } from './local-redis.js';
 
 const SEEDS = Array.from({ length: sweep({ part: 1, whole: 20 }) }, (_, seed) => seed);
@@ -138,4 +141,51 @@ it('a large write within the fixed budget does not start again, whereas a script
   const script = "for at = 1, 2000 do redis.call('SADD', 'other', at) end";
   expect(() => redis.run('EVAL', script, '0')).toThrow('the batch is long');
   expect(() => redis.run('SADD', 'other', ...numbersTo(20_000))).toThrow('the batch is long');
+});
+
+describe('if each edit may copy a leaf of its own (R8, G13)', () => {
+  const put = (member: string): Edit => ({ kind: 'zsetPut', member, score: 0 });
+  const setField = (field: string): Edit => ({ kind: 'hashPut', field, value: '' });
+  const manyMembers = (): Edit[] => numbersTo(140_000).map(put);
+  const longMembers = (): Edit[] => numbersTo(5_000).map((name) => put(name.padEnd(2_000)));
+  const expiringField = (): Edit[] => [
+    { kind: 'hashPutExpiring', field: 'f', value: '', expiry: 9e9, unixMs: undefined },
+  ];
+  const newNames = (count: number): string[] => numbersTo(count).map((name) => `new ${name}`);
+
+  function redisWith(edits: readonly Edit[]): LocalRedis {
+    const redis = new LocalRedis();
+    redis.store.redis.writable(0).edit('k', edits);
+    return redis;
+  }
+
+  it.each<[string, () => Edit[], Edit[]]>([
+    ['adds to many members', manyMembers, newNames(5_000).map(put)],
+    ['removes a range of many', manyMembers, [{ kind: 'zsetRemoveRange', rank: 9, count: 5_000 }]],
+    ['adds to long members', longMembers, newNames(5_000).map(put)],
+    ['adds to a hash with an expiring field', expiringField, newNames(5_000).map(setField)],
+  ])('a node takes short steps when it %s', (_, oldEdits, edits) => {
+    const { store, index, level } = redisWith(oldEdits());
+    const sizeOf = (): number => (store.redis.database(0).get('k')!.value as Collection).size;
+    const effects = encodeEffects(edits.map((edit) => ({ kind: 'edit', db: 0, key: 'k', edit })));
+    const [applier, oldSize] = [store.beginEffects(effects, index, level), sizeOf()];
+    let mostChanges = 0;
+    for (let isDone = false; !isDone;) {
+      const before = sizeOf();
+      isDone = applier.run(1);
+      mostChanges = Math.max(mostChanges, Math.abs(sizeOf() - before));
+    }
+    expect(mostChanges).toBeLessThanOrEqual(2_048);
+    expect(Math.abs(sizeOf() - oldSize)).toBe(5_000);
+  });
+
+  it("the leader's clock can stop a large write while it is merged", () => {
+    const redis = redisWith(longMembers());
+    const merge = vi.spyOn(RedisOverlay.prototype, 'applyEdits');
+    onTestFinished(() => merge.mockRestore());
+    const elapsedMs = (): number => merge.mock.calls.length;
+    redis.limits = { ...redis.limits, ceiling: { kind: 'deferred', timeMs: 0, elapsedMs } };
+    const pairs = newNames(20_000).flatMap((member) => ['0', member]);
+    expect(() => redis.run('ZADD', 'k', ...pairs)).toThrow('the batch is long');
+  });
 });

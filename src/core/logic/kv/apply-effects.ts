@@ -10,7 +10,14 @@ import { ENDLESS, type Lifetime } from './model/expiry.js';
 import { FIRST_STAGING_DATABASE, TABLE_SWAP_LEVEL } from './model/format-constants.js';
 import { NativeChanges, STEP_BYTES } from './native-changes.js';
 import type { Store } from './store.js';
-import { EditRuns, MAX_RUN_BYTES, MAX_RUN_SIZE, type RunTarget } from './redis/edit-runs.js';
+import {
+  EditRuns,
+  MAX_RUN_BYTES,
+  MAX_RUN_SIZE,
+  needsShortRuns,
+  SHORT_RUN_SIZE,
+  type RunTarget,
+} from './redis/edit-runs.js';
 import { readEffect } from './redis/effect-codec.js';
 import type {
   Edit,
@@ -110,6 +117,10 @@ export class EffectApplier implements RunTarget {
     this.#redis.writable(db).edit(key, edits);
     for (const edit of edits)
       this.#store.observer.onEffect?.(this.#index, { kind: 'edit', db, key, edit });
+  }
+
+  needsShortRuns({ db, key }: EditEffect): boolean {
+    return needsShortRuns(this.#redis.database(db).get(key)?.value);
   }
 
   #apply(effect: Effect): void {
@@ -302,7 +313,8 @@ function removedAtOnce(value: RedisValue | undefined, edit: RangeEdit): number {
   const isRestFew = size - count < Math.min(count, MAX_RUN_SIZE);
   if (isRestFew && restBytes <= Math.min(removedBytes, MAX_RUN_BYTES)) return count;
   const fittingCount = Math.floor((MAX_RUN_BYTES * count) / removedBytes);
-  return Math.max(MAX_RANGE_COUNT, Math.min(fittingCount, MAX_RUN_SIZE));
+  const maxCount = needsShortRuns(value) ? SHORT_RUN_SIZE : MAX_RUN_SIZE;
+  return Math.max(MAX_RANGE_COUNT, Math.min(fittingCount, maxCount));
 }
 
 function removesMany(edit: Edit): boolean {

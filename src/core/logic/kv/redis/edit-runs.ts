@@ -3,8 +3,9 @@
  * step. A command with many elements logs an effect for each.
  */
 
-import { MAX_LEAF_SIZE } from './collections/tree-nodes.js';
-import type { Edit, EditEffect, Effect } from './model/effect.js';
+import { MAX_LEAF_BYTES, MAX_LEAF_SIZE } from './collections/tree-nodes.js';
+import type { Edit, EditEffect, Effect, RedisValue } from './model/effect.js';
+import { fieldExpiriesOf, isCollection } from './model/values.js';
 
 /** No series of one of these empties a collection and then refills it, which would remove its TTL. */
 const KINDS: ReadonlySet<Edit['kind']> = new Set([
@@ -21,11 +22,27 @@ const KINDS: ReadonlySet<Edit['kind']> = new Set([
 /** These bound the memory of one step and its time, which is about that of a slice (R8). */
 export const MAX_RUN_SIZE = 16_384;
 export const MAX_RUN_BYTES = 1_024 * 1_024;
+/** The limit of a run if `needsShortRuns` holds. This is a multiple of `MAX_LEAF_SIZE`. */
+export const SHORT_RUN_SIZE = 2_048;
+/** A step may rewrite all leaves of a collection that has at most this many. */
+const MAX_REWRITTEN_LEAVES = 4_096;
+
+/**
+ * Whether each edit of a run may copy leaves of its own, which takes several times as long. That holds in
+ * a large collection, and in a hash with expiring fields, which takes its edits one by one.
+ */
+export function needsShortRuns(value: RedisValue | undefined): boolean {
+  if (!isCollection(value)) return false;
+  const leafCount = Math.max(value.size / MAX_LEAF_SIZE, value.storedBytes / MAX_LEAF_BYTES);
+  return leafCount > MAX_REWRITTEN_LEAVES || fieldExpiriesOf(value) !== undefined;
+}
 
 export interface RunTarget {
   applyOne(effect: Effect): void;
   /** The edits follow `first`, which has been applied, and have its kind and its key. */
   applyRun(first: EditEffect, edits: readonly Edit[]): void;
+  /** Without this, a run is never short. */
+  needsShortRuns?(effect: EditEffect): boolean;
 }
 
 export class EditRuns {
@@ -45,7 +62,9 @@ export class EditRuns {
       (this.#edits ??= []).push(effect.edit);
       this.#size += effect.edit.kind === 'hashPutAll' ? MAX_LEAF_SIZE : 1;
       this.#sizeBytes += sizeBytes;
-      if (this.#size >= MAX_RUN_SIZE || this.#sizeBytes >= MAX_RUN_BYTES) this.flush();
+      const endsEarly =
+        this.#size === SHORT_RUN_SIZE && this.#target.needsShortRuns?.(effect) === true;
+      if (endsEarly || this.#size >= MAX_RUN_SIZE || this.#sizeBytes >= MAX_RUN_BYTES) this.flush();
       return;
     }
     this.flush();

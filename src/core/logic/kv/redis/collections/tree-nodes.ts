@@ -8,7 +8,7 @@ import { compareName, copyOf, spliced, weightOf, type Item, type LeafFormat } fr
  * larger, and is split by the edits that reach it.
  */
 export const MAX_LEAF_SIZE = 32;
-const MAX_LEAF_BYTES = 2_048;
+export const MAX_LEAF_BYTES = 2_048;
 export const MAX_WIDTH = 32;
 /** A node with fewer items or children is merged with a neighbour, if both fit. */
 export const MIN_WIDTH = 8;
