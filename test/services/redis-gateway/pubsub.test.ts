@@ -46,6 +46,17 @@ test('channels, patterns and sharded channels are counted and delivered separate
   expect(await publisher.run('PUBSUB CHANNELS', 'PUBSUB SHARDCHANNELS')).toEqual([[], ['a']]);
 });
 
+test('each PUBLISH of a pipeline counts the patterns that match its own channel', async () => {
+  const patterns = ['room:2:*', 'room:7:*', 'room:199:*', `room:1${'*'.repeat(200)}`];
+  await subscriber.run(...patterns.map((pattern) => `PSUBSCRIBE ${pattern}`));
+  await gateway.connect().run('PSUBSCRIBE room:7:*');
+  const pipeline = ['hall', 'room:7:a', 'room:199:a', 'room:2:a'].map((to) => `PUBLISH ${to} 1`);
+  expect(await publisher.run(...pipeline)).toEqual([0, 2, 2, 1]);
+  await subscriber.run('PUNSUBSCRIBE room:199:*');
+  expect(subscriber.messages).toHaveLength(4);
+  expect(await publisher.run(...pipeline)).toEqual([0, 2, 1, 1]);
+});
+
 test('a subscriber may send other commands only in RESP3', async () => {
   expect((await subscriber.run('SUBSCRIBE a', 'GET k', 'PING', 'RESET')).slice(1)).toEqual([
     expect.stringMatching(/^-ERR Can't execute 'get'/),

@@ -7,7 +7,7 @@
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Hash } from '../../kv/redis/collections/collection.js';
+import type { Hash, HashField } from '../../kv/redis/collections/collection.js';
 import { MAX_GATEWAY_MATCH_WORK } from '../../../base/limits.js';
 import type { Context } from '../model/command.js';
 import { Glob } from '../model/glob.js';
@@ -27,7 +27,10 @@ interface Allowance {
 }
 
 const ALLOWANCES = new WeakMap<object, Allowance>();
+/** Decoding a pattern costs more than matching it, so the messages of a round share that work. */
+const DECODED = new WeakMap<readonly Hash[], readonly HashField[]>();
 
+/** The caller must pass a new array of records after any of them has changed. */
 export function countPatternSubscribers(
   records: readonly Hash[],
   channel: ByteString,
@@ -43,17 +46,15 @@ export function countPatternSubscribers(
     },
   };
   let count = 0;
-  const add = ([pattern, subscribers]: readonly [ByteString, ByteString]): void => {
+  const add = ([pattern, subscribers]: HashField): void => {
     if (new Glob(pattern).matches(channel, meter)) count += Number(subscribers);
   };
   try {
-    const long: (readonly [ByteString, ByteString])[] = [];
-    for (const record of records) {
-      for (const entry of record.entries()) {
-        meter.charge(VISIT_WORK);
-        if (entry[0].length > SHORT_PATTERN_BYTES) long.push(entry);
-        else add(entry);
-      }
+    const long: HashField[] = [];
+    for (const entry of DECODED.get(records) ?? decode(records)) {
+      meter.charge(VISIT_WORK);
+      if (entry[0].length > SHORT_PATTERN_BYTES) long.push(entry);
+      else add(entry);
     }
     for (const entry of long) {
       // A match charges only after it has passed a whole class of characters.
@@ -66,6 +67,18 @@ export function countPatternSubscribers(
   allowance.work = Math.max(0, Math.min(allowance.work, maxWork - usedWork));
   context.charge(Math.min(usedWork, PUBLISHER_WORK));
   return count;
+}
+
+/** Decodes only as many patterns as the caller can afford, and keeps them if those were all. */
+function* decode(records: readonly Hash[]): Generator<HashField> {
+  const entries: HashField[] = [];
+  for (const record of records) {
+    for (const entry of record.entries()) {
+      entries.push(entry);
+      yield entry;
+    }
+  }
+  DECODED.set(records, entries);
 }
 
 function allowanceOf({ node, wallMs }: Context): Allowance {

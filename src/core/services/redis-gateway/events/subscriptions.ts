@@ -15,6 +15,7 @@ import type { Notification, RedisEvent } from '../../../logic/redis-commands/bat
 import { shardChannelOf, type TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { CommandError } from '../../../logic/redis-commands/model/errors.js';
+import type { Glob } from '../../../logic/redis-commands/model/glob.js';
 import {
   keyeventChannel,
   keyspaceChannel,
@@ -567,7 +568,10 @@ export class Subscriptions {
     if (this.topics.pattern.size === 0) return;
     this.#patternBudgets.nextMessage();
     for (const topic of this.topics.pattern.values()) {
-      if (!this.#matches(topic, channel)) continue;
+      const isMatch =
+        this.#match(topic.subscribers, topic.glob!, channel) ??
+        this.#match(topic.joining, topic.glob!, channel);
+      if (isMatch !== true) continue;
       this.#send(topic, ['pmessage', topic.name, channel, message], delivery, receivers);
     }
   }
@@ -607,14 +611,17 @@ export class Subscriptions {
     }
   }
 
-  /** The user of the first subscriber that can afford the match pays. Those before it must leave. */
-  #matches(topic: Topic, channel: ByteString): boolean {
-    for (const subscriber of topic.clients()) {
-      const isMatch = this.#patternBudgets.matches(subscriber.user, topic.glob!, channel);
+  /**
+   * The user of the first client that can afford the match pays. The clients before it must leave.
+   * Returns undefined if none is left.
+   */
+  #match(clients: Map<Subscriber, number>, glob: Glob, channel: ByteString): boolean | undefined {
+    for (const subscriber of clients.keys()) {
+      const isMatch = this.#patternBudgets.matches(subscriber.user, glob, channel);
       if (isMatch !== undefined) return isMatch;
       this.#abort(subscriber, 'matching the patterns of this user takes too much work');
     }
-    return false;
+    return undefined;
   }
 
   /** A SUBSCRIBE whose first index is still unknown has missed nothing, and restarts the feed there. */

@@ -60,12 +60,6 @@ export class Topic {
     return this.subscribers.size === 0 && this.joining.size === 0;
   }
 
-  /** The subscribers, and then the clients that have asked to subscribe. A client can be both. */
-  *clients(): Generator<Subscriber> {
-    yield* this.subscribers.keys();
-    yield* this.joining.keys();
-  }
-
   /** Whether the client has a confirmed subscription for the messages of this entry. */
   covers(subscriber: Subscriber, index: number): boolean {
     const fromIdx = this.subscribers.get(subscriber) ?? Infinity;
