@@ -529,7 +529,6 @@ function readBeside(reader: ByteReader, firstRow: number): BesideRecord {
   return { row, key, value };
 }
 
-/** Writes the same bytes as `writeValue`, for a value that is already encoded. */
 /** The returned bytes are a view of the reader's source. */
 function readEncodedValue(reader: ByteReader): EncodedValue {
   const kind = reader.u8();

@@ -69,6 +69,7 @@ export function writeCheckedValue(writer: ByteWriter, value: Value): void {
   }
 }
 
+/** Writes the same bytes as `writeValue`, for a value that is already encoded. */
 export function writeEncodedValue(writer: ByteWriter, { kind, bytes }: EncodedValue): void {
   writer.u8(VALUE_KIND[kind]);
   writer.bytes(bytes);
