@@ -20,6 +20,9 @@ import { measureRow, type Cost } from './measure.js';
 import { REDIS_ROWS } from './redis-rows.js';
 
 const OWN = 'this checkout';
+/** Without these, the first rows would pay for compiling the code that all commands share. */
+const WARM_UP_ROWS = REDIS_ROWS.filter(({ name }) => /^strings: .*(?:GET|SET|EXPIRE)$/.test(name));
+const WARM_UP = { roundCount: 1, sliceMs: 250 };
 
 interface Figures {
   readonly name: string;
@@ -92,6 +95,8 @@ await runScript('sweep', async () => {
   const peers = given.list('vs');
   const figures: Figures[] = [];
   await withSides([OWN, ...peers], given.count('nodes'), async (sides) => {
+    say('warming up');
+    for (const row of WARM_UP_ROWS) await measureRow(row, sides, { ...options, ...WARM_UP });
     for (const row of rows) {
       say(row.name);
       figures.push({ name: row.name, costs: await measureRow(row, sides, options) });
