@@ -125,7 +125,7 @@ async function move(...flags) {
 
 it.skipIf(!HAS_REDIS)('loses and doubles no job, and the repeating job goes on', async () => {
   const { ticks, ...result } = await move();
-  expect(result).toEqual({ repeated: [0, 1, 1, 1], lost: [], twice: [] });
+  expect(result).toEqual({ repeated: [1, 1, 1, 1], lost: [], twice: [] });
   const count = ticks.length;
   await until(() => ticks.length > count, 'a further repeat');
 });
