@@ -78,7 +78,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     async kill(load) {
       const { gateway } = await gatewayOf(load);
       const costly = await gateway.logIn(await gateway.addUser('greedy'));
-      const pattern = `*[${'q'.repeat(20_000)}]`;
+      const pattern = `*${`[${'q'.repeat(497)}0-9]`.repeat(40)}x`;
       await costly.run(...Array.from({ length: 40 }, (_, at) => `PSUBSCRIBE ${pattern}${at}`));
       assert.deepEqual(await gateway.connect().run(`PUBLISH ${'0123456789'.repeat(20)} paid`), [0]);
     },

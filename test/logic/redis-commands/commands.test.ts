@@ -116,7 +116,7 @@ describe('a command that would exhaust a node', () => {
     ['BITOP', 'XOR', 'result', ...repeated('large')],
     ['ZUNION', '5000', ...repeated('zset')],
     ['SSCAN', 'set', '0', 'MATCH', `*${'a'.repeat(100_000)}b`],
-    ['KEYS', `*[${'b'.repeat(MiB)}]`],
+    ['KEYS', `*${`[${'a'.repeat(500)}]`.repeat(500)}b`],
   ])('gets an error: %s (case %#)', (...command) => {
     expect(redis.run(...command).slice(0, 300)).toMatch(BUDGET_ERROR);
   });
@@ -239,6 +239,46 @@ test('a pattern matches subjects of any length', () => {
   expect(new Glob(subject).matches(subject)).toBe(true);
   expect(new Glob(`${'[a]'.repeat(100_000)}?`).matches(subject)).toBe(true);
   expect(new Glob(`${'a*'.repeat(50_000)}c`).matches(subject)).toBe(false);
+});
+
+describe('a long class of characters', () => {
+  test('costs its length once for a pattern, however many keys there are', () => {
+    const glob = new Glob(`*[${'q'.repeat(20_000)}]`);
+    let work = 0;
+    const meter = { charge: (added: number) => void (work += added) };
+    for (const key of names(0, 1_000)) expect(glob.matches(key, meter)).toBe(false);
+    expect(glob.matches('seq', meter)).toBe(true);
+    expect(work).toBeGreaterThan(10_000);
+    expect(work).toBeLessThan(40_000);
+  });
+
+  test('matches the same bytes as its short form, which is compared with Redis', () => {
+    const bytes = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte));
+    const ends = [
+      'a-f]',
+      'f-a]',
+      'a-\xf0]',
+      '\x80-\xff]',
+      '\\]\\\xe9]',
+      '\0]',
+      'a-]',
+      'a-',
+      '\\',
+      '',
+    ];
+    for (const start of ['[', '[^']) {
+      for (const end of ends) {
+        const [short, long] = [1, 1_000].map((count) => new Glob(start + 'q'.repeat(count) + end));
+        const matchesOf = (glob: Glob) => bytes.filter((byte) => glob.matches(byte));
+        expect(matchesOf(long!), start + end).toEqual(matchesOf(short!));
+      }
+    }
+    const two = new Glob(`*[${'a'.repeat(1_000)}][^${'a'.repeat(1_000)}]c`);
+    expect(['aabc', 'aac', 'abc', 'bbc'].filter((key) => two.matches(key))).toEqual([
+      'aabc',
+      'abc',
+    ]);
+  });
 });
 
 test('a gateway records subscribers only for the topics within its prefix', () => {

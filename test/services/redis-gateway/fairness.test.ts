@@ -110,9 +110,8 @@ describe('the commands that the gateway executes', () => {
 
 test("costly patterns fail neither another user's PUBLISH nor its subscription", async () => {
   const [costly, ordinary] = [await gateway.logIn(greedy), await gateway.logIn(modest)];
-  await costly.run(
-    ...Array.from({ length: 40 }, (_, at) => `PSUBSCRIBE *[${'q'.repeat(20_000)}]${at}`),
-  );
+  const pattern = `*${`[${'q'.repeat(497)}0-9]`.repeat(40)}`;
+  await costly.run(...Array.from({ length: 40 }, (_, at) => `PSUBSCRIBE ${pattern}x${at}`));
   await ordinary.run('PSUBSCRIBE *[0-9a-f]z');
   const channel = `${'0123456789'.repeat(20)}z`;
   expect(await (await gateway.logIn(modest)).run(`PUBLISH ${channel} paid`)).toEqual([1]);

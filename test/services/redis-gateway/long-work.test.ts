@@ -99,7 +99,7 @@ test('a read that keeps the leader silent for seconds is answered at its first f
 });
 
 describe('a costly pattern that the gateway matches', () => {
-  const costly = `*[${'~'.repeat(1_000_000)}]`;
+  const costly = `*[${'~'.repeat(5_000_000)}]`;
 
   test.each(['CONFIG GET', 'COMMAND LIST FILTERBY PATTERN'])(
     'gets an error from %s',
@@ -112,9 +112,9 @@ describe('a costly pattern that the gateway matches', () => {
 
   test('disconnects its subscriber, and no other', async () => {
     const [greedy, modest] = [gateway.connect(), gateway.connect()];
-    await greedy.run(['PSUBSCRIBE', `*[${'~'.repeat(50_000)}]`]);
+    await greedy.run(['PSUBSCRIBE', `*${`[${'a'.repeat(500)}]`.repeat(100)}~`]);
     await modest.run('PSUBSCRIBE *a*b');
-    const channel = `${'a'.repeat(100)}b`;
+    const channel = `${'a'.repeat(200)}b`;
     await redis.run(['PUBLISH', channel, 'hello']);
     await cluster.pass(100);
     expect([greedy.isClosed, modest.isClosed]).toEqual([true, false]);

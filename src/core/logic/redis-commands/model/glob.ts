@@ -2,8 +2,8 @@
  * The patterns of KEYS, SCAN and PSUBSCRIBE, which match bytes: `*`, `?`, `[a-z]`, `[^a]` and `\`
  * escapes.
  *
- * The pattern is interpreted in place, so it needs no memory. A match takes at most (pattern length
- * × subject length) steps. A regular expression could take exponential time.
+ * The pattern is interpreted in place, and only a long class of characters gets a table. A match takes
+ * at most (pattern length × subject length) steps. A regular expression could take exponential time.
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
@@ -21,9 +21,20 @@ const CARET = 0x5e;
 /** A long match is charged in instalments, so that the meter can stop it. */
 const STEPS_PER_CHARGE = 4_096;
 const STEPS_PER_WORK = 2;
+/** A class of this length gets a table, which then needs about as much memory as the class itself. */
+const LONG_CLASS_BYTES = 512;
+
+interface ClassTable {
+  /** The position after the class. */
+  readonly end: number;
+  /** Has 1 at the `rankOf` each byte that the class matches. */
+  readonly members: Uint8Array;
+}
 
 export class Glob {
   readonly #pattern: ByteString;
+  /** The long classes that a match has reached, by the position of their opening bracket. */
+  #tables: Map<number, ClassTable> | undefined;
 
   constructor(pattern: ByteString) {
     this.#pattern = pattern;
@@ -65,8 +76,16 @@ export class Glob {
         continue;
       }
       if (at === subject.length) break;
-      const end = next < pattern.length ? matchToken(pattern, next, subject.charCodeAt(at)) : -next;
-      steps += Math.abs(end) - next;
+      const byte = subject.charCodeAt(at);
+      const table = this.#tables?.get(next);
+      let end: number;
+      if (table === undefined) {
+        end = next < pattern.length ? matchToken(pattern, next, byte) : -next;
+        const tokenBytes = Math.abs(end) - next;
+        steps += tokenBytes;
+        if (tokenBytes >= LONG_CLASS_BYTES)
+          (this.#tables ??= new Map()).set(next, tableOf(pattern, next));
+      } else end = table.members[rankOf(byte)] === 1 ? table.end : -table.end;
       if (end > 0) {
         next = end;
         at += 1;
@@ -90,31 +109,41 @@ function matchToken(pattern: ByteString, from: number, byte: number): number {
   return pattern.charCodeAt(at) === byte ? at + 1 : -(at + 1);
 }
 
-/** A class without a closing bracket extends to the end of the pattern. */
-function matchClass(pattern: ByteString, from: number, byte: number): number {
+function tableOf(pattern: ByteString, bracketAt: number): ClassTable {
+  const listed = new Uint8Array(256);
+  const end = Math.abs(matchClass(pattern, bracketAt + 1, 0, listed));
+  const isNegated = pattern.charCodeAt(bracketAt + 1) === CARET;
+  return { end, members: isNegated ? listed.map((each) => 1 - each) : listed };
+}
+
+/**
+ * A class without a closing bracket extends to the end of the pattern. `listed` gets 1 at the rank of
+ * each byte that the class lists.
+ */
+function matchClass(pattern: ByteString, from: number, byte: number, listed?: Uint8Array): number {
+  const rank = rankOf(byte);
   const { length } = pattern;
   const isNegated = pattern.charCodeAt(from) === CARET;
   let isListed = false;
   let at = isNegated ? from + 1 : from;
   for (; at < length && pattern.charCodeAt(at) !== CLOSING_BRACKET; at++) {
-    const first = pattern.charCodeAt(at);
-    if (first === BACKSLASH && at + 1 < length) {
-      at += 1;
-      if (pattern.charCodeAt(at) === byte) isListed = true;
-    } else if (at + 2 < length && pattern.charCodeAt(at + 1) === DASH) {
-      at += 2;
-      if (isBetween(signed(byte), signed(first), signed(pattern.charCodeAt(at)))) isListed = true;
-    } else if (first === byte) isListed = true;
+    const isEscape = pattern.charCodeAt(at) === BACKSLASH && at + 1 < length;
+    if (isEscape) at += 1;
+    const first = rankOf(pattern.charCodeAt(at));
+    if (!isEscape && at + 2 < length && pattern.charCodeAt(at + 1) === DASH) at += 2;
+    const last = rankOf(pattern.charCodeAt(at));
+    const low = Math.min(first, last);
+    const high = Math.max(first, last);
+    if (rank >= low && rank <= high) isListed = true;
+    if (listed === undefined) continue;
+    if (low === high) listed[low] = 1;
+    else listed.fill(1, low, high + 1);
   }
   const end = Math.min(at + 1, length);
   return isListed === isNegated ? -end : end;
 }
 
-function isBetween(number: number, a: number, b: number): boolean {
-  return number >= Math.min(a, b) && number <= Math.max(a, b);
-}
-
-/** Redis compares the ends of a range as C's `char`, which is signed on x86. */
-function signed(byte: number): number {
-  return byte < 128 ? byte : byte - 256;
+/** Redis compares the ends of a range as C's `char`, which is signed on x86, so byte 128 comes first. */
+function rankOf(byte: number): number {
+  return byte ^ 128;
 }
