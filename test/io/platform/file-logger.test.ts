@@ -1,5 +1,7 @@
 /** A node's log has one JSON object per line and a size cap, and never blocks the node (S9). */
 
+import { createHook } from 'node:async_hooks';
+import { pbkdf2 } from 'node:crypto';
 import {
   closeSync,
   existsSync,
@@ -13,6 +15,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 import { FileLogger } from '../../../src/core/io/platform/node/file-logger.js';
@@ -54,6 +57,33 @@ describe('the file logger', () => {
     }, 60_000);
     expect(statSync(path).mode & 0o777).toBe(0o600);
   });
+
+  it.each([1, 2, 3])(
+    'keeps the order if flushNow finds file operation %i pending',
+    async (step) => {
+      const path = join(directory, 'node1.log');
+      const logger = new FileLogger({ path });
+      const jobs: Promise<unknown>[] = [];
+      let requestCount = 0;
+      await new Promise<void>((resolve) => {
+        const hook = createHook({
+          init(_id, type) {
+            if (type !== 'FSREQCALLBACK' || ++requestCount < step) return;
+            hook.disable();
+            // The operation has to wait for these jobs in the thread pool.
+            for (let i = 0; i < 4; i++) jobs.push(promisify(pbkdf2)('', '', 50_000, 32, 'sha256'));
+            resolve();
+          },
+        }).enable();
+        logger.info('stopping');
+      });
+      logger.info('stopped');
+      logger.flushNow();
+      const eventsAtExit = lines(path).map((line) => line.event);
+      await Promise.all(jobs);
+      expect(eventsAtExit).toEqual(['stopping', 'stopped']);
+    },
+  );
 
   it('rotates to a new file when the current one is full, and keeps one old file', async () => {
     const path = join(directory, 'node1.log');

@@ -14,6 +14,8 @@ import { MAX_NODE_LOG_BYTES } from '../../../base/limits.js';
 import type { Logger } from '../ports/index.js';
 
 const MAX_WAITING_BYTES = 1024 * 1024;
+/** How long `flushNow` waits for a write that the thread pool has not done yet. */
+const MAX_FLUSH_WAIT_MS = 500;
 
 type Level = 'info' | 'warn' | 'error';
 type Fields = Readonly<Record<string, unknown>>;
@@ -65,6 +67,8 @@ export class FileLogger implements Logger {
   #waitingBytes = 0;
   #droppedCount = 0;
   #isWriting = false;
+  /** The lines that are with the thread pool, and the size that they will give the file. */
+  #pending: { readonly text: string; readonly fileBytes: number } | undefined;
 
   /** Opens the file for appending, and creates its directory if needed. Throws on failure. */
   constructor(options: FileLoggerOptions) {
@@ -90,7 +94,7 @@ export class FileLogger implements Logger {
 
   /** Writes the buffered lines synchronously. Call it just before the process exits. */
   flushNow(): void {
-    const text = this.#takeWaiting();
+    const text = this.#awaitPending() + this.#takeWaiting();
     if (text.length === 0) return;
     const ways = [
       () => fs.appendFileSync(this.#path, text, { mode: 0o600 }),
@@ -105,6 +109,27 @@ export class FileLogger implements Logger {
         // A log that cannot be written must never stop a node (S9).
       }
     }
+  }
+
+  /**
+   * Blocks until the pending write shows in the file's size, because its callback cannot run before
+   * the exit. Returns its lines if it does not, as a repeated line is better than a lost one.
+   */
+  #awaitPending(): string {
+    const pending = this.#pending;
+    this.#pending = undefined;
+    if (pending === undefined) return '';
+    const neverNotified = new Int32Array(new SharedArrayBuffer(4));
+    try {
+      for (let waitedMs = 0; waitedMs < MAX_FLUSH_WAIT_MS; waitedMs++) {
+        const status = fs.fstatSync(this.#descriptor);
+        if (!status.isFile() || status.size >= pending.fileBytes) return '';
+        Atomics.wait(neverNotified, 0, 0, 1);
+      }
+    } catch {
+      // A log that cannot be examined must never stop a node (S9).
+    }
+    return pending.text;
   }
 
   #log(level: Level, event: string, fields: Fields | undefined): void {
@@ -122,8 +147,11 @@ export class FileLogger implements Logger {
   #writeNext(): void {
     this.#isWriting = true;
     this.#openWhereMoved(() => {
-      const bytes = Buffer.from(this.#takeWaiting(), 'utf8');
+      const text = this.#takeWaiting();
+      const bytes = Buffer.from(text, 'utf8');
+      this.#pending = { text, fileBytes: this.#fileBytes + bytes.length };
       fs.write(this.#descriptor, bytes, 0, bytes.length, null, (error) => {
+        this.#pending = undefined;
         this.#fileBytes += error === null ? bytes.length : 0;
         this.#rotateIfFull(() => {
           this.#isWriting = false;
