@@ -18,7 +18,8 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
         file: 'src/core/services/redis-gateway/events/subscriptions.ts',
         find: 'await this.#count(subscriber, readEndIdx);',
         replace:
-          'const countedIdx = await this.#count(subscriber, readEndIdx);' +
+          'const counted = new Promise((resolve) => this.#afterWrite.push(resolve));' +
+          'await this.#count(subscriber, readEndIdx); const countedIdx = await counted;' +
           'await join.started; join.startIdx = countedIdx ?? join.startIdx;',
       },
     ],

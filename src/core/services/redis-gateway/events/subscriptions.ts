@@ -432,15 +432,11 @@ export class Subscriptions {
    * Writes the counts for a SUBSCRIBE, whose first index comes from the answer to some batch (G66). If
    * there is none yet, a read provides it after any outage (G31).
    */
-  async #count(
-    subscriber: Subscriber,
-    read?: () => Promise<number | undefined>,
-  ): Promise<number | undefined> {
+  async #count(subscriber: Subscriber, read?: () => Promise<number | undefined>): Promise<void> {
     const index = await new Promise<number | undefined>((resolve) => this.#write(resolve));
-    if (index !== undefined || read === undefined) return index;
-    if ((await read()) !== undefined) return await this.#count(subscriber);
-    this.#abort(subscriber, 'the start of the subscription cannot be read');
-    return undefined;
+    if (index !== undefined || read === undefined) return;
+    if ((await read()) !== undefined) await this.#count(subscriber);
+    else this.#abort(subscriber, 'the start of the subscription cannot be read');
   }
 
   #write(done: (sinceIdx: number | undefined) => void): void {
