@@ -87,6 +87,8 @@ it('all steps of a shutdown fit its grace period (S1)', () => {
   expect(steps).toBeLessThan(limits.SHUTDOWN_GRACE_MS);
   const distance = (limits.HAND_OVER_ROUND_TRIPS + 1) * limits.MAX_ROUND_TRIP_MS;
   expect(steps + distance).toBeLessThan(limits.SHUTDOWN_GRACE_MS);
+  const companionMs = limits.COMPANION_STOP_MS + limits.COMPANION_KILL_MS;
+  expect(2 * companionMs).toBeLessThan(limits.SHUTDOWN_GRACE_MS);
   expect(limits.SHUTDOWN_HAND_OVER_MS).toBeLessThanOrEqual(ELECTION_TIMEOUT_MS);
   expect(2 * limits.HAND_OVER_ATTEMPT_MS).toBeLessThan(limits.SHUTDOWN_HAND_OVER_MS);
 });

@@ -2,6 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
@@ -14,6 +15,11 @@ import { RunProcess } from '../support/run-process.js';
 import { S3_KEYS, useS3Endpoint } from '../support/s3-server.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { pace, until } from '../support/until.js';
+
+/** Each frozen child takes two of the five seconds that a node has to stop, and a busy machine the rest. */
+const LONG_GRACE = {
+  NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, '../support/long-grace.cjs'))}`,
+};
 
 function newCluster(): TempCluster {
   const cluster = new TempCluster('c');
@@ -158,7 +164,10 @@ describe('with start', () => {
 
 it('run restarts its archiver, stops beside a frozen one, and keeps it until the backup is turned off', async () => {
   const cluster = newCluster();
-  const first = new RunProcess(['--init', '--backup', '../archive'], { cwd: cluster.directory });
+  const first = new RunProcess(['--init', '--backup', '../archive'], {
+    cwd: cluster.directory,
+    environment: LONG_GRACE,
+  });
   await first.logged('started');
   const killed = await untilArchiver(cluster, 'running');
   process.kill(killed, 'SIGKILL');
@@ -239,7 +248,7 @@ it('run stops in order beside a frozen gateway and a frozen archiver, and leaves
   const cluster = newCluster();
   const [port] = await freePorts(1);
   const words = ['--init', '--backup', '../archive', '--redis', String(port), '--no-password'];
-  const node = new RunProcess(words, { cwd: cluster.directory });
+  const node = new RunProcess(words, { cwd: cluster.directory, environment: LONG_GRACE });
   await node.logged('started');
   const gateway = JSON.parse(readFileSync(cluster.path('run/redis.json'), 'utf8')) as {
     osPid: number;

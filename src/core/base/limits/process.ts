@@ -17,6 +17,10 @@ export const SHUTDOWN_GRACE_MS = 5_000;
 export const SHUTDOWN_DRAIN_MS = 300;
 /** How long a stopping leader tries to hand over before it drains: one default election timeout. */
 export const SHUTDOWN_HAND_OVER_MS = 300;
+/** The part of the grace period after which a node kills a gateway or an archiver that has not stopped. */
+export const COMPANION_STOP_MS = 2_000;
+/** How long the node then waits. A process that waits for a stalled disk does not die of SIGKILL. */
+export const COMPANION_KILL_MS = 300;
 
 /** How often a server process checks that its socket and its files in `run/` still exist (S12). */
 export const RUN_FILE_CHECK_MS = 500;
