@@ -40,7 +40,7 @@ import { listKeys, mixingError, REPEAT_ADVICE } from '../cli/views/render-import
 import type { Client } from '../core/runtime/client/index.js';
 import { adviceOf, EXIT, OmnikvError } from '../core/base/errors.js';
 import { Input } from '../core/tools/files/index.js';
-import { describeShortfall } from '../core/tools/formats/index.js';
+import { cutExportError, describeShortfall } from '../core/tools/formats/index.js';
 import {
   describeLibraries,
   importKeys,
@@ -211,6 +211,7 @@ export default class Import extends BatchCommand {
   }
 
   async #import(data: ImportData, flags: ImportFlags): Promise<void> {
+    if (data.shortfall?.lacksEnd) throw cutExportError(data.shortfall, 'nothing was imported');
     if (data.shortfall !== undefined) this.output.warn(describeShortfall(data.shortfall));
     if (data.obstacleCount > 0 && !flags['skip-unsupported']) {
       this.#report(data, flags, { imported: 0, error: cannotCopy(data) });

@@ -1,8 +1,11 @@
 /** With their defaults, `import` and `export` lose nothing, or refuse and name a way on that works. */
 
-import { writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
+import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
@@ -10,7 +13,7 @@ import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js'
 const cluster = new TempCluster();
 let fileCount = 0;
 
-function fileOf(text: string, extension = 'jsonl'): string {
+function fileOf(text: string | Buffer, extension = 'jsonl'): string {
   const name = `${(fileCount += 1)}.${extension}`;
   writeFileSync(cluster.path(name), text);
   return name;
@@ -129,9 +132,75 @@ describe('an export', () => {
     const cut = fileOf(whole.replace(/.*\n$/, ''), format);
     const { error } = await cluster.json('import', cut, '--replace', '--yes');
     expect(error?.message).toContain('only 1 of its 2 records');
-    expect((await cluster.run(['import', cut])).stderr).toContain('only 1 of its 2 records');
     await cluster.ok('import', fileOf(whole, format), '--replace', '--yes');
     expect(await keys()).toEqual(['a', 'b']);
+  });
+});
+
+describe('an export that has lost records', () => {
+  const CUT = 'only 2 of its 3 records, and lacks the last one';
+  const withoutLast = (text: string) => text.replace(/.*\n$/, '');
+
+  /** Returns an export of the keys a, b and c, and leaves the cluster empty. */
+  async function exportOfThree(format = 'jsonl'): Promise<string> {
+    for (const key of ['a', 'b', 'c']) await cluster.ok('put', key, '1');
+    const text = `${await cluster.ok('export', '--format', format)}\n`;
+    await cluster.ok('del', 'a', 'b', 'c');
+    return text;
+  }
+
+  it('is refused before any write if it is a file that lacks its end', async () => {
+    const whole = await exportOfThree();
+    const cut = withoutLast(whole);
+    const files = [
+      fileOf(cut),
+      fileOf(whole.slice(0, -30)),
+      fileOf(gzipSync(cut), 'gz'),
+      fileOf(Buffer.from(`\ufeff${cut}`, 'utf16le')),
+    ];
+    for (const words of [
+      ...files.flatMap((file) => [
+        ['import', file],
+        ['batch', file],
+      ]),
+      ...['--dry-run', '--keep-existing', '--merge'].map((flag) => ['import', files[0]!, flag]),
+      ['import', files[0]!, '--format', 'jsonl'],
+      ['import', fileOf(withoutLast(await exportOfThree('csv')), 'csv')],
+    ]) {
+      const { status, error } = await cluster.json(...words);
+      expect([status, error?.message], words.join(' ')).toEqual([64, expect.stringContaining(CUT)]);
+    }
+    const input = openSync(cluster.path(files[0]!), 'r');
+    const redirected = spawnSync(process.execPath, [RUN_JS, 'import'], {
+      cwd: cluster.directory,
+      env: cliEnvironment(),
+      stdio: [input, 'pipe', 'pipe'],
+    });
+    closeSync(input);
+    expect(String(redirected.stderr)).toContain(CUT);
+    expect(await keys()).toEqual([]);
+  });
+
+  it.each(['import', 'batch'])('makes %s fail at the end of a pipe', async (command) => {
+    const input = withoutLast(await exportOfThree());
+    const { status, stderr } = await cluster.run([command], { input });
+    expect([status, stderr]).toEqual([64, expect.stringContaining(`${CUT}; 2 of 2 operations`)]);
+  });
+
+  it.each(['jsonl', 'csv'])('is imported as %s if a filter has removed them', async (format) => {
+    const whole = await exportOfThree(format);
+    const without = (key: string) =>
+      whole.replace(new RegExp(`^(${key},|.*"${key}").*\n`, 'm'), '');
+    for (const [text, expected] of [
+      [without('a'), ['b', 'c']],
+      [without('b'), ['a', 'c']],
+      // This is the edit that the refusal advises.
+      [without('c').replace(/,"exportedRecords":3|3$/m, ''), ['a', 'b']],
+    ] as const) {
+      await cluster.ok('import', fileOf(text, format));
+      expect(await keys()).toEqual(expected);
+      await cluster.ok('del', ...expected);
+    }
   });
 });
 

@@ -9,7 +9,12 @@
 
 import { advice, omnikv } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
-import { rejectOtherKind, type Input } from '../../core/tools/files/index.js';
+import { readFromStart, rejectOtherKind, type Input } from '../../core/tools/files/index.js';
+import {
+  cutExportError,
+  describeShortfall,
+  type Shortfall,
+} from '../../core/tools/formats/export-fields.js';
 import { MAX_CLIENT_SESSIONS } from '../../core/base/limits.js';
 import { countFlag, longTimeoutFlag } from '../base/flags.js';
 import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
@@ -21,6 +26,7 @@ import type { KeyOperation } from '../verbs/index.js';
 import { runOperation, type Outcome } from './operation-outcome.js';
 import { ScanCheck } from './skipped-keys.js';
 import { StoreCommand, type StoreFlags } from './store-command.js';
+import { ExportedLines, openUncutExport } from './whole-export.js';
 
 export interface BatchFlags extends StoreFlags {
   readonly concurrency: number;
@@ -56,7 +62,24 @@ export abstract class BatchCommand extends StoreCommand {
     parseLine = parseOperationLine,
     observer?: BatchObserver,
   ): Promise<void> {
+    const file = await openUncutExport(input, parseLine);
+    try {
+      await this.#runLines(flags, input, file && readFromStart(file), parseLine, observer);
+    } finally {
+      file?.close();
+    }
+  }
+
+  /** `reread` has the bytes of an input that has been read once already. */
+  async #runLines(
+    flags: BatchFlags,
+    input: Input,
+    reread: AsyncIterable<Buffer> | undefined,
+    parseLine: typeof parseOperationLine,
+    observer: BatchObserver | undefined,
+  ): Promise<void> {
     const client = await this.openClient(flags);
+    const counted = new ExportedLines();
     const scans = new ScanCheck(this.output);
     const exported = new ExportedPuts(client, flags.timeout);
     const batch = new BatchRun({
@@ -77,30 +100,31 @@ export abstract class BatchCommand extends StoreCommand {
     signal.addEventListener('abort', () => batch.stop('the batch was interrupted'));
     this.interruption.begin();
     try {
-      await batch.run(this.#linesOf(input, parseLine, exported));
+      await batch.run(this.#linesOf(input, reread, parseLine, counted));
     } finally {
       this.interruption.end();
       client.close();
     }
     observer?.end();
-    exported.end(this.output, batch.stopReason === undefined);
-    this.#conclude(batch);
+    exported.end(this.output);
+    this.#conclude(batch, batch.stopReason === undefined ? counted.shortfall : undefined);
   }
 
   async *#linesOf(
     input: Input,
+    reread: AsyncIterable<Buffer> | undefined,
     parseLine: typeof parseOperationLine,
-    exported: ExportedPuts,
+    counted: ExportedLines,
   ): AsyncGenerator<BatchLine, void> {
     try {
-      await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
-      for await (const line of readLines(input)) {
+      if (reread === undefined) await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
+      for await (const line of readLines(reread ?? input)) {
         const parsed = line.kind === 'text' ? parseLine(line.text) : unreadable(line.kind);
         if (parsed?.kind === 'operation' && parsed.warning !== undefined) {
           this.output.warn(`line ${line.number}, ${parsed.warning}`);
         }
         if (parsed === undefined) continue;
-        exported.count(parsed);
+        counted.count(parsed);
         yield { line: line.number, parsed };
       }
     } catch (cause) {
@@ -110,7 +134,7 @@ export abstract class BatchCommand extends StoreCommand {
     }
   }
 
-  #conclude(batch: BatchRun): void {
+  #conclude(batch: BatchRun, shortfall: Shortfall | undefined): void {
     const { tally, stopReason } = batch;
     const summary =
       stopReason === undefined ? '' : `; ${stopReason}: the remaining lines were not read`;
@@ -119,7 +143,10 @@ export abstract class BatchCommand extends StoreCommand {
     ]);
     const error = tally.error();
     const told = error && new OmnikvError(error.code, `${error.message}${summary}`, error);
-    this.conclude(tally.toJson(), interrupted ?? told);
+    const failure = interrupted ?? told;
+    const isCut = failure === undefined && shortfall?.lacksEnd === true;
+    if (shortfall !== undefined && !isCut) this.output.warn(describeShortfall(shortfall));
+    this.conclude(tally.toJson(), isCut ? cutExportError(shortfall, tally.describe()) : failure);
   }
 }
 

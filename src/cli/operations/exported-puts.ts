@@ -1,30 +1,22 @@
-/** Gives the puts of an export their deadlines when they run line by line, and counts them. */
+/** Gives the puts of an export their deadlines when they run line by line. */
 
 import { OmnikvError } from '../../core/base/errors.js';
 import type { Client } from '../../core/runtime/client/index.js';
-import { describeExpired, describeShortfall } from '../../core/tools/formats/export-fields.js';
+import { describeExpired } from '../../core/tools/formats/export-fields.js';
 import { readLeaderClock, type WallClock } from '../../core/tools/redis-transfer/leader-clock.js';
 import type { Output } from '../terminal/output.js';
 import type { KeyOperation } from '../verbs/index.js';
-import type { ParsedOperation } from '../verbs/operation-line.js';
 import type { Outcome } from './operation-outcome.js';
 
 export class ExportedPuts {
   readonly #client: Client;
   readonly #deadlineMs: number;
   #clock: Promise<WallClock> | undefined;
-  #foundCount = 0;
-  #exportedCount = 0;
   #expiredCount = 0;
 
   constructor(client: Client, deadlineMs: number) {
     this.#client = client;
     this.#deadlineMs = deadlineMs;
-  }
-
-  count(parsed: ParsedOperation): void {
-    this.#foundCount += 1;
-    if (parsed.kind === 'operation') this.#exportedCount += parsed.exportedCount ?? 0;
   }
 
   /** An expired put is not sent, because it would end a key that a client has written since. */
@@ -45,10 +37,7 @@ export class ExportedPuts {
     return { kind: 'ok', answer: { json: { expired: true } } };
   }
 
-  end(output: Output, hasReadAll: boolean): void {
+  end(output: Output): void {
     if (this.#expiredCount > 0) output.note(describeExpired(this.#expiredCount));
-    const [foundCount, exportedCount] = [this.#foundCount, this.#exportedCount];
-    if (hasReadAll && foundCount < exportedCount)
-      output.warn(describeShortfall({ foundCount, exportedCount }));
   }
 }

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { advice, again } from '../../core/base/advice/index.js';
 import { bytesOfText } from '../../core/base/codec/byte-string.js';
 import { EXIT, OmnikvError } from '../../core/base/errors.js';
-import { describeShortfall } from '../../core/tools/formats/index.js';
+import { describeShortfall, SHORTFALL_ADVICE } from '../../core/tools/formats/index.js';
 import type { Client } from '../../core/runtime/client/index.js';
 import {
   describeLibraries,
@@ -102,11 +102,7 @@ export function selectFrom(
     );
   }
   if (source.shortfall !== undefined) {
-    throw reject(
-      `${describeShortfall(source.shortfall)}${harm}`,
-      'The export was probably cut short. Use a whole one.',
-      "If you have removed records on purpose, remove exportedRecords from the first one: jq -c 'del(.exportedRecords)', or empty that cell of a CSV file.",
-    );
+    throw reject(`${describeShortfall(source.shortfall)}${harm}`, ...SHORTFALL_ADVICE);
   }
   const databases = db === undefined ? source.scope.databases : [db];
   let data = narrow(source, { databases, prefix: bytesOfText(only), isNativeOnly: false });

@@ -42,17 +42,17 @@ const FILES = {
 key,value,kind,ttlMs,ttlFrom,exportedRecords
 long,ada,text,60000,2027-01-15T08:00:00.000Z,3
 plain,ada,text,,,
-short,ada,text,5000,2027-01-15T08:00:00.000Z,
+short,ada,text,5000,2027-01-15T08:00:00.000Z,0
 `,
   jsonl: `\
 {"op":"put","key":"long","value":{"kind":"text","value":"ada"},"ttlMs":60000,"ttlFrom":"2027-01-15T08:00:00.000Z","exportedRecords":3}
 {"op":"put","key":"plain","value":{"kind":"text","value":"ada"}}
-{"op":"put","key":"short","value":{"kind":"text","value":"ada"},"ttlMs":5000,"ttlFrom":"2027-01-15T08:00:00.000Z"}
+{"op":"put","key":"short","value":{"kind":"text","value":"ada"},"ttlMs":5000,"ttlFrom":"2027-01-15T08:00:00.000Z","exportedRecords":0}
 `,
   redis: `\
 {"op":"redis","db":1,"key":"hash","type":"hash","value":[["f","v",{"ttlMs":9,"ttlFrom":"2027-01-15T08:00:00.000Z"}]],"exportedRecords":3}
 {"op":"redis","db":1,"key":"list","type":"list","part":0,"more":true,"value":["a"]}
-{"op":"redis","db":1,"key":"list","type":"list","part":1,"value":["a"],"ttlMs":5000,"ttlFrom":"2027-01-15T08:00:00.000Z"}
+{"op":"redis","db":1,"key":"list","type":"list","part":1,"value":["a"],"ttlMs":5000,"ttlFrom":"2027-01-15T08:00:00.000Z","exportedRecords":0}
 `,
 };
 
@@ -103,8 +103,15 @@ describe.each([
     for (let length = 'key,value'.length; length < text.length - 1; length++) {
       const found = await read(text.slice(0, length), format, true).catch(() => undefined);
       if (found === undefined || found.keyCount === 0) continue;
-      expect(found.shortfall, text.slice(0, length)).toBeDefined();
+      if (found.shortfall?.lacksEnd === true) continue;
+      // A cut that takes only the final mark of a CSV file loses nothing.
+      expect(found.items, text.slice(0, length)).toEqual((await read(text, format, true)).items);
     }
+  });
+
+  it('is short, but not cut, if a record in the middle was removed', async () => {
+    const { shortfall } = await read(text.replace(/.*plain.*\n/, ''), format);
+    expect(shortfall).toEqual({ foundCount: 2, exportedCount: 3, lacksEnd: false });
   });
 });
 
@@ -117,5 +124,14 @@ it('leaves out all parts of an expired key, and keeps the deadline of a field', 
 it('is whole if two are joined, and not if one of them lacks a line', async () => {
   expect((await read(FILES.redis + FILES.jsonl, 'jsonl')).shortfall).toBeUndefined();
   const { shortfall } = await read(FILES.redis + FILES.jsonl.replace(/.*plain.*\n/, ''), 'jsonl');
-  expect(shortfall).toEqual({ foundCount: 5, exportedCount: 6 });
+  expect(shortfall).toEqual({ foundCount: 5, exportedCount: 6, lacksEnd: false });
+});
+
+it('is cut if another export follows the cut, even one with a single record', async () => {
+  const single = [...writeExport({ records: RECORDS.slice(0, 1), count: 1 }, 'jsonl')].join('');
+  const cut = FILES.jsonl.replace(/.*\n$/, '');
+  for (const next of [FILES.redis, single])
+    expect((await read(cut + next, 'jsonl')).shortfall?.lacksEnd).toBe(true);
+  const filtered = FILES.jsonl.replace(/.*plain.*\n/, '');
+  expect((await read(single + filtered, 'jsonl')).shortfall?.lacksEnd).toBe(false);
 });

@@ -13,5 +13,5 @@ export {
   redisCommandsAdvice,
 } from './input.js';
 export { isStandardOutput, makePrivateIfNew, writeOutput } from './output.js';
-export { openSeekable, type SeekableFile } from './seekable.js';
+export { openSeekable, readFromStart, type SeekableFile } from './seekable.js';
 export { TemporaryFile } from './temporary-file.js';

@@ -148,6 +148,8 @@ export class Input implements AsyncIterable<Buffer> {
   readonly path: string;
   /** The size on disk; undefined for standard input and for anything but a regular file. */
   readonly sizeBytes: number | undefined;
+  /** False for a pipe or a terminal, whose writer may wait for an answer before it continues. */
+  readonly isStored: boolean;
   readonly #explain: (cause: unknown) => unknown;
   readonly #raw: Readable;
   readonly #chunks: AsyncIterator<Buffer>;
@@ -166,6 +168,7 @@ export class Input implements AsyncIterable<Buffer> {
       this.#raw = stream ?? openRawInput(path);
       const status = stream !== undefined || STANDARD_INPUT.has(path) ? undefined : statSync(path);
       this.sizeBytes = status?.isFile() === true ? status.size : undefined;
+      this.isStored = stream !== undefined || (status ?? fstatSync(0)).isFile();
     } catch (cause) {
       throw this.#explain(cause);
     }

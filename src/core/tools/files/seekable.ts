@@ -1,3 +1,5 @@
+import { setImmediate } from 'node:timers/promises';
+
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { systemError } from '../../base/system-error.js';
 import { nameOfInput, type Input } from './input.js';
@@ -9,6 +11,8 @@ export interface SeekableFile {
   read(position: number, length: number): Uint8Array;
   close(): void;
 }
+
+const CHUNK_BYTES = 64 * 1024;
 
 /**
  * Opens an input for reading at any position. Anything but a plain file is first copied to a
@@ -29,6 +33,14 @@ export async function openSeekable(input: Input): Promise<SeekableFile> {
     read: (position, length) => attempt(() => file.read(position, length)),
     close: () => file.close(),
   };
+}
+
+/** Reads the file from its start, and lets signals and responses arrive between the chunks. */
+export async function* readFromStart(file: SeekableFile): AsyncGenerator<Buffer, void> {
+  for (let position = 0; position < file.sizeBytes; position += CHUNK_BYTES) {
+    await setImmediate();
+    yield Buffer.from(file.read(position, CHUNK_BYTES));
+  }
 }
 
 async function copyOf(input: Input): Promise<TemporaryFile> {

@@ -1,5 +1,6 @@
 /** The fields `ttlFrom` and `exportedRecords`, by which an export keeps its deadlines and shows whether it is whole. */
 
+import { OmnikvError } from '../../base/errors.js';
 import { parseJson } from '../../base/json.js';
 import type { Times } from '../redis-transfer/key-piece.js';
 import { FormatError, quoted } from './record.js';
@@ -8,6 +9,33 @@ import { FormatError, quoted } from './record.js';
 export interface Shortfall {
   readonly foundCount: number;
   readonly exportedCount: number;
+  /** False if the last record is there, which shows that a filter and not a cut has removed the others. */
+  readonly lacksEnd: boolean;
+}
+
+/** The `exportedRecords` of the last record, unless that is also the first. */
+export const END_OF_EXPORT = 0;
+
+export const SHORTFALL_ADVICE = [
+  'The export was probably cut short. Use a whole one.',
+  "If you have removed records on purpose, remove exportedRecords from the first one: jq -c 'del(.exportedRecords)', or empty that cell of a CSV file.",
+] as const;
+
+/** Adds up the `exportedRecords` of an input, which may be several exports that were joined with `cat`. */
+export class StatedRecords {
+  #exportedCount = 0;
+  #unendedCount = 0;
+
+  add(recordCount: number): void {
+    this.#exportedCount += recordCount;
+    if (recordCount === END_OF_EXPORT) this.#unendedCount -= 1;
+    else if (recordCount > 1) this.#unendedCount += 1;
+  }
+
+  shortfallOf(foundCount: number): Shortfall | undefined {
+    if (foundCount >= this.#exportedCount) return undefined;
+    return { foundCount, exportedCount: this.#exportedCount, lacksEnd: this.#unendedCount > 0 };
+  }
 }
 
 interface ExportedLine {
@@ -62,8 +90,16 @@ export function splitExportFields(text: string, line: number): ExportedLine {
   };
 }
 
-export function describeShortfall({ foundCount, exportedCount }: Shortfall): string {
-  return `the export has only ${foundCount} of its ${exportedCount} records`;
+export function describeShortfall({ foundCount, exportedCount, lacksEnd }: Shortfall): string {
+  const end = lacksEnd ? ', and lacks the last one' : '';
+  return `the export has only ${foundCount} of its ${exportedCount} records${end}`;
+}
+
+/** A filter that keeps the first record and drops the last one cannot be told from a cut. */
+export function cutExportError(shortfall: Shortfall, outcome: string): OmnikvError {
+  return new OmnikvError('OMNIKV_USAGE', `${describeShortfall(shortfall)}; ${outcome}`, {
+    suggestions: SHORTFALL_ADVICE,
+  });
 }
 
 export function describeExpired(keyCount: number): string {

@@ -1,7 +1,13 @@
 /** The file formats of `omnikv import` and `omnikv export`. */
 
 export { detectFormat, IMPORT_FORMATS, type ImportFormat } from './detect-format.js';
-export { describeShortfall, splitExportFields, type Shortfall } from './export-fields.js';
+export {
+  cutExportError,
+  describeShortfall,
+  SHORTFALL_ADVICE,
+  splitExportFields,
+  type Shortfall,
+} from './export-fields.js';
 export { PieceSorter } from './piece-sorter.js';
 export { readJsonLine, RedisRecordError } from './read-json.js';
 export { RecordSorter } from './record-sorter.js';

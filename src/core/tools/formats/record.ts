@@ -28,7 +28,7 @@ export interface RecordSink {
   unsupported(subject: string, key?: string): void;
   /** Reports that the input is only one page of a listing. */
   partial(): void;
-  /** Reports how many records the export had whose first record this is. */
+  /** Reports a field `exportedRecords`, which the first and the last record of an export have. */
   expect(recordCount: number): void;
 }
 

@@ -22,7 +22,12 @@ import {
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import { detectLayout, type CsvChoice } from './csv-layout.js';
 import { readSample, type DetectedFormat, type ImportFormat } from './detect-format.js';
-import { describeExpired, splitExportFields, type Shortfall } from './export-fields.js';
+import {
+  describeExpired,
+  splitExportFields,
+  StatedRecords,
+  type Shortfall,
+} from './export-fields.js';
 import { PieceSequence } from './piece-sequence.js';
 import { PieceSorter } from './piece-sorter.js';
 import { readCsv } from './read-csv.js';
@@ -141,7 +146,7 @@ class Stage implements RecordSink {
   /** The keys that each obstacle leaves out. */
   readonly #obstacles = new Map<string, string[]>();
   #isPartial = false;
-  #exportedCount = 0;
+  readonly #stated = new StatedRecords();
   readonly #input: Input;
   readonly #prefix: string;
   readonly #keepsDeadlines: boolean;
@@ -193,15 +198,13 @@ class Stage implements RecordSink {
     this.unsupported('the further keys of the source: the listing was written with a limit');
   }
 
-  /** Exports that were joined with `cat` add up. */
   expect(recordCount: number): void {
-    this.#exportedCount += recordCount;
+    this.#stated.add(recordCount);
   }
 
   report() {
     const lists = [...this.#obstacles.values()];
     const foundCount = this.sorter.count + this.pieces.count + this.#libraries.length;
-    const exportedCount = this.#exportedCount;
     return {
       libraries: this.#libraries,
       obstacles: Array.from(this.#obstacles, ([subject, [key]]) =>
@@ -210,7 +213,7 @@ class Stage implements RecordSink {
       skippedKeys: lists.flat().map((key) => ({ db: 0, key: bytesOfText(this.#prefix + key) })),
       obstacleCount: lists.reduce((sum, keys) => sum + Math.max(1, keys.length), 0),
       isPartial: this.#isPartial,
-      shortfall: foundCount < exportedCount ? { foundCount, exportedCount } : undefined,
+      shortfall: this.#stated.shortfallOf(foundCount),
     };
   }
 

@@ -1,10 +1,11 @@
 /**
  * The text formats of `omnikv export`. Every line is one record, so the number of records, by which an
- * import notices a file that was cut short, is a field of the first one.
+ * import notices that some are missing, is a field of the first one. The same field marks the last
+ * record, which a cut always removes and a filter often keeps.
  */
 
 import type { KeyPiece } from '../redis-transfer/key-piece.js';
-import { ttlFromOf } from './export-fields.js';
+import { END_OF_EXPORT, ttlFromOf } from './export-fields.js';
 import { escapeFormulas } from './formula-escape.js';
 import { textOfValue, type KeyRecord } from './record.js';
 import { jsonOfLibrary, jsonOfPiece, type NamedLibrary } from './redis-record.js';
@@ -38,11 +39,17 @@ export function* writeExport(
 }
 
 function* jsonLines(content: ExportContent): Generator<string, void> {
-  let { count } = content;
+  let number = 0;
   for (const record of jsonRecords(content)) {
-    yield JSON.stringify(count === undefined ? record : { ...record, exportedRecords: count });
-    count = undefined;
+    const exportedRecords = statedIn(++number, content.count);
+    yield JSON.stringify(exportedRecords === undefined ? record : { ...record, exportedRecords });
   }
+}
+
+/** Returns the `exportedRecords` of a record. `number` counts from 1. */
+function statedIn(number: number, count: number | undefined): number | undefined {
+  if (number === 1) return count;
+  return number === count ? END_OF_EXPORT : undefined;
 }
 
 /** The Redis records come first, so that `import` sees at once that this is no list of operations. */
@@ -58,12 +65,11 @@ function* jsonRecords({ libraries = [], pieces = [], records }: ExportContent): 
 
 function* csvLines({ records, count }: ExportContent): Generator<string, void> {
   yield 'key,value,kind,ttlMs,ttlFrom,exportedRecords';
-  let stated = count;
+  let number = 0;
   for (const record of records) {
     const { key, value, ttlMs } = record;
     const cells = [csvCell(key), csvCell(textOfValue(value)), value.kind];
-    yield [...cells, ttlMs, ttlFromOf(record), stated].join();
-    stated = undefined;
+    yield [...cells, ttlMs, ttlFromOf(record), statedIn(++number, count)].join();
   }
 }
 
