@@ -70,6 +70,7 @@ export const SLOW_SYSTEM = [
   'test/io/platform/directory-guard.system.test.ts',
   'test/io/transport/tls.system.test.ts',
   'test/logic/machine/replicate.system.test.ts',
+  'test/runtime/embedded/missed-change.system.test.ts',
   'test/runtime/embedded/operating.system.test.ts',
   'test/runtime/embedded/restore.system.test.ts',
   'test/management/cluster/cli-lock.system.test.ts',

@@ -6,6 +6,7 @@
  */
 
 import { OmnikvError } from '../../base/errors.js';
+import type { Configuration } from '../../base/membership.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import type { Connector } from '../client/dispatch/connector.js';
 import { askStatus, type MachineStatus } from './node-contact.js';
@@ -45,6 +46,7 @@ export async function confirmCluster(
     for (let confirmedAtMs = Infinity; ;) {
       const peers = findPeers();
       const { isConfirmed, suspect } = examinePeers(settings, status(), answers, peers.length);
+      rejectIfRemoved(settings.pid, status(), answers);
       const nowMs = nodeClock.nowMs();
       if (isConfirmed || isAlone) confirmedAtMs = Math.min(confirmedAtMs, nowMs);
       const waitMs = peers.every((peer) => answers.has(peer)) ? 0 : SILENT_PEER_MS;
@@ -72,9 +74,7 @@ export function examinePeers(
   const admitted = [...answers].flatMap(([pid, answer]) => {
     return answer instanceof OmnikvError || answer.founders === undefined ? [] : { pid, ...answer };
   });
-  const strangers = admitted.filter(({ founders = {} }) => {
-    return !idsOf(founders).some((pid) => founders[pid] === own.founders?.[pid]);
-  });
+  const strangers = admitted.filter((peer) => !isSameCluster(own, peer));
   // The handshake already keeps a restored cluster apart from every other one.
   const suspects = strangers.filter(({ origin }) => (origin ?? own.origin) === undefined);
   if (2 * strangers.length <= peerCount + 1 && suspects.every(({ isStarting }) => isStarting))
@@ -85,6 +85,42 @@ export function examinePeers(
     suggestions: [
       'Check that dir and peers belong to the same cluster, on this node and on the others.',
       'If the others were restored, this directory is obsolete. Join them with a new id and an empty dir.',
+    ],
+  });
+}
+
+function isSameCluster(own: MachineStatus, { founders = {} }: MachineStatus): boolean {
+  return idsOf(founders).some((pid) => founders[pid] === own.founders?.[pid]);
+}
+
+/**
+ * The members do not dial a node that was removed while it was down, so only their status can tell
+ * it. A member that has entered its configuration holds the whole log up to the change, so the
+ * others no longer need the removed node (F15).
+ */
+function rejectIfRemoved(
+  pid: number,
+  own: MachineStatus,
+  answers: ReadonlyMap<number, MachineStatus | OmnikvError>,
+): void {
+  for (const [peer, answer] of answers) {
+    if (answer instanceof OmnikvError || !isSameCluster(own, answer)) continue;
+    const configuration = answer.configuration ?? answer.leads;
+    if (configuration?.members.includes(peer) === true && hasRemoved(configuration, pid))
+      throw removedError(pid, configuration);
+  }
+}
+
+export function hasRemoved({ members, lastPid }: Configuration, pid: number): boolean {
+  return pid <= lastPid && !members.includes(pid);
+}
+
+export function removedError(pid: number, { members }: Configuration): OmnikvError {
+  const message = `node ${pid} is no longer a member; the members are ${members.join(', ')}`;
+  return new OmnikvError('OMNIKV_NODE_REMOVED', message, {
+    suggestions: [
+      'Close this node once reconfigure() has resolved, and use one of the members.',
+      'If it has not resolved, start this node again while the members run, so that they learn of the change.',
     ],
   });
 }

@@ -36,7 +36,7 @@ import type { PersistentStorage } from '../../io/storage/index.js';
 import { commandFailure, encodeCommand, forCaller, runQuery } from './calls.js';
 import { changeMembers } from './change-members.js';
 import { askProgress, statusOf } from './cluster-status.js';
-import { confirmCluster } from './confirm-cluster.js';
+import { confirmCluster, hasRemoved, removedError } from './confirm-cluster.js';
 import { LocalConnection } from './local-connection.js';
 import {
   acceptNodes,
@@ -54,7 +54,7 @@ import type { BackupReport, NodeStatus, ReplicatedNode, Truthy } from './replica
 import type { BackupTools } from './restore.js';
 import { isNodeId, type EmbeddedSettings } from './settings.js';
 import { Conditions, withDeadline } from './waiting.js';
-import type { Startup } from './startup.js';
+import { Startup } from './startup.js';
 import { statusService } from './status-server.js';
 
 export interface EmbeddedNodeParts {
@@ -129,10 +129,8 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     try {
       // The replica starts without links, because its log may hold the only address of a member.
       this.#host.replica.start();
-      if (isRestart) await this.#confirmCluster(startup);
-      await this.#listener.listen(startup);
-      this.#requireRunning();
-      this.#host.connect();
+      if (this.#removal !== undefined) await this.#passOnRemoval(startup);
+      await this.#connect(startup, { isRestart });
       await startup.retry((signal) => this.#catchUp({ signal }));
     } catch (error) {
       await this.close().catch(() => undefined);
@@ -347,24 +345,46 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
 
   #requireRunning(): void {
     this.#ending.signal.throwIfAborted();
+    const removal = this.#removal;
+    if (removal !== undefined) throw removal;
+  }
+
+  get #removal(): OmnikvError | undefined {
     const { configuration } = this.#host.replica;
-    if (configuration === undefined || this.id > configuration.lastPid) return;
-    if (configuration.members.includes(this.id)) return;
-    throw new OmnikvError(
-      'OMNIKV_NODE_REMOVED',
-      `node ${this.id} is no longer a member; the members are ${configuration.members.join(', ')}`,
-      {
-        suggestions: [
-          'Close this node once reconfigure() has resolved, and use one of the members.',
-        ],
-      },
-    );
+    if (configuration === undefined || !hasRemoved(configuration, this.id)) return undefined;
+    return removedError(this.id, configuration);
+  }
+
+  async #connect(startup: Startup, { isRestart }: { readonly isRestart: boolean }): Promise<void> {
+    if (isRestart) await this.#confirmCluster(startup);
+    await this.#listener.listen(startup);
+    this.#ending.signal.throwIfAborted();
+    this.#host.connect();
+  }
+
+  /**
+   * A removed node may be the only one that knows that its removal was decided. It therefore serves
+   * its log until a leader of the members answers, or until the default deadline (F15).
+   */
+  async #passOnRemoval({ signal: given }: Startup): Promise<never> {
+    const { settings } = this.#parts;
+    const limits = { deadlineMs: settings.deadlineMs, signal: given, closing: this.#ending.signal };
+    await withDeadline(limits, async (ending) => {
+      const startup = new Startup(settings, ending);
+      try {
+        await this.#connect(startup, { isRestart: true });
+        await startup.retry((signal) => this.#client.send(READ_INDEX, { signal }));
+      } catch (error) {
+        if (!ending.aborted) throw error;
+      }
+    });
+    throw this.#removal!;
   }
 
   async #confirmCluster(startup: Startup): Promise<void> {
     const { settings } = this.#parts;
     const findPeers = (): readonly number[] => {
-      this.#requireRunning();
+      this.#ending.signal.throwIfAborted();
       const pids = new Set([...this.#knownNodes(), ...settings.endpoints.keys()]);
       return [...pids].filter((pid) => pid !== this.id);
     };
@@ -471,6 +491,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       tickMs: TICK_MS,
       audience: { supervisor: 'program' },
       hasJoined: !(pid in admission.founders),
+      contacts: [...settings.endpoints.keys()],
       storage,
       dataPath: dataPathOf(settings),
       countsDowntime: settings.countsDowntime,
@@ -529,6 +550,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       founders: admission.founders,
       origin: admission.origin,
       addresses: this.#addresses(),
+      configuration: replica.configuration,
       leads: replica.status().isServing ? replica.configuration : undefined,
     };
   }

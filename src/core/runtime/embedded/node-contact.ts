@@ -43,6 +43,8 @@ export interface MachineStatus {
   readonly origin?: Origin | undefined;
   /** Present while a restarted node has not yet let any peer in (F12). */
   readonly isStarting?: true;
+  /** The last configuration that the node has entered. Release 0.10.0 does not report it. */
+  readonly configuration?: Configuration | undefined;
   /** Present if the node leads, and serves requests. */
   readonly leads?: Configuration | undefined;
 }
