@@ -50,6 +50,13 @@ describe.skipIf(!HAS_REDIS)('a Redis', () => {
     };
   }
 
+  it('does not overwrite a key that a client has changed since the first import', async () => {
+    await cluster.ok('import', redis.url);
+    await cluster.ok('put', 'plan', 'tin');
+    const { status } = await cluster.run(['import', redis.url]);
+    expect([await cluster.ok('get', 'plan'), status]).toEqual(['tin', 1]);
+  });
+
   it('is compared, and copied again only in the way that the user names', async () => {
     const compare = () => cluster.json('import', redis.url, '--compare');
     expect(await compare()).toMatchObject({ status: 1, equal: 0, missing: 2 });
@@ -109,8 +116,9 @@ describe('an export', () => {
     }
     await cluster.ok('put', 'session', 'renewed');
     for (const words of [['batch', files[0]!], ...files.map((file) => ['import', file])]) {
-      expect((await cluster.run(words)).stderr).toContain('left out 1 key that has expired');
+      const { stderr } = await cluster.run(words);
       expect(await cluster.ok('get', 'session')).toBe('renewed');
+      expect(stderr).toContain('left out 1 key that has expired');
     }
     await cluster.ok('import', files[0]!, '--keep-deadlines');
     expect(await cluster.ok('get', 'session')).toBe('ada');

@@ -326,6 +326,7 @@ describe('with --yes', () => {
   it('carries the newer jobs, names and saves the rest, and changes nothing if it is repeated', async () => {
     const words = await flushBefore(jobOf('new'), unique);
     const { jobs } = await cluster.json(...words);
+    expect(await waiting()).toEqual([jobOf('new'), jobOf('old')]);
     expect(jobs).toMatchObject({ carried: [{ id: 'new' }], left: [{ id: 'unique' }] });
     expect(await cluster.ok('export', (jobs as { files: string[] }).files[0]!)).toContain('unique');
     expect(await redis.rpop('queue:mail')).toBe(jobOf('old'));

@@ -154,12 +154,15 @@ describe('S17: a second directory', () => {
   );
 
   it('that shares the data is destroyed without it, and says where it is', async () => {
-    const { cluster, cp, inCopy } = await linked(['data']);
+    const { cluster, copy, cp } = await linked(['data']);
     cp('-a');
-    const { stdout } = await inCopy('destroy --yes');
-    expect(stdout).toContain(`kept its target: ${join(cluster.root, 'data')}`);
+    // While the original is away from its first path, that path cannot show who owns the data.
+    renameSync(cluster.directory, `${cluster.directory}.moved`);
+    const { stdout } = await cluster.run(['destroy', '--yes'], { cwd: copy });
+    renameSync(`${cluster.directory}.moved`, cluster.directory);
     await cluster.ok('start');
     expect(await cluster.ok('get', 'key')).toBe('5');
+    expect(stdout).toContain(`kept its target: ${join(cluster.root, 'data')}`);
   });
 
   it('that is a partial copy starts, stops and destroys nothing, until it has replaced the original', async () => {
