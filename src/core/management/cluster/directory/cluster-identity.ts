@@ -4,6 +4,9 @@
  * Each start stores the inodes and creation times of the cluster's folders in every node's `home.json`. A
  * rename, a link and a mount keep both, and a copy does not. The device is left out, because its number
  * can change at a reboot. A recorded path counts only while it still leads to the recorded folders.
+ *
+ * FAT, overlayfs and many FUSE file systems renumber inodes at each mount. The record therefore also has a
+ * time of each node's `IDENTITY` file. If a recorded path still has these files, its folders count as the recorded ones.
  */
 
 import { existsSync, realpathSync, statSync } from 'node:fs';
@@ -18,6 +21,7 @@ import { parseRunFile, type RunFile } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';
 import { otherOwnerOf } from '../../../io/platform/node/ownership.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
+import { systemKind } from '../../../io/platform/system.js';
 import { removeIfThere, textOf, writeFileAtomically } from './cluster-files.js';
 import { holdsCluster, type Place } from './find-cluster.js';
 import { ownerOf } from './own-files.js';
@@ -35,6 +39,8 @@ const COPY = z.object({
 const HOME = z.object({
   /** `INODE:CREATED` by the folder's name in the cluster directory. */
   folders: z.record(z.string(), z.string()),
+  /** When each node's `IDENTITY` file came to its disk, by the name of the node's folder. */
+  times: z.optional(z.record(z.string(), z.string())),
   /** The directories that have started this cluster, the latest first. */
   directories: z.array(z.string()),
   /** The location of the original's `--backup`, which may still be empty. */
@@ -45,7 +51,7 @@ const HOME = z.object({
 type Home = z.infer<typeof HOME>;
 type Folders = Home['folders'];
 
-export interface ClusterIdentity extends Omit<Home, 'folders'> {
+export interface ClusterIdentity extends Omit<Home, 'folders' | 'times'> {
   /** In a partial copy, a folder that it shares with its original. */
   readonly shared?: string | undefined;
 }
@@ -58,8 +64,14 @@ export function identifyCluster(place: Place): ClusterIdentity {
   return worst ?? found[0] ?? { directories: [] };
 }
 
-function compare(place: Place, own: Folders, { folders, ...home }: Home): ClusterIdentity {
+function compare(place: Place, own: Folders, record: Home): ClusterIdentity {
+  const { folders: recorded, times = {}, ...home } = record;
   const nodes = nodesOf(place);
+  const timed = nodes.filter((node) => node in times);
+  const unmoved = home.directories.find(
+    (path) => timed.length > 0 && timed.every((node) => arrivalOf(path, node) === times[node]),
+  );
+  const folders = unmoved === undefined ? recorded : foldersOf(unmoved, nodes);
   const others = home.directories
     .map((path) => ({ path, now: foldersOf(path, nodes) }))
     .filter(({ now }) => !isSame(now['.'], own['.']));
@@ -95,9 +107,14 @@ export function requireSeparate(place: Place, ...changed: ('config' | 'tls')[]):
   const { directory } = place.layout;
   const identity = identifyCluster(place);
   const { copy } = identity;
-  const shared =
-    identity.shared ?? changed.find((name) => isSame(copy?.[name], stampOf(join(directory, name))));
-  if (copy === undefined || shared === undefined) return identity;
+  if (copy === undefined) return identity;
+  // A remount may have renumbered the original's folders since the copy recorded them.
+  const isElsewhere = isAbsolute(copy.of) && !isSame(stampOf(copy.of), stampOf(directory));
+  const originals = isElsewhere ? [copy, copyOf(copy.of)] : [copy];
+  const isShared = (name: 'config' | 'tls') =>
+    originals.some((each) => isSame(each[name], stampOf(join(directory, name))));
+  const shared = identity.shared ?? changed.find(isShared);
+  if (shared === undefined) return identity;
   const message = `${directory} has copied data of ${copy.of}, but shares ${shared} with it; nothing was changed`;
   const original = isAbsolute(copy.of) ? shellQuote(copy.of) : 'ORIGINAL';
   throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
@@ -117,18 +134,27 @@ export function isForeignArchive(place: Place, location: string): boolean {
   return copy !== undefined && !copy.archives.includes(location) && !isInside;
 }
 
-/** Writes the record of the present folders to each node. Throws if that fails for any of them. */
+/** Writes the record of the present folders to each node that accepts it, and then throws the first failure. */
 export function storeIdentity(place: Place, { directories, archive, copy }: ClusterIdentity): void {
   const { layout, fileSystem } = place;
   const nodes = nodesOf(place);
   const folders = foldersOf(layout.directory, nodes);
   const all = [realpathSync(layout.directory), ...directories];
-  const text = `${JSON.stringify({ folders, directories: all, archive, copy })}\n`;
+  const times = Object.fromEntries(nodes.map((node) => [node, arrivalOf(layout.directory, node)]));
+  const text = `${JSON.stringify({ folders, times, directories: all, archive, copy })}\n`;
   const paths = nodes.map((node) => join(layout.directory, node, 'home.json'));
   const outdated = paths.filter((path) => textOf(path) !== text);
   // The owner could not read a file that root has written.
   if (outdated.length === 0 || otherOwnerOf(layout, layout.pids()) !== undefined) return;
-  for (const path of outdated) writeFileAtomically(fileSystem, path, text);
+  const failures: unknown[] = [];
+  for (const path of outdated) {
+    try {
+      writeFileAtomically(fileSystem, path, text);
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  if (failures.length > 0) throw failures[0];
   attempt(() => removeIfThere(fileSystem, layout.originFile));
 }
 
@@ -201,6 +227,17 @@ function stampOf(path: string): string | undefined {
   const isReal = ({ birthtimeNs, ctimeNs } = statSync('/', { bigint: true })) =>
     birthtimeNs !== ctimeNs;
   return status && `${status.ino}:${isReal(status) || isReal() ? status.birthtimeNs : 0}`;
+}
+
+/**
+ * A time of the node's `IDENTITY` that a remount keeps and a copy cannot. Only Linux lets no program set the
+ * time of creation. A file system that has neither time reports the `mtime`, so there a copy at the
+ * original's path can pass for it.
+ */
+function arrivalOf(directory: string, node: string): string | undefined {
+  const status = attempt(() => statSync(join(directory, node, 'IDENTITY'), { bigint: true }));
+  const time = (systemKind() === 'linux' && status?.birthtimeNs) || status?.ctimeNs;
+  return time ? String(time) : undefined;
 }
 
 function isSame(a: string | undefined, b: string | undefined): boolean {
