@@ -15,9 +15,13 @@ export default class Adopt extends ClusterCommand {
     const { flags } = await this.parse(Adopt);
     const cluster = this.findCluster(flags);
     const { directory } = cluster.layout;
-    const { from, isFormerKept } = await adoptCluster(cluster);
+    const { from, former } = await adoptCluster(cluster);
     this.output.line(`${directory} is ${from === undefined ? 'already' : 'now'} the original`);
-    if (isFormerKept) this.output.note(`${from} is a copy from now on`);
+    if (former === 'marked') this.output.note(`${from} is a copy from now on`);
+    if (former === 'unmarked')
+      this.output.warn(
+        `${from} cannot be written, so it is not marked as a copy; never start it again`,
+      );
     if (from !== undefined && isBackupConfigured(cluster))
       this.output.note(advice`to continue its archive: ${startNodes()}`);
     this.output.success({ directory, from: from ?? null });

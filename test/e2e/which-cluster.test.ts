@@ -193,7 +193,7 @@ describe('S17: a second directory', () => {
   it("that is a full copy runs, but writes the original's archive only after adopt", async () => {
     const { cluster, copy, archive, cp, inCopy, okInCopy } = await linked(['data/node1']);
     cp('-aL');
-    expect((await inCopy('start')).stderr).toMatch(/is a copy of .*omnikv adopt/s);
+    expect((await inCopy('start')).stderr).toMatch(/is a copy of .*omnikv --dir \S+ adopt/s);
     await okInCopy('put key 6');
     for (const line of [`start backup --backup ${archive}`, `backup ${archive} --follow`])
       expect((await inCopy(line)).status, line).toBe(65);

@@ -16,6 +16,7 @@ const ACTION = z.union([
     words: z.array(z.string()),
     isElsewhere: z.optional(z.boolean()),
   }),
+  z.object({ kind: z.literal('launch'), words: z.array(z.string()) }),
   z.object({ kind: z.enum(ON_NODES), pids: z.array(z.int()) }),
   z.object({ kind: z.enum(PLAIN_ACTIONS) }),
   z.object({ kind: z.literal('makePrivate'), path: z.string() }),

@@ -1,6 +1,8 @@
 /** Makes a copy the original, as after a move across file systems (S17). */
 
-import { OmnikvError } from '../../base/errors.js';
+import { accessSync, constants } from 'node:fs';
+
+import { hasCode, OmnikvError } from '../../base/errors.js';
 import { shellQuote } from '../../base/text.js';
 import { requireOwner } from '../../io/platform/node/ownership.js';
 import { copyOf, identifyCluster, storeIdentity } from './directory/cluster-identity.js';
@@ -10,28 +12,56 @@ import { inspectNodes, isLive } from './processes/node-process.js';
 export interface Adoption {
   /** Where the original was; undefined if the directory was the original already. */
   readonly from: string | undefined;
-  /** Whether the former original still exists there. It counts as a copy from now on. */
-  readonly isFormerKept: boolean;
+  /** A former original that is `marked` counts as a copy from now on. An `unmarked` one could not be written. */
+  readonly former: 'absent' | 'marked' | 'unmarked';
 }
 
 export async function adoptCluster(cluster: Cluster): Promise<Adoption> {
-  const { layout, clusterId, environment } = cluster;
+  const { layout, clusterId, environment, fileSystem } = cluster;
   requireOwner(layout, cluster.pids);
   const { copy, shared, ...identity } = identifyCluster(cluster);
-  if (copy === undefined) return { from: undefined, isFormerKept: false };
-  const there =
-    holdsCluster(copy.of, clusterId) && findCluster({ directory: copy.of, environment });
+  if (copy === undefined) return { from: undefined, former: 'absent' };
+  const there = holdsCluster(copy.of, clusterId) && {
+    ...findCluster({ directory: copy.of, environment }),
+    fileSystem,
+  };
   // The copy may have been moved to the original's path.
   const former = there && there.layout.identity !== layout.identity ? there : undefined;
   if (former !== undefined) {
     if (shared !== undefined) throw partialBesideOriginal(copy.of);
     await requireStopped(former);
-    // Otherwise the record below would be skipped, and both directories would write the archive.
-    requireOwner(former.layout, former.pids);
-    storeIdentity(former, { ...identifyCluster(former), copy: copyOf(layout.directory) });
   }
+  const outcome = former === undefined ? 'absent' : markAsCopy(former, layout.directory);
   storeIdentity(cluster, identity);
-  return { from: copy.of, isFormerKept: former !== undefined };
+  return { from: copy.of, former: outcome };
+}
+
+/** No node can run on a failed or read-only disk, so such an original is as good as one that is not mounted. */
+function markAsCopy(former: Cluster, successor: string): 'marked' | 'unmarked' {
+  const { layout, pids } = former;
+  const folders = pids.map((pid) => layout.nodeDataDirectory(pid));
+  // The check of the owner needs a new file, and advises `chown`.
+  if (folders.every(isReadOnly)) return 'unmarked';
+  // Otherwise the record below would be skipped, and both directories would write the archive.
+  requireOwner(layout, pids);
+  try {
+    storeIdentity(former, { ...identifyCluster(former), copy: copyOf(successor) });
+    return 'marked';
+  } catch (error) {
+    const cause = (error instanceof OmnikvError && error.cause) || error;
+    if (!hasCode(cause, 'EROFS') && !hasCode(cause, 'EIO')) throw error;
+    // The record of one node suffices.
+    return identifyCluster(former).copy === undefined ? 'unmarked' : 'marked';
+  }
+}
+
+function isReadOnly(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return false;
+  } catch (error) {
+    return hasCode(error, 'EROFS');
+  }
 }
 
 /** The original may have run since the copy, whose nodes would then have forgotten their promises. */
@@ -39,7 +69,7 @@ function partialBesideOriginal(original: string): OmnikvError {
   const message = `the original still exists in ${original}, and shares files with this directory; nothing was changed`;
   return new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
     suggestions: [
-      `Only if it has not run since it was copied, rename it, and repeat this command: mv ${shellQuote(original)} ${shellQuote(`${original}.moved`)}`,
+      `Only if it has not run since it was copied, unmount its disk or rename it, and repeat this command: mv ${shellQuote(original)} ${shellQuote(`${original}.moved`)}`,
     ],
   });
 }
