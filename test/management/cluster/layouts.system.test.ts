@@ -25,12 +25,18 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { errorIdOf } from '../../../src/core/base/errors.js';
 import { machine } from '../../../src/core/io/platform/machine.js';
 import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import type { FileSystem } from '../../../src/core/io/platform/ports/index.js';
 import { storeBackupConfig } from '../../../src/core/management/cluster/archiver/backup-setup.js';
-import { renewIdentity } from '../../../src/core/management/cluster/directory/cluster-identity.js';
+import {
+  identifyCluster,
+  isForeignArchive,
+  renewIdentity,
+} from '../../../src/core/management/cluster/directory/cluster-identity.js';
 import {
   planDisks,
   reserveDisks,
 } from '../../../src/core/management/cluster/directory/node-disks.js';
+import { commitSwap } from '../../../src/core/management/cluster/directory/rescue-swap.js';
 import {
   adoptCluster,
   awaitRescue,
@@ -282,8 +288,105 @@ it('the record of 0.11.0 is read, and data that came with it is a copy', async (
   const fixture = readFileSync(new URL('../../fixtures/home.json', import.meta.url));
   writeFileSync(join(first, 'data/node1/home.json'), fixture);
   expect(await mayWrite(first, 's3://acme/shop')).toBe(false);
-  expect(await adoptCluster(open(first))).toEqual({ from: '/srv/staging', isFormerKept: false });
+  expect(await adoptCluster(open(first))).toEqual({ from: '/srv/staging', former: 'absent' });
   expect(await mayWrite(first, 's3://acme/shop')).toBe(true);
+});
+
+/** Gives the recorded folders below `prefix` other inodes, which is how a renumbering remount looks. */
+function renumber(directory: string, prefix = ''): void {
+  for (const pid of open(directory).pids) {
+    const path = join(directory, `data/node${pid}/home.json`);
+    const stamps = new RegExp(`("${prefix}[^"]*":")(\\d+:\\d+")`, 'g');
+    writeFileSync(path, readFileSync(path, 'utf8').replace(stamps, '$19$2'));
+  }
+}
+
+describe('after a remount that renumbers inodes', () => {
+  async function arrangeArchived() {
+    const { site, first, second } = newSite();
+    const archive = join(site.root, 'archive');
+    await init(first);
+    storeBackupConfig(open(first), { location: archive });
+    return { site, first, second, archive };
+  }
+
+  it('the original writes its archive, and a copy does not, even at its path', async () => {
+    const { first, second, archive } = await arrangeArchived();
+    renumber(first);
+    execFileSync('cp', ['-a', first, second]);
+    expect([await mayWrite(first, archive), await mayWrite(second, archive)]).toEqual([
+      true,
+      false,
+    ]);
+    rmSync(first, { recursive: true });
+    renameSync(second, first);
+    expect(await mayWrite(first, archive)).toBe(false);
+  });
+
+  it('a cluster with a node on a stable disk starts, and its partial copy does not', async () => {
+    const { site, first, second, archive } = await arrangeArchived();
+    site.separate(join(first, 'data/node2'), 'link');
+    start(first);
+    renumber(first, '(?!data/node2)');
+    execFileSync('cp', ['-a', first, second]);
+    expect(() => start(second)).toThrow('shares data/node2');
+    start(first);
+    expect(await mayWrite(first, archive)).toBe(true);
+  });
+
+  it("a copy keeps its own archive, and stays away from its original's archive and settings", async () => {
+    const { site, first, second, archive } = await arrangeArchived();
+    site.separate(join(first, 'config'), 'link');
+    execFileSync('cp', ['-a', first, second]);
+    const own = join(site.root, 'own');
+    expect(await mayWrite(second, own)).toBe(true);
+    renumber(second);
+    expect(isForeignArchive(open(second), own)).toBe(false);
+    expect(await mayWrite(second, archive)).toBe(false);
+    await expect(COMMANDS.force(second)).rejects.toThrow('shares config');
+  });
+});
+
+describe('adopt beside the former original', () => {
+  /** A copy whose process gets `code` when it writes to one of these nodes of the original. */
+  async function adoptBeside(code: string, pids: readonly number[]) {
+    const { first, second } = newSite();
+    await init(first);
+    execFileSync('cp', ['-a', first, second]);
+    const cluster = open(second);
+    const fileSystem: FileSystem = {
+      ...cluster.fileSystem,
+      rename(from, to) {
+        if (pids.some((pid) => to.startsWith(`${first}/data/node${pid}/`)))
+          throw Object.assign(new Error(code), { code });
+        cluster.fileSystem.rename(from, to);
+      },
+    };
+    const adoption = await adoptCluster({ ...cluster, fileSystem }).catch(errorIdOf);
+    const isCopy = [first, second].map((each) => identifyCluster(open(each)).copy !== undefined);
+    return { adoption, isCopy };
+  }
+
+  it.each(['EROFS', 'EIO'])('succeeds if that disk fails with %s, and says so', async (code) => {
+    expect(await adoptBeside(code, [1, 2, 3])).toMatchObject({
+      adoption: { former: 'unmarked' },
+      isCopy: [false, false],
+    });
+  });
+
+  it('marks it as a copy if any of its nodes can be written', async () => {
+    expect(await adoptBeside('EROFS', [1])).toMatchObject({
+      adoption: { former: 'marked' },
+      isCopy: [true, false],
+    });
+  });
+
+  it('changes nothing if it could still run, but cannot be marked', async () => {
+    expect(await adoptBeside('EACCES', [1, 2, 3])).toEqual({
+      adoption: 'OMNIKV_IO',
+      isCopy: [false, true],
+    });
+  });
 });
 
 describe('a partial copy', () => {
@@ -427,6 +530,44 @@ describe("a node's disk", () => {
     await hold.swap(() => undefined).finally(() => hold.release());
     await awaitRescue(copy, { http: undefined, logger: silentLogger });
     expect(existsSync(join(first, 'data/node2/IDENTITY'))).toBe(true);
+  });
+
+  it('that has lost the staged node of a killed rescue blocks neither a start nor the next rescue', async () => {
+    const { site, first } = newSite();
+    await init(first);
+    site.separate(join(first, 'data/node2'), 'link');
+    const [hold, kept] = [await RescueHold.take(first), join(site.root, 'kept')];
+    await hold.reserveDisks(3);
+    await init(hold.staged.directory);
+    execFileSync('cp', ['-a', hold.staged.directory, kept]);
+    await hold.release();
+    const run = () => awaitRescue(first, { http: undefined, logger: silentLogger });
+    for (const command of [run, () => COMMANDS.rescue(first)]) {
+      mkdirSync(join(first, 'data/rescue'));
+      execFileSync('cp', ['-a', kept, hold.staged.directory]);
+      await command();
+      expect(existsSync(join(first, 'data/rescue'))).toBe(false);
+    }
+  });
+
+  it('that is not mounted delays the rest of a committed rescue, which then has its node', async () => {
+    const { site, first } = newSite();
+    await init(first, 'new', 1);
+    site.separate(join(first, 'data/node1'), 'link');
+    const hold = await RescueHold.take(first);
+    await hold.reserveDisks(1);
+    const { clusterId } = await init(hold.staged.directory, 'new', 1);
+    const [aside, files] = [join(first, 'data.old'), [join(first, 'config/node1.toml')]];
+    commitSwap(open(first), { aside, data: ['node1'], files });
+    await hold.release();
+    const run = () => awaitRescue(first, { http: undefined, logger: silentLogger });
+    const [disk, away] = [join(site.root, 'disk1'), join(site.root, 'away')];
+    renameSync(disk, away);
+    await expect(run()).rejects.toThrow('whose target does not exist');
+    renameSync(away, disk);
+    await run();
+    const identity = readFileSync(join(first, 'data/node1/IDENTITY'), 'hex');
+    expect(identity).toContain(clusterId);
   });
 
   it('loses the staged node of a rescue that is given up', async () => {

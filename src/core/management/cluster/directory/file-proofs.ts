@@ -318,9 +318,14 @@ function isStaged(evidence: Evidence, name: string): boolean {
     evidence.list(folder)?.every((each) => {
       return each === '.gitignore' || isOwn(each.replace(TEMPORARY, ''), `${folder}/${each}`);
     }) === true;
+  // A command may have died after it removed the folder on the node's disk, and before its link.
+  const isLostNode = (link: string): boolean =>
+    !evidence.exists(link) &&
+    /\/node\d+-[0-9a-f]{8}$/.test(attempt(() => readlinkSync(evidence.pathOf(link))) ?? '');
   // Only a node that runs writes its clock, or a file in `logs/`.
   const isNewNode = (each: string, folder: string): boolean =>
-    /^node\d+(?:\.next)?$/.test(each) && holdsOnly(folder, (inner) => inner !== 'CLOCK');
+    /^node\d+(?:\.next)?$/.test(each) &&
+    (isLostNode(folder) || holdsOnly(folder, (inner) => inner !== 'CLOCK'));
   return holdsOnly(name, (each, folder) => {
     if (each === 'config' || each === 'tls') return holdsOnly(folder, isSettingsCopy);
     if (each === 'data') return holdsOnly(folder, isNewNode);

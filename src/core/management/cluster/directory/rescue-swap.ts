@@ -23,6 +23,7 @@ import {
   listIfThere,
   readIfThere,
   removeIfThere,
+  requireLinkTarget,
   writeFileAtomically,
   writing,
 } from './cluster-files.js';
@@ -73,6 +74,9 @@ export function completeSwap(place: Place): string | undefined {
   const { layout, fileSystem } = place;
   const marker = readMarker(place);
   const staged = stagedLayout(place);
+  const nodes = listIfThere(fileSystem, staged.dataDirectory).filter(isNodeName);
+  // A link to a disk that is not mounted would look like a move that has been made.
+  for (const name of nodes) requireLinkTarget(join(staged.dataDirectory, name));
   // Without this file the directory is no cluster, so not even an older release starts a mixture.
   remove(place, settingsAt(layout.clusterFile));
   const aside = createAside(place, resolve(layout.directory, marker.aside));
@@ -87,7 +91,7 @@ export function completeSwap(place: Place): string | undefined {
   }
   for (const file of files)
     copy(place, join(staged.directory, file), settingsAt(join(layout.directory, file)));
-  for (const name of listIfThere(fileSystem, staged.dataDirectory).filter(isNodeName))
+  for (const name of nodes)
     move(place, join(staged.dataDirectory, name), join(layout.dataDirectory, name));
   copy(place, staged.clusterFile, settingsAt(layout.clusterFile));
   remove(place, layout.rescueMarkerFile);
