@@ -18,9 +18,12 @@ it.each([
 it("a rescue accepts the authority of a later rotation, and refuses another cluster's (N45)", async () => {
   const [clusterId, otherId] = ['a'.repeat(32), 'b'.repeat(32)];
   const source = { parts: () => [{ kind: 'head', clusterId }] } as unknown as StateSource;
+  const intent = { path: 'backup', network: undefined, nodeCount: 1, replacesNodes: false };
   for (const create of [createAuthority, createNextAuthority]) {
     const [own, other] = [await create(clusterId), await create(otherId)];
-    expect(() => requireOwnAuthority(source, own)).not.toThrow();
-    expect(() => requireOwnAuthority(source, other)).toThrow("not known to be this cluster's");
+    expect(() => requireOwnAuthority(source, own, intent)).not.toThrow();
+    expect(() => requireOwnAuthority(source, other, intent)).toThrow(
+      "not known to be this cluster's",
+    );
   }
 });

@@ -45,8 +45,38 @@ export const WITH_NEW_AUTHORITY = withNewAuthority(
   again({ 'keep-authority': false, 'new-authority': true }),
 );
 
+/** What a rescue was about to create, and from which source. */
+interface Intent {
+  readonly path: string;
+  /** The addresses of the first node. */
+  readonly network: NetworkConfig | undefined;
+  readonly nodeCount: number;
+  readonly replacesNodes: boolean;
+}
+
+/** The rescue has compared the sources already, so this command names only the newest. */
+function asRestore({ path, network, nodeCount, replacesNodes }: Intent): Advice {
+  const isNode = existsSync(join(path, 'IDENTITY'));
+  const flags = {
+    ...(isNode && { from: path, 'skip-archive': true }),
+    nodes: nodeCount,
+    listen: network && formatEndpoint(network.listen),
+    advertise: network && formatEndpoint(network.advertise),
+    'keep-users': true,
+    'keep-clients': true,
+    'replace-cluster': true,
+    force: replacesNodes,
+  };
+  const keep = ['dir', 'keep-authority', ...(isNode ? [] : ['key-file', 'cluster'])];
+  return again(flags, { name: 'restore', args: isNode ? [] : [path], keep });
+}
+
 /** With another cluster's authority, no client could follow, and that cluster's hosts could act as nodes of this one. */
-export function requireOwnAuthority(source: StateSource, authority: Authority | undefined): void {
+export function requireOwnAuthority(
+  source: StateSource,
+  authority: Authority | undefined,
+  intent: Intent,
+): void {
   if (!isForeignAuthority({ source, authority, withoutAuthority: WITH_NEW_AUTHORITY })) return;
   const message =
     "nothing was changed: the saved tls/ is not known to be this cluster's, so it would lock out the clients";
@@ -54,7 +84,7 @@ export function requireOwnAuthority(source: StateSource, authority: Authority | 
     suggestions: [
       "Use this cluster's latest copy of tls/, with which the clients keep working.",
       WITH_NEW_AUTHORITY,
-      advice`If you are sure that the cluster has used this authority: ${omnikv`restore SOURCE --nodes 1 --listen HOST:PORT --keep-users --keep-authority DIR --keep-clients --replace-cluster`}`,
+      advice`If you are sure that the cluster has used this authority, restore it. Instead of --stdin, that takes --keep-authority and --key-file: ${asRestore(intent)}`,
     ],
   });
 }

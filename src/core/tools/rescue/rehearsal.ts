@@ -111,7 +111,10 @@ function unfitAuthority({ authority }: Rehearsal): OmnikvError | undefined {
     suggestions: [
       advice`Save a running node's tls/ again, and rehearse with that copy: ${again()}`,
       ...(authority === 'other'
-        ? ['If the source is older than the last rotation, rehearse with a newer one.']
+        ? [
+            'If the source is older than the last rotation, rehearse with a newer one.',
+            advice`If the running nodes have this tls/, a restore of old data has kept it without a record. Rotate it on a node's host, and save the new one: ${elsewhere(omnikv`authority replace --save DIR`)}`,
+          ]
         : []),
       WITH_NEW_AUTHORITY,
     ],

@@ -55,7 +55,8 @@ export async function rescueEmpty(
   const { found, source, sources, warnings } = await loadNewest(layout, options, awaitQuiet);
   try {
     // The operator learns of a retired or foreign authority before the question.
-    requireOwnAuthority(source, options.authority);
+    const intent = { path: sources.path, network, nodeCount: 1, replacesNodes: false };
+    requireOwnAuthority(source, options.authority, intent);
     const addresses = addressesIn(source);
     const check = () => requireSilence(found, addresses, situationOf(found, layout, options));
     await check();
