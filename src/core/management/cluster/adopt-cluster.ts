@@ -48,7 +48,7 @@ function markAsCopy(former: Cluster, successor: string): 'marked' | 'unmarked' {
     storeIdentity(former, { ...identifyCluster(former), copy: copyOf(successor) });
     return 'marked';
   } catch (error) {
-    const cause = (error instanceof OmnikvError && error.cause) || error;
+    const { cause = error } = error as Error;
     if (!hasCode(cause, 'EROFS') && !hasCode(cause, 'EIO')) throw error;
     // The record of one node suffices.
     return identifyCluster(former).copy === undefined ? 'unmarked' : 'marked';

@@ -236,7 +236,8 @@ function stampOf(path: string): string | undefined {
  */
 function arrivalOf(directory: string, node: string): string | undefined {
   const status = attempt(() => statSync(join(directory, node, 'IDENTITY'), { bigint: true }));
-  const time = (systemKind() === 'linux' && status?.birthtimeNs) || status?.ctimeNs;
+  const isCreationKnown = systemKind() === 'linux' && status?.birthtimeNs !== 0n;
+  const time = isCreationKnown ? status?.birthtimeNs : status?.ctimeNs;
   return time ? String(time) : undefined;
 }
 
