@@ -92,6 +92,18 @@ describe.each([0, 1])('a cache in database %i', (db) => {
     expect(world.run(db, `SET large ${'y'.repeat(49 * KiB)} EX 10`)).toEqual(['+OK']);
   });
 
+  it.each(['allkeys-lru', 'noeviction'] as const)(
+    'flushes a small database at the quota under %s, and gives its space to the next write',
+    (policy) => {
+      const world = new CacheWorld();
+      world.run(db, ...pages(5));
+      world.run(2, 'SET small 1');
+      world.setPolicy(policy, db, world.usedBytes);
+      expect(world.run(2, 'FLUSHDB', 'SET small 2')).toEqual(['+OK', '+OK']);
+      expect(world.evictedCount).toBe(0);
+    },
+  );
+
   it('never evicts the key that is being written', () => {
     const world = fullCache('allkeys-random', db);
     const replies = world.run(db, ...range(101).map(() => `APPEND own ${'y'.repeat(KiB)}`));

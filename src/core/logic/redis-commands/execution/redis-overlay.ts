@@ -23,6 +23,7 @@ import { DeferredSortedSet } from '../../kv/redis/collections/deferred-sorted-se
 import type { QueuePage } from '../../kv/redis/directory/key-directory.js';
 import { copiedBytesOf } from '../../kv/redis/directory/record.js';
 import { EditRuns } from '../../kv/redis/edit-runs.js';
+import { isFlushNote } from '../../kv/redis/flush-note.js';
 import type {
   Collection,
   Edit,
@@ -355,7 +356,11 @@ export class RedisOverlay {
     if (slot !== old) this.#put(layer, key, slot);
     layer.keyCount += Number(slot !== undefined) - Number(old !== undefined);
     layer.expiringCount += Number(hasTtl(slot)) - Number(hasTtl(old));
-    if (db === SUBSCRIPTIONS_DATABASE) this.subscriberRecords = undefined;
+    if (db === SUBSCRIPTIONS_DATABASE) {
+      // The entry that sets such a note drops it again, so it needs no space.
+      if (isFlushNote(effect)) return undefined;
+      this.subscriberRecords = undefined;
+    }
     if (db === SETTINGS_DATABASE && !isLibraryKey(key)) {
       this.#eventFlags = undefined;
       // Settings count as no growth, because one of them may be the remedy for a full store.
