@@ -29,8 +29,11 @@ export class EvictionCheck {
     }
     // A client's entry evicts only after a command that has stored something (G37).
     let hasCause = operation === undefined;
-    for (const effect of effects) {
+    // The entry omits the edits of a key that it deletes later (G53), and those may be the cause.
+    const lastDeleteAt = effects.findLastIndex(isDelete);
+    for (const [at, effect] of effects.entries()) {
       if (effect.kind === 'drop' && effect.isEvicted === true) {
+        hasCause ||= at < lastDeleteAt;
         const reason = hasCause ? this.#protectionOf(effect.db, effect.key) : 'nothing was stored';
         if (reason !== undefined) {
           const what = `evicts ${effect.key} from database ${effect.db}, although ${reason}`;
@@ -71,4 +74,9 @@ export class EvictionCheck {
     if (!this.#expiring.has(db)) this.#expiring.set(db, new Set());
     return this.#expiring.get(db)!;
   }
+}
+
+function isDelete(effect: Effect): boolean {
+  if (effect.kind !== 'drop' || effect.db >= REDIS_DATABASES) return false;
+  return !effect.isExpired && effect.isEvicted !== true;
 }
