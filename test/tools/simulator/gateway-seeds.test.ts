@@ -36,6 +36,14 @@ it.each([0x4292n, 0x447bn, 0x45b8n])(
   },
 );
 
+it('a run that has filled the memory of its nodes still passes the phase with slow disks', async () => {
+  const features = ['parts', 'replacements', 'gateway-cache', 'slow-disks'] as const;
+  const { verdict, marks } = await simulateSeed({ seed: 106_885n, features });
+  expect(verdict).toEqual({ kind: 'passed' });
+  expect(marks['write refused by a full disk']).toBeGreaterThan(0);
+  expect(marks['all disks slow']).toBe(1);
+});
+
 it('a seed with gateways gives the same run again, with or without a trace', async () => {
   const options = { seed: 2n, features: ['gateways'], safetyMs: 500 } as const;
   const lines: string[] = [];

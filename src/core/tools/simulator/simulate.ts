@@ -181,6 +181,8 @@ function finishRun(
   for (const runPhase of longPhasesOf(world, plan, prng)) {
     // A node with corrupted data would otherwise restart every few milliseconds of a long phase.
     delete nemesisBox.nemesis;
+    // These phases measure the progress of writes, which a leader without memory does not propose.
+    for (const node of world.nodes.values()) node.hasAmpleMemory = true;
     if (world.violation === undefined) runPhase();
     nemesisBox.nemesis = nemesis;
     if (world.violation === undefined) requireConvergence(world);
