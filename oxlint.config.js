@@ -69,6 +69,11 @@ const noDisabledTest = {
     'MemberExpression[object.name=/^(it|test|describe)$/][property.name=/^(skip|only|todo|fails)$/]',
   message: 'Every test must run. Use skipIf for a test that needs something optional.',
 };
+const noUnawaitedProperty = {
+  selector:
+    'ExpressionStatement > CallExpression[callee.object.name="fc"][callee.property.name="assert"]',
+  message: 'Await the property, or its test passes before anything is checked.',
+};
 const realClock = [
   ['Date', 'now'],
   ['performance', 'now'],
@@ -277,7 +282,7 @@ export default {
     },
     {
       files: ['*.config.ts', 'test/**/*.ts'],
-      rules: bannedSyntax(noEnum, noDisabledTest),
+      rules: bannedSyntax(noEnum, noDisabledTest, noUnawaitedProperty),
     },
     {
       files: ['test/**/*.ts'],

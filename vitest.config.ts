@@ -85,7 +85,7 @@ export default defineConfig({
     // Loading the modules again for each file would cost more than most files do, so tests must clean up.
     isolate: false,
     // Projects and later runs reuse compiled modules, which are stored in node_modules.
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     sequence: { sequencer: SlowestFirst },
     setupFiles: ['test/support/compare-bytes.ts'],
     coverage: {

@@ -73,8 +73,8 @@ class ProxiedConnection {
     this.#near = near;
     this.#far = far;
     this.#options = options;
-    near.on('data', (chunk) => this.#fromPeer(chunk));
-    far.on('data', (chunk) => {
+    near.on('data', (chunk: Buffer) => this.#fromPeer(chunk));
+    far.on('data', (chunk: Buffer) => {
       if (this.#isAnswerCut()) this.#isBroken = true;
       else pass(chunk, far, near);
     });

@@ -8,7 +8,7 @@ import { transformSync } from 'rolldown/utils';
 
 import { inRoot, sourcesIn, writeOutput } from './files.js';
 
-const OPTIONS = { tsconfig: false, target: 'es2023', typescript: { onlyRemoveTypeImports: true } };
+const OPTIONS = { tsconfig: false, target: 'es2025', typescript: { onlyRemoveTypeImports: true } };
 
 async function compile(path, folder) {
   const { code, errors } = transformSync(path, await readFile(inRoot(path), 'utf8'), OPTIONS);

@@ -17,7 +17,7 @@ export async function openInBrowser(url: string, output: Output): Promise<boolea
     // The browser is detached so that Ctrl-C in this terminal does not reach it.
     // Without `cwd`, execa throws if the working directory has been removed.
     const child = execa(opener, [url], { stdio: 'ignore', detached: true, cwd: '/' });
-    child.unref();
+    child.nodeChildProcess.unref();
     const result = await Promise.race([child, sleep(OPENER_TIMEOUT_MS)]).catch(() => 'failed');
     if (result !== 'failed') return true;
   }

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { Fifo } from '../../src/core/base/fifo.js';
 import { movedItems } from '../support/moved-items.js';
 
-it('a queue behaves like an array, and shares no array with its caller', () => {
+it('a queue behaves like an array, and shares no array with its caller', async () => {
   const kind = fc.constantFrom('push', 'pushAll', 'unshift', 'shift', 'take');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(kind, fc.nat(8)), { size: 'medium' }), (steps) => {
       const queue = new Fifo<number>();
       const model: number[] = [];

@@ -1,6 +1,6 @@
 /** A reader who divides two printed figures gets the ratio that is printed beside them. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { format, formatRatio } from '../../bench/harness/comparison.js';
@@ -38,9 +38,9 @@ function comparisonsIn(path: string): readonly (readonly string[])[] {
   return rows.map((cells) => cells.slice(-3));
 }
 
-it('a ratio is the quotient of the figures as they are printed', () => {
+it('a ratio is the quotient of the figures as they are printed', async () => {
   const figure = fc.double({ min: 0.1, max: 1e7, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(figure, figure, (own, other) => {
       expectQuotient([format(own, '/s'), format(other, '/s'), formatRatio(own, other)]);
     }),

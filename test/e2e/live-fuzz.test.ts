@@ -29,7 +29,7 @@ const CLOSE_DEADLINE_MS = 20_000;
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-fuzz-'));
 const random = new Prng('live');
-const corpus = createCorpus(7);
+const corpus = await createCorpus(7);
 const editor = new ByteEditor(MAX_BODY_BYTES);
 let cluster: ServerCluster;
 let node: ServerProcess;

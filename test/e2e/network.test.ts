@@ -74,7 +74,7 @@ function countTcpSockets(osPid: number): number {
   }).length;
 }
 
-describe('a cluster that gets a port', { sequential: true }, () => {
+describe('a cluster that gets a port', () => {
   it('has no port and no keys while it is local', async () => {
     await cluster.ok('init', '--nodes', '2');
     await cluster.ok('start');

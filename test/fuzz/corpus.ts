@@ -1,6 +1,6 @@
 /** Valid bodies of every kind, each with its decoder and the positions of its fields. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import {
   MAX_CLIENT_FRAME_BYTES,
@@ -69,10 +69,14 @@ interface Source<Value> extends Omit<Codec, 'encodeAgain'> {
   readonly encode: (value: Value) => Uint8Array;
 }
 
-function samplesOf<Value>(source: Source<Value>, seed: number, numRuns = SAMPLES): Sample[] {
+async function samplesOf<Value>(
+  source: Source<Value>,
+  seed: number,
+  numRuns = SAMPLES,
+): Promise<Sample[]> {
   const { values, encode, ...rest } = source;
   const codec: Codec = { ...rest, encodeAgain: encode };
-  const bodies = fc.sample(values, { numRuns, seed }).map((value) => encode(value).slice());
+  const bodies = (await fc.sample(values, { numRuns, seed })).map((value) => encode(value).slice());
   return bodies
     .filter((body) => body.length <= MAX_SAMPLE_BYTES)
     .map((body) => ({ codec, body, fields: fieldsOf(body, codec.decode) }));
@@ -82,12 +86,11 @@ function inFrame<Value>(encode: (value: Value) => Uint8Array): (value: Value) =>
   return (value) => bodyOf(encode(value));
 }
 
-/** The corpus is deterministic for a given seed. */
 /** The requests and responses of every row in the table of the port's services. */
-function portSamples(seed: number): Sample[] {
+function portSamples(seed: number): Promise<Sample[]>[] {
   const names = Object.keys(PORT_SERVICES) as (keyof typeof PORT_SERVICES)[];
   return names.flatMap((name) =>
-    (['request', 'response'] as const).flatMap((side) => {
+    (['request', 'response'] as const).map((side) => {
       const codec: MessageCodec<unknown> = PORT_SERVICES[name][side];
       const decode = (body: Uint8Array): Decoded<unknown> => {
         try {
@@ -110,10 +113,11 @@ function portSamples(seed: number): Sample[] {
   );
 }
 
-export function createCorpus(seed: number): readonly Sample[] {
-  return [
+/** The corpus is deterministic for a given seed. */
+export async function createCorpus(seed: number): Promise<readonly Sample[]> {
+  const groups = [
     ...portSamples(seed),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'client request',
         frameKind: FRAME_KIND.clientRequest,
@@ -124,7 +128,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'server reply',
         frameKind: FRAME_KIND.serverReply,
@@ -135,7 +139,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'peer message',
         frameKind: FRAME_KIND.peerMessage,
@@ -146,7 +150,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'relayed request',
         frameKind: FRAME_KIND.relayedRequest,
@@ -157,7 +161,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'relayed reply',
         frameKind: FRAME_KIND.relayedReply,
@@ -168,7 +172,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'chunk request',
         frameKind: FRAME_KIND.chunkRequest,
@@ -179,7 +183,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'chunk',
         frameKind: FRAME_KIND.chunk,
@@ -190,7 +194,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'clock message',
         frameKind: FRAME_KIND.clock,
@@ -201,7 +205,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'transfer notice',
         frameKind: FRAME_KIND.transfer,
@@ -212,7 +216,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'busy notice',
         frameKind: FRAME_KIND.busy,
@@ -223,7 +227,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'login claim',
         frameKind: FRAME_KIND.loginClaim,
@@ -234,7 +238,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'zone notice',
         frameKind: FRAME_KIND.zone,
@@ -245,7 +249,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'announcement',
         frameKind: FRAME_KIND.announcement,
@@ -256,7 +260,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'hello',
         frameKind: FRAME_KIND.hello,
@@ -267,7 +271,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'hello reply',
         frameKind: FRAME_KIND.helloReply,
@@ -278,7 +282,7 @@ export function createCorpus(seed: number): readonly Sample[] {
       },
       seed,
     ),
-    ...samplesOf(
+    samplesOf(
       {
         name: 'command',
         frameKind: undefined,
@@ -290,4 +294,5 @@ export function createCorpus(seed: number): readonly Sample[] {
       seed,
     ),
   ];
+  return (await Promise.all(groups)).flat();
 }

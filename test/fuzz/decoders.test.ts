@@ -68,8 +68,11 @@ function refusals(): RegExp[] {
 
 it(
   `N10: ${FRAMES} malformed frames give a value or a typed error, in bounded memory`,
-  () => {
-    const { refused, accepted, incomplete, reasons } = fuzzFrames({ frames: FRAMES, seed: SEED });
+  async () => {
+    const { refused, accepted, incomplete, reasons } = await fuzzFrames({
+      frames: FRAMES,
+      seed: SEED,
+    });
     expect(refused + accepted + incomplete).toBe(FRAMES);
     // Otherwise the mutants would be harmless, or so damaged that they never pass the first check.
     expect(refused / FRAMES).toBeGreaterThan(0.5);

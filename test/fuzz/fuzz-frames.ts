@@ -48,8 +48,10 @@ export interface FuzzReport {
   readonly reasons: ReadonlyMap<string, number>;
 }
 
-export function fuzzFrames(options: FuzzOptions): FuzzReport {
-  const run = new FuzzRun(options);
+export async function fuzzFrames(options: FuzzOptions): Promise<FuzzReport> {
+  const random = new Prng(`fuzz/${options.seed}`);
+  const corpus = await createCorpus(random.split('corpus').next() | 0);
+  const run = new FuzzRun(random, corpus);
   const { stackTraceLimit } = Error;
   // Each rejection throws inside the decoder, and capturing stacks would take half of the time.
   Error.stackTraceLimit = 0;
@@ -72,9 +74,9 @@ class FuzzRun {
   #frames = 0;
   #firstBytes: number | undefined;
 
-  constructor(options: FuzzOptions) {
-    this.#random = new Prng(`fuzz/${options.seed}`);
-    this.#corpus = createCorpus(this.#random.split('corpus').next() | 0);
+  constructor(random: Prng, corpus: readonly Sample[]) {
+    this.#random = random;
+    this.#corpus = corpus;
     const framed = this.#corpus.flatMap(({ codec }) =>
       codec.frameKind === undefined ? [] : [[codec.frameKind, codec] as const],
     );

@@ -1,6 +1,6 @@
 /** Valid messages of every service at a node's port. The compiler asks for those of a new row. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type {
   PORT_SERVICES,

@@ -39,7 +39,8 @@ it('sums millions of keys with progress and a small heap, and delays a client no
       const startMs = performance.now();
       await redis.get('probe');
       waitMs = Math.max(waitMs, performance.now() - startMs);
-      return command.exitCode !== null || command.signalCode !== null;
+      const { exitCode, signalCode } = command.nodeChildProcess;
+      return exitCode !== null || signalCode !== null;
     };
     // `until` pauses between the probes, which would otherwise take the CPU from the command.
     const [result] = await Promise.all([command, until(probe, `the end of ${args[0]}`, Infinity)]);

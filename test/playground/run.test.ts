@@ -1,6 +1,6 @@
 /** The playground without a browser. test/e2e/playground.test.ts uses the page. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { formatAddress, parseAddress } from '../../src/playground/model/address.js';
@@ -99,7 +99,7 @@ describe('a run', () => {
     expect(formatAddress(run.scene, run.moves)).toBe('#election/3/crash:1');
   });
 
-  it('keeps agreement under any moves, and its address replays every frame', () => {
+  it('keeps agreement under any moves, and its address replays every frame', async () => {
     const choices = fc.array(fc.tuple(fc.nat(39), fc.nat(59), fc.string({ unit: 'binary' })), {
       minLength: 200,
       maxLength: 200,
@@ -117,7 +117,7 @@ describe('a run', () => {
       const again = replay(formatAddress(scene, run.moves));
       expect(JSON.stringify(again.frames)).toBe(JSON.stringify(run.frames));
     });
-    fc.assert(property, { numRuns: sweep({ part: 10, whole: 200 }) });
+    await fc.assert(property, { numRuns: sweep({ part: 10, whole: 200 }) });
   });
 });
 

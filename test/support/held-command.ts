@@ -50,7 +50,7 @@ export async function holdAt(
   };
   onTestFinished(kill);
   // The command has timeouts of its own, so it reaches the line or exits.
-  while (!existsSync(marker) && child.exitCode === null) await sleep(20);
+  while (!existsSync(marker) && child.nodeChildProcess.exitCode === null) await sleep(20);
   if (!existsSync(marker)) throw new Error(`the command has ended: ${(await child).stderr}`);
   return {
     kill,

@@ -3,7 +3,7 @@
  * failure. `OMNIKV_PROPERTY_SEED` selects another seed, or fresh ones if it is `random`.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const seed = process.env.OMNIKV_PROPERTY_SEED ?? '1';
 

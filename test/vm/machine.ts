@@ -82,7 +82,8 @@ export class Machine {
       reject: false,
     });
     const shell = await until(async () => {
-      if (qemu.exitCode !== null) throw new Error(`QEMU did not start: ${(await qemu).stderr}`);
+      if (qemu.nodeChildProcess.exitCode !== null)
+        throw new Error(`QEMU did not start: ${(await qemu).stderr}`);
       return await tryToConnect(join(this.#directory, 'shell.sock'));
     }, 'QEMU to start');
     const lines = createInterface({ input: shell });

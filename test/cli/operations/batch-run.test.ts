@@ -1,6 +1,6 @@
 /** Batches: order per key, results in input order, bounds, stopping, and unknown outcomes. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BatchRun } from '../../../src/cli/operations/batch-run.js';
 import type { BatchLine } from '../../../src/cli/operations/batch-run.js';
@@ -143,9 +143,9 @@ describe('a batch', () => {
       { weight: 1, arbitrary: fc.constant('scan') },
     );
     const lines = fc.array(line, { minLength: 1, maxLength: 60 });
-    const draws = fc.infiniteStream(fc.nat());
+    const draws = fc.iterator(fc.nat(), { minLength: Infinity });
     await fc.assert(
-      fc.asyncProperty(lines, draws, fc.integer({ min: 1, max: 8 }), async (wanted, draw, n) => {
+      fc.property(lines, draws, fc.integer({ min: 1, max: 8 }), async (wanted, draw, n) => {
         const { calls, answers, run } = setUp({ concurrency: n });
         const running = run(wanted);
         const open: { readonly keys: readonly string[]; readonly call: Call }[] = [];
@@ -302,7 +302,7 @@ describe('the lines of a stream', () => {
   it('are the same however the bytes are split into chunks', async () => {
     const cut = fc.array(fc.nat({ max: 30 }));
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.string({ unit: 'grapheme' })), cut, async (texts, cuts) => {
+      fc.property(fc.array(fc.string({ unit: 'grapheme' })), cut, async (texts, cuts) => {
         const lines = texts.map((text) => text.replaceAll(/[\0\r\n\ufeff]/g, ''));
         const bytes = Buffer.from(lines.map((line) => `${line}\n`).join(''));
         const ends = [...cuts.map((at) => at % (bytes.length + 1)).sort((a, b) => a - b)];

@@ -1,6 +1,6 @@
 /** Lines are read as they arrive, in any encoding that a byte order mark names. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readLines } from '../../../src/cli/operations/line-reader.js';
 import { utf8Chunks } from '../../../src/core/base/text/decode.js';
@@ -29,7 +29,7 @@ describe('lines of a file', () => {
       .map((text) => text.replaceAll(/[\0\r\n\uFEFF]/g, '_'));
     const sizes = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 5 });
     await fc.assert(
-      fc.asyncProperty(fc.array(line, { minLength: 1 }), sizes, async (lines, pieces) => {
+      fc.property(fc.array(line, { minLength: 1 }), sizes, async (lines, pieces) => {
         const text = lines.map((one) => `${one}\n`).join('');
         const little = Buffer.from(`\uFEFF${text}`, 'utf16le');
         const saved = [

@@ -1,6 +1,6 @@
 /** The syntax of operation lines: words, quotes, comments, error positions and round trips. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { columnOf, quoteWord, splitLine } from '../../../src/cli/syntax/line-syntax.js';
 import { splitOperations } from '../../../src/cli/verbs/operation-line.js';
@@ -59,10 +59,10 @@ describe('a line', () => {
 describe('quoting', () => {
   const anyText = fc.string({ unit: 'binary', maxLength: 40 });
 
-  it('round-trips any word', () => {
+  it('round-trips any word', async () => {
     const units = fc.array(fc.integer({ min: 0, max: 0xffff }), { maxLength: 20 });
     const odd = units.map((codes) => String.fromCharCode(...codes));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.oneof(anyText, odd), { minLength: 1 }), (words) => {
         expect(wordsOf(words.map(quoteWord).join(' '))).toEqual([words]);
       }),
@@ -70,8 +70,8 @@ describe('quoting', () => {
     );
   });
 
-  it('never writes a control character, a line end or a comment', () => {
-    fc.assert(
+  it('never writes a control character, a line end or a comment', async () => {
+    await fc.assert(
       fc.property(anyText, (word) => {
         const quoted = quoteWord(word);
         expect(quoted).not.toMatch(/[\u0000-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e]/);
@@ -88,9 +88,9 @@ describe('quoting', () => {
     expect(quoteWord('')).toBe(`''`);
   });
 
-  it('the parser throws only errors with a position, whatever the line', () => {
+  it('the parser throws only errors with a position, whatever the line', async () => {
     const soup = fc.array(fc.constantFrom('a', ' ', "'", '"', '\\', ';', '#', 'u0041', '😀', '\t'));
-    fc.assert(
+    await fc.assert(
       fc.property(
         soup.map((parts) => parts.join('')),
         (line) => {

@@ -2,7 +2,7 @@
  * Lines and objects as operations: the same verbs, flags and typed values as the commands.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatOperation, VERB_NAMES, type KeyOperation } from '../../../src/cli/verbs/index.js';
 import { isOperation } from '../../../src/cli/operations/import-lines.js';
@@ -189,11 +189,11 @@ describe('an object', () => {
     expect(bad.column).toBe(column);
   });
 
-  it('never makes the parser throw, whatever the JSON', () => {
+  it('never makes the parser throw, whatever the JSON', async () => {
     const names = 'key keys value by old new limit ifVersion ifValue ttlMs quotaBytes statements';
     const field = fc.constantFrom(...names.split(' '));
     const verb = fc.constantFrom(...VERB_NAMES, 'x');
-    fc.assert(
+    await fc.assert(
       fc.property(verb, fc.dictionary(field, fc.jsonValue()), (op, fields) => {
         expect(parseOperationLine(JSON.stringify({ op, ...fields }))).toBeDefined();
       }),
@@ -302,8 +302,8 @@ describe('a round trip', () => {
     }),
   );
 
-  it('preserves every operation, as a line or as an object', () => {
-    fc.assert(
+  it('preserves every operation, as a line or as an object', async () => {
+    await fc.assert(
       fc.property(any, (wanted) => {
         const line = formatOperation(wanted);
         expect(line).not.toContain('\n');

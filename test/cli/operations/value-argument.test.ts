@@ -2,7 +2,7 @@
  * What a value, a key and a text on the command line may be.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { argument } from '../../../src/cli/syntax/fields.js';
 import { decodeText, numberArgument, typedValue } from '../../../src/cli/base/value-argument.js';
@@ -20,10 +20,10 @@ function errorOf(work: () => unknown): OmnikvError {
 }
 
 describe('a typed value', () => {
-  it('is printed as it was typed, whatever it is', () => {
+  it('is printed as it was typed, whatever it is', async () => {
     const digits = fc.bigInt({ min: 0n, max: MAX_U64 }).map(String);
     const numberLike = fc.stringMatching(/^[-+]?[0-9]{0,4}[.e_,x]?[0-9]{0,4}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(digits, numberLike, fc.string({ unit: 'grapheme' })), (typed) => {
         expect(String(typedValue(typed).value)).toBe(typed);
         expect(typedValue(typed, true)).toEqual({ kind: 'text', value: typed });

@@ -1,6 +1,6 @@
 /** The log's messages over a program's own network, as bytes that may be split anywhere. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   bytesCodec,
@@ -21,8 +21,8 @@ interface KeyValue {
 const codec = jsonCodec<KeyValue>();
 
 describe('encodeMessage and MessageReader', () => {
-  it('round-trip every message, wherever the network splits the bytes', () => {
-    fc.assert(
+  it('round-trip every message, wherever the network splits the bytes', async () => {
+    await fc.assert(
       fc.property(
         fc.array(peerMessage, { minLength: 1, maxLength: 4 }),
         fc.integer({ min: 1, max: 200 }),

@@ -1,6 +1,6 @@
 /** `run/links.json`: round trips and arbitrary bytes. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import {
@@ -56,8 +56,8 @@ function parse(value: unknown): LinksFile {
 }
 
 describe('run/links.json', () => {
-  it('is read back as written', () => {
-    fc.assert(
+  it('is read back as written', async () => {
+    await fc.assert(
       fc.property(linksFile, (file) => {
         expect(parseLinksFile(encodeLinksFile(file))).toEqual(file);
       }),
@@ -75,14 +75,14 @@ describe('run/links.json', () => {
     expect(text).toMatch(/\n$/);
   });
 
-  it('reads as empty if it is damaged, and never throws', () => {
-    fc.assert(
+  it('reads as empty if it is damaged, and never throws', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), fc.json(), (bytes, json) => {
         expect(parseLinksFile(bytes).faults).toEqual([]);
         expect(parseLinksFile(new TextEncoder().encode(json)).faults).toEqual([]);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(linksFile, fc.nat(), fc.integer({ min: 1, max: 255 }), (file, at, bits) => {
         const bytes = encodeLinksFile(file);
         bytes[at % bytes.length]! ^= bits;

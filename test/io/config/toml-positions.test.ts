@@ -1,6 +1,6 @@
 /** Lines and spellings of TOML keys, as error messages and number checks rely on them. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { scanTomlPositions } from '../../../src/core/io/config/toml-positions.js';
@@ -42,9 +42,9 @@ describe('positions of TOML keys', () => {
     expect(found.get('b')).toEqual({ line: 300_002, raw: '2' });
   });
 
-  it('terminates on any input', () => {
+  it('terminates on any input', async () => {
     const pieces = ['[', ']', '{', '}', '=', '"', "'", '"""', '\\', '\n', ',', '.', 'a', '1', '#'];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...pieces), { maxLength: 60 }), (parts) => {
         expect(() => scanTomlPositions(parts.join(''))).not.toThrow();
       }),

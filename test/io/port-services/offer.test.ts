@@ -1,6 +1,6 @@
 /** What the table promises for every service of a node's port. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import type { CertifiedIdentity } from '../../../src/core/base/identity.js';
@@ -25,16 +25,17 @@ const IDENTITIES: Record<'node' | 'client', CertifiedIdentity> = {
 type Name = keyof typeof PORT_SERVICES;
 
 /** Offers the service with a handler that gives a valid response. */
-function offered(name: Name) {
+async function offered(name: Name) {
   const row = PORT_SERVICES[name] as ServiceRow<unknown, unknown>;
-  const exampleOf = (side: 'request' | 'response') =>
-    fc.sample<unknown>(PORT_MESSAGES[name][side], { numRuns: 1, seed: 1 })[0];
+  const exampleOf = async (side: 'request' | 'response') =>
+    (await fc.sample<unknown>(PORT_MESSAGES[name][side], { numRuns: 1, seed: 1 }))[0];
+  const response = await exampleOf('response');
   const seen = { lines: [] as unknown[], handledCount: 0 };
   const log = (_event: string, fields: unknown) => void seen.lines.push(fields);
   const audit = new AuditLog({ info: log, warn: log, error: log }, { nowMs: () => 0 });
   const handle = () => {
     seen.handledCount++;
-    return exampleOf('response');
+    return response;
   };
   const call = (request: Uint8Array, role?: 'node' | 'client') => {
     const { caller } = row;
@@ -51,18 +52,18 @@ function offered(name: Name) {
       request,
     );
   };
-  return { row, seen, call, request: row.request.encode(exampleOf('request')) };
+  return { row, seen, call, request: row.request.encode(await exampleOf('request')) };
 }
 
 describe.each(Object.keys(PORT_SERVICES) as Name[])('%s', (name) => {
   it('N53: writes one audit line for a call', async () => {
-    const { row, seen, call, request } = offered(name);
+    const { row, seen, call, request } = await offered(name);
     await call(request);
     expect(seen.lines).toMatchObject([{ action: row.audit.action, address: '192.0.2.1' }]);
   });
 
   it('rejects and audits a malformed request, which its handler never sees', async () => {
-    const { seen, call } = offered(name);
+    const { seen, call } = await offered(name);
     await expect(call(Uint8Array.of(99))).rejects.toMatchObject({ code: 'OMNIKV_PROTOCOL' });
     expect(seen).toMatchObject({ handledCount: 0, lines: [{ outcome: 'rejected' }] });
   });
@@ -74,7 +75,7 @@ it.each([
   ['renewal', 'node'],
   ['successorRenewal', 'node'],
 ] as const)('%s rejects the certificate of a %s', async (name, role) => {
-  const { seen, call, request } = offered(name);
+  const { seen, call, request } = await offered(name);
   await expect(call(request, role)).rejects.toMatchObject({ code: 'OMNIKV_CERTIFICATE' });
   expect(seen.handledCount).toBe(0);
 });

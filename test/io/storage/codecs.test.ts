@@ -1,6 +1,6 @@
 /** The bytes on disk: layouts, checksums, round trips, and the rejection of foreign data. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { MAX_RECORD_BYTES } from '../../../src/core/base/limits.js';
@@ -52,8 +52,8 @@ const ballot = fc.record({
 });
 
 describe('numbers', () => {
-  it('u64 holds every index that JavaScript counts exactly', () => {
-    fc.assert(
+  it('u64 holds every index that JavaScript counts exactly', async () => {
+    await fc.assert(
       fc.property(uint, (value) => {
         const bytes = new Uint8Array(8);
         writeU64(bytes, 0, value);
@@ -224,8 +224,8 @@ describe('the body of a batch', () => {
     return bytes;
   };
 
-  it('round-trips, entry for entry', () => {
-    fc.assert(
+  it('round-trips, entry for entry', async () => {
+    await fc.assert(
       fc.property(fc.array(operation, { minLength: 1, maxLength: 6 }), (operations) => {
         const bytes = encode(operations);
         const found = readBatchBody(bytes, 0, bytes.length);
@@ -245,8 +245,8 @@ describe('the body of a batch', () => {
     );
   });
 
-  it('decodes any bytes to operations or a typed failure', () => {
-    fc.assert(
+  it('decodes any bytes to operations or a typed failure', async () => {
+    await fc.assert(
       fc.property(
         fc.array(operation, { maxLength: 3 }),
         fc.nat(),
@@ -259,7 +259,7 @@ describe('the body of a batch', () => {
       ),
       { numRuns: 1_000 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
         expect(() => readBatchBody(noise, 0, noise.length)).not.toThrow();
       }),
@@ -274,10 +274,10 @@ describe('the body of a batch', () => {
 });
 
 describe('entry codecs', () => {
-  it('JSON keeps every plain value exactly, bigint, -0, NaN and undefined too', () => {
+  it('JSON keeps every plain value exactly, bigint, -0, NaN and undefined too', async () => {
     const codec = jsonCodec<unknown>();
     const value = fc.anything({ withBigInt: true, withNullPrototype: false, maxDepth: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(value, (entry) => {
         expect(codec.decode(codec.encode(entry))).toStrictEqual(entry);
       }),

@@ -2,7 +2,7 @@
  * Any sequence of batches, flushes and openings against a plain array.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import type { StorageOperation } from '../../../src/core/logic/omnipaxos/model/storage-port.js';
@@ -165,7 +165,7 @@ describe('a persistent log', () => {
     'behaves like an array, with a tail cache of %i bytes (D23, R6)',
     async (tailCacheBytes) => {
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+        fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
           const pair = new Pair(tailCacheBytes);
           pair.log = await pair.bench.create();
           for (const next of steps) {

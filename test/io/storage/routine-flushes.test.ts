@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { FlushRecord, type RecordRow } from '../../../src/core/io/storage/kept/flush-record.js';
@@ -80,7 +80,7 @@ it('with keep_for_undo_bytes, a node keeps the latest flush instead of the large
   expect(run.snapshots).toEqual([30, 40]);
 });
 
-it("a full record keeps each database's latest and largest flush, and stores what it omits of each (Y52)", () => {
+it("a full record keeps each database's latest and largest flush, and stores what it omits of each (Y52)", async () => {
   const databases = fc.oneof(
     { weight: 9, arbitrary: fc.constant([1]) },
     fc.uniqueArray(fc.nat(15), { minLength: 1, maxLength: 3 }),
@@ -112,7 +112,7 @@ it("a full record keeps each database's latest and largest flush, and stores wha
       expect(omittedIdxOf(record, db)).toBe((omitted.at(-1)?.index ?? -1) + 1);
     }
   });
-  fc.assert(property, { numRuns: 8 });
+  await fc.assert(property, { numRuns: 8 });
 });
 
 it('a record with spared databases keeps opening', () => {

@@ -1,6 +1,6 @@
 /** How many connections a node accepts, depending on `ulimit -n` (R9). */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import {
@@ -12,9 +12,9 @@ import {
 import { connectionLimits } from '../../../src/core/io/transport/connection-limits.js';
 
 describe('the limits of connections', () => {
-  it("R9: reserve descriptors for the node's own files, and give clients most of the rest", () => {
+  it("R9: reserve descriptors for the node's own files, and give clients most of the rest", async () => {
     const limits = fc.integer({ min: MIN_OPEN_FILES, max: 100_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(limits, fc.integer({ min: 0, max: 8 }), (limit, peerCount) => {
         const { connections, handshakes, clients } = connectionLimits(limit, peerCount);
         expect(connections + RESERVED_FILES + 2 * peerCount).toBeLessThanOrEqual(limit);

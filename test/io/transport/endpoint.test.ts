@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { parseClusterUrl } from '../../../src/core/base/cluster-url.js';
@@ -41,13 +41,13 @@ describe('an endpoint', () => {
     expect(() => parseEndpoint(text)).toThrow(/is not a valid address/);
   });
 
-  it('is parsed back from its own text', () => {
+  it('is parsed back from its own text', async () => {
     const host = fc.oneof(
       fc.domain(),
       fc.ipV4(),
       fc.ipV6().map((address) => `[${address}]`),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(host, fc.integer({ min: 1, max: 65_535 }), (name, port) => {
         const endpoint = parseEndpoint(`${name}:${port}`);
         expect(parseEndpoint(formatEndpoint(endpoint))).toEqual(endpoint);

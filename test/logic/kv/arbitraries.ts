@@ -1,6 +1,6 @@
 /** Generators of operations and commands, with few keys and nonces so that they collide often. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type { Command } from '../../../src/core/logic/kv/operations/command.js';
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';

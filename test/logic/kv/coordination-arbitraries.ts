@@ -1,6 +1,6 @@
 /** Random operations of feature levels 2 and 3, over so few keys and locks that they collide often. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type { Condition } from '../../../src/core/logic/kv/model/condition.js';
 import type { Value } from '../../../src/core/logic/kv/model/value.js';

@@ -1,6 +1,6 @@
 /** Expiry, transactions, locks and the quota in the state machine. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
@@ -353,8 +353,8 @@ describe('any log', () => {
     return chunks;
   }
 
-  it('gives a node that loads a snapshot the same future as one that replayed the log', () => {
-    fc.assert(
+  it('gives a node that loads a snapshot the same future as one that replayed the log', async () => {
+    await fc.assert(
       fc.property(steps, steps, (before, after) => {
         const replayed = Machine.started(1);
         before.forEach((step) => replayed.step(step));
@@ -390,8 +390,8 @@ describe('any log', () => {
     expect(machine.contentBytes).toBeLessThan(fullContentBytes / 10);
   });
 
-  it('reports changes that add up to the state, and counts the usage exactly', () => {
-    fc.assert(
+  it('reports changes that add up to the state, and counts the usage exactly', async () => {
+    await fc.assert(
       fc.property(steps, (all) => {
         const machine = Machine.started();
         const view = new Map<string, { value: Value; version: number }>();
@@ -420,8 +420,8 @@ describe('any log', () => {
     );
   });
 
-  it('has operations and replies that survive their encoding', () => {
-    fc.assert(
+  it('has operations and replies that survive their encoding', async () => {
+    await fc.assert(
       fc.property(
         fc.array(aCoordinationOperation, { size: 'max', maxLength: 30 }),
         (operations) => {

@@ -3,7 +3,7 @@
  * node.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { hasEqualBytes } from '../../../src/core/base/bytes.js';
@@ -80,14 +80,14 @@ function fresh(stateMachine: KvStateMachine, commands: readonly Command[]): void
 }
 
 describe('a frozen state', () => {
-  it('keeps the bytes from when it was frozen, whatever is applied between two parts', () => {
+  it('keeps the bytes from when it was frozen, whatever is applied between two parts', async () => {
     const large = fc
       .tuple(fc.constantFrom('a', 'b', 'large 1', 'large 2', 'large 3'), fc.nat(9))
       .map(([key, letter]) => put(key, text(400_000, String(letter))));
     const commands = fc.array(fc.oneof({ weight: 6, arbitrary: aCommand }, large), {
       maxLength: 60,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(commands, fc.array(commands, { minLength: 8, maxLength: 8 }), (before, later) => {
         const [busy, still] = [newStateMachine(), newStateMachine()];
         fresh(busy, before);
@@ -100,9 +100,9 @@ describe('a frozen state', () => {
     );
   });
 
-  it('loads into a state that stays byte-identical to one that applied the whole log', () => {
+  it('loads into a state that stays byte-identical to one that applied the whole log', async () => {
     const commands = fc.array(aCommand, { maxLength: 80 });
-    fc.assert(
+    await fc.assert(
       fc.property(commands, commands, commands, (before, stale, later) => {
         const [source, target] = [newStateMachine(), newStateMachine()];
         fresh(source, before);
@@ -139,8 +139,8 @@ describe('a frozen state', () => {
     },
   );
 
-  it('has chunks whose header checksums match the bytes read back (D28)', () => {
-    fc.assert(
+  it('has chunks whose header checksums match the bytes read back (D28)', async () => {
+    await fc.assert(
       fc.property(fc.array(aCommand, { maxLength: 40 }), (commands) => {
         const stateMachine = newStateMachine();
         fresh(stateMachine, commands);

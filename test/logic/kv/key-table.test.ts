@@ -3,7 +3,7 @@
  */
 
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { hashKey } from '../../../src/core/logic/kv/table/key-hash.js';
@@ -58,9 +58,9 @@ const CROWDED: Record<string, (key: string) => number> = {
 };
 
 describe.each(Object.entries(CROWDED))('keys whose hashes are %s', (_, hash) => {
-  it('are found exactly while they are stored', () => {
+  it('are found exactly while they are stored', async () => {
     const few = fc.integer({ min: 0, max: 20 }).map((n) => `key ${n}`);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(few, { maxLength: 200 }), (steps) => {
         const tested = new Tested({ hash });
         for (const key of steps) tested.toggle(key);
@@ -69,17 +69,22 @@ describe.each(Object.entries(CROWDED))('keys whose hashes are %s', (_, hash) => 
     );
   });
 
-  it('are still found after a read-ahead, whatever changes in between', () => {
+  it('are still found after a read-ahead, whatever changes in between', async () => {
     const few = fc.integer({ min: 0, max: 20 }).map((n) => `key ${n}`);
     const keys = fc.array(few, { maxLength: 40 });
-    fc.assert(
-      fc.property(keys, keys, fc.infiniteStream(fc.boolean()), (before, ahead, isAsked) => {
-        const tested = new Tested({ hash });
-        for (const key of before) tested.toggle(key);
-        tested.table.readAhead(ahead);
-        for (const key of ahead) if (isAsked.next().value) tested.toggle(key);
-        tested.check([...before, ...ahead]);
-      }),
+    await fc.assert(
+      fc.property(
+        keys,
+        keys,
+        fc.iterator(fc.boolean(), { minLength: Infinity }),
+        (before, ahead, isAsked) => {
+          const tested = new Tested({ hash });
+          for (const key of before) tested.toggle(key);
+          tested.table.readAhead(ahead);
+          for (const key of ahead) if (isAsked.next().value) tested.toggle(key);
+          tested.check([...before, ...ahead]);
+        },
+      ),
     );
   });
 });

@@ -3,7 +3,7 @@
  * most once (C2, C3, K1, K3, K5–K8).
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 
 import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
@@ -270,8 +270,8 @@ describe('a request with an idempotency key', () => {
 describe('properties over random logs', () => {
   const aLog = fc.array(aCommand, { maxLength: 60 }).map((log) => [CONFIGURE, ...log]);
 
-  it('P7, C3: the same log gives the same responses and digest, applied at once or in steps', () => {
-    fc.assert(
+  it('P7, C3: the same log gives the same responses and digest, applied at once or in steps', async () => {
+    await fc.assert(
       fc.property(aLog, fc.array(fc.nat(60)), (log, cuts) => {
         const a = new KvStateMachine();
         const b = new KvStateMachine();
@@ -288,8 +288,8 @@ describe('properties over random logs', () => {
     );
   });
 
-  it('a duplicate of the last request changes no data and gets the same reply, with or without a session', () => {
-    fc.assert(
+  it('a duplicate of the last request changes no data and gets the same reply, with or without a session', async () => {
+    await fc.assert(
       fc.property(aLog, (log) => {
         machine = new KvStateMachine();
         for (const command of log) {
@@ -304,8 +304,8 @@ describe('properties over random logs', () => {
     );
   });
 
-  it('no frame is executed twice, whatever was evicted in between', () => {
-    fc.assert(
+  it('no frame is executed twice, whatever was evicted in between', async () => {
+    await fc.assert(
       fc.property(fc.array(aFrame, { maxLength: 80 }), (frames) => {
         machine = new KvStateMachine();
         apply(CONFIGURE);

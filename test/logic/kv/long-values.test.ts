@@ -1,6 +1,6 @@
 /** A long value reaches the native table as bytes, and must end up as its decoded form would. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { bytesOfText } from '../../../src/core/base/codec/byte-string.js';
@@ -13,8 +13,8 @@ import { Store } from '../../../src/core/logic/kv/store.js';
 
 const character = fc.constantFrom(...'a\x7f\x80é\xff\u0100\u07ff\u0800€\uffff😀\u{10ffff}');
 
-it('the sizes of a text are the same with and without decoding it', () => {
-  fc.assert(
+it('the sizes of a text are the same with and without decoding it', async () => {
+  await fc.assert(
     fc.property(fc.array(character, { maxLength: 9 }), fc.nat(70), (characters, padding) => {
       const text = characters.join('').padStart(padding, 'x');
       const bytes = Buffer.from(`.${text}`).subarray(1);

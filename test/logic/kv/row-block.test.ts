@@ -2,7 +2,7 @@
  * A block of rows against an array.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { RowBlock } from '../../../src/core/logic/kv/table/row-block.js';
@@ -15,9 +15,9 @@ function blockOf(rows: readonly number[]): RowBlock {
   return block;
 }
 
-it('keeps its rows in the given order, like an array', () => {
+it('keeps its rows in the given order, like an array', async () => {
   const step = fc.record({ kind: fc.constantFrom('insert', 'remove', 'pop'), at: fc.nat() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const block = new RowBlock();
       const model: number[] = [];

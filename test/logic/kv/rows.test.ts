@@ -1,7 +1,7 @@
 /** Rows return what was stored in them, while their neighbours change. */
 
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 
 import { Rows } from '../../../src/core/logic/kv/table/rows.js';
@@ -15,9 +15,9 @@ const aKey = fc.oneof(
   fc.constantFrom('', 'x'.repeat(15), 'x'.repeat(16), 'x'.repeat(1_024), 'ÿ'.repeat(15), 'Ā'),
 );
 
-it('each row has its key, value and version, whatever its neighbours have', () => {
+it('each row has its key, value and version, whatever its neighbours have', async () => {
   const row = fc.record({ key: aKey, value: aValue, version: fc.maxSafeNat() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(row, { maxLength: 30 }), fc.array(row, { maxLength: 30 }), (a, b) => {
       const rows = new Rows();
       const old = a.map(({ key, value, version }) => rows.add(key, value, version));
@@ -53,9 +53,9 @@ it('rows stay intact across page boundaries, including long keys and values stor
   for (let n = 0; n < count; n += 1_000) expect(rows.keyOf(n)).toBe(keyOf(n));
 });
 
-it('a row compares with a key as their UTF-8 bytes do', () => {
+it('a row compares with a key as their UTF-8 bytes do', async () => {
   const aText = aKey.filter((key) => utf8SizeBytes(key) !== undefined);
-  fc.assert(
+  await fc.assert(
     fc.property(aText, aText, (a, b) => {
       const rows = new Rows();
       const row = rows.add(a, { kind: 'u64', value: 0n }, 0);

@@ -2,7 +2,7 @@
  * The store against a model that is too simple to be wrong.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import type { OperationReply } from '../../../src/core/logic/kv/operations/command.js';
@@ -98,8 +98,8 @@ const someBounds: fc.Arbitrary<ScanRange> = fc.record({
   isKeysOnly: fc.constant(false),
 });
 
-it('answers and scans as the model does, in any order of operations and scans', () => {
-  fc.assert(
+it('answers and scans as the model does, in any order of operations and scans', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(anOperation, someBounds), { maxLength: 60 }), (steps) => {
       const store = new Store();
       const model = new Model();
@@ -143,26 +143,30 @@ describe('a scan backwards from the end of a prefix', () => {
   });
 });
 
-it('keeps thousands of keys in order while they are added and removed', () => {
-  fc.assert(
-    fc.property(fc.infiniteStream(fc.nat(6_000)), fc.nat(4), (stream, scansEvery) => {
-      const store = new Store();
-      const model = new Set<string>();
-      for (let step = 0; step < 8_000; step++) {
-        const key = `k${stream.next().value as number}`;
-        if (model.has(key) && step % 3 === 0) {
-          executeStatement(store, { kind: 'delete', keys: [key] }, step);
-          model.delete(key);
-        } else {
-          executeStatement(store, put(key, u64(1n)), step);
-          model.add(key);
+it('keeps thousands of keys in order while they are added and removed', async () => {
+  await fc.assert(
+    fc.property(
+      fc.iterator(fc.nat(6_000), { minLength: Infinity }),
+      fc.nat(4),
+      (stream, scansEvery) => {
+        const store = new Store();
+        const model = new Set<string>();
+        for (let step = 0; step < 8_000; step++) {
+          const key = `k${stream.next().value as number}`;
+          if (model.has(key) && step % 3 === 0) {
+            executeStatement(store, { kind: 'delete', keys: [key] }, step);
+            model.delete(key);
+          } else {
+            executeStatement(store, put(key, u64(1n)), step);
+            model.add(key);
+          }
+          if (scansEvery > 0 && step % (scansEvery * 500) === 0)
+            store.scan({ ...everything, limit: 1 });
+          if (scansEvery === 1) store.sortKeys(1);
         }
-        if (scansEvery > 0 && step % (scansEvery * 500) === 0)
-          store.scan({ ...everything, limit: 1 });
-        if (scansEvery === 1) store.sortKeys(1);
-      }
-      expect([...store.entries()].map((item) => item.key)).toEqual([...model].sort());
-    }),
+        expect([...store.entries()].map((item) => item.key)).toEqual([...model].sort());
+      },
+    ),
     { numRuns: 8 },
   );
 });

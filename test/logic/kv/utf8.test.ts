@@ -2,7 +2,7 @@
  * The order and the size of keys, against the encoder of the platform.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { compareKeys, utf8SizeBytes } from '../../../src/core/base/codec/utf8.js';
@@ -29,8 +29,8 @@ const borderText = fc
   )
   .map((parts) => parts.join(''));
 
-it('orders keys by their UTF-8 bytes', () => {
-  fc.assert(
+it('orders keys by their UTF-8 bytes', async () => {
+  await fc.assert(
     fc.property(fc.oneof(text, borderText), fc.oneof(text, borderText), (a, b) => {
       const expected = Buffer.compare(Buffer.from(a), Buffer.from(b));
       expect(Math.sign(compareKeys(a, b))).toBe(expected);
@@ -44,8 +44,8 @@ it('sorts U+10000 and above after U+FFFF, unlike JavaScript', () => {
   expect(compareKeys('😀', '\uffff')).toBeGreaterThan(0);
 });
 
-it('measures a string as the encoder does', () => {
-  fc.assert(
+it('measures a string as the encoder does', async () => {
+  await fc.assert(
     fc.property(fc.oneof(text, borderText), (a) => {
       expect(utf8SizeBytes(a)).toBe(Buffer.byteLength(a));
     }),

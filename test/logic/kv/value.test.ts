@@ -2,7 +2,7 @@
  * Values: what counts as a number, and when two values are the same.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import {
@@ -13,8 +13,8 @@ import {
 } from '../../../src/core/logic/kv/model/value.js';
 
 describe('parseU64', () => {
-  it('reads every number of 64 bits as it is printed', () => {
-    fc.assert(
+  it('reads every number of 64 bits as it is printed', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: MAX_U64 }), (number) => {
         expect(parseU64(number.toString())).toBe(number);
       }),

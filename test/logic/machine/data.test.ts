@@ -1,6 +1,6 @@
 /** How the data of a user's machine is encoded, and shown to queries. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { runQuery } from '../../../src/core/runtime/embedded/calls.js';
@@ -23,7 +23,7 @@ function problemOf(value: unknown, purpose?: Purpose): string {
 }
 
 describe('the codec', () => {
-  it('returns an equal value, which encodes to the same text', () => {
+  it('returns an equal value, which encodes to the same text', async () => {
     const key = fc.oneof(fc.constantFrom('$', 'v', '__proto__', '{"$":', '0'), fc.string());
     const anything = fc.anything({
       key,
@@ -33,7 +33,7 @@ describe('the codec', () => {
       withSet: true,
       withNullPrototype: true,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(anything, (value) => {
         expect(copyOf(value)).toEqual(value);
         expect(encodeData(copyOf(value))).toBe(encodeData(value));

@@ -4,7 +4,7 @@
  */
 
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
 import { OmnikvError } from '../../../src/core/base/errors.js';
 import { malformedField } from '../../../src/core/logic/omnipaxos/model/message-check.js';
@@ -107,7 +107,7 @@ describe.each([
     expect(give(node.tick(), message)).toBeUndefined();
   });
 
-  it('survives any input from the network', () => {
+  it('survives any input from the network', async () => {
     const node = makeNode();
     const envelope = fc.record({
       configurationId: fc.constant(1),
@@ -118,7 +118,7 @@ describe.each([
         fc.record({ kind: fc.constantFrom(...Object.keys(BODIES), 'zzz', '__proto__') }),
       ),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.anything(), envelope), (message) => {
         const error = give(node, message);
         if (error !== undefined) expect(error).toEqual(refusal);
@@ -129,8 +129,8 @@ describe.each([
 });
 
 describe('message validation', () => {
-  it('accepts everything that the wire can carry', () => {
-    fc.assert(
+  it('accepts everything that the wire can carry', async () => {
+    await fc.assert(
       fc.property(peerMessage, (message) => {
         // A message must not contain a ballot of a later configuration than its own (E1).
         const later = { ...message, configurationId: Number.MAX_SAFE_INTEGER };

@@ -3,7 +3,7 @@
  * memory are capped by counting them, so the test does not depend on the machine's speed.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { OmnikvError } from '../../../src/core/base/errors.js';
@@ -60,26 +60,32 @@ const mutated = fc
     return { signature, bytes };
   });
 
-it('RESTORE of any value stays within its caps, and stores what DUMP can write', TIMEOUT, () => {
-  const redis = new LocalRedis();
-  const outcomes = new Set<string>();
-  const property = fc.property(mutated, ({ bytes }) => {
-    const size = bytes.length + 10;
-    redis.limits = { maxWork: WORK_PER_BYTE * size, memoryBytes: MEMORY_PER_BYTE * size };
-    const reply = redis.run('RESTORE', 'k', '0', sealPayload(bytes, UNMETERED), 'REPLACE');
-    const outcome = /^(?:\+OK|-ERR Bad data format|-ERR the value cannot be restored)/.exec(reply);
-    expect(outcome, reply).not.toBeNull();
-    outcomes.add(outcome![0]);
-    if (outcome![0] !== '+OK') return;
-    const payload = parseAnswer(redis.run('DUMP', 'k')) as string;
-    expect(redis.run('RESTORE', 'k', '0', payload, 'REPLACE')).toBe('+OK\r\n');
-  });
-  fc.assert(property, RUNS);
-  expect(outcomes.size).toBe(3);
-});
+it(
+  'RESTORE of any value stays within its caps, and stores what DUMP can write',
+  TIMEOUT,
+  async () => {
+    const redis = new LocalRedis();
+    const outcomes = new Set<string>();
+    const property = fc.property(mutated, ({ bytes }) => {
+      const size = bytes.length + 10;
+      redis.limits = { maxWork: WORK_PER_BYTE * size, memoryBytes: MEMORY_PER_BYTE * size };
+      const reply = redis.run('RESTORE', 'k', '0', sealPayload(bytes, UNMETERED), 'REPLACE');
+      const outcome = /^(?:\+OK|-ERR Bad data format|-ERR the value cannot be restored)/.exec(
+        reply,
+      );
+      expect(outcome, reply).not.toBeNull();
+      outcomes.add(outcome![0]);
+      if (outcome![0] !== '+OK') return;
+      const payload = parseAnswer(redis.run('DUMP', 'k')) as string;
+      expect(redis.run('RESTORE', 'k', '0', payload, 'REPLACE')).toBe('+OK\r\n');
+    });
+    await fc.assert(property, RUNS);
+    expect(outcomes.size).toBe(3);
+  },
+);
 
 it('reading any file takes work and memory in proportion to its size', TIMEOUT, async () => {
-  const property = fc.asyncProperty(mutated, async ({ signature, bytes }) => {
+  const property = fc.property(mutated, async ({ signature, bytes }) => {
     const file = fileOf(signature, bytes.slice(0, 1), '\x01k', bytes.slice(1));
     // A real file allocates what is asked for, so a damaged length must never reach it.
     let [requestedBytes, runCount, foundBytes] = [0, 0, 0];
@@ -102,7 +108,7 @@ it('reading any file takes work and memory in proportion to its size', TIMEOUT, 
 });
 
 it('any file is either imported, or rejected before the first write', TIMEOUT, async () => {
-  const property = fc.asyncProperty(mutated, async ({ signature, bytes }) => {
+  const property = fc.property(mutated, async ({ signature, bytes }) => {
     const redis = new LocalRedis();
     const file = fileOf(signature, '\x00\x01a\x01v', bytes.slice(0, 1), '\x01k', bytes.slice(1));
     await importFile(redis, file).catch((error: unknown) => {

@@ -1,6 +1,6 @@
 /** Random requests, responses and announcements that concern access. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type { Offer } from '../../../src/core/logic/kv/model/access.js';
 import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';

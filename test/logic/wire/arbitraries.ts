@@ -1,6 +1,6 @@
 /** Arbitrary values of every wire type, up to the limits of what can be encoded. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import {
   type ClientCommand,

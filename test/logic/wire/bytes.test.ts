@@ -5,7 +5,7 @@
 
 import { crc32 as nativeCrc32 } from 'node:zlib';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import type { ByteReader } from '../../../src/core/logic/wire/index.js';
@@ -28,8 +28,8 @@ function write(fill: (writer: ByteWriter) => void): Uint8Array {
 const readUint = (reader: ByteReader): number => reader.uint();
 
 describe('numbers', () => {
-  it('N10: every number up to 2^53 - 1 round-trips', () => {
-    fc.assert(
+  it('N10: every number up to 2^53 - 1 round-trips', async () => {
+    await fc.assert(
       fc.property(uint, (value) => {
         const encoded = write((writer) => writer.uint(value));
         expect(valueOf(decodeAll(encoded, readUint))).toBe(value);
@@ -46,8 +46,8 @@ describe('numbers', () => {
     }
   });
 
-  it('Z2: a u64 is exact over its whole range', () => {
-    fc.assert(
+  it('Z2: a u64 is exact over its whole range', async () => {
+    await fc.assert(
       fc.property(u64, (value) => {
         const encoded = write((writer) => writer.u64(value));
         expect(encoded).toHaveLength(8);
@@ -67,8 +67,8 @@ describe('numbers', () => {
 });
 
 describe('strings', () => {
-  it('round-trip exactly, including a leading byte order mark and a zero character', () => {
-    fc.assert(
+  it('round-trip exactly, including a leading byte order mark and a zero character', async () => {
+    await fc.assert(
       fc.property(fc.oneof(text, fc.constantFrom('\ufeff', '\0', '😀'.repeat(40))), (value) => {
         const encoded = write((writer) => writer.text(value));
         expect(encoded.subarray(encoded.length - Buffer.byteLength(value))).toEqual(
@@ -105,8 +105,8 @@ describe('checksums', () => {
     expect(crc32(new Uint8Array(Buffer.from('123456789')))).toBe(0xcbf43926);
   });
 
-  it('D13: any length, range and seed agree with zlib', () => {
-    fc.assert(
+  it('D13: any length, range and seed agree with zlib', async () => {
+    await fc.assert(
       fc.property(bytes({ maxLength: 200 }), fc.nat(), fc.nat(0xffffffff), (data, at, seed) => {
         const from = at % (data.length + 1);
         expect(crc32(data, seed)).toBe(nativeCrc32(data, seed));

@@ -5,7 +5,7 @@
 
 import { crc32 as zlibCrc32 } from 'node:zlib';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 const loadChecksum = () => import('../../../src/core/base/codec/checksum.js');
@@ -21,7 +21,7 @@ describe('the checksum', () => {
   it('is the CRC-32 of zlib at every length and from every seed', async () => {
     const { crc32 } = await loadChecksum();
     const seed = fc.integer({ min: 0, max: 0xffffffff });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), seed, (bytes, from) => {
         expect(crc32(bytes, from)).toBe(zlibCrc32(bytes, from));
         expect(crc32(bytes)).toBe(zlibCrc32(bytes));
@@ -32,7 +32,7 @@ describe('the checksum', () => {
   it('of a concatenation can be combined from the checksums of its two parts', async () => {
     const { crc32, joinCrc32 } = await loadChecksum();
     const part = fc.uint8Array({ maxLength: 3_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(part, part, (head, tail) => {
         const whole = zlibCrc32(new Uint8Array([...head, ...tail]));
         expect(joinCrc32(crc32(head), crc32(tail), tail.length)).toBe(whole);

@@ -5,7 +5,7 @@
 
 import { crc32 } from 'node:zlib';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import {
@@ -39,8 +39,8 @@ interface Codec<T> {
 
 function suite<T>(codec: Codec<T>): void {
   describe(codec.name, () => {
-    it('round-trips every value', () => {
-      fc.assert(
+    it('round-trips every value', async () => {
+      await fc.assert(
         fc.property(codec.values, (value) => {
           expect(valueOf(codec.decode(codec.encode(value)))).toMatchObject(value as object);
         }),
@@ -48,8 +48,8 @@ function suite<T>(codec: Codec<T>): void {
       );
     });
 
-    it('N10: decodes only the one encoding of a value (canonical)', () => {
-      fc.assert(
+    it('N10: decodes only the one encoding of a value (canonical)', async () => {
+      await fc.assert(
         fc.property(codec.values, fc.nat(), fc.integer({ min: 1, max: 255 }), (value, at, flip) => {
           const bytes = codec.encode(value).slice();
           const position = at % bytes.length;
@@ -61,8 +61,8 @@ function suite<T>(codec: Codec<T>): void {
       );
     });
 
-    it('N10: rejects every proper prefix of an encoding, and trailing bytes', () => {
-      fc.assert(
+    it('N10: rejects every proper prefix of an encoding, and trailing bytes', async () => {
+      await fc.assert(
         fc.property(codec.values, fc.nat(255), (value, extra) => {
           const bytes = codec.encode(value);
           for (let length = 0; length < Math.min(bytes.length, 300); length++) {
@@ -114,8 +114,8 @@ suite({
 });
 
 describe('entries for several followers', () => {
-  it('have the same bytes as for one follower, whatever is sent in between', () => {
-    fc.assert(
+  it('have the same bytes as for one follower, whatever is sent in between', async () => {
+    await fc.assert(
       fc.property(fc.array(arbitrary.peerMessage, { maxLength: 12 }), (messages) => {
         const written = new WrittenEntries();
         // Each message goes to two receivers, as a leader sends them.

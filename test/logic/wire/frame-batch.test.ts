@@ -47,8 +47,8 @@ function requestsIn(frames: readonly Uint8Array[]): ClientRequest[] {
 }
 
 describe('a batch', () => {
-  it('returns what was added, in order, whatever the sizes', () => {
-    fc.assert(
+  it('returns what was added, in order, whatever the sizes', async () => {
+    await fc.assert(
       fc.property(fc.array(clientRequest, { maxLength: 40 }), (requests) => {
         const alone = requests.map((request) => bodyOf(encodeClientRequest(request)));
         const batched = framesOf(requests).map(bodyOf);

@@ -3,7 +3,7 @@
  * memory is allocated, and the first bad byte ends the stream with an error.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 
 import { encodePeerMessage, FrameReader } from '../../../src/core/logic/wire/index.js';
@@ -14,9 +14,9 @@ import { bodyOf, cut, forge, join, readAll } from './frames.js';
 const LIMIT = 1 << 20;
 
 describe('FrameReader', () => {
-  it('N5: returns the same frames however the stream is split', () => {
+  it('N5: returns the same frames however the stream is split', async () => {
     const sizes = fc.array(fc.integer({ min: 1, max: 90 }), { minLength: 1, maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(peerMessage, { minLength: 1, maxLength: 8 }),
         sizes,
@@ -115,9 +115,9 @@ describe('FrameReader', () => {
     expect(isWhole).toEqual([true, true, true, true]);
   });
 
-  it('returns the same frames if many pieces arrive between two reads', () => {
+  it('returns the same frames if many pieces arrive between two reads', async () => {
     const sizes = (max: number) => fc.array(fc.integer({ min: 1, max }), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes(30_000), sizes(12_000), fc.integer({ min: 1, max: 9 }), (all, cuts, n) => {
         const frames = all.map((size) => forge(Uint8Array.from({ length: size }, (_, at) => at)));
         const reader = new FrameReader(LIMIT);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { OmnikvError } from '../../../src/core/base/errors.js';
@@ -28,8 +28,8 @@ describe('the frames of probes and pre-shared keys', () => {
     });
   });
 
-  it('N10: decode any bytes to a value or a typed error', () => {
-    fc.assert(
+  it('N10: decode any bytes to a value or a typed error', async () => {
+    await fc.assert(
       fc.property(fc.nat(2), fc.uint8Array(), (kind, rest) => {
         const body = Uint8Array.of(kind, ...rest);
         expect(() => [decodeAlive(body), decodePskReply(body)]).not.toThrow();

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { readRecurringString } from '../../../src/core/base/codec/recent-strings.js';
 
-it('a recurring string equals its bytes, also after strings that differ only at the start', () => {
+it('a recurring string equals its bytes, also after strings that differ only at the start', async () => {
   const head = fc.uint8Array({ maxLength: 3, min: 253 });
   const tail = fc.uint8Array({ maxLength: 140, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(head, { minLength: 8 }), tail, (heads, end) => {
       for (const start of heads) {
         const bytes = Buffer.from([7, ...start, ...end, 7]);

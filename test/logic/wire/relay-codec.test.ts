@@ -75,8 +75,8 @@ describe('a relayed message', () => {
     expect(decodeRelay(kind, body).ok).toBe(false);
   });
 
-  it('decodes any bytes to a value or a typed error', () => {
-    fc.assert(
+  it('decodes any bytes to a value or a typed error', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...KINDS), fc.uint8Array({ maxLength: 200 }), (kind, bytes) => {
         const decoded = decodeRelay(kind, bytes);
         if (!decoded.ok) expect(decoded.error.code).toBe('OMNIKV_PROTOCOL');

@@ -1,6 +1,6 @@
 /** Copies that share slabs keep their bytes, whatever happens to their neighbours. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { SlabCopies } from '../../../src/core/base/codec/slab-copies.js';
@@ -8,9 +8,9 @@ import { SlabCopies } from '../../../src/core/base/codec/slab-copies.js';
 const SLAB_BYTES = 64 * 1024;
 
 describe('slab copies', () => {
-  it('keep their bytes when the source and every other copy are overwritten', () => {
+  it('keep their bytes when the source and every other copy are overwritten', async () => {
     const sizes = fc.array(fc.integer({ min: 0, max: SLAB_BYTES / 8 + 1 }), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.integer({ min: 0, max: 9 }), (sizesBytes, from) => {
         const copies = new SlabCopies();
         const source = new Uint8Array(from + SLAB_BYTES);

@@ -10,8 +10,8 @@ import { fuzzFrames } from '../../fuzz/fuzz-frames.js';
 import { bodyOf, join } from './frames.js';
 
 describe('decoding is total', () => {
-  it('N5, N10: 20,000 mutated frames give a value or a typed error', () => {
-    const { refused, accepted } = fuzzFrames({ frames: 20_000, seed: 'wire' });
+  it('N5, N10: 20,000 mutated frames give a value or a typed error', async () => {
+    const { refused, accepted } = await fuzzFrames({ frames: 20_000, seed: 'wire' });
     expect(refused).toBeGreaterThan(10_000);
     expect(accepted).toBeGreaterThan(1_000);
   });

@@ -19,7 +19,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, relative } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { errorIdOf } from '../../../src/core/base/errors.js';
@@ -247,7 +247,7 @@ async function check(draw: Draw, spoil?: (directory: string) => void): Promise<v
 }
 
 it("no command changes another cluster's data or archive, nodes keep their disks, and only a partial copy does not start", async () => {
-  const property = fc.asyncProperty(DRAW, (draw) => check(draw));
+  const property = fc.property(DRAW, (draw) => check(draw));
   await fc.assert(property, { numRuns: sweep({ part: 15, whole: 400 }), endOnFailure: true });
 }, 600_000);
 

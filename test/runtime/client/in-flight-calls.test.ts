@@ -54,8 +54,8 @@ describe('calls in flight', () => {
 });
 
 describe('the list of calls', () => {
-  it('keeps the order when any calls are removed', () => {
-    fc.assert(
+  it('keeps the order when any calls are removed', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat({ max: 9 }), { maxLength: 60 }), (picks) => {
         const list = new CallList();
         const model: Call[] = [];

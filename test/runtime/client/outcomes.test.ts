@@ -3,7 +3,7 @@
  * dead or hung nodes.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { UnknownOutcomeError } from '../../../src/core/base/errors.js';
@@ -391,7 +391,7 @@ describe('under any faults', () => {
 
   it('an ok write took effect once, a failed one never, and an unknown one at most once', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(aFault, { maxLength: 40 }),
         fc.array(fc.boolean(), { minLength: 1, maxLength: 12 }),
         fc.integer({ min: 1, max: 4 }),

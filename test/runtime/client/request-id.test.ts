@@ -1,6 +1,6 @@
 /** The text form of a request id, which users copy. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import {
@@ -8,8 +8,8 @@ import {
   parseRequestId,
 } from '../../../src/core/runtime/client/exchanges/request-id.js';
 
-it('is read back as it was printed', () => {
-  fc.assert(
+it('is read back as it was printed', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ minLength: 16, maxLength: 16 }),
       fc.maxSafeNat(),

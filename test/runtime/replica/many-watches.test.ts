@@ -1,6 +1,6 @@
 /** Many watches on one node, which share its passes over the history. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import {
@@ -139,8 +139,8 @@ describe('watches with different keys and cursors', () => {
   it.each([
     ['all their changes', 1 << 20],
     ['their changes until these are gone from a short history', 2_048],
-  ])('each get %s, in order and in whole entries (W1, W2)', (_name, bytes) => {
-    fc.assert(
+  ])('each get %s, in order and in whole entries (W1, W2)', async (_name, bytes) => {
+    await fc.assert(
       fc.property(steps, fc.constantFrom(1, 100, 10_000), (steps, responseBytes) => {
         const node = nodeWith({ changeBytes: bytes, valueBytes: 4 * bytes, responseBytes });
         const watchers: Watcher[] = [];

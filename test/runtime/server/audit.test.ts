@@ -2,7 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import {
@@ -151,7 +151,7 @@ it('N55: a claimed login is escaped, stays beside the credential, and earns no f
 });
 
 describe('N56: a flood', () => {
-  it('is counted exactly, within a minute of its end or at the shutdown', () => {
+  it('is counted exactly, within a minute of its end or at the shutdown', async () => {
     // The largest burst has more addresses than the log has allowances.
     const burst = fc.record({
       count: fc.constantFrom(1, 11, 300, 12_000),
@@ -183,7 +183,7 @@ describe('N56: a flood', () => {
         expect(lines.length).toBeLessThan(AUDIT_BURST_LINES + 50);
       },
     );
-    fc.assert(property, { numRuns: 20 });
+    await fc.assert(property, { numRuns: 20 });
   });
 
   it('is cut off with a warning, and hides no other action or caller', () => {

@@ -1,6 +1,6 @@
 /** Redis users with several prefixes. `rights.test.ts` runs every command as such a user. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { addSecondPassword } from '../../../src/core/management/admin/members/access.js';
@@ -90,10 +90,10 @@ describe('a user with several prefixes', () => {
 });
 
 describe('a list of prefixes', () => {
-  it('covers the same names without its overlaps, and two lists intersect without overlaps', () => {
+  it('covers the same names without its overlaps, and two lists intersect without overlaps', async () => {
     const word = fc.stringMatching(/^[ab]{0,4}$/);
     const list = fc.array(word, { minLength: 1, maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(list, list, word, (a, b, name) => {
         const common = commonPrefixes(withoutOverlaps(a), withoutOverlaps(b)) ?? [];
         const isInBoth = [a, b].every((given) => given.some((prefix) => name.startsWith(prefix)));

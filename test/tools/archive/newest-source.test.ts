@@ -1,7 +1,7 @@
 /** A restore takes the newer of a survivor's data and the archive, and never joins two logs (Y17). */
 
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
@@ -154,9 +154,9 @@ it('rejects the data of another cluster', async () => {
   );
 });
 
-it('always takes a source with every entry that either one knows to be decided', () => {
+it('always takes a source with every entry that either one knows to be decided', async () => {
   const idx = fc.nat(12);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(idx, idx, idx, idx), fc.tuple(idx, idx), (node, archive) => {
       const [fromIdx = 0, decidedIdx = 0, chosenIdx = 0, acceptedIdx = 0] = node.toSorted(
         (a, b) => a - b,

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { isOperation, recordsOfLine } from '../../../src/cli/operations/import-lines.js';
 import { Input } from '../../../src/core/tools/files/index.js';
@@ -361,7 +361,7 @@ describe('what cannot be imported faithfully', () => {
   });
 });
 
-describe('an export', () => {
+describe('an export', async () => {
   const unit = fc.constantFrom(...'\'"=+-@,;\t\r\n #\\\0\ufeff\u00a0a1é', '😀');
   const value = fc.oneof(
     fc.string({ unit }).map((text) => ({ kind: 'text', value: text }) as const),
@@ -373,7 +373,7 @@ describe('an export', () => {
     { noNullPrototype: true },
   );
   const byKey = (a: KeyRecord, b: KeyRecord) => Buffer.from(a.key).compare(Buffer.from(b.key));
-  const all = fc.sample(record, { seed: 1, numRuns: sweep({ part: 1_000, whole: 5_000 }) });
+  const all = await fc.sample(record, { seed: 1, numRuns: sweep({ part: 1_000, whole: 5_000 }) });
   const records = [...new Map(all.map((item) => [item.key, item])).values()].sort(byKey);
 
   it.each(['csv', 'jsonl'] as const)('as %s is imported exactly', async (format) => {

@@ -1,6 +1,6 @@
 /** Percentiles against a sorted array: at most 1/64 too large, never too small. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LatencyRecorder } from '../../../src/core/tools/load/latency-recorder.js';
 
@@ -9,10 +9,10 @@ describe('LatencyRecorder', () => {
     expect(new LatencyRecorder().percentileMs(0.5)).toBe(0);
   });
 
-  it('gives each percentile within 1/64 of the exact one, and never less', () => {
+  it('gives each percentile within 1/64 of the exact one, and never less', async () => {
     const latencies = fc.array(fc.integer({ min: 0, max: 100_000_000 }), { minLength: 1 });
     const fraction = fc.constantFrom(0.01, 0.5, 0.99, 0.999, 1);
-    fc.assert(
+    await fc.assert(
       fc.property(latencies, fraction, (microseconds, percentile) => {
         const recorder = new LatencyRecorder();
         for (const value of microseconds) recorder.record(value / 1_000);

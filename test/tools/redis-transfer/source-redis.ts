@@ -67,7 +67,7 @@ export class SourceRedis {
       }
       near
         .setNoDelay()
-        .on('data', (bytes) => (this.onRequest(bytes) ? far.write(bytes) : far.destroy()));
+        .on('data', (bytes: Buffer) => (this.onRequest(bytes) ? far.write(bytes) : far.destroy()));
       far.pipe(near);
     };
     const listener = tls ? createTlsServer(tls, forward) : createServer(forward);

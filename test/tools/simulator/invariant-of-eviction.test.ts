@@ -8,7 +8,7 @@ const DELETE: Effect = { kind: 'drop', db: 0, key: 'list', isExpired: false };
 
 /** Checks a client's entry, after database 1 has become a cache. */
 function checkEntry(...effects: Effect[]) {
-  const check = new EvictionCheck(() => {});
+  const check = new EvictionCheck(() => undefined);
   const eviction = { policy: 'allkeys-lru', db: 1, keepsQuota: true } as const;
   check.onFolded(1, { kind: 'setQuota', quotaBytes: undefined, eviction }, []);
   check.onFolded(2, { kind: 'redis', batch: new Uint8Array() }, effects);

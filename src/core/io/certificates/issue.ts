@@ -51,7 +51,7 @@ export function createKey(): KeyPair {
 }
 
 export function publicKeyOf(privateKey: string): string {
-  return createPublicKey(privateKey).export({ type: 'spki', format: 'pem' }).toString();
+  return createPublicKey(privateKey).export({ type: 'spki', format: 'pem' });
 }
 
 /** Whether the string is a P-256 public key, exactly as `createKey` writes one. */

@@ -9,7 +9,7 @@
 import 'reflect-metadata';
 
 import * as x509 from '@peculiar/x509';
-import { createPrivateKey, webcrypto } from 'node:crypto';
+import { createPrivateKey } from 'node:crypto';
 import { json } from 'node:stream/consumers';
 
 import { reasonOf } from '../../base/errors.js';
@@ -22,7 +22,7 @@ const NOT_AFTER = new Date('9999-12-31T23:59:59Z');
 
 async function signAll(order: SigningOrder): Promise<string[]> {
   const der = createPrivateKey(order.authorityKey).export({ type: 'pkcs8', format: 'der' });
-  const signingKey = await webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, false, ['sign']);
+  const signingKey = await crypto.subtle.importKey('pkcs8', der, ALGORITHM, false, ['sign']);
   const { authorityCertificate: pem } = order;
   const authority = pem === undefined ? undefined : new x509.X509Certificate(pem);
   return await Promise.all(

@@ -33,7 +33,7 @@ export async function requireAnswer(path: string): Promise<void> {
   // Even a killed process may stay blocked, so nothing waits for its exit.
   child.kill('SIGKILL');
   child.stdout.destroy();
-  child.unref();
+  child.nodeChildProcess.unref();
   throw new OmnikvError('OMNIKV_IO', `no answer from ${path} within ${formatDuration(ANSWER_MS)}`, {
     suggestions: ['Check whether a disk or a network mount has stopped responding.'],
   });

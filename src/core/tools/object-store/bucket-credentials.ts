@@ -89,7 +89,7 @@ function runProcess(command: string, timeoutMs: number, done: Done): void {
       return;
     }
     // Node's message would quote the command and its standard error.
-    const isTimeout = error.killed === true && error.code === null;
+    const isTimeout = error.killed === true && !error.code;
     const outcome = isTimeout
       ? `has not finished within ${formatDuration(timeoutMs)}`
       : `has failed (${error.signal ?? `status ${error.code}`})`;

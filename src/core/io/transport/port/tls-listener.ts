@@ -263,7 +263,7 @@ export class TlsListener {
     if (service === undefined || holder === undefined) return false;
     const identity = { ...holder, issuer: issuerOfPeer(socket) };
     const key = socket.getPeerX509Certificate()!.publicKey;
-    const publicKey = key.export({ type: 'spki', format: 'pem' }).toString();
+    const publicKey = key.export({ type: 'spki', format: 'pem' });
     const caller = {
       identity,
       publicKey,

@@ -32,18 +32,19 @@ export async function loadSpawner(): Promise<Spawner> {
   }
   const { execa } = await import('execa');
   return (node, words, options) => {
-    const child = execa(node, words, {
+    // execa would consume a channel's early messages, and keep this process alive for further ones.
+    if (options.stdio.includes('ipc')) return spawnWithoutExeca(node, words, options);
+    const subprocess = execa(node, words, {
       // execa accepts any file descriptor, but its types list only the first ten.
-      ...(options as Options),
+      ...(options as unknown as Options),
       detached: true,
       extendEnv: false,
-      serialization: 'json',
       reject: false,
     });
-    const ended = child.then(({ exitCode, signal, originalMessage }) =>
+    const ended = subprocess.then(({ exitCode, signal, originalMessage }) =>
       exitCode === undefined ? String(signal ?? originalMessage) : `exit status ${exitCode}`,
     );
-    return { child, ended };
+    return { child: subprocess.nodeChildProcess, ended };
   };
 }
 

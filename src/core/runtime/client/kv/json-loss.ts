@@ -56,7 +56,7 @@ function describeObject(value: object): string | undefined {
   const hidesContent =
     types.isMap(value) ||
     types.isSet(value) ||
-    types.isNativeError(value) ||
+    Error.isError(value) ||
     ArrayBuffer.isView(value) ||
     Object.keys(value).length === 0;
   return hidesContent ? `the ${tag}` : undefined;
