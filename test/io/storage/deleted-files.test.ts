@@ -1,6 +1,6 @@
 /** D50: a running log writes its deleted files again. */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { verifyLog } from '../../../src/core/io/storage/inspection.js';
 import { crashStates } from '../../support/crash-states.js';
 import { StorageBench } from '../../support/storage-bench.js';
@@ -145,6 +145,37 @@ it.each(['emptied', 'locked by another process'])(
     expect(log.failure === undefined).toBe(how === 'emptied');
   },
 );
+
+describe('a new snapshot that differs when it is read back', () => {
+  /** Calls `damage` directly after the snapshot has got its name. */
+  async function finishDamaged(damage: (disk: StorageBench['fileSystem'], path: string) => void) {
+    const { disk, log, append } = await watchedLog();
+    const startSync = disk.startDirectorySync.bind(disk);
+    vi.spyOn(disk, 'startDirectorySync').mockImplementationOnce((directory, done) => {
+      damage(disk, '/data/snap/000000000000000a.snap');
+      startSync(directory, done);
+    });
+    await expect(writeSnapshot(log.snapshots, 10)).rejects.toThrow('000000000000000a.snap');
+    return { log, append };
+  }
+
+  it('ends only that attempt if another program has replaced the file', async () => {
+    const { log, append } = await finishDamaged((disk, path) => {
+      const { length } = disk.bytesOf(path);
+      disk.remove(path);
+      disk.setBytes(path, new Uint8Array(length));
+    });
+    await append(2);
+    await writeSnapshot(log.snapshots, 10);
+    expect(log.failure).toBeUndefined();
+    await assertWhole(log, 12);
+  });
+
+  it('stops the log if the disk has changed the file that was written (D17)', async () => {
+    const { log } = await finishDamaged((disk, path) => disk.bytesOf(path).fill(0));
+    expect(log.failure?.message).toContain('the disk does not return what was written');
+  });
+});
 
 it('a deleted unfinished snapshot ends only that attempt, and trimmed files stay away', async () => {
   const { disk, log, append, remove } = await watchedLog();

@@ -15,7 +15,7 @@ import { parentOf } from '../../platform/replace-file.js';
 import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
 import type { FileRepair } from '../repair/file-repair.js';
 import type { SnapshotDone, SnapshotWriter } from './snapshot-store.js';
-import { corruptData, dataMissing, ioError } from '../format/storage-errors.js';
+import { corruptData, DamageError, dataMissing, ioError } from '../format/storage-errors.js';
 
 export interface FileSnapshotWriterOptions {
   readonly fileSystem: FileSystem;
@@ -57,6 +57,8 @@ export class FileSnapshotWriter implements SnapshotWriter {
   #isBusy = false;
   #isAbandoned = false;
   #isOver = false;
+  /** Whether the file that is read back is another program's, so that a difference is no disk error. */
+  #isForeign = false;
 
   constructor(options: FileSnapshotWriterOptions) {
     this.#options = options;
@@ -127,6 +129,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     // Read through a new handle, to see the file and not what the writer has buffered.
     const found = this.#options.open(file);
     this.#file = found;
+    this.#isForeign = this.#options.repair.isDisplaced(file);
     const memory = new Uint8Array(this.#largestChunkBytes);
     for (const chunk of this.#chunks) {
       yield (done) =>
@@ -190,6 +193,13 @@ export class FileSnapshotWriter implements SnapshotWriter {
     if (isMissingFile(error) && this.#options.repair.check()) {
       this.#isOver = true;
       this.#discard(() => done(dataMissing(file, 'the unfinished snapshot was deleted')));
+      return;
+    }
+    if (this.#isForeign && error instanceof DamageError && this.#options.repair.check()) {
+      this.#isOver = true;
+      // The repair sets the foreign file aside, because it is not this node's to remove.
+      this.#path = undefined;
+      this.#discard(() => done(dataMissing(file, 'the unfinished snapshot was replaced')));
       return;
     }
     const isFull = error !== undefined && isOutOfSpace(error);
