@@ -44,6 +44,11 @@ it('a run that has filled the memory of its nodes still passes the phase with sl
   expect(marks['all disks slow']).toBe(1);
 });
 
+it('the record of a subscription may evict a key from a full cache', async () => {
+  const features = ['coordination', 'replacements', 'gateways', 'gateway-cache'] as const;
+  expect((await simulateSeed({ seed: 109_180n, features })).verdict).toEqual({ kind: 'passed' });
+});
+
 it('a seed with gateways gives the same run again, with or without a trace', async () => {
   const options = { seed: 2n, features: ['gateways'], safetyMs: 500 } as const;
   const lines: string[] = [];

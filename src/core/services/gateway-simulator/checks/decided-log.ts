@@ -1,7 +1,10 @@
 /** Replays the decided log, which tells the checks what really happened and in which order. */
 
 import { arrayOfBytes } from '../../../base/codec/byte-string.js';
-import { REPLIES_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import {
+  REPLIES_DATABASE,
+  SUBSCRIPTIONS_DATABASE,
+} from '../../../logic/kv/model/format-constants.js';
 import { isCollection } from '../../../logic/kv/redis/model/values.js';
 import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
@@ -30,6 +33,8 @@ export interface ExecutedEntry {
   readonly quotaBytes: number;
   /** The elements that the batch has taken from keys of which the entry holds only the net result. */
   readonly takenCount: number;
+  /** What the entry adds to the gateways' records, such as their subscriptions. */
+  readonly recordBytes: number;
   /** The size of the state after each effect. */
   readonly steps: readonly { readonly evictedKey: string | undefined; readonly use: Use }[];
 }
@@ -51,6 +56,7 @@ export function replayLog(
   let steps: ExecutedEntry['steps'][number][] = [];
   let takenCount = 0;
   const measure = (): Use => ({ quota: store.usedBytes, memory: machine.memoryUse.totalBytes });
+  const measureRecords = (): number => store.redis.database(SUBSCRIPTIONS_DATABASE).usedBytes;
   const ignore = (): void => undefined;
   store.observe({
     onPut: ignore,
@@ -70,7 +76,7 @@ export function replayLog(
     const decoded = decodeCommand(bytes);
     if (!decoded.ok) throw new Error(`cannot decode decided entry ${index}`);
     const command = decoded.value;
-    const useBefore = measure();
+    const [useBefore, recordsBefore] = [measure(), measureRecords()];
     [published, steps, takenCount] = [[], [], 0];
     const { kind } = machine.apply(index, command);
     if (command.kind !== 'effects' || kind !== 'executed' || command.results.length === 0) return;
@@ -83,10 +89,19 @@ export function replayLog(
       const text = found ? bytesOfValue(found.value) : store.redis.database(db).get(key)?.value;
       return [key, Number(text ?? 0)] as const;
     });
-    const changes = { published, counters: new Map(values), useBefore, steps, takenCount };
+    const recordBytes = Math.max(0, measureRecords() - recordsBefore);
+    const changes = { published, counters: new Map(values), steps, takenCount, recordBytes };
     const useAfter = measure();
     const { quotaBytes = Infinity } = store;
-    entries.set(requestId, { index, requestId, replies, quotaBytes, useAfter, ...changes });
+    entries.set(requestId, {
+      index,
+      requestId,
+      replies,
+      quotaBytes,
+      useBefore,
+      useAfter,
+      ...changes,
+    });
   });
   return { entries: [...entries.values()], elementsOf: (key) => elementsOf(machine, db, key) };
 }

@@ -22,11 +22,13 @@ export function checkEvictions(log: DecidedLog, plan: GatewayPlan, marks: MarkCo
   if (cache === undefined) return;
   const allowanceBytes = mayBeFull ? OVERCOUNTED_BYTES : 0;
   const memoryBytes = cache.limit === 'memory' ? cache.limitBytes - allowanceBytes : Infinity;
-  for (const { index, useBefore, useAfter, quotaBytes, steps, takenCount } of log.entries) {
+  for (const entry of log.entries) {
+    const { index, useBefore, useAfter, quotaBytes, steps, takenCount, recordBytes } = entry;
     let before = useBefore;
     // The store counts the growth of a native key only at the end of the entry.
     const lateBytes = Math.max(0, useAfter.quota - (steps.at(-1)?.use ?? before).quota);
-    const hiddenBytes = lateBytes + takenCount * TAKEN_BYTES;
+    // A gateway's record takes memory, so it counts as growth, although the usage leaves it out.
+    const hiddenBytes = lateBytes + takenCount * TAKEN_BYTES + recordBytes;
     let [quota, memory] = [before.quota + hiddenBytes, before.memory + hiddenBytes];
     for (const { evictedKey, use } of steps) {
       if (evictedKey !== undefined) {
