@@ -1,6 +1,21 @@
 #!/usr/bin/env node
 // The CLI launcher. The plain forms of some verbs skip oclif; src/cli/main.ts handles the rest.
 // This file is CommonJS (see ./package.json), because Node's ES module loader is slow to start.
+
+// An old Node.js must get as far as this check, so the whole file keeps to the syntax of Node.js 12.
+// Bun and Deno report the version that they imitate. src/core/io/platform/node/node-version.ts has
+// the same check for the programs that omnikv spawns.
+const OLDEST_NODE = 26;
+const { node, bun, deno } = process.versions;
+if (Number.parseInt(node, 10) < OLDEST_NODE && bun === undefined && deno === undefined) {
+  process.stderr.write(
+    `OMNIKV_UNSUPPORTED_PLATFORM: omnikv needs Node.js ${OLDEST_NODE} or later, but ${process.execPath} is ${node}. ` +
+      `Install Node.js ${OLDEST_NODE} from https://nodejs.org, and try again.\n`,
+  );
+  // systemd keeps restarting a node after this status, so the node returns once Node.js is upgraded.
+  process.exit(69);
+}
+
 const { existsSync, readFileSync } = require('node:fs');
 const { wrap } = require('node:module');
 const { dirname, join } = require('node:path');
@@ -34,6 +49,6 @@ async function run(given) {
 // Every command exits by itself. One that stalls must not report success, so it gets the status
 // that Node gives to an unsettled top-level await.
 process.on('beforeExit', () => {
-  process.exitCode ||= 13;
+  if (!process.exitCode) process.exitCode = 13;
 });
 void run(process.argv.slice(2));

@@ -14,7 +14,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { packagePath } from '../../../src/core/base/package-path.js';
 import { systemError } from '../../../src/core/base/system-error.js';
-import { firstNodeOf, OLDEST_NODE } from '../../../src/core/io/platform/programs/find-node.js';
+import { OLDEST_NODE } from '../../../src/core/io/platform/node/node-version.js';
+import { firstNodeOf } from '../../../src/core/io/platform/programs/find-node.js';
 import { EXEC_PROGRAM } from '../../../src/core/io/platform/programs/own-programs.js';
 import { findPackageLink } from '../../../src/core/io/platform/programs/package-link.js';
 
@@ -32,7 +33,7 @@ it('finds the Node.js behind a shim, and skips those that are missing, broken, o
     at('missing'),
     directory,
     script('broken', 'exit 126'),
-    script('old', 'echo v20.9.0 /old/node'),
+    script('old', 'echo v25.9.0 /old/node'),
     relative('.', process.execPath),
   ];
   expect(await firstNodeOf(unusable)).toBeUndefined();

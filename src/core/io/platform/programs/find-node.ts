@@ -6,11 +6,9 @@
 import { stat } from 'node:fs/promises';
 import { delimiter, isAbsolute, join } from 'node:path';
 
+import { isSupportedNode } from '../node/node-version.js';
 import { otherRuntime } from '../node/other-runtime.js';
 import { execFile } from '../node/without-execa.js';
-
-/** As in `engines` of package.json. */
-export const OLDEST_NODE = '20.19';
 
 const PROBE_TIMEOUT_MS = 30_000;
 /** `bun --bun` puts a `node` on the PATH that is Bun itself. */
@@ -61,14 +59,9 @@ function probe(program: string): Promise<FoundNode | undefined> {
   return new Promise((resolve) => {
     execFile(program, ['-e', PROBE], { ...options, killSignal: 'SIGKILL' }, (_error, stdout) => {
       const [, version = '0', node = ''] = /^v(\S+) (\/.*)$/m.exec(stdout) ?? [];
-      resolve(rankOf(version) >= rankOf(OLDEST_NODE) ? { node, version } : undefined);
+      resolve(isSupportedNode(version) ? { node, version } : undefined);
     });
   });
-}
-
-function rankOf(version: string): number {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major * 1_000 + minor;
 }
 
 /** Changes when an upgrade replaces the file in place. Undefined if the file is missing. */

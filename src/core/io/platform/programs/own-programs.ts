@@ -10,8 +10,9 @@ import { advice, UPGRADE_NODES } from '../../../base/advice/index.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { packagePath } from '../../../base/package-path.js';
 import { workingDirectory } from '../surroundings.js';
+import { OLDEST_NODE } from '../node/node-version.js';
 import { otherRuntime } from '../node/other-runtime.js';
-import { findNode, OLDEST_NODE, type FoundNode } from './find-node.js';
+import { findNode, type FoundNode } from './find-node.js';
 import { findPackageLink } from './package-link.js';
 
 export interface OwnProgram extends FoundNode {
@@ -75,7 +76,9 @@ function missingNode(): OmnikvError {
   if (runtime === undefined) return removed(`${process.execPath} was removed, and ${lack}`);
   const message = `omnikv's processes cannot run under ${runtime}, and ${lack}`;
   return new OmnikvError('OMNIKV_UNSUPPORTED_PLATFORM', message, {
-    suggestions: [`Install Node.js. Your own program can still run under ${runtime}.`],
+    suggestions: [
+      `Install Node.js ${OLDEST_NODE}. Your own program can still run under ${runtime}.`,
+    ],
   });
 }
 

@@ -6,6 +6,7 @@ import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { failureFileOf } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';
 import { FileLogger } from '../../../io/platform/node/file-logger.js';
+import { requireNode } from '../../../io/platform/node/node-version.js';
 import { nowMs } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
@@ -36,6 +37,7 @@ export function runCompanion<Settings>(
   let reportedAtMs = -Infinity;
   const run = async (): Promise<never> => {
     const [settings] = (await once(process, 'message')) as [Settings & StartMessage];
+    requireNode();
     const isSupervised = settings.supervisedAs !== undefined;
     await serve({
       directory: process.argv[2]!,
