@@ -13,7 +13,7 @@ export const EXPECTED_SKIPS = [
   {
     file: 'test/logic/redis-commands/scripting.system.test.ts',
     name: 'a running Redis',
-    ...slowIn('test', 'node-26'),
+    ...slowIn('test'),
   },
   { file: 'test/e2e/demo.test.ts', name: 'has four steps', ...slowIn('e2e') },
   { file: 'test/e2e/faults.test.ts', name: 'under load loses nothing', ...slowIn('e2e') },

@@ -1,7 +1,7 @@
 # Build from the root of the repository: docker build --pull -f deploy/Dockerfile -t omnikv .
-# With --pull, each build gets the latest security release of Node.js 24.
+# With --pull, each build gets the latest security release of Node.js 26.
 
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
@@ -13,7 +13,7 @@ COPY src src
 RUN npm run build
 
 # The dependencies are bundled into dist/, so the image needs no node_modules.
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /opt/omnikv
 COPY LICENSE package.json ./
 COPY bin bin
@@ -32,5 +32,5 @@ VOLUME /var/lib/omnikv
 ENV MALLOC_ARENA_MAX=1
 EXPOSE 6379 16664 16680
 # Node.js is process 1, with the V8 flags that `omnikv start` gives a node. `run` adds the heap's size.
-ENTRYPOINT ["node", "--max-semi-space-size=8", "--initial-old-space-size=64", "--v8-pool-size=1", "--no-parallel-scavenge", "--no-allocation-site-pretenuring", "--invocation-count-for-maglev=100", "--invocation-count-for-turbofan=750", "--no-maglev-destroy-on-background", "--no-memory-reducer-favors-memory", "--retain-maps-for-n-gc=1000000", "/opt/omnikv/bin/run.js"]
+ENTRYPOINT ["node", "--max-semi-space-size=8", "--initial-old-space-size=64", "--v8-pool-size=1", "--no-parallel-scavenge", "--no-allocation-site-pretenuring", "--invocation-count-for-maglev=100", "--invocation-count-for-turbofan=750", "--no-maglev-destroy-on-background", "/opt/omnikv/bin/run.js"]
 CMD ["run"]

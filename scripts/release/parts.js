@@ -75,7 +75,6 @@ const SWEEPS = {
 /**
  * For each part: the programs that it needs, and the size of its sweeps. A part with `projects` runs
  * all files of those Vitest projects. A part with `commands` runs those, and its `reset` before them, after them and after a failure.
- * Every part runs on the Node.js of the image, unless it names another `node`.
  */
 export const PARTS = {
   ci: { programs: [], commands: ['bash .ci/run', 'npm run typecheck:tests'] },
@@ -84,14 +83,6 @@ export const PARTS = {
   ),
   portable: { programs: ['cc'], sweeps: 'whole', projects: ['portable'] },
   'without-linux': { programs: [], commands: ['bash .ci/without-linux npm test'] },
-  'node-26': {
-    node: 'node-26',
-    programs: ['redis-server', 'strace', 'cc', 'openssl'],
-    sweeps: 'part',
-    projects: ['pure', 'slow', 'system', 'slow-system'],
-    // The bug bank tests the tests, which one version of Node.js is enough for.
-    omits: ['test/bugbank/bank.test.ts'],
-  },
   soak: { programs: [], commands: ['npm run soak -- seeds --minutes 30'] },
   vm: {
     programs: ['qemu-system-x86_64', 'debootstrap', 'mkfs.ext4'],
@@ -105,17 +96,15 @@ export const PARTS = {
   },
 };
 
+/** Every part runs on the Node.js of the image. */
 export function programsOf(part) {
-  const { node = 'node-24', programs } = PARTS[part];
-  return [node, ...programs];
+  return ['node', ...PARTS[part].programs];
 }
 
 export const VITEST = 'node_modules/vitest/vitest.mjs';
 
 function partsOf(file, project) {
-  const whole = Object.keys(PARTS).filter(
-    (name) => PARTS[name].projects?.includes(project) && !PARTS[name].omits?.includes(file),
-  );
+  const whole = Object.keys(PARTS).filter((name) => PARTS[name].projects?.includes(project));
   const isBeyondCi = project === 'long' || HAS_SWEEP.test(readFileSync(inRoot(file), 'utf8'));
   if (project === 'portable' || !isBeyondCi) return whole;
   const below = file.slice('test/'.length);

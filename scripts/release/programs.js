@@ -28,13 +28,7 @@ const PROGRAMS = {
   'mkfs.xfs': { debian: 'xfsprogs' },
   mvn: { debian: 'maven default-jdk-headless' },
   nft: { debian: 'nftables' },
-  'node-24': {
-    conda: 'nodejs=24.16',
-    cache: UNPRIVILEGED_CACHE,
-    command: 'node',
-    check: 'node --version | grep ^v24',
-  },
-  'node-26': { conda: 'nodejs=26.8', command: 'node', check: 'node --version | grep ^v26' },
+  node: { conda: 'nodejs=26.10', cache: UNPRIVILEGED_CACHE, check: 'node --version | grep ^v26' },
   openssl: { debian: 'openssl' },
   postgres: {
     conda: 'postgresql=18',

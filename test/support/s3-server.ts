@@ -103,7 +103,6 @@ export class S3Server {
     this.#ports = ports;
     this.endpoint = `http://${HOST}:${ports[0]}`;
     useS3Endpoint(this.endpoint);
-    vi.stubEnv('AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED', 'true');
     this.client = new S3Client({ endpoint: this.endpoint, forcePathStyle: true });
     writeIdentities(this.#directory);
   }

@@ -44,11 +44,10 @@ it.each(['node', 'gateway'] as const)(
   },
 );
 
-it('a version of Node.js gets no flag that it lacks, or that a future version may lack', () => {
+it('a future version of Node.js gets no flag that it may lack', () => {
   const flags = (version: string) => flagsFor('gateway', '', { version, machineBytes: 2 ** 34 });
-  expect(flags('24.16.0')).toContain('--no-memory-reducer-favors-memory');
-  expect(flags('26.10.0')).not.toContain('--no-memory-reducer-favors-memory');
-  for (const version of ['20.19.0', '22.15.0', '27.0.0']) expect(flags(version)).toEqual([]);
+  expect(flags('26.10.0')).toContain('--no-maglev-destroy-on-background');
+  expect(flags('27.0.0')).toEqual([]);
 });
 
 it("the gateway's unit has the settings of malloc that a spawned gateway gets", () => {

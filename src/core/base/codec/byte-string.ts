@@ -74,7 +74,7 @@ function bufferOf(bytes: Uint8Array): Buffer {
   if (bytes instanceof Buffer) return bytes;
   const { buffer, byteOffset, length } = bytes;
   if (!(buffer as ArrayBuffer).resizable) return Buffer.from(buffer, byteOffset, length);
-  // In Node 20, `Buffer.from` gives each view of a resizable buffer a hidden class of its own, which
+  // `Buffer.from` gives each view of a resizable buffer a hidden class of its own, which
   // slows down every function that accesses such views.
   return Object.setPrototypeOf(
     new Uint8Array(buffer, byteOffset, length),

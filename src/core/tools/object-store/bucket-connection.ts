@@ -68,7 +68,7 @@ export class Connection {
   }
 
   static async open(bucket: string, options: BucketOptions): Promise<Connection> {
-    const { config } = newPlainClient();
+    const { config } = new S3Client();
     const url = urlOf(await config.serviceConfiguredEndpoint?.());
     // The origin has no password, so messages can show it.
     const endpoint = url?.origin;
@@ -211,11 +211,5 @@ function urlOf(endpoint: string | undefined): URL | undefined {
 
 /** The endpoint that the variables or their profile select now. This sends no request. */
 export async function configuredEndpoint(): Promise<string | undefined> {
-  return await newPlainClient().config.serviceConfiguredEndpoint?.();
-}
-
-function newPlainClient(): S3Client {
-  // The notice concerns later versions of the client, which a user of omnikv cannot choose.
-  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
-  return new S3Client();
+  return await new S3Client().config.serviceConfiguredEndpoint?.();
 }

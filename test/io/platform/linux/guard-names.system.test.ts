@@ -1,4 +1,7 @@
-/** Node 20 pads the name of an abstract socket and later versions do not. The guard must exclude both spellings (D29). */
+/**
+ * Node 20 pads the name of an abstract socket and later versions do not. A process of omnikv 0.10.0
+ * may run on either, so the guard must exclude both spellings (D29).
+ */
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,7 +16,7 @@ const directory = mkdtempSync(join(tmpdir(), 'omnikv-guard-names-'));
 const identity = nodeFileSystem.status(directory)!.identity;
 afterAll(() => rmSync(directory, { recursive: true }));
 
-/** One version of Node cannot bind both spellings, but Perl binds exactly the bytes that it is given. */
+/** Perl binds exactly the bytes that it is given, independently of any version of Node. */
 const HOLDER = `use Socket; $| = 1;
   socket(S, AF_UNIX, SOCK_STREAM, 0) or die;
   bind(S, pack("S a$ARGV[1]", AF_UNIX, "\\0$ARGV[0]")) or exit 73;

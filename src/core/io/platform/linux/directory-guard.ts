@@ -22,7 +22,8 @@ import { countAbstractGuards, GUARD_NAME } from './guard-holders.js';
 export const namedGuard = new NamedDirectoryGuard();
 
 /**
- * The size of `sun_path`. Node 20 pads abstract names to it with zeros; Node 22 and later do not.
+ * The size of `sun_path`. Node 20, on which a process of omnikv 0.10.0 may run, pads abstract names
+ * to it with zeros. Node 22 and later do not.
  */
 const SOCKET_PATH_BYTES = 108;
 
@@ -73,9 +74,7 @@ function listen(path: string): Promise<HeldGuard | undefined> {
 
 /**
  * Binds the name both with and without padding, which the kernel treats as different addresses. If
- * the padded name is taken, either Node 20 has just bound it for this call or another process holds
- * it. The kernel's socket list tells which, and also shows an unpadded name, which Node 20 cannot
- * bind.
+ * the padded name cannot be bound, the kernel's socket list tells whether another process holds it.
  */
 async function bindBothNames(
   identity: string,

@@ -2,7 +2,7 @@
  * Frees the buffers of large requests and responses soon after their use.
  *
  * V8 starts a collection of the young generation when the heap fills, and buffers are outside the heap.
- * A process that passes on large values therefore piles up dead buffers, until Node.js 24 answers with
+ * A process that passes on large values therefore piles up dead buffers, until V8 answers with
  * a full collection. A collection of the young generation frees them in a fraction of that time, and
  * malloc can then reuse their memory without asking the system.
  */

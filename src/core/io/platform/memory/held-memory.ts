@@ -158,8 +158,6 @@ function processPorts(): MemoryPorts {
     },
     emptyPool: () => gc({ type: 'major', execution: 'sync', flavor: 'last-resort' }),
   });
-  // Node.js 20 returns the pages after any collection.
-  const hasPool = Number.parseInt(process.versions.node, 10) > 20;
   let growthPercent = GROWTH_PERCENTS[0];
   return {
     nowMs: () => performance.now(),
@@ -173,9 +171,7 @@ function processPorts(): MemoryPorts {
       bufferBytes: () => getHeapStatistics().external_memory,
       collectYoungSoon: () => setImmediate(() => gc(true)),
     }),
-    trimPool(isShort) {
-      if (hasPool) pool.trim(isShort);
-    },
+    trimPool: (isShort) => pool.trim(isShort),
     limitHeapGrowth(sizeBytes) {
       const maxPercent = (100 * sizeBytes) / getHeapStatistics().used_heap_size;
       const percent = GROWTH_PERCENTS.find((each) => each <= maxPercent) ?? 5;

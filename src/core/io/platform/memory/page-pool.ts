@@ -1,7 +1,7 @@
 /**
  * Decides when V8 must return the pages by which its heap has shrunk (R13).
  *
- * In Node.js 24 and later, an ordinary collection keeps the freed pages in a pool that only the heap can
+ * An ordinary collection keeps the freed pages in a pool that only the heap can
  * use. After a flush they would count as overhead for good, and leave little budget for values in slabs.
  * Only V8's most thorough collection empties the pool. It blocks the event loop for longer, and discards
  * optimised code, so it runs only if much memory has been unused for a while.

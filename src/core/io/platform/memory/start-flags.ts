@@ -11,8 +11,8 @@ export type Program = 'node' | 'gateway' | 'archiver';
 
 interface Flag {
   readonly flag: string;
-  /** Node.js exits on an unknown flag, so only the major versions in this range get it. */
-  readonly versions?: readonly [number, number];
+  /** Node.js exits on an unknown flag, so a later major version than this does not get it. */
+  readonly lastVersion?: number;
   /** V8 heeds the flag even if a running process sets it. */
   readonly worksLate?: boolean;
 }
@@ -23,20 +23,15 @@ const MIN_HEAP_BYTES = 256 * MiB;
 const COMPILER: readonly Flag[] = [
   // Most code runs once per batch, which V8 would optimise only after some hundred thousand writes.
   // These flags divide the thresholds by four.
-  { flag: '--invocation-count-for-maglev=100', versions: [24, 26], worksLate: true },
-  { flag: '--invocation-count-for-turbofan=750', versions: [24, 26], worksLate: true },
+  { flag: '--invocation-count-for-maglev=100', lastVersion: 26, worksLate: true },
+  { flag: '--invocation-count-for-turbofan=750', lastVersion: 26, worksLate: true },
   // A busy compiler thread is late to free its finished jobs, and malloc keeps the memory of that peak.
-  { flag: '--no-maglev-destroy-on-background', versions: [24, 26], worksLate: true },
-  // When the load pauses, V8 collects the hidden classes of short-lived objects, and discards the
-  // optimised code that uses them. Only both flags together prevent that, and Node.js 26 lacks the
-  // first. With `--no-memory-reducer` instead, an idle process would return no memory at all.
-  { flag: '--no-memory-reducer-favors-memory', versions: [24, 25] },
-  { flag: '--retain-maps-for-n-gc=1000000', versions: [24, 25] },
+  { flag: '--no-maglev-destroy-on-background', lastVersion: 26, worksLate: true },
 ];
 // By default, V8 grows the young generation to 2 × 16 MB or more, and does not release that memory.
 const SMALL_YOUNG_HEAP: Flag = { flag: '--max-semi-space-size=8' };
 // Buffers count towards this limit, and must not reach it before `DeadBuffers` frees them.
-const SPACE_FOR_BUFFERS: Flag = { flag: '--initial-old-space-size=48', versions: [24, 26] };
+const SPACE_FOR_BUFFERS: Flag = { flag: '--initial-old-space-size=48', lastVersion: 26 };
 
 const FLAGS: Record<Program, (machineBytes: number) => readonly Flag[]> = {
   node: (machineBytes) => [
@@ -52,7 +47,6 @@ const FLAGS: Record<Program, (machineBytes: number) => readonly Flag[]> = {
     // collection would then copy the objects that dead records still point to, and stall the event
     // loop (R8).
     { flag: '--no-allocation-site-pretenuring', worksLate: true },
-    { flag: '--interrupt-budget=16000', versions: [20, 20], worksLate: true },
     ...COMPILER,
     // Node.js limits the heap to 4 GB or less, but any share of the data may be stored there. The
     // memory budget bounds the data, and `HeldMemory` the garbage.
@@ -63,9 +57,9 @@ const FLAGS: Record<Program, (machineBytes: number) => readonly Flag[]> = {
     ...(gatewayShareOf(machineBytes) > 256 * MiB ? [SPACE_FOR_BUFFERS] : []),
     ...COMPILER,
   ],
-  // The listing of a long archive makes much garbage. By default, Node.js 24 can then grow the young
-  // generation to 128 MB, and the old one to four times its live objects.
-  archiver: () => [SMALL_YOUNG_HEAP, { flag: '--heap-growing-percent=50', versions: [20, 26] }],
+  // The listing of a long archive makes much garbage. By default, V8 can then grow the young
+  // generation to many times this size, and the old one to four times its live objects.
+  archiver: () => [SMALL_YOUNG_HEAP, { flag: '--heap-growing-percent=50', lastVersion: 26 }],
 };
 
 /** Only glibc reads these. */
@@ -88,7 +82,7 @@ export function flagsFor(
   const major = Number.parseInt(version, 10);
   const settings = new Set(given.match(/--[\w-]+/g)?.map(settingOf));
   return FLAGS[program](machineBytes)
-    .filter(({ versions: [first, last] = [0, Infinity] }) => major >= first && major <= last)
+    .filter(({ lastVersion = Infinity }) => major <= lastVersion)
     .map(({ flag }) => flag)
     .filter((flag) => !settings.has(settingOf(flag)));
 }

@@ -90,7 +90,7 @@ function status(path: string): FileStatus | undefined {
   try {
     stat = fs.statSync(path, { bigint: true });
   } catch (error) {
-    // On Node.js 24, `throwIfNoEntry: false` would also hide a file that is in a directory's place.
+    // `throwIfNoEntry: false` would also hide a file that is in a directory's place.
     if (hasCode(error, 'ENOENT')) return undefined;
     throw error;
   }
