@@ -46,8 +46,7 @@ it.runIf(process.platform === 'linux')(
     const byHand = new ArchiverProcess(cluster.path('../by-hand'), ['--dir', cluster.path()]);
     onTestFinished(async () => void (await byHand.stop()));
     await byHand.upToDate();
-    // Node.js 20 cannot start again, but its own limit is low too.
-    expect(flagsOf(byHand.osPid).includes('--max-semi-space-size=8')).toBe('execve' in process);
+    expect(flagsOf(byHand.osPid)).toContain('--max-semi-space-size=8');
   },
 );
 

@@ -107,18 +107,13 @@ class Drill {
     overwrite(path, at, 'X');
   }
 
-  /** Acts as the supervisor, which a Node.js without `execve` needs. Returns the events of both processes. */
+  /** Returns the events from before and after the node has started again in its process. */
   async untilReplaced(host: number): Promise<readonly string[]> {
-    const first = this.node(host);
-    await first.logged('memory-given-up');
-    if (!('execve' in process)) {
-      expect(await first.ended).toBe(69);
-      this.hosts.start(host);
-    }
-    await this.node(host).logged('replaced-itself');
-    await this.node(host).readiness(200);
-    const processes = [...new Set([first, this.node(host)])];
-    return processes.flatMap(({ lines }) => lines.map(({ event }) => String(event)));
+    const node = this.node(host);
+    await node.logged('memory-given-up');
+    await node.logged('replaced-itself');
+    await node.readiness(200);
+    return node.lines.map(({ event }) => String(event));
   }
 
   async expectAllWrites(host: number): Promise<void> {

@@ -142,7 +142,7 @@ describe('omnikv run', () => {
     expect((await cluster.run(put('more'), { input })).status).toBe(0);
   });
 
-  it("gets the flags of a spawned node from the unit's command, and keeps its statuses", async () => {
+  it("gets the flags of a spawned node from the unit's command or the printed one, and keeps its statuses", async () => {
     await cluster.ok('init', '--nodes', '1');
     const startOf = (osPid: unknown): string[] => {
       const words = (file: string) =>
@@ -157,20 +157,18 @@ describe('omnikv run', () => {
     await cluster.ok('stop');
 
     const unit = readFileSync(new URL('../../deploy/omnikv.service', import.meta.url), 'utf8');
-    const script = JSON.parse(/^ExecStart=\/bin\/sh -c (".*")/m.exec(unit)![1]!) as string;
-    const byUnit = [
-      '/bin/sh',
-      '-c',
-      script.replaceAll('$$', '$').replace('omnikv', commandLine(OMNIKV)),
-    ];
-    expect(await run(['--wrong'], { program: byUnit }).ended).toBe(64);
-    for (const program of 'execve' in process ? [byUnit, OMNIKV] : [byUnit]) {
+    expect(unit).toMatch(/^ExecStart=\/usr\/bin\/env omnikv run \$RUN_FLAGS$/m);
+    // The unit of 0.10.0 runs the printed command, and may still be installed.
+    const printed = `eval exec "$(${commandLine(OMNIKV)} run --print-command)" '"$@"'`;
+    const byPrinted = ['/bin/sh', '-c', printed];
+    for (const program of [OMNIKV, byPrinted]) {
+      expect(await run(['--wrong'], { program }).ended).toBe(64);
       const node = run([], { program });
       await node.logged('started');
       expect(startOf(node.child.pid)).toEqual(spawned);
       // A rescue reads this to know whether the node returns by itself.
       const runFile = readFileSync(cluster.path('run', 'node1.json'), 'utf8');
-      expect(JSON.parse(runFile)).toMatchObject({ restartsInPlace: 'execve' in process });
+      expect(JSON.parse(runFile)).toMatchObject({ restartsInPlace: true });
       expect(await node.stop('SIGTERM')).toBe(0);
     }
   });

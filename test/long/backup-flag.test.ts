@@ -35,10 +35,7 @@ async function startHosts(count: number) {
   const hosts = members.map((address) => {
     const cluster = newDirectory();
     const words = ['--members', members.join(), '--advertise', address, '--backup', PLACE];
-    const run = (): RunProcess => new RunProcess(words, { cwd: cluster.directory, environment });
-    const node = run();
-    // Before Node.js 22.15, a node exits for a rescue, and its supervisor starts it again.
-    void node.ended.then((status) => status === 69 && run());
+    const node = new RunProcess(words, { cwd: cluster.directory, environment });
     onTestFinished(() => void node.child.kill('SIGKILL'));
     const lose = async (): Promise<void> => {
       const { osPid } = (await backupIn(cluster)).archiver!;

@@ -30,7 +30,7 @@ afterAll(async () => {
   await Promise.all(hosts.map((host) => host.dispose()));
 });
 
-/** Stands in for a supervisor. Node.js before 22.15 cannot start again in its own process. */
+/** Stands in for a supervisor, which starts the node again after a test has killed it. */
 function supervise(): Watched {
   if (node?.isOver !== false) node = new Watched(db1, [RUN_JS, 'run', '--http', HTTP]);
   return node;

@@ -29,7 +29,7 @@ async function untilWaiting(node: RunProcess, reason: string): Promise<void> {
   );
 }
 
-/** Only a Node.js with `execve` keeps the process, and with it the gateway of the damaged node. */
+/** `execve` keeps the process, which therefore remains the parent of the damaged node's gateway. */
 function zombiesOf({ child }: RunProcess): number[] {
   const osPids = readdirSync('/proc').map(Number).filter(Number.isInteger);
   return osPids.filter((osPid) => {

@@ -17,9 +17,6 @@ import { otherRuntime } from '../../core/io/platform/node/other-runtime.js';
 import { workingDirectory } from '../../core/io/platform/surroundings.js';
 import { systemKind } from '../../core/io/platform/system.js';
 
-/** Node.js has `process.execve` since version 22.15. */
-type Execve = (file: string, words: readonly string[], environment: NodeJS.ProcessEnv) => never;
-
 /** Tells the new program why the node has stopped, which a file on a full disk could not. */
 const DAMAGE_VARIABLE = 'OMNIKV_INTERNAL_DAMAGE';
 
@@ -81,16 +78,16 @@ export function afterReaping(childPid: number, words: readonly string[], maxPoll
   return [SHELL, '-c', script, String(childPid), ...words];
 }
 
-function execveFor(argv: readonly string[]): Execve | undefined {
+function execveFor(argv: readonly string[]): typeof process.execve {
   // The new program would get no descriptors besides the standard streams.
   const needsDescriptor =
     process.channel !== undefined || argv.some((word) => /\/(?:dev|proc\/\w+)\/fd\//.test(word));
   if (needsDescriptor || systemKind() === 'unsupported' || otherRuntime() !== undefined)
     return undefined;
-  return (process as { execve?: Execve }).execve;
+  return process.execve?.bind(process);
 }
 
-/** A shell command that starts the program with all its flags, on any version of Node.js. */
+/** A shell command that starts the program with all its flags, so that it need not start again. */
 export function startCommand(program: Program, argv: readonly string[]): string {
   const { words, variables } = startOf(program, argv);
   const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
