@@ -23,6 +23,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7.1.0
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci && npm run demo
       - run: npm ci && npm test

@@ -8,8 +8,12 @@ import { execa } from 'execa';
 
 export const CACHE = process.env.XDG_CACHE_HOME || join(homedir(), '.cache');
 const SUITE = 'bookworm';
-/** The cloud kernel has NVMe and ext4 built in, so it boots without an initrd. */
-const PACKAGES = 'linux-image-cloud-amd64,systemd,systemd-sysv,dbus,sudo,iproute2,procps,socat';
+/**
+ * The cloud kernel has NVMe and ext4 built in, so it boots without an initrd. The official build of
+ * Node.js needs libatomic1.
+ */
+const PACKAGES =
+  'linux-image-cloud-amd64,systemd,systemd-sysv,dbus,sudo,iproute2,procps,socat,libatomic1';
 
 export interface BaseImage {
   readonly kernelPath: string;

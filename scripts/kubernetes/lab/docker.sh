@@ -10,26 +10,28 @@ END
   cmd_power-on docker
   retry 90 cmd_on docker docker info
   serve npm-mirror node "$HERE/npm-mirror.js" "$LAB_DIR" "$HUB"
-  build_base
+  tar -C "$LAB_DIR/base" -c . | cmd_on docker docker import - localhost/debian:bookworm
+  build_base previous-node
+  build_base node
   build_pause
   build_load
   mkdir "$SHARED/previous"
   git -c safe.directory='*' -C "$OMNIKV_REPO" archive "$PREVIOUS_RELEASE" | tar -C "$SHARED/previous" -x
 }
 
-# The stand-in for node:VERSION-slim has that image's Debian release, user, paths and command.
-build_base() {
-  local context=$SHARED/base
+# The stand-in for node:VERSION-slim has that image's user, paths and command.
+build_base() { # FOLDER_OF_NODE
+  local source=$LAB_DIR/${1:?} context=$SHARED/base-$1 major
+  major=$("$source/bin/node" -p 'parseInt(process.versions.node)')
   mkdir -p "$context/opt/node/"{bin,lib} "$context/usr/local/bin"
-  cp -a "$LAB_DIR"/node/bin/{node,npm,npx} "$context/opt/node/bin"
-  cp -a "$LAB_DIR"/node/lib/node_modules "$context/opt/node/lib"
-  ldd "$LAB_DIR/node/bin/node" | awk -v own="$LAB_DIR/" 'index($3, own) == 1 { print $3 }' |
+  cp -a "$source"/bin/{node,npm,npx} "$context/opt/node/bin"
+  cp -a "$source"/lib/node_modules "$context/opt/node/lib"
+  ldd "$source/bin/node" | awk -v own="$LAB_DIR/" 'index($3, own) == 1 { print $3 }' |
     xargs -I{} cp -L {} "$context/opt/node/lib"
   ln -sf /opt/node/bin/{node,npm,npx} "$context/usr/local/bin"
   printf 'prefix=/usr/local\nregistry=http://%s:4873/\nupdate-notifier=false\n' "$HUB" \
     >"$context/opt/node/lib/node_modules/npm/npmrc"
-  tar -C "$LAB_DIR/base" -c . | cmd_on docker docker import - localhost/debian:bookworm
-  cmd_on docker docker build --quiet --tag node:24-slim --file - /shared/base <<'END'
+  cmd_on docker docker build --quiet --tag "node:${major:?}-slim" --file - "/shared/base-$1" <<'END'
 FROM localhost/debian:bookworm
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 COPY . /
@@ -47,7 +49,7 @@ build_pause() {
 
 # The application's image has Node.js, Python, Ruby and the job libraries. Its code is mounted at /app/load.
 build_load() {
-  tar -c -C "$LAB_DIR/clients" . -C "$SHARED/base" ./opt/node ./usr/local/bin/node \
+  tar -c -C "$LAB_DIR/clients" . -C "$SHARED/base-node" ./opt/node ./usr/local/bin/node \
     -C "$LAB_DIR" --transform 's,^load,app,S' load |
     cmd_on docker docker import --change 'ENV PATH=/usr/local/bin:/usr/bin PYTHONPATH=/app/python:/app/load' \
       --change 'USER 10001' --change 'WORKDIR /app/load' - localhost/load:1
