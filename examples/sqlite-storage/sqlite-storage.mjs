@@ -1,4 +1,4 @@
-// A Storage for OmniPaxos in a SQLite database, for entries that JSON keeps unchanged. It needs Node 24 or newer.
+// A Storage for OmniPaxos in a SQLite database, for entries that JSON keeps unchanged.
 //
 // The database has two files, PATH and PATH-wal. The second holds the newest promises and entries until close().
 // Always keep and move both, because SQLite opens the first one alone without an error, and those writes are then lost.

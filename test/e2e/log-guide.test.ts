@@ -30,7 +30,7 @@ class Server {
   orderCount = 0;
 
   constructor(args: string, cwd = project) {
-    this.child = spawn(process.execPath, [join(project, 'server.mjs'), ...args.split(' ')], {
+    this.child = spawn(process.execPath, [join(project, 'server.mts'), ...args.split(' ')], {
       cwd,
     });
     this.closed = once(this.child, 'close');
@@ -81,7 +81,8 @@ beforeAll(async () => {
   const ports = `[${(await freePorts(5)).join()}][id - 1]`;
   const program = source.replace('7000 + id', ports).replaceAll('127.0.0.1', HOST);
   fs.writeFileSync(join(project, 'server.mts'), program);
-  const args = '--strict --target es2023 --module nodenext --types node --skipLibCheck server.mts';
+  const args =
+    '--noEmit --strict --target esnext --module nodenext --types node --skipLibCheck server.mts';
   await runAsUser(
     process.execPath,
     [join(ROOT, 'node_modules/typescript-native/bin/tsc'), ...args.split(' ')],

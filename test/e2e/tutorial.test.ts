@@ -45,7 +45,7 @@ it("after each step, the page's program prints what its comments say and exits, 
   fs.writeFileSync(join(project, 'store/node2.toml'), codeBlocks(PAGE, 'toml').join(''));
   for (const [at, program] of steps.entries()) {
     const comments = [...program.matchAll(/console\.log\(.*\/\/ (.*)$/gm)].map(([, line]) => line);
-    expect(await runNode(built(`store${at}.mjs`))).toBe(comments.join('\n'));
+    expect(await runNode(`examples/key-value/store${at}.mts`)).toBe(comments.join('\n'));
   }
   expect(fs.readFileSync(join(project, 'store/logs/node2.log'), 'utf8')).toContain('"recovering"');
   await runNode('node_modules/omnikv/bin/run.js', 'init', '--nodes', '3');

@@ -1,4 +1,4 @@
-/** examples/sqlite-storage passes the storage contract, and fails it with each usual mistake. It needs Node 24. */
+/** examples/sqlite-storage passes the storage contract, and fails it with each usual mistake. */
 
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
