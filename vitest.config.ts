@@ -5,7 +5,6 @@
 
 import { realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { defaultExclude, defineConfig } from 'vitest/config';
 
 import { IS_LINUX } from './scripts/support/processes.js';
@@ -49,8 +48,6 @@ const IN_PROCESS = {
   execArgv: [LESS_INLINING, '--max-semi-space-size=64', '--min-semi-space-size=64'],
   sequence: { groupOrder: 0 },
 };
-
-const LATE_OPTIMIZER = join(import.meta.dirname, 'test/support/late-optimizer.cjs');
 
 // With this variable, Node parses all root certificates at every start, which triples the time that
 // an empty program takes. The tests start thousands of processes. Only `npm ci` leaves the machine,
@@ -118,9 +115,6 @@ export default defineConfig({
           name: 'e2e',
           include: E2E,
           execArgv: [LESS_INLINING],
-          env: IS_WHOLE_SWEEP
-            ? {}
-            : { OMNIKV_NODE_OPTIONS: `--require ${JSON.stringify(LATE_OPTIMIZER)}` },
           globalSetup,
           maxWorkers: CLUSTER_WORKERS,
           sequence: { groupOrder: 2 },
