@@ -26,8 +26,7 @@ export function reasonToRun({ part, result, mayBeShort }, source) {
 }
 
 export function groupBy(items, keyOf) {
-  const keys = [...new Set(items.map(keyOf))];
-  return keys.map((key) => items.filter((item) => keyOf(item) === key));
+  return [...Map.groupBy(items, keyOf).values()];
 }
 
 /** Returns a line for each part and reason that keeps the release check from passing. */

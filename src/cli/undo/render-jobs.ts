@@ -42,10 +42,7 @@ function byQueue<Item extends { readonly job: Job }>(items: readonly Item[]): It
 }
 
 function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): Item[][] {
-  const groups = new Map<string, Item[]>();
-  for (const item of items)
-    if (!groups.get(keyOf(item))?.push(item)) groups.set(keyOf(item), [item]);
-  return [...groups.values()];
+  return [...Map.groupBy(items, keyOf).values()];
 }
 
 function nameQueue({ db, queue }: QueuePlace): string {
