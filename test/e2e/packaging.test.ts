@@ -72,8 +72,10 @@ function writeProjects(): void {
     const language = { strict: true, target: 'es2022', lib: ['es2022'], types: [] };
     // This skips only TypeScript's own declarations. Those of omnikv are checked.
     const checks = { skipDefaultLibCheck: true };
+    // TypeScript 6 deprecates `node10`, which projects on TypeScript 5 still use.
+    const deprecations = { ignoreDeprecations: '6.0' };
     const output = { module, moduleResolution, outDir: moduleResolution };
-    const compilerOptions = { ...language, ...checks, ...output };
+    const compilerOptions = { ...language, ...checks, ...deprecations, ...output };
     const config = { compilerOptions, files: ['consumer.ts'] };
     writeFileSync(join(project, `${moduleResolution}.json`), JSON.stringify(config));
   }
