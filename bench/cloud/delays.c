@@ -123,7 +123,7 @@ static void transmit(const struct message *message) {
     syscall(SYS_shutdown, message->socket, message->shutdown_mode);
 }
 
-static void *empty_outbox(void *unused) {
+static void *empty_outbox(void *) {
   uint64_t expirations;
   while (read(outbox.timer, &expirations, sizeof expirations) > 0) {
     pthread_mutex_lock(&outbox.mutex);
