@@ -12,7 +12,7 @@ const cwd = inRoot('test/redis-clients');
 /** Every tool of the repository ignores node_modules. */
 const VENV = 'node_modules/.venv';
 const REQUIREMENTS = 'python/requirements.txt';
-const HAS_VENV = 'import ensurepip, sys; assert sys.version_info >= (3, 11)';
+const HAS_VENV = 'import ensurepip, sys; assert sys.version_info >= (3, 15)';
 
 const changedAt = (path) => statSync(`${cwd}/${path}`, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 // Standard output belongs to the command that needs the libraries.
@@ -20,7 +20,7 @@ const run = execa({ cwd, stdio: ['ignore', 2, 2] });
 
 async function installPythonLibraries() {
   if ((await execa('python3', ['-c', HAS_VENV], { reject: false })).failed) {
-    process.stderr.write('Python 3.11 with venv is missing, so its libraries are not tested.\n');
+    process.stderr.write('Python 3.15 with venv is missing, so its libraries are not tested.\n');
     return;
   }
   rmSync(`${cwd}/${VENV}`, { recursive: true, force: true });

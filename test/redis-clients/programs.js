@@ -18,7 +18,7 @@ export const PYTHON = ['/usr/bin/python3', 'python3'].find((name) =>
 /** scripts/redis-clients.js creates this virtual environment. */
 const VENV = join(import.meta.dirname, 'node_modules/.venv');
 export const VENV_PYTHON = join(VENV, 'bin/python');
-export const LACKS_VENV = !existsSync(join(VENV, 'installed')) && 'Python 3.11 with venv';
+export const LACKS_VENV = !existsSync(join(VENV, 'installed')) && 'Python 3.15 with venv';
 
 const REPORTED_CHARACTERS = 4_000;
 
