@@ -32,6 +32,9 @@ async function installPythonLibraries() {
 
 if (changedAt('node_modules/.package-lock.json') < changedAt('package-lock.json')) {
   await run('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline']);
+  // Vitest's cached modules contain the paths of the libraries' entry points, which an update can
+  // change. Vitest itself watches only the lock file at the root.
+  await run('vitest', ['--clearCache'], { cwd: inRoot('.'), preferLocal: true });
 }
 if (process.argv.includes('--python') && changedAt(`${VENV}/installed`) < changedAt(REQUIREMENTS)) {
   await installPythonLibraries();
