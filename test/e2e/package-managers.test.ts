@@ -14,11 +14,12 @@ import { packCopy, runAsUser } from '../support/installed-omnikv.js';
 const INSTALL_TIMEOUT_MS = 600_000;
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-managers-'));
 const tools = join(directory, 'tools');
-/** Bun's install script only links this file, and is not run. */
+/** The install scripts of Bun and pnpm only link these files, and are not run. */
 const BUN = join(
   tools,
   `node_modules/@oven/bun-${process.platform}-${process.arch.replace('arm', 'aarch')}/bin/bun`,
 );
+const PNPM = join(tools, `node_modules/@pnpm/exe.${process.platform}-${process.arch}/pnpm`);
 const SETTINGS = [
   `HOME=${directory}`,
   'DO_NOT_TRACK=1',
@@ -30,7 +31,7 @@ const SETTINGS = [
 ];
 const MANAGERS = [
   { name: 'npm', program: 'npm', exec: 'exec --', pack: 'pack' },
-  { name: 'pnpm', program: join(tools, 'node_modules/.bin/pnpm'), exec: 'exec', pack: 'pack' },
+  { name: 'pnpm', program: PNPM, exec: 'exec', pack: 'pack' },
   {
     name: 'yarn',
     program: join(tools, 'node_modules/.bin/yarn'),
