@@ -17,7 +17,9 @@ const APPS = packagePath('test/redis-clients/cluster');
 async function buildApplications(app: Host): Promise<Record<string, string[]>> {
   const [program, classPath] = [join(app.disk, 'go-redis'), join(app.disk, 'class-path')];
   await execa({ cwd: join(APPS, '../go') })`go build -buildvcs=false -o ${program} ./cluster`;
-  await execa({ cwd: APPS })`mvn -q -B dependency:build-classpath -Dmdep.outputFile=${classPath}`;
+  await execa({
+    cwd: APPS,
+  })`mvn -q -B validate dependency:build-classpath -Dmdep.outputFile=${classPath}`;
   const java = ['java', '-XX:TieredStopAtLevel=1', '-cp', readFileSync(classPath, 'utf8')];
   return {
     ioredis: [process.execPath, join(APPS, 'ioredis-app.js')],

@@ -112,7 +112,7 @@ describe('after the death of the leader', () => {
     const file = join(cluster.dir, 'class-path');
     await inFolder(
       'spring-session',
-    )`mvn -q -B dependency:build-classpath -Dmdep.outputFile=${file}`;
+    )`mvn -q -B validate dependency:build-classpath -Dmdep.outputFile=${file}`;
     const source = join(import.meta.dirname, 'spring-session/SessionExpiry.java');
     const spring = new Program('java', ['-cp', readFileSync(file, 'utf8'), source]);
     expect(await spring.ask('ada 4')).toBe('created ada');

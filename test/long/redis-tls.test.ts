@@ -15,7 +15,6 @@ import {
 } from '../support/tls-gateway.js';
 
 const cwd = join(import.meta.dirname, 'tls-clients');
-const CLASS_PATH_GOAL = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:build-classpath';
 const lacks = (program: string, flag: string) => spawnSync(program, [flag]).error !== undefined;
 
 describe('with a rediss:// URL and tls/ca.pem', { timeout: 600_000 }, () => {
@@ -44,7 +43,9 @@ describe('with a rediss:// URL and tls/ca.pem', { timeout: 600_000 }, () => {
 
     it.skipIf(lacks('mvn', '--version'))('Jedis connects', async () => {
       const [classPath, store] = [cluster.path('class-path'), cluster.path('ca.p12')];
-      await execa('mvn', ['--quiet', CLASS_PATH_GOAL, `-Dmdep.outputFile=${classPath}`], { cwd });
+      await execa({
+        cwd,
+      })`mvn -q -B validate dependency:build-classpath -Dmdep.outputFile=${classPath}`;
       rmSync(store, { force: true });
       // keytool reads only the first certificate of a file.
       const parts = readFileSync(gateway.authorityFile, 'utf8').split(/(?=-----BEGIN)/);

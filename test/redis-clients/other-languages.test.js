@@ -23,7 +23,7 @@ async function redsync(clients) {
 
 const java = (source) => async (clients) => {
   const file = join(clients.dir, 'class-path');
-  await inFolder('java')`mvn -q -B dependency:build-classpath -Dmdep.outputFile=${file}`;
+  await inFolder('java')`mvn -q -B validate dependency:build-classpath -Dmdep.outputFile=${file}`;
   return startRounds(clients, ['java', '-cp', readFileSync(file, 'utf8'), `java/${source}`]);
 };
 

@@ -2,9 +2,13 @@
 <!-- Maven only resolves the class path. Java runs SessionExpiry.java from its source. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>omnikv.test</groupId>
+  <parent>
+    <groupId>omnikv.test</groupId>
+    <artifactId>parent</artifactId>
+    <version>0</version>
+    <relativePath>../../support/maven/pom.xml</relativePath>
+  </parent>
   <artifactId>session-expiry</artifactId>
-  <version>0</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
@@ -18,12 +22,4 @@
       <version>7.9.0.RELEASE</version>
     </dependency>
   </dependencies>
-  <build>
-    <plugins>
-      <plugin>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.8.1</version>
-      </plugin>
-    </plugins>
-  </build>
 </project>

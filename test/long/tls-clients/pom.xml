@@ -1,8 +1,12 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>omnikv.test</groupId>
+  <parent>
+    <groupId>omnikv.test</groupId>
+    <artifactId>parent</artifactId>
+    <version>0</version>
+    <relativePath>../../support/maven/pom.xml</relativePath>
+  </parent>
   <artifactId>tls-client</artifactId>
-  <version>0</version>
   <dependencies>
     <dependency>
       <groupId>redis.clients</groupId>

@@ -2,9 +2,13 @@
 <!-- Maven only resolves the class path. Lettuce has its own, because Redisson needs another Netty. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>omnikv.test</groupId>
+  <parent>
+    <groupId>omnikv.test</groupId>
+    <artifactId>parent</artifactId>
+    <version>0</version>
+    <relativePath>../../support/maven/pom.xml</relativePath>
+  </parent>
   <artifactId>lettuce-app</artifactId>
-  <version>0</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
@@ -13,12 +17,4 @@
       <version>7.9.0.RELEASE</version>
     </dependency>
   </dependencies>
-  <build>
-    <plugins>
-      <plugin>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.8.1</version>
-      </plugin>
-    </plugins>
-  </build>
 </project>

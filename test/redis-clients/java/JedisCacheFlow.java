@@ -2,7 +2,7 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.net.URI;
 import redis.clients.jedis.DefaultJedisClientConfig;
-import redis.clients.jedis.UnifiedJedis;
+import redis.clients.jedis.RedisClient;
 import redis.clients.jedis.csc.CacheConfig;
 import redis.clients.jedis.util.JedisURIHelper;
 
@@ -11,7 +11,7 @@ public class JedisCacheFlow {
   /** All rounds use one key, so it is cached whenever the leader dies. */
   static final String KEY = "jedis:cached";
 
-  static boolean isCached(UnifiedJedis reader, String value) {
+  static boolean isCached(RedisClient reader, String value) {
     long hits = reader.getCache().getStats().getHitCount();
     return value.equals(reader.get(KEY)) && reader.getCache().getStats().getHitCount() > hits;
   }
@@ -25,8 +25,13 @@ public class JedisCacheFlow {
             .password(JedisURIHelper.getPassword(url))
             .timeoutMillis(30_000)
             .build();
-    try (var writer = new UnifiedJedis(address, config);
-        var reader = new UnifiedJedis(address, config, CacheConfig.builder().build())) {
+    try (var writer = RedisClient.builder().hostAndPort(address).clientConfig(config).build();
+        var reader =
+            RedisClient.builder()
+                .hostAndPort(address)
+                .clientConfig(config)
+                .cacheConfig(CacheConfig.builder().build())
+                .build()) {
       var input = new BufferedReader(new InputStreamReader(System.in));
       for (String line; (line = input.readLine()) != null; ) {
         writer.set(KEY, line);
