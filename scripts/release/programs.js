@@ -12,6 +12,7 @@ const UNPRIVILEGED_CACHE = process.getuid?.() === 0 ? '/var/cache/omnikv-program
 /**
  * Each program comes from a package of Debian or of conda-forge. `command` is its name on the PATH,
  * and `check` is a shell command that succeeds if it is usable. `cache` is the folder for a conda package.
+ * Neither has a recent enough version of a `manual` program, so the user must install it.
  */
 const PROGRAMS = {
   age: { debian: 'age' },
@@ -19,14 +20,17 @@ const PROGRAMS = {
   cc: { debian: 'build-essential' },
   chromium: { debian: 'chromium' },
   debootstrap: { debian: 'debootstrap' },
-  go: { conda: 'go-nocgo=1.26' },
+  go: { manual: 'Go 1.27 or later', check: 'go -C test/redis-clients/go list -m' },
   haproxy: { debian: 'haproxy' },
   helm: { conda: 'kubernetes-helm=4.2' },
   ip: { debian: 'iproute2' },
   'mkfs.btrfs': { debian: 'btrfs-progs' },
   'mkfs.ext4': { debian: 'e2fsprogs' },
   'mkfs.xfs': { debian: 'xfsprogs' },
-  mvn: { debian: 'maven default-jdk-headless' },
+  mvn: {
+    manual: 'Maven 3.10 and Java 25',
+    check: 'mvn --quiet --file test/support/maven/pom.xml validate',
+  },
   nft: { debian: 'nftables' },
   node: { conda: 'nodejs=26.10', cache: UNPRIVILEGED_CACHE, check: 'node --version | grep ^v26' },
   openssl: { debian: 'openssl' },
@@ -83,7 +87,7 @@ async function install(name) {
     mkdirSync(linkFolder(name), { recursive: true });
     rmSync(join(linkFolder(name), command), { force: true });
     symlinkSync(join(prefix, 'bin', command), join(linkFolder(name), command));
-  } else if (process.getuid?.() === 0) {
+  } else if (debian !== undefined && process.getuid?.() === 0) {
     const apt = attempt({ env: { DEBIAN_FRONTEND: 'noninteractive' } });
     await apt`apt-get update -qq`;
     await apt`apt-get install -y -qq --no-install-recommends ${debian.split(' ')}`;
@@ -95,14 +99,14 @@ export async function providePrograms(names) {
   let path = process.env.PATH;
   const missing = [];
   for (const name of names) {
-    const { debian, conda, check = `command -v ${name}` } = PROGRAMS[name];
+    const { debian, conda, manual, check = `command -v ${name}` } = PROGRAMS[name];
     if (conda !== undefined) path = linkFolder(name) + delimiter + path;
     const options = { reject: false, env: { PATH: path } };
     const isMissing = async () => (await execa('bash', ['-c', check], options)).failed;
     if (await isMissing()) await install(name);
     if (!(await isMissing())) continue;
     const source = conda === undefined ? `Debian's ${debian}` : `conda-forge's ${conda}`;
-    missing.push(`${name} is missing. Install ${source}, and put it on the PATH.`);
+    missing.push(`${name} is missing. Install ${manual ?? source}, and put it on the PATH.`);
   }
   return { path, missing };
 }
