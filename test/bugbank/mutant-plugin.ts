@@ -29,7 +29,7 @@ export function bugBankPlugin(root: string): Plugin {
     enforce: 'pre',
     configureVitest(context) {
       // A mutant's imports depend on other files, so Vitest must not cache its modules between runs.
-      context.experimental_defineCacheKeyGenerator(({ id }) => (QUERY.test(id) ? false : ''));
+      context.defineCacheKeyGenerator(({ id }) => (QUERY.test(id) ? false : ''));
     },
     async resolveId(source, importer) {
       if (!QUERY.test(source) && !QUERY.test(importer ?? '')) return undefined;
