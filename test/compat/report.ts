@@ -126,6 +126,10 @@ class TypeReader {
     return symbol.declarations?.[0]?.getSourceFile().fileName.startsWith(this.#dist) === true;
   }
 
+  #isDeclaredElsewhere({ declarations = [] }: ts.Symbol): boolean {
+    return declarations.some((each) => !each.getSourceFile().fileName.startsWith(this.#dist));
+  }
+
   #reference(wanted: string, type: ts.Type): Shape {
     let name = this.#names.get(type);
     if (name === undefined) {
@@ -161,8 +165,10 @@ class TypeReader {
     const isPublic = (declaration: ts.Declaration | undefined) =>
       declaration === undefined ||
       !(ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier);
+    // A mapped property has no declaration. In a global such as AbortSignal, it comes from Node's types.
+    const isShared = type.isClassOrInterface() && this.#isDeclaredElsewhere(type.symbol);
     const properties = this.#checker.getPropertiesOfType(type).filter((property) => {
-      const isOwn = property.declarations === undefined || this.#isOurs(property);
+      const isOwn = property.declarations === undefined ? !isShared : this.#isOurs(property);
       return (
         isOwn &&
         !/^(#|__|prototype$)/.test(property.name) &&
