@@ -116,8 +116,8 @@ class Site {
   }
 
   remove(): void {
-    const table = existsSync('/proc/mounts') ? readFileSync('/proc/mounts', 'utf8') : '';
-    const mounts = table.split('\n').map((line) => line.split(' ')[1] ?? '');
+    const table = execFileSync('mount', { encoding: 'utf8' });
+    const mounts = table.split('\n').map((line) => line.split(' ')[2] ?? '');
     for (const path of mounts.filter((each) => each.startsWith(`${this.root}/`)).reverse())
       execFileSync('umount', [path]);
     rmSync(this.root, { recursive: true, force: true });
