@@ -87,6 +87,7 @@ const COMMANDS = {
 
 /** A temporary folder, in which each `disk*` stands for another disk. */
 class Site {
+  #hasMounted = false;
   readonly root = realpathSync(mkdtempSync(join(tmpdir(), 'omnikv-layout-')));
   #diskCount = 0;
 
@@ -100,6 +101,7 @@ class Site {
     if (how === 'mount') {
       mkdirSync(path);
       if (spawnSync('mount', ['-t', 'tmpfs', 'none', path]).status === 0) {
+        this.#hasMounted = true;
         execFileSync('cp', ['-a', `${target}/.`, path]);
         rmSync(disk, { recursive: true });
         return;
@@ -116,7 +118,7 @@ class Site {
   }
 
   remove(): void {
-    const table = execFileSync('mount', { encoding: 'utf8' });
+    const table = this.#hasMounted ? execFileSync('mount', { encoding: 'utf8' }) : '';
     const mounts = table.split('\n').map((line) => line.split(' ')[2] ?? '');
     for (const path of mounts.filter((each) => each.startsWith(`${this.root}/`)).reverse())
       execFileSync('umount', [path]);
