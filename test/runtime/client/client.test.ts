@@ -23,7 +23,7 @@ describe('moveLeader (E8)', () => {
     expect(await time.until(client.moveLeader({ to: 2 }))).toBe(2);
     expect(cluster.leader).toBe(2);
     expect(await time.until(client.moveLeader())).not.toBe(2);
-    await expect(client.moveLeader({ to: 9 })).rejects.toMatchObject({
+    await expect(time.until(client.moveLeader({ to: 9 }))).rejects.toMatchObject({
       code: 'OMNIKV_UNKNOWN_NODE',
     });
     client.close();

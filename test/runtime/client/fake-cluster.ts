@@ -185,6 +185,8 @@ export class FakeCluster {
     if (body.kind === 'get')
       return { kind: 'value', found: machine.store.get(body.key), appliedIdx };
     if (body.kind === 'handOver') {
+      if (body.to !== 0 && !this.nodes.has(body.to))
+        return refused('OMNIKV_UNKNOWN_NODE', node.pid);
       this.leader = body.to === 0 ? (node.pid % this.nodes.size) + 1 : body.to;
       return { kind: 'handedOver', leader: this.leader };
     }

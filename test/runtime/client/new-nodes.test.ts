@@ -30,3 +30,20 @@ it('the client discovers a leader that it does not know yet', async () => {
   expect(cluster.node(2).received.length).toBeGreaterThan(0);
   client.close();
 });
+
+it('a call can name a node that was added a moment ago', async () => {
+  const cluster = new FakeCluster([1, 2]);
+  const nodes = new Map<number, () => Endpoint>([[1, () => unixEndpoint('/nowhere/1')]]);
+  const client = cluster.connect({ nodes });
+  nodes.set(2, () => unixEndpoint('/nowhere/2'));
+  expect(await cluster.time.until(client.status(2))).toEqual({ pid: 2 });
+  client.close();
+});
+
+it('a hand-over can name a member that the client does not know yet', async () => {
+  const cluster = new FakeCluster([1, 2]);
+  const client = cluster.connect({ nodes: new Map([[1, () => unixEndpoint('/nowhere/1')]]) });
+  await cluster.time.until(client.send({ kind: 'handOver', to: 2 }));
+  expect(cluster.leader).toBe(2);
+  client.close();
+});

@@ -95,6 +95,12 @@ describe('a replica that hands over (E8)', () => {
     expect(handOver(follower!)).toMatchObject(refusal('OMNIKV_NOT_LEADER', leader.pid));
   });
 
+  it('leaves an unknown target to the leader, because a follower may not know the members', () => {
+    const { world, leader } = settledWorld();
+    const [follower] = world.followers(leader);
+    expect(handOver(follower!, 9)).toMatchObject(refusal('OMNIKV_NOT_LEADER', leader.pid));
+  });
+
   it('does nothing if the target already leads', () => {
     const { leader } = settledWorld();
     expect(handOver(leader, leader.pid)).toEqual([{ kind: 'handedOver', leader: leader.pid }]);

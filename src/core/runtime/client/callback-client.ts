@@ -169,9 +169,8 @@ export class CallbackClient implements Sender {
   ): void {
     const { node } = options;
     const body: ClientRequestBody = question;
-    const named = body.kind === 'handOver' && body.to !== 0 ? body.to : node;
     const violation = checkQuery(body);
-    const error = violation ? errorOfViolation(violation) : this.#unknownNode(named);
+    const error = violation ? errorOfViolation(violation) : this.#unknownNode(node);
     if (error !== undefined) settle.reject(error);
     else {
       const lane = isHandledBy(body, 'longPolls') ? 'longPoll' : undefined;

@@ -131,12 +131,13 @@ export class HandOver {
   #refusal(to: number): Refusal | undefined {
     const { pid, consensus } = this.#options;
     const leader = consensus.getCurrentLeader()?.pid ?? 0;
-    if (to !== 0 && to !== pid && !this.#peers().includes(to)) {
-      return { code: 'OMNIKV_UNKNOWN_NODE', message: `node ${to} is not a member`, leader };
-    }
     if (leader !== pid) {
       const message = leader === 0 ? 'no leader is known' : `node ${leader} leads`;
       return { code: 'OMNIKV_NOT_LEADER', message, leader };
+    }
+    // Only the leader checks the target, because a follower may not know the latest members yet.
+    if (to !== 0 && to !== pid && !this.#peers().includes(to)) {
+      return { code: 'OMNIKV_UNKNOWN_NODE', message: `node ${to} is not a member`, leader };
     }
     if (this.#task === undefined) return undefined;
     return { code: 'OMNIKV_OVERLOADED', message: 'a hand-over is under way', leader };
