@@ -15,6 +15,7 @@ const BALLOT = 'omnipaxos/model/ballot';
 const LINK_FAULT = 'wire/link-fault';
 const DISK_FAULT = 'wire/disk-fault';
 const REPLACE_FILE = 'platform/replace-file';
+const NODE_VERSION = 'platform/node/node-version';
 const REAL_TIME = 'platform/node/real-time';
 const OWN_PROGRAMS = 'platform/programs/own-programs';
 const WITHOUT_EXECA = 'platform/node/without-execa';
@@ -59,7 +60,7 @@ const MODULES = {
   simulator: { imports: ['archive/(model|read|write)', 'object-store/store', 'checker', 'client/(callback-client|coordination|reads)', 'redis-commands/(batch|model/errors)', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'transport/receipts', 'wire', PORTS], types: ['client', 'redis-commands/model'] },
   admin:     { imports: ['client', 'config', 'kv/model', 'kv/execute/execute-authority', 'wire/(archive-summary|client-traffic|node-conditions)', 'platform/node/(node-random|scrypt)', 'redis-commands/batch', BALLOT, LINK_FAULT, DISK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'redis-commands/batch', 'platform', 'port-services', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['execa', 'minimatch', 'proper-lockfile', 'zod'] },
-  api:       { imports: ['client', 'cluster/directory'] },
+  api:       { imports: ['client', 'cluster/directory', NODE_VERSION] },
   replicate: { imports: ['backup/machine-source', 'embedded', 'files/output'], types: ['machine'] },
   files:     { imports: ['platform'], node: ANY, packages: ['execa'] },
   'object-store': { imports: ['files', 'platform'], node: ANY, packages: ['@aws-sdk/client-s3', '@aws-sdk/credential-provider-node', '@smithy/core', 'age-encryption', 'agent-base', 'debug', 'http-proxy-agent', 'https-proxy-agent'] },
@@ -76,7 +77,7 @@ const MODULES = {
   'gateway-simulator': { imports: ['client', 'kv', 'redis-commands/batch', 'redis-gateway/(gateway|model)', 'simulator'], types: ['redis-commands/model', 'redis-gateway', 'wire'], node: ['stream', 'timers'] },
   archiver:  { imports: ['archive', 'cluster', 'config', 'object-store/index', 'platform'], types: ['client', 'wire'], node: ['events', 'fs', 'util'] },
   dashboard: { imports: ['admin', 'client', 'cluster', 'job-queues', 'kv/model', 'platform', 'redis-commands/model/glob', 'redis-transfer', 'survey'], node: ANY, packages: ['execa', 'zod'] },
-  testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'omnipaxos/model', 'simulator', 'storage/memory-storage', OWN_PROGRAMS, REAL_TIME, WITHOUT_EXECA], types: ['storage'], node: ANY },
+  testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'omnipaxos/model', 'simulator', 'storage/memory-storage', NODE_VERSION, OWN_PROGRAMS, REAL_TIME, WITHOUT_EXECA], types: ['storage'], node: ANY },
   development: { imports: ['cluster', 'config', 'platform', 'redis-gateway/index', 'testing/(spawn-reaper|test-directory)', 'transport/port'], node: ['fs'], packages: ['zod'] },
 
   cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'founding', 'gateway-simulator', 'import', 'kv', 'load', 'object-store', 'platform', 'rescue', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'undo', 'wire', BALLOT], node: ANY, packages: ['@oclif/core', 'execa', 'zod'] },

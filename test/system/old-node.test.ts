@@ -47,6 +47,17 @@ it.each([
   expect((await execa(process.execPath, words)).stdout).toContain('omnikv');
 });
 
+it.each(['omnikv', 'omnikv/client', 'omnikv/testing'])(
+  '%s refuses to load, with import and with require',
+  async (name) => {
+    const script = `for (const load of [() => import('${name}'), async () => require('${name}')])
+      load().catch(({ code, message }) => console.log(code + ': ' + message));`;
+    const words = [...reporting({ node: OLD }), '--eval', script];
+    const { stdout } = await execa(process.execPath, words, { cwd: packagePath('.'), lines: true });
+    expect(stdout).toEqual([`${CODE}: ${MESSAGE}`, `${CODE}: ${MESSAGE}`]);
+  },
+);
+
 it('a node that another release spawns refuses, and leaves its data alone', async () => {
   await cluster.ok('init', '--nodes', '1');
   const files = () => readdirSync(cluster.path('data'), { recursive: true });

@@ -310,7 +310,8 @@ const registry = {
   },
   OMNIKV_UNSUPPORTED_PLATFORM: {
     exit: EXIT.unavailable,
-    meaning: 'Clusters and PersistentStorage need Node.js 26 or later, and do not run on Windows.',
+    meaning:
+      'omnikv needs Node.js 26 or later. Clusters and PersistentStorage do not run on Windows.',
     next: 'Install Node.js 26, also if your program runs under Bun. On Windows, use WSL 2, or the library with MemoryStorage or a storage of your own.',
   },
   OMNIKV_NO_QUORUM: {

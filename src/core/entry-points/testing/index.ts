@@ -5,6 +5,8 @@
  * The API uses only plain functions and promises, so it works with any test runner.
  */
 
+import { requireNode } from '../../io/platform/node/node-version.js';
+
 export {
   simulate,
   type SeededRandom,
@@ -22,3 +24,5 @@ export type {
   TestCluster,
   WaitTarget,
 } from './test-cluster.js';
+
+requireNode();

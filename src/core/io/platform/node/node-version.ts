@@ -9,8 +9,9 @@ export function isSupportedNode(version: string): boolean {
 }
 
 /**
- * Throws `OMNIKV_UNSUPPORTED_PLATFORM` on a Node.js that is too old. The programs that omnikv spawns
- * need this check besides the one in bin/run.js, because a running process of an earlier release
+ * Throws `OMNIKV_UNSUPPORTED_PLATFORM` on a Node.js that is too old. The library checks when it is
+ * loaded, because npm only warns about `engines`, and a missing built-in would fail in the middle of
+ * a call. The programs that omnikv spawns check too, because a running process of an earlier release
  * starts them with its own Node.js once the package has been upgraded.
  */
 export function requireNode(): void {
@@ -18,6 +19,6 @@ export function requireNode(): void {
   if (isSupportedNode(version) || otherRuntime() !== undefined) return;
   const message = `omnikv needs Node.js ${OLDEST_NODE} or later, but ${process.execPath} is ${version}`;
   throw new OmnikvError('OMNIKV_UNSUPPORTED_PLATFORM', message, {
-    suggestions: [`Install Node.js ${OLDEST_NODE}, and restart omnikv with it.`],
+    suggestions: [`Install Node.js ${OLDEST_NODE}, and run this program with it.`],
   });
 }
