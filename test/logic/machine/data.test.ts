@@ -188,6 +188,15 @@ describe('a query', () => {
     expect(runQuery(query, newState())).toEqual(query(newState()));
   });
 
+  it('says how to get a copy if the query calls structuredClone', () => {
+    expect(() => runQuery((all) => structuredClone(all.users), newState())).toThrow(
+      expect.objectContaining({
+        code: 'OMNIKV_USAGE',
+        suggestions: [expect.stringContaining('Return the value')],
+      }),
+    );
+  });
+
   it('returns a copy, and must be synchronous', () => {
     const state = newState();
     const copy = runQuery((all) => all, state);

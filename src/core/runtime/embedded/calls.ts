@@ -41,13 +41,27 @@ export function commandFailure(message: string): OmnikvError {
 
 /** Returns a copy of the query's value, which later commands cannot change. */
 export function runQuery<State, Value>(query: (state: State) => Value, state: State): Value {
-  const value = query(readOnlyView(state));
+  const value = callOnView(query, state);
   if (isThenable(value)) {
     value.then(undefined, () => undefined);
     throw wrongCall('the query of a read must be synchronous, because the state changes meanwhile');
   }
   if (typeof value !== 'object' && typeof value !== 'function') return value;
   return decodeData(encodeNamed('query(state)', value, 'copy')) as Value;
+}
+
+function callOnView<State, Value>(query: (state: State) => Value, state: State): Value {
+  try {
+    return query(readOnlyView(state));
+  } catch (error) {
+    // The view is a proxy, which structuredClone rejects with a message that hides that cause.
+    if (!(error instanceof DOMException) || error.name !== 'DataCloneError') throw error;
+    const message = 'structuredClone cannot copy the read-only view that a query gets';
+    throw new OmnikvError('OMNIKV_USAGE', message, {
+      suggestions: ['Return the value itself, because the call resolves to a copy of it.'],
+      cause: error,
+    });
+  }
 }
 
 /**
