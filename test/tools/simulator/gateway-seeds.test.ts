@@ -49,6 +49,14 @@ it('the record of a subscription may evict a key from a full cache', async () =>
   expect((await simulateSeed({ seed: 109_180n, features })).verdict).toEqual({ kind: 'passed' });
 });
 
+it('a write with the number of a rejected one counts as sent at its own time', async () => {
+  const options = { seed: 516n, features: ['gateways'], safetyMs: 3_000 } as const;
+  const { verdict, marks } = await simulateSeed(options);
+  expect(verdict).toEqual({ kind: 'passed' });
+  expect(marks['write refused by a full disk']).toBeGreaterThan(0);
+  expect(marks['job lost with its worker']).toBeGreaterThan(0);
+});
+
 it('a seed with gateways gives the same run again, with or without a trace', async () => {
   const options = { seed: 2n, features: ['gateways'], safetyMs: 500 } as const;
   const lines: string[] = [];
