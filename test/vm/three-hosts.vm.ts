@@ -45,13 +45,11 @@ afterAll(() => machine.destroy());
 deployment.explainFailures();
 
 it('three hosts form a cluster with the release, the unit and the guide of 0.10.0', async () => {
-  // This has the result of `npm install --global`, which takes minutes under emulation.
+  // Each guide installs the only tarball in its directory.
   await machine.run(`
-    mkdir /usr/lib/node_modules/omnikv
-    cd /usr/lib/node_modules/omnikv
-    tar -xf /opt/omnikv-0.10.0.tgz --strip-components 1
-    rm /opt/omnikv-0.10.0.tgz
-    ln -s ../lib/node_modules/omnikv/bin/run.js /usr/bin/omnikv
+    mkdir /opt/release
+    cd /opt/release
+    mv /opt/omnikv-0.10.0.tgz .
     ${guideScript('docs/operate/deploy.md', 'Three hosts with systemd', RELEASE_CHECKOUT)}
     ${COPY_UNITS}`);
   await deployment.asOmnikv('omnikv init --nodes 1 --listen 0.0.0.0:16664 --advertise db1');
