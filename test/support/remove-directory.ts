@@ -1,16 +1,15 @@
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 
 /**
- * Removes a directory in which running nodes may create files. The `maxRetries` of `rmSync` does not
- * help there, because it repeats only the final `rmdir` and never lists the directory again.
+ * Removes a directory in which running nodes may create and rename files. One `rmSync` is not enough:
+ * it fails if an entry appears, and it returns early, without an error, if an entry vanishes.
  */
 export function removeDirectoryInUse(path: string): void {
-  for (;;) {
+  do {
     try {
       rmSync(path, { recursive: true });
-      return;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error;
     }
-  }
+  } while (existsSync(path));
 }
