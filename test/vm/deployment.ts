@@ -101,8 +101,8 @@ export class Deployment {
       retryStrategy: null,
       lazyConnect: true,
     });
-    // The commands in flight report a lost connection.
-    redis.on('error', () => undefined);
+    // A failed login rejects only with "Connection is closed", so the log must have its cause.
+    redis.on('error', (error) => console.log(`The connection reported: ${String(error)}`));
     // The guest's port reports the end of the file unless the host has connected first.
     const connected = redis.connect();
     let isSettled = false;
