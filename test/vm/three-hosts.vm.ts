@@ -19,6 +19,11 @@ const RELEASE = '9e744f6646f74f30864da2b471eea543c938ec9e';
 const RELEASE_CHECKOUT = join(CACHE, 'omnikv-builds', RELEASE);
 const OTHER_HOSTS = ['db2', 'db3'];
 const UNITS = ['omnikv', 'omnikv-db2', 'omnikv-db3'];
+/**
+ * The three nodes share one emulated CPU, on which a node pauses for up to 2 s. With the default tick,
+ * each such pause replaces the leader, and the gateway then finds no quorum. `join` copies the setting.
+ */
+const TICK_MS = 100;
 const COPY_UNITS = `
   for host in ${OTHER_HOSTS.join(' ')}; do
     sed -e "s|^StateDirectory=omnikv|&-$host\\nNetworkNamespacePath=/run/netns/$host|" \\
@@ -52,7 +57,9 @@ it('three hosts form a cluster with the release, the unit and the guide of 0.10.
     mv /opt/omnikv-0.10.0.tgz .
     ${guideScript('docs/operate/deploy.md', 'Three hosts with systemd', RELEASE_CHECKOUT)}
     ${COPY_UNITS}`);
-  await deployment.asOmnikv('omnikv init --nodes 1 --listen 0.0.0.0:16664 --advertise db1');
+  await deployment.asOmnikv(`
+    omnikv init --nodes 1 --listen 0.0.0.0:16664 --advertise db1
+    sed -Ei 's/^# tick_ms = .*/tick_ms = ${TICK_MS}/' config/node1.toml`);
   await machine.run('sudo systemctl enable --now omnikv');
   for (const host of OTHER_HOSTS) {
     const output = await deployment.asOmnikv(`omnikv invite node ${LONG_TIMEOUT}`);
@@ -61,6 +68,7 @@ it('three hosts form a cluster with the release, the unit and the guide of 0.10.
       install -d -o omnikv -g omnikv -m 700 /var/lib/omnikv-${host}
       cd /var/lib/omnikv-${host}
       ip netns exec ${host} sudo -u omnikv ${command} --listen 0.0.0.0:16664 --advertise ${host} ${LONG_TIMEOUT}
+      grep -x 'tick_ms = ${TICK_MS}' config/node*.toml
       sudo systemctl enable --now omnikv-${host}`);
   }
   await deployment.asOmnikv(`omnikv put release 0.10.0 ${LONG_TIMEOUT}`);
