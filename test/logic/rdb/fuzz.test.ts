@@ -60,6 +60,15 @@ const mutated = fc
     return { signature, bytes };
   });
 
+/**
+ * An empty stream whose count of added entries is 2^64 - 1. Mutations rarely yield a value that is
+ * well formed but cannot be stored, so some seeds would never reach that outcome.
+ */
+const UNSTORABLE = {
+  signature: 'REDIS0011',
+  bytes: `\x15${'\x00'.repeat(8)}\x81${'\xff'.repeat(8)}\x00`,
+};
+
 it(
   'RESTORE of any value stays within its caps, and stores what DUMP can write',
   TIMEOUT,
@@ -79,7 +88,7 @@ it(
       const payload = parseAnswer(redis.run('DUMP', 'k')) as string;
       expect(redis.run('RESTORE', 'k', '0', payload, 'REPLACE')).toBe('+OK\r\n');
     });
-    await fc.assert(property, RUNS);
+    await fc.assert(property, { ...RUNS, examples: [[UNSTORABLE]] });
     expect(outcomes.size).toBe(3);
   },
 );
