@@ -1,12 +1,14 @@
 /** The stores for BullMQ that are compared under the emulation. */
 
 import { join } from 'node:path';
-import { runOmnikv, statusOf } from '../omnikv/omnikv-system.js';
-import { startProcess, stopAll, untilReady } from '../processes.js';
+import { runOmnikv } from '../omnikv/omnikv-system.js';
+import { startProcess, stopAll } from '../processes.js';
 import { connectToRedis, type JobConnections } from '../redis/jobs.js';
 import { REDIS_SETUPS, startRedisServers, type Endpoint } from '../redis/servers.js';
 import { startPostgres } from './postgres.js';
 import type { StoreName } from './titles.js';
+
+const PIDS = ['1', '2', '3'];
 
 export interface RunningStore {
   readonly connect: () => JobConnections;
@@ -34,7 +36,7 @@ export async function startEmulatedOmnikv(
 ): Promise<RunningStore & Endpoint> {
   await runOmnikv(directory, 'init', '--redis');
   const commands = await Promise.all(
-    ['1', '2', '3'].map((pid) => runOmnikv(directory, 'run', pid, '--print-command')),
+    PIDS.map((pid) => runOmnikv(directory, 'run', pid, '--print-command')),
   );
   const options = { env: { ...env, BENCH_ONE_WAY_LINKS: '1' } };
   const nodes = commands.map((command, at) =>
@@ -44,10 +46,9 @@ export async function startEmulatedOmnikv(
     await runOmnikv(directory, 'stop').finally(() => stopAll(nodes));
   };
   try {
-    await untilReady('the nodes', async () => {
-      const running = await statusOf(directory);
-      return nodes.every((node) => running.some(({ osPid }) => osPid === node.pid));
-    });
+    // `start` would start a node that is not up yet, without the delays.
+    for (const pid of PIDS)
+      await runOmnikv(directory, 'wait', '--for', `node=${pid}:up`, '--timeout', '30s');
     await runOmnikv(directory, 'start');
   } catch (error) {
     await stop();
