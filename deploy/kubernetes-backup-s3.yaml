@@ -51,7 +51,7 @@ spec:
                     app.kubernetes.io/name: "omnikv"
       containers:
         - name: omnikv-backup
-          image: "registry.example/omnikv:0.11.0"
+          image: "registry.example/omnikv:0.12.0"
           args:
             - backup
             - "s3://BUCKET/omnikv"

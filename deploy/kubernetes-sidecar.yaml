@@ -27,7 +27,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: omnikv-redis
-          image: registry.example/omnikv:0.11.0
+          image: registry.example/omnikv:0.12.0
           # This makes it a sidecar, which starts before the application and stops after it.
           restartPolicy: Always
           # The gateway must write its credential to follow a restored cluster, so it uses a copy.

@@ -121,7 +121,7 @@ spec:
                     app.kubernetes.io/name: "omnikv"
       containers:
         - name: omnikv
-          image: "registry.example/omnikv:0.11.0"
+          image: "registry.example/omnikv:0.12.0"
           args:
             - run
             - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc
