@@ -6,7 +6,7 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 /** The commit of the oldest release whose programs and running clusters this build supports. */
-export const SUPPORTED_COMMIT = '9e744f66';
+export const SUPPORTED_COMMIT = '2967d478';
 /** The commit of 0.8.0, the last release whose protocol version this build rejects. */
 export const REJECTED_COMMIT = '5d88333b';
 

@@ -13,21 +13,6 @@ const RELEASED = releaseFile(SUPPORTED_COMMIT, 'api.json');
 const current = reportOf(PACKAGE);
 if (IS_RECORDING) writeFileSync(IS_OWN_PACKAGE ? RECORDED : RELEASED, `${formatReport(current)}\n`);
 
-/** The release deprecated these forms, but they have no tag of their own. The changelog names their replacements. */
-const DEPRECATED_FORMS = [
-  'new omnikv OmniPaxos() handleIncoming() 0 body: no longer this object',
-  'new omnikv/client ConditionFailedError() 1 value: no longer this object',
-  'new omnikv/client ConditionFailedError() actual value: no longer this object',
-  'omnikv LegacyMessage: removed',
-  ...['accepted n', 'leader', 'n', 'progress n', 'round'].map(
-    (field) => `omnikv NamedOmniPaxos handleIncoming() 0 body ${field}: removed`,
-  ),
-  'omnikv connect() 0 clusterId: removed',
-  'omnikv/client ConditionFailedError actual value: no longer this object',
-  'omnikv/client SocketOptions: removed',
-  'omnikv/client connect(): no longer this object',
-];
-
 function breaksSince(path: string): string[] {
   return breaksOf(JSON.parse(readFileSync(path, 'utf8')) as Report, current);
 }
@@ -37,5 +22,5 @@ it('the package offers all of the recorded API', () => {
 });
 
 it('the package offers all of the API of the supported release', () => {
-  expect(breaksSince(RELEASED).filter((line) => !DEPRECATED_FORMS.includes(line))).toEqual([]);
+  expect(breaksSince(RELEASED)).toEqual([]);
 });

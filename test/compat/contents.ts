@@ -1,4 +1,4 @@
-/** Compares an export with every key and TTL that 0.10.0 read from the same data. */
+/** Compares an export with every key and TTL that was recorded from the same data. */
 
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';

@@ -105,3 +105,22 @@ it('a lost host retires beside the host that 0.7.0 has rescued and rotated', asy
   expectContents('0a76e47e', 'the rescued host', await copy.ok('export', '--dir', 'hosts/db1'));
   expect(await errorOf(copy, 'start', '--dir', 'hosts/db2')).toBe('OMNIKV_CLUSTER_REPLACED');
 });
+
+it('the hosts of 0.11.0 keep their keys and their client, and the saved authority restores them', async () => {
+  const copy = await hostsOf('2967d478', 18744);
+  const db1 = (line: string) => copy.ok(...line.split(' '), '--dir', 'hosts/db1');
+  const read = async () => {
+    expectContents('2967d478', 'hosts', await db1('export'));
+    expect(await copy.ok('get', 'shop:stock', '--dir', 'hosts/app')).toBe('40');
+    expect(await errorOf(copy, 'get', 'other', '--dir', 'hosts/app')).toBe('OMNIKV_NOT_ALLOWED');
+  };
+  await startAll(copy, 'hosts/db1', 'hosts/db2');
+  await read();
+  for (const dir of ['hosts/db2', 'hosts/db1']) await copy.ok('stop', '--dir', dir);
+  await db1(
+    'restore --from hosts/db1/data --force --nodes 1 --listen 127.0.0.1:18745 --keep-authority hosts/saved-tls --keep-clients --replace-cluster',
+  );
+  await db1('start');
+  await copy.ok('authority', 'renew', '--dir', 'hosts/app');
+  await read();
+});

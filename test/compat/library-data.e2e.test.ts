@@ -93,6 +93,8 @@ it.for([
   { commit: 'd025f619', folder: 'snapshots' },
   { commit: '9e744f66', folder: 'named' },
   { commit: '9e744f66', folder: 'unnamed' },
+  { commit: '2967d478', folder: 'named' },
+  { commit: '2967d478', folder: 'unnamed' },
 ])(
   'the lagging server of the log $folder of release $commit gets all entries',
   async ({ commit, folder }) => {
@@ -133,17 +135,21 @@ it('the log of 0.9.0 that a server has joined has its entries and its stop sign'
   }
 });
 
-function placeOf(copy: TempCluster, node: number, members: readonly number[]) {
+function placeOf(copy: TempCluster, node: number, members: readonly number[], folder = 'machine') {
   const peers = Object.fromEntries(members.map((id) => [id, copy.path(`machine/${id}.sock`)]));
-  return { dir: copy.path(`machine/${node}`), node, peers, deadlineMs: 90_000 };
+  return { dir: copy.path(`${folder}/${node}`), node, peers, deadlineMs: 90_000 };
 }
 
 it.for([
-  { commit: '18c3494f', members: [1, 2, 4] },
-  { commit: '9e744f66', members: [1, 2, 3] },
+  { commit: '18c3494f', folder: 'machine', members: [1, 2, 4] },
+  { commit: '9e744f66', folder: 'machine', members: [1, 2, 3] },
+  { commit: '2967d478', folder: 'machine', members: [1, 2, 3] },
+  { commit: '2967d478', folder: 'restored', members: [1, 2, 3] },
+  { commit: '2967d478', folder: 'from-backup', members: [1, 2, 3], source: 'machine.backup' },
+  { commit: '2967d478', folder: 'from-survivor', members: [1, 2, 3], source: 'machine/2' },
 ])(
-  'the three nodes of a machine of release $commit have their state',
-  async ({ commit, members }) => {
+  'the three nodes of a machine of release $commit have their state in $folder',
+  async ({ commit, folder, members, source }) => {
     const shop = defineMachine({
       name: 'shop/1',
       initial: () => ({
@@ -164,8 +170,9 @@ it.for([
       },
     });
     const copy = copyOf(commit);
+    const restoreFrom = source === undefined ? undefined : copy.path(source);
     const nodes = await Promise.all(
-      members.map((node) => replicate(shop, placeOf(copy, node, members))),
+      members.map((node) => replicate(shop, { ...placeOf(copy, node, members, folder), restoreFrom })),
     );
     onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
     for (const node of nodes) {

@@ -13,6 +13,8 @@ export interface Release {
   readonly lacksClock?: true;
   readonly backups?: readonly string[];
   readonly exports?: readonly string[];
+  /** Its exports as lines say from when each TTL counts, so an import keeps the deadlines. */
+  readonly hasDatedLines?: true;
   readonly archive?: string;
   /** The index of a flush in the archive. */
   readonly flushIdx?: number;
@@ -69,6 +71,14 @@ export const RELEASES: readonly Release[] = [
   { commit: '5d88333b', ...LEVEL_8 },
   { commit: 'd025f619', ...LEVEL_8 },
   { commit: '9e744f66', ...LEVEL_8, exports: ['level-8.ndjson', 'level-8.rdb'], flushIdx: 36 },
+  {
+    commit: '2967d478',
+    ...LEVEL_8,
+    backups: ['level-9.backup'],
+    exports: ['level-9.ndjson', 'level-9.ndjson.age', 'level-9.rdb'],
+    hasDatedLines: true,
+    flushIdx: 45,
+  },
 ];
 
 /** Git keeps neither modes nor empty directories. */

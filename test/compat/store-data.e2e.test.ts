@@ -128,11 +128,10 @@ describe.each(RELEASES)('release $commit', (release) => {
     const copy = copyOf(commit);
     await copy.ok('init', '--nodes', '1', '--dir', 'new');
     await startIn(copy, 'new');
-    await copy.ok('import', file, '--dir', 'new');
-    // These lines hold what was left of each TTL, so the deadlines depend on the day of the import.
-    const nowMs = wallClockMs();
-    const exported = await copy.ok('export', '--dir', 'new');
-    expectContents(commit, file, exported, file.includes('.ndjson') ? 0 : nowMs);
+    await copy.ok('import', file, ...(file.endsWith('.age') ? keyFlags(release) : []), '--dir', 'new');
+    // Older lines hold what was left of each TTL, so the deadlines depend on the day of the import.
+    const nowMs = file.includes('.ndjson') && !release.hasDatedLines ? 0 : wallClockMs();
+    expectContents(commit, file, await copy.ok('export', '--dir', 'new'), nowMs);
   });
 
   it.for(archive === undefined ? [] : [archive])(
@@ -192,6 +191,7 @@ it.for([
   { commit: '5d88333b', dir: 'flushed', db: '4', flushedAt: '2027-01-02T15:10:28Z' },
   { commit: 'd025f619', dir: 'flushed', db: '4', flushedAt: '2027-01-04T03:33:45Z' },
   { commit: '9e744f66', dir: 'cluster', db: '0', flushedAt: '2027-01-05T10:43:47Z' },
+  { commit: '2967d478', dir: 'cluster', db: '0', flushedAt: '2027-01-09T12:17:06Z' },
 ])(
   'a flush that release $commit has kept can be undone',
   { timeout: TIMEOUT_MS },
