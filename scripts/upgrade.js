@@ -14,7 +14,12 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { builtCommit, resolveCommit, SUPPORTED_COMMIT } from './support/built-commit.js';
+import {
+  builtCommit,
+  resolveCommit,
+  SUPPORTED_COMMIT,
+  SUPPORTED_LEVEL,
+} from './support/built-commit.js';
 import { underCheckedLoad } from './support/checked-load.js';
 import { startJobLoad } from './support/job-load.js';
 import { createSandbox, killIfAlive, withCleanup } from './support/omnikv.js';
@@ -22,8 +27,6 @@ import { processesOf } from './support/processes.js';
 import { readOptions } from './support/options.js';
 import { connectToGateway, startQueueLoad, startRedisLoad } from './support/redis-load.js';
 
-/** The feature level of the earlier release's new clusters. */
-const EARLIER_LEVEL = 8;
 /** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
 const GATEWAY_SOCKET = 'run/redis.sock';
@@ -158,7 +161,7 @@ async function flush(sandbox, db) {
 
 async function upgradeAndRollBack(sandbox, earlier) {
   const { highestLevel } = await sandbox.json(['upgrade']);
-  const isRaised = highestLevel > EARLIER_LEVEL;
+  const isRaised = highestLevel > SUPPORTED_LEVEL;
   const undoOlderFlush = await flush(sandbox, 5);
   await sandbox.ok(['restart', '1']);
   for (const leader of ['2', '1']) {
@@ -172,7 +175,7 @@ async function upgradeAndRollBack(sandbox, earlier) {
   await sandbox.ok(['backup', 'upgraded.backup']);
   if (isRaised) await expectNoFinish(sandbox, [], /no terminal to ask on/);
   await expectOutput(sandbox, ['upgrade'], /A rollback is possible/);
-  await expectCluster(sandbox, EARLIER_LEVEL);
+  await expectCluster(sandbox, SUPPORTED_LEVEL);
 
   // Each release reads what the other's nodes have kept, and serves it to the other's command.
   await undoOlderFlush(earlier);
@@ -182,7 +185,7 @@ async function upgradeAndRollBack(sandbox, earlier) {
 
   await sandbox.ok(['restart', '--rolling']);
   await restartGateway(sandbox);
-  await expectCluster(sandbox, EARLIER_LEVEL);
+  await expectCluster(sandbox, SUPPORTED_LEVEL);
   if (isRaised) await finishUpgrade(sandbox, highestLevel, earlier);
   else await expectOutput(sandbox, ['upgrade', 'finish', '--json'], /alreadyFinished/);
   await writeLargeData(sandbox);
@@ -197,7 +200,7 @@ async function rollBack(sandbox, earlier) {
   await expectGatewayToServe(sandbox);
   await sandbox.ok(['export', 'upgraded.backup', '--output', 'upgraded.ndjson'], earlier);
   await sandbox.ok(['verify'], earlier);
-  await expectCluster(sandbox, EARLIER_LEVEL, earlier);
+  await expectCluster(sandbox, SUPPORTED_LEVEL, earlier);
 }
 
 /** Runs `work` while clients use the earlier release's gateway at `path`. */

@@ -7,8 +7,10 @@ import { join, resolve } from 'node:path';
 
 /** The commit of the oldest release whose programs and running clusters this build supports. */
 export const SUPPORTED_COMMIT = '2967d478';
-/** The commit of 0.8.0, the last release whose protocol version this build rejects. */
-export const REJECTED_COMMIT = '5d88333b';
+/** The feature level of that release's new clusters. Only a higher one ends the way back to it. */
+export const SUPPORTED_LEVEL = 9;
+/** The commit of 0.10.0, the last release whose protocol version this build rejects. */
+export const REJECTED_COMMIT = '9e744f66';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'omnikv-builds');

@@ -172,7 +172,9 @@ it.for([
     const copy = copyOf(commit);
     const restoreFrom = source === undefined ? undefined : copy.path(source);
     const nodes = await Promise.all(
-      members.map((node) => replicate(shop, { ...placeOf(copy, node, members, folder), restoreFrom })),
+      members.map((node) =>
+        replicate(shop, { ...placeOf(copy, node, members, folder), restoreFrom }),
+      ),
     );
     onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
     for (const node of nodes) {

@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
 
 import { untilHandedOver } from '../support/earlier-hand-over.js';
-import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.js';
+import { releasedCommand } from '../support/released-build.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import type { TempCluster } from '../support/temp-cluster.js';
 import { until, wallClockMs } from '../support/until.js';
@@ -128,7 +128,13 @@ describe.each(RELEASES)('release $commit', (release) => {
     const copy = copyOf(commit);
     await copy.ok('init', '--nodes', '1', '--dir', 'new');
     await startIn(copy, 'new');
-    await copy.ok('import', file, ...(file.endsWith('.age') ? keyFlags(release) : []), '--dir', 'new');
+    await copy.ok(
+      'import',
+      file,
+      ...(file.endsWith('.age') ? keyFlags(release) : []),
+      '--dir',
+      'new',
+    );
     // Older lines hold what was left of each TTL, so the deadlines depend on the day of the import.
     const nowMs = file.includes('.ndjson') && !release.hasDatedLines ? 0 : wallClockMs();
     expectContents(commit, file, await copy.ok('export', '--dir', 'new'), nowMs);
@@ -155,13 +161,21 @@ const STAGGERED = RELEASES.filter(
   ({ commit }) => IS_WHOLE_SWEEP || ['35b0596', '38d8db21'].includes(commit),
 );
 
-// The supported release still serves at the old levels, so it can continue an old log.
+/** Release 0.10.0 is the last that serves at the levels below 8, so it can continue an old log as it is. */
+function continuerOf(commit: string): string {
+  const older = RELEASES.slice(
+    0,
+    RELEASES.findIndex((each) => each.commit === '9e744f66'),
+  );
+  return older.some((each) => each.commit === commit) ? '9e744f66' : commit;
+}
+
 it.for(STAGGERED)(
   'the nodes of release $commit agree on all keys after they stopped at different points of the log',
   { timeout: TIMEOUT_MS },
   async ({ commit }) => {
     const copy = copyOf(commit);
-    const command = await releasedCommand(SUPPORTED_COMMIT, copy.path('cluster'));
+    const command = await releasedCommand(continuerOf(commit), copy.path('cluster'));
     const released = (line: string) => command(...line.split(' '));
     const patiently = (line: string) => released(`${line} --timeout 90s`);
     const [first, second, third] = commit === '220eb36' ? [1, 3, 4] : [1, 2, 3];

@@ -11,8 +11,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
+import { HIGHEST_LEVEL } from '../../src/core/logic/kv/model/format-constants.js';
 import { ROOT } from '../style/sources.js';
-import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
+import { releasedBuild, SUPPORTED_COMMIT, SUPPORTED_LEVEL } from '../support/released-build.js';
 import { LOAD_PAUSE_MS, until } from '../support/until.js';
 
 const IDS = [1, 2, 3];
@@ -176,7 +177,7 @@ it(
 );
 
 it(
-  'nodes of replicate lose and repeat no command, and can roll back until the upgrade is finished',
+  'nodes of replicate lose and repeat no command, and can roll back until the level is raised',
   { timeout: TIMEOUT_MS },
   async () => {
     const cluster = new Cluster('machine');
@@ -204,9 +205,12 @@ it(
     await cluster.serves();
     await cluster.programs.get(3)!.call('close');
     await cluster.stop(3);
-    await expect(cluster.start(3, released).call('numbers')).rejects.toThrow(
-      /^OMNIKV_UNSUPPORTED_FORMAT: .*feature level 9/,
-    );
+    const earlier = cluster.start(3, released);
+    if (HIGHEST_LEVEL > SUPPORTED_LEVEL) {
+      await expect(earlier.call('numbers')).rejects.toThrow(
+        new RegExp(`^OMNIKV_UNSUPPORTED_FORMAT: .*feature level ${HIGHEST_LEVEL}`),
+      );
+    } else await cluster.verify();
     await cluster.stop(3);
     cluster.start(3, current);
     await cluster.verify();

@@ -1,5 +1,5 @@
 /**
- * A program that embeds the log library or `replicate`, as the manual of 0.10.0 describes them. It
+ * A program that embeds the log library or `replicate`, as the manual of 0.11.0 describes them. It
  * keeps a list of numbers, and answers the calls of embedded-upgrade.test.ts over the IPC channel.
  */
 

@@ -8,12 +8,15 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
-import { untilHandedOver } from '../support/earlier-hand-over.js';
+import {
+  HIGHEST_LEVEL,
+  LOWEST_SERVED_LEVEL,
+} from '../../src/core/logic/kv/model/format-constants.js';
 import { contentsOf, differingKeys, recordedContents } from '../compat/contents.js';
 import { releaseFile } from '../compat/package-under-test.js';
 import { ROOT } from '../style/sources.js';
 import { PATIENT } from '../support/patient-timeout.js';
-import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.js';
+import { releasedCommand, SUPPORTED_COMMIT, SUPPORTED_LEVEL } from '../support/released-build.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -57,7 +60,8 @@ it.for(BEGINNINGS)(
     await joinAs('app', 'writer app');
     await previous('app', 'start redis');
     await previous('db1', 'wait --for synced');
-    expect((await levelOf()) < 8).toBe(isRestored);
+    const firstLevel = isRestored ? LOWEST_SERVED_LEVEL : SUPPORTED_LEVEL;
+    expect(await levelOf()).toBe(firstLevel);
 
     const { startJobLoad } = await import(join(ROOT, 'scripts/support/job-load.js'));
     const socket = root.path('app/run/redis.sock');
@@ -66,16 +70,17 @@ it.for(BEGINNINGS)(
       for (const [at, dir] of HOSTS.entries()) {
         await release(dir, 'restart --rolling');
         // Each release leads followers of the other one.
-        if (at === 0) await untilHandedOver(() => release(dir, 'leader move 1'));
+        if (at === 0) await release(dir, 'leader move 1');
       }
       await release('db1', 'verify');
-      expect(await levelOf()).toBe(8);
+      expect(await levelOf()).toBe(firstLevel);
     }
     expect(await stopJobs()).toBeGreaterThan(0);
 
     // A restart does not wait for the first report of its archiver, which names the release.
-    await until(async () => (await overview()).canFinish === true, "the archiver's report");
+    await until(async () => (await overview()).archiver === 'current', "the archiver's report");
     await current('db1', 'upgrade finish --yes');
+    expect(await levelOf()).toBe(HIGHEST_LEVEL);
     const keys = contentsOf(await current('db1', 'export'));
     const restored = isRestored ? recordedContents('38d8db21')['level-4.backup']! : {};
     expect(differingKeys(keys, restored).filter((key) => !key.startsWith('0 bull:'))).toEqual([]);

@@ -1,11 +1,11 @@
-/** Servers of the log library beside those of 0.10.0, which neither send nor read headers. */
+/** Servers of the log library beside those of the previous release. */
 
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 
 import * as current from '../../src/core/index.js';
-import { sweepRuns, type Library } from '../entry-points/library/emptying-run.js';
-import { asJson, Network, THREE } from '../entry-points/library/network.js';
+import type { Library } from '../entry-points/library/emptying-run.js';
+import { Network, THREE } from '../entry-points/library/network.js';
 import { collectWarnings, type Sent } from '../entry-points/library/programs.js';
 import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
 
@@ -77,36 +77,4 @@ it.each<[string, Carrier, string | undefined, 'old' | 'new']>([
   writeAtAll([1, 4, 5]);
   expect([[...network.errors.values()], warnings]).toEqual([[], []]);
   for (const pid of [1, 2, 4, 5]) expect(network.logOf(pid)).toEqual(entries);
-});
-
-it('0.10.0 rejects a message with encoded entries, and decides none of them', () => {
-  const network = Network.of(THREE);
-  const { leader, follower } = network;
-  network.carry = asJson;
-  network.start(follower, { library: old });
-  // The leader sends this entry before it has heard of the other version.
-  network.at(leader).append({ at: new Date(0) });
-  const sent = network
-    .at(leader)
-    .takeOutgoingMessages()
-    .filter(({ to, body }) => to === follower && body.kind === 'acceptDecide');
-  const server = network.at(follower);
-  expect(() => server.handleIncoming(asJson(sent[0]!)[0]!)).toThrow('malformed message: body.kind');
-  expect(server.getAcceptedIdx()).toBe(0);
-});
-
-it('trustsEmptyStorage lets a member go on that never started under 0.10.0, after another has died', () => {
-  const network = new Network();
-  for (const pid of [1, 2]) network.start(pid, { library: old });
-  network.run().write(1, 'a').running.delete(2);
-  for (const pid of [1, 3]) network.start(pid);
-  expect(network.run().errors.get(3)?.suggestions.join()).toContain('trustsEmptyStorage');
-  for (const pid of [1, 3]) network.start(pid, { trustsEmptyStorage: true });
-  expect(network.run().write(3, 'b').logOf(3)).toEqual(['a', 'b']);
-});
-
-it('0.10.0 fails the random runs, even on a network that keeps every entry', () => {
-  expect(sweepRuns(old, [1, 5]).failures).not.toEqual([]);
-  const { failures } = sweepRuns(old, [30, 33], { isNetworkPlain: true });
-  expect(failures.join()).toContain('forks');
 });

@@ -7,9 +7,10 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import * as current from '../../src/core/index.js';
 import { silentLogger as logger } from '../../src/core/io/platform/node/file-logger.js';
+import { HIGHEST_LEVEL } from '../../src/core/logic/kv/model/format-constants.js';
 import type { AnyMachine } from '../../src/core/logic/machine/machine.js';
 import { bankWith } from '../runtime/replica/verification-scenarios.js';
-import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
+import { releasedBuild, SUPPORTED_COMMIT, SUPPORTED_LEVEL } from '../support/released-build.js';
 import { until } from '../support/until.js';
 
 type Library = typeof current;
@@ -22,7 +23,7 @@ beforeAll(async () => {
   released = await import(join(await releasedBuild(SUPPORTED_COMMIT), 'dist/esm/index.js'));
 }, 600_000);
 
-it('no check stops a correct machine, and other code stops once the upgrade is finished', async () => {
+it('no check stops a correct machine in any mix of releases, and other code stops', async () => {
   const root = mkdtempSync(join(tmpdir(), 'omnikv-machine-upgrade-'));
   const nodes = new Map<number, Node>();
   onTestFinished(async () => {
@@ -61,9 +62,10 @@ it('no check stops a correct machine, and other code stops once the upgrade is f
   await passSnapshot();
   await roll(released);
   await start(1, current);
-  await expect(nodes.get(1)!.finishUpgrade()).rejects.toMatchObject({
-    code: 'OMNIKV_UPGRADE_PENDING',
-  });
+  const finishing = nodes.get(1)!.finishUpgrade();
+  if (HIGHEST_LEVEL > SUPPORTED_LEVEL)
+    await expect(finishing).rejects.toMatchObject({ code: 'OMNIKV_UPGRADE_PENDING' });
+  else await finishing;
   await roll(current);
   await nodes.get(1)!.finishUpgrade();
   await roll(current);

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 
 import type { replicate } from '../../src/core/index.js';
+import { HIGHEST_LEVEL } from '../../src/core/logic/kv/model/format-constants.js';
 import { all, closeAll, testNodes, withCode } from '../runtime/embedded/nodes.js';
-import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
+import { releasedBuild, SUPPORTED_COMMIT, SUPPORTED_LEVEL } from '../support/released-build.js';
 
 let released: { readonly run: typeof replicate };
 beforeAll(async () => {
@@ -13,7 +14,7 @@ beforeAll(async () => {
   released = { run: library.replicate };
 }, 600_000);
 
-it('three nodes upgrade one by one and roll back, and the new calls work meanwhile', async () => {
+it('three nodes upgrade one by one and roll back, and hand-overs and backups work meanwhile', async () => {
   const { path, start, startThree } = testNodes();
   const nodes = await startThree('a', released);
   const items: string[] = [];
@@ -41,7 +42,9 @@ it('three nodes upgrade one by one and roll back, and the new calls work meanwhi
     expect(await node.read(all)).toEqual(items.slice(0, count));
     await node.close();
   }
-  await expect(start('from-1', 1, { ids: [1], ...released })).rejects.toMatchObject(
-    withCode('OMNIKV_UNSUPPORTED_FORMAT'),
-  );
+  // A restored cluster is new, so it starts at the highest level.
+  const earlier = start('from-1', 1, { ids: [1], ...released });
+  if (HIGHEST_LEVEL > SUPPORTED_LEVEL)
+    await expect(earlier).rejects.toMatchObject(withCode('OMNIKV_UNSUPPORTED_FORMAT'));
+  else expect(await (await earlier).read(all)).toEqual(items.slice(0, 1));
 });

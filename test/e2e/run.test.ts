@@ -158,7 +158,7 @@ describe('omnikv run', () => {
 
     const unit = readFileSync(new URL('../../deploy/omnikv.service', import.meta.url), 'utf8');
     expect(unit).toMatch(/^ExecStart=\/usr\/bin\/env omnikv run \$RUN_FLAGS$/m);
-    // The unit of 0.10.0 runs the printed command, and may still be installed.
+    // Another supervisor may run the printed command.
     const printed = `eval exec "$(${commandLine(OMNIKV)} run --print-command)" '"$@"'`;
     const byPrinted = ['/bin/sh', '-c', printed];
     for (const program of [OMNIKV, byPrinted]) {

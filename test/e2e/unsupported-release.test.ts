@@ -20,7 +20,7 @@ async function oldRelease(cluster: TempCluster) {
 async function expectDiagnosis(cluster: TempCluster, line: string): Promise<void> {
   const { error } = await cluster.json(...line.split(' '));
   expect(error?.code, `${line}: ${error?.message}`).toBe('OMNIKV_UNSUPPORTED_VERSION');
-  expect(error?.suggestions.join()).toMatch(/0\.10\.0.*omnikv .*stop.*omnikv .*start/s);
+  expect(error?.suggestions.join()).toMatch(/0\.11\.0.*omnikv .*stop.*omnikv .*start/s);
 }
 
 it('commands name the release and both ways on, and a stop and a start keep the data', async () => {

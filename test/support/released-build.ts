@@ -9,6 +9,7 @@ import { cliEnvironment } from './cli.js';
 const builds = await import(join(ROOT, 'scripts/support/built-commit.js'));
 
 export const SUPPORTED_COMMIT: string = builds.SUPPORTED_COMMIT;
+export const SUPPORTED_LEVEL: number = builds.SUPPORTED_LEVEL;
 export const REJECTED_COMMIT: string = builds.REJECTED_COMMIT;
 
 /** Returns the directory of a built checkout. The first call for a commit builds it. */

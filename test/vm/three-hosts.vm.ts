@@ -1,5 +1,5 @@
 /**
- * Three hosts upgrade from 0.10.0, and then reboot and lose their power together. The hosts db2 and
+ * Three hosts upgrade from 0.11.0, and then reboot and lose their power together. The hosts db2 and
  * db3 are network namespaces of the guest. They run copies of the unit that differ only in the
  * namespace and the directory, and they have no Redis gateway.
  */
@@ -15,7 +15,7 @@ import { Deployment, guideScript, LONG_TIMEOUT } from './deployment.js';
 import { Ledger } from './ledger.js';
 import { cutUnderLoad, drawCut } from './power-cuts.js';
 
-const RELEASE = '9e744f6646f74f30864da2b471eea543c938ec9e';
+const RELEASE = '2967d4785d1750a03bec9263626832abe432fd39';
 const RELEASE_CHECKOUT = join(CACHE, 'omnikv-builds', RELEASE);
 const OTHER_HOSTS = ['db2', 'db3'];
 const UNITS = ['omnikv', 'omnikv-db2', 'omnikv-db3'];
@@ -49,12 +49,12 @@ beforeAll(async () => {
 afterAll(() => machine.destroy());
 deployment.explainFailures();
 
-it('three hosts form a cluster with the release, the unit and the guide of 0.10.0', async () => {
+it('three hosts form a cluster with the release, the unit and the guide of 0.11.0', async () => {
   // Each guide installs the only tarball in its directory.
   await machine.run(`
     mkdir /opt/release
     cd /opt/release
-    mv /opt/omnikv-0.10.0.tgz .
+    mv /opt/omnikv-0.11.0.tgz .
     ${guideScript('docs/operate/deploy.md', 'Three hosts with systemd', RELEASE_CHECKOUT)}
     ${COPY_UNITS}`);
   await deployment.asOmnikv(`
@@ -71,7 +71,7 @@ it('three hosts form a cluster with the release, the unit and the guide of 0.10.
       grep -x 'tick_ms = ${TICK_MS}' config/node*.toml
       sudo systemctl enable --now omnikv-${host}`);
   }
-  await deployment.asOmnikv(`omnikv put release 0.10.0 ${LONG_TIMEOUT}`);
+  await deployment.asOmnikv(`omnikv put release 0.11.0 ${LONG_TIMEOUT}`);
   expect(await deployment.asOmnikv(`omnikv member list ${LONG_TIMEOUT}`)).toMatch(
     /db1[^]*db2[^]*db3/,
   );
@@ -88,7 +88,7 @@ it("the guide's upgrade keeps the data, and the new version serves Redis clients
 
   await deployment.createRedisUser();
   redis = await deployment.connect();
-  expect(await redis.get('release')).toBe('0.10.0');
+  expect(await redis.get('release')).toBe('0.11.0');
 });
 
 it('a host finishes booting while its node waits for a quorum', async () => {

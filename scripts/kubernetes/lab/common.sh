@@ -1,6 +1,6 @@
 # Shared by the lab's scripts. All these addresses exist only in the lab's own network namespaces.
 
-PREVIOUS_RELEASE=9e744f66 # 0.10.0, from which the drills upgrade
+PREVIOUS_RELEASE=2967d478 # 0.11.0, from which the drills upgrade
 
 HUB=10.77.0.1         # The API server, the bucket, the npm mirror, and a resolver that knows no name
 CLUSTER_DNS=10.77.0.2 # CoreDNS for the pods

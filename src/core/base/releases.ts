@@ -3,4 +3,4 @@
  * that serves only an earlier release can be deleted, unless it reads stored data: the data of every
  * release keeps opening.
  */
-export const OLDEST_SUPPORTED_RELEASE = '0.10.0';
+export const OLDEST_SUPPORTED_RELEASE = '0.11.0';

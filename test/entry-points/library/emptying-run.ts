@@ -1,6 +1,6 @@
 /**
  * One seeded history in which a server loses its storage, on a network that loses, delays and repeats
- * messages. It takes the library as an argument, so that an earlier release can be its control.
+ * messages.
  */
 
 import assert from 'node:assert/strict';
@@ -28,8 +28,6 @@ interface Host {
 
 export interface RunOptions {
   readonly trustsEmptyStorage?: boolean;
-  /** Entries that JSON keeps, and no repeated messages, leave the lost storage as the only fault. */
-  readonly isNetworkPlain?: boolean;
 }
 
 export class EmptyingRun {
@@ -191,7 +189,7 @@ export class EmptyingRun {
 
   #append(server: current.NamedOmniPaxos<unknown>) {
     const id = this.#appended.length;
-    const isPlain = this.#options.isNetworkPlain === true || id % 3 !== 0;
+    const isPlain = id % 3 !== 0;
     const entry = isPlain
       ? { id }
       : { id, at: new Date(id), sums: new Map([[BigInt(id), Infinity]]) };
@@ -204,7 +202,7 @@ export class EmptyingRun {
     const isCut = this.#cut.has(message.from) !== this.#cut.has(message.to);
     if (this.#isFaulty && (isCut || prng.chance(this.#settings.loss))) return;
     const text = JSON.stringify(message);
-    const isRepeated = this.#options.isNetworkPlain !== true && prng.chance(0.05);
+    const isRepeated = prng.chance(0.05);
     for (let copies = isRepeated ? 2 : 1; copies > 0; copies--) {
       const at = this.#now + prng.int(0, this.#isFaulty && prng.chance(0.03) ? 100 : 1);
       this.#inFlight.set(at, [...(this.#inFlight.get(at) ?? []), JSON.parse(text)]);

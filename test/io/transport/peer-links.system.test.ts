@@ -218,7 +218,7 @@ describe('peers that hang', () => {
         socket.once('data', () => { socket.write(reply); socket.pause(); });
         socket.on('error', () => {});
       }).listen(process.argv[1]);`;
-    const accepted = { kind: 'accepted', version: 16, pid: 2, appliedIdx: 0, leader: 0 } as const;
+    const accepted = { kind: 'accepted', version: 17, pid: 2, appliedIdx: 0, leader: 0 } as const;
     const reply = Buffer.from(encodeHelloReply({ ...accepted, clusterId: CLUSTER })).toString(
       'hex',
     );

@@ -27,8 +27,6 @@ it('decodes what the leader replies', () => {
   redis.run('RPUSH', 'jobs', 'a', 'b');
   const measured = answer(redis.run(...HIDDEN.measureKeys.encode(['jobs', 'none'])));
   expect(HIDDEN.measureKeys.decode(measured)).toMatchObject([{ type: 'list', length: 2 }, null]);
-  const keys = answer(redis.run(...HIDDEN.keys.encode(['*'])));
-  expect(HIDDEN.keys.decode(keys)).toEqual(['jobs']);
 });
 
 it('takes a command that the leader lacks for a pending upgrade', () => {

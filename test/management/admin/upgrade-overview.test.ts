@@ -16,25 +16,25 @@ import type { Client } from '../../../src/core/runtime/client/index.js';
 import { labStatus, type Lab } from '../../support/lab-status.js';
 
 /** Three upgraded nodes at level 6, which all report `shared`. */
-function upgradeIn(lab: Partial<Lab> = {}, shared: object = {}, release = '0.11.0') {
-  const upgraded = { version: '0.11.0', highestLevel: 9, store: { level: 6 }, ...shared };
+function upgradeIn(lab: Partial<Lab> = {}, shared: object = {}, release = '0.12.0') {
+  const upgraded = { version: '0.12.0', highestLevel: 9, store: { level: 6 }, ...shared };
   const says = [1, 2, 3].map((pid) => [pid, { ...upgraded, ...lab.says?.[pid] }] as const);
   const all = Object.fromEntries(says) as Record<number, Partial<NodeStatus>>;
   return upgradeOf(labStatus({ nodes: 3, leader: 1, ...lab, says: all }), release);
 }
 
 it('a rollback is offered only to a supported release, whatever the level', () => {
-  expect(upgradeLines(upgradeIn()).at(-1)).toContain('possible, to release 0.10.0');
+  expect(upgradeLines(upgradeIn()).at(-1)).toContain('possible, to release 0.11.0');
   expect(upgradeToJson(upgradeIn())).toMatchObject({ canRollBack: true, canFinish: true });
-  const oldest = upgradeIn({}, { version: '0.10.0' }, '0.10.0');
-  expect(upgradeToJson(oldest)).toMatchObject({ canRollBack: false, oldestRelease: '0.10.0' });
+  const oldest = upgradeIn({}, { version: '0.11.0' }, '0.11.0');
+  expect(upgradeToJson(oldest)).toMatchObject({ canRollBack: false, oldestRelease: '0.11.0' });
 });
 
-it('a cluster of 0.10.0 can be rolled back until its upgrade is finished', () => {
+it('a cluster at level 8 can be finished, and rolled back to 0.11.0 before and after that', () => {
   const [open, finished] = [8, 9].map((level) => upgradeIn({}, { store: { level } }));
   expect(upgradeToJson(open!)).toMatchObject({ canRollBack: true, canFinish: true });
   expect(JSON.stringify(nextUpgradeStep(open!))).toContain('no longer want to roll back');
-  expect(upgradeToJson(finished!)).toMatchObject({ canRollBack: false, oldestRelease: '0.11.0' });
+  expect(upgradeToJson(finished!)).toMatchObject({ canRollBack: true, oldestRelease: '0.11.0' });
 });
 
 it.each(['0.12.0', '0.100.0'])(
@@ -57,7 +57,7 @@ it.each(['0.12.0', '0.100.0'])(
 );
 
 it('an older node that supports the highest level does not prevent the end of an upgrade', () => {
-  expect(obstacleToFinish(upgradeIn({}, {}, '0.12.0'))).toBeUndefined();
+  expect(obstacleToFinish(upgradeIn({}, { version: '0.11.0' }))).toBeUndefined();
 });
 
 it('a rollback is not promised without a leader, because the nodes that answer may be behind', () => {

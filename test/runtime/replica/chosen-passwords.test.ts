@@ -39,7 +39,7 @@ class PasswordWorld extends RedisWorld {
   }
 
   logIn(name: string, ...digests: string[]): number {
-    const batch = batchOf(digests.map((digest) => `omnikv.login ${name} ${digest}`));
+    const batch = batchOf(digests.map((digest) => `omnikv.loginprefixes ${name} ${digest}`));
     const id = this.leader.ask({ kind: 'redisRead', batch });
     this.ticks(2);
     return id;

@@ -6,9 +6,7 @@ import {
   HIGHEST_LEVEL,
   LOWEST_SERVED_LEVEL,
 } from '../../../src/core/logic/kv/model/format-constants.js';
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
+import { PROTOCOL_VERSIONS, versionOfLevel } from '../../../src/core/logic/wire/handshake-codec.js';
 import { put, ReplicaWorld } from '../../support/replica-world.js';
 import { entriesOf, oldCluster, writeWaitsForTheLevel } from './old-log.js';
 
@@ -94,8 +92,8 @@ describe('the leader of an old log', () => {
   });
 });
 
-it('a cluster beside a node of 0.10.0 stays at level 8, until an admin finishes the upgrade', () => {
-  const versions = new Map([[3, PROTOCOL_VERSIONS.lowest as number]]);
+it('a cluster beside a node that lacks the highest level stays below it, until an admin finishes the upgrade', () => {
+  const versions = new Map([[3, versionOfLevel(HIGHEST_LEVEL) - 1]]);
   const versionOf = (pid: number): number => versions.get(pid) ?? PROTOCOL_VERSIONS.highest;
   const world = new ReplicaWorld(3, undefined, { versionOf }, undefined, [2, 1, 0]);
   const finish = () => {
@@ -127,10 +125,4 @@ it('finishing an upgrade succeeds for a level that was reached, and fails for an
   };
   expect(finish(LOWEST_SERVED_LEVEL)).toEqual({ kind: 'pong' });
   expect(finish(HIGHEST_LEVEL + 1)).toMatchObject({ code: 'OMNIKV_UPGRADE_PENDING' });
-});
-
-it('the gateways and commands of 0.10.0 get an answer to their questions about the level', () => {
-  const redis = new LocalRedis();
-  const questions = [HIDDEN.raiseLevel, HIDDEN.isUpgraded, HIDDEN.canLoad];
-  expect(questions.map(({ name }) => redis.run(name))).toEqual([':8\r\n', ':1\r\n', ':1\r\n']);
 });

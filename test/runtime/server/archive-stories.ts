@@ -54,7 +54,7 @@ class Node {
     const { path = `/${id}`, histories = [], holder = 'backup', isConnected = false } = archiver;
     const location = { path, host: 'h', isEncrypted: false };
     const name = id === undefined ? undefined : { id, location, histories };
-    const reporter = { version: 16, isClosed: !isConnected };
+    const reporter = { version: 17, isClosed: !isConnected };
     await this.watch.recordArchive({ ...HEALTHY, ...archiver }, { name, reporter, holder });
   }
 

@@ -160,7 +160,7 @@ it.each([
   ['the writer itself', true, 0, 'no store'],
 ])("lets no standby overwrite the writer's health: %s", async (_, isWriter, silenceMs, error) => {
   const { node, watch } = setUp();
-  const writer = { version: 16, isClosed: false };
+  const writer = { version: 17, isClosed: false };
   await watch.recordArchive(HEALTHY, { reporter: writer });
   node.nowMs += silenceMs;
   const reporter = isWriter ? writer : { ...writer };

@@ -25,7 +25,7 @@ class FakeConnection {
   /** The replies that were sent without waiting for the service's `flush`. */
   readonly leavesAlone: ServerReply[] = [];
   readonly caller = { isLocal: true };
-  readonly version = 16;
+  readonly version = 17;
   flushCount = 0;
   isClosed = false;
   isClogged = false;
@@ -119,13 +119,6 @@ describe('the client service', () => {
     expect(submitted[0]!.sink.isClosed).toBe(false);
     connection.handlers!.onClose();
     expect(submitted[0]!.sink.isClosed).toBe(true);
-  });
-
-  it('W11: tells the replica the protocol version of a watch', () => {
-    const { connection, submitted } = setUp();
-    const selector = { key: 'k', isPrefix: false };
-    connection.ask(1, { kind: 'watch', selector, since: 0, waitMs: 5_000 });
-    expect(submitted[0]!.sink.version).toBe(16);
   });
 
   it('answers ping and status itself', () => {

@@ -4,10 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 
 import type { Request } from '../../../src/core/runtime/client/index.js';
 import { MAX_SCAN_LIMIT } from '../../../src/core/base/limits.js';
-import { lastAnswerOf } from '../../../src/core/logic/redis-commands/batch/answers.js';
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
-import { commandUnit } from '../../../src/core/services/redis-gateway/model/units.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,
@@ -73,12 +70,6 @@ describe('KEYS in a large database', () => {
     for (let i = 0; i < 8; i++) expect((await redis.run('KEYS job:*'))[0]).toHaveLength(1);
     state.isListing = false;
     await cluster.until(renaming);
-  });
-
-  test('is one read for a gateway of an earlier release too', async () => {
-    const unit = commandUnit(HIDDEN.keys.encode(['*77']), { db: 0, user: 0, protocol: 2 });
-    const { result } = await cluster.until(gateway.gateway.batcher.readFor(unit));
-    expect(sorted(HIDDEN.keys.decode(lastAnswerOf(result)))).toEqual(sevens);
   });
 });
 

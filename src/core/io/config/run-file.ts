@@ -56,8 +56,6 @@ const RUN_FILE = z.extend(SPAWN_FILE, {
   configDigest: TEXT,
   /** The TCP ports in that configuration. Release 0.9.0 and earlier ones do not record them. */
   ports: z.catch(z.optional(z.array(COUNT)), undefined),
-  /** Without this field, a gateway of 0.10.0 would also write `legacyRedisReportFile`. */
-  readsReportFile: z.catch(z.optional(z.boolean()), undefined),
   /** Whether the node stops for `omnikv rescue`, and whether its process then outlives it. */
   stopsForRescue: z.catch(z.optional(z.boolean()), undefined),
   restartsInPlace: z.catch(z.optional(z.boolean()), undefined),

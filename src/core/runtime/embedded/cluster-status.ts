@@ -17,7 +17,7 @@ export async function askProgress(
   pid: number,
   signal: AbortSignal,
 ): Promise<Progress | undefined> {
-  // The index comes from the handshake, because the status of release 0.10.0 lacks it.
+  // The index comes from the handshake, because a node's status lacks it.
   let appliedIdx = 0;
   const observed: Connector = (to, handlers) =>
     connector(to, {

@@ -43,7 +43,7 @@ export interface MachineStatus {
   readonly origin?: Origin | undefined;
   /** Present while a restarted node has not yet let any peer in (F12). */
   readonly isStarting?: true;
-  /** The last configuration that the node has entered. Release 0.10.0 does not report it. */
+  /** The last configuration that the node has entered. */
   readonly configuration?: Configuration | undefined;
   /** Present if the node leads, and serves requests. */
   readonly leads?: Configuration | undefined;

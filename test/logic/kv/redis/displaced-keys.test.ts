@@ -21,21 +21,15 @@ describe.each([7, 8])('W11: at feature level %i', (level) => {
   );
 });
 
-it.each([
-  { version: 16, displaced: [] },
-  { version: 17, displaced: ['a:changes'] },
-])(
-  'W11: a client of protocol $version gets every change, in the kinds that it can decode',
-  ({ version, displaced }) => {
-    const state = stateAt(8);
-    state.run([set('a:changes', '1')]);
-    const [node, index] = [watched(state), state.machine.appliedIdx];
-    const seen = node.watch('a', index, version);
-    const long = 'x'.repeat(100);
-    state.run([set('a:short', '1'), add('a:changes', 'member'), set('a:long', long)]);
-    node.settle();
-    const changes = ['a:changes', `a:long=${long}`, 'a:short=1'];
-    expect(seen.toSorted()).toEqual(changes.map((change) => `${index} ${change}`));
-    expect(node.displaced).toEqual(displaced);
-  },
-);
+it('W11: a watch gets a displacement together with the other changes of its entry', () => {
+  const state = stateAt(8);
+  state.run([set('a:changes', '1')]);
+  const [node, index] = [watched(state), state.machine.appliedIdx];
+  const seen = node.watch('a', index);
+  const long = 'x'.repeat(100);
+  state.run([set('a:short', '1'), add('a:changes', 'member'), set('a:long', long)]);
+  node.settle();
+  const changes = ['a:changes', `a:long=${long}`, 'a:short=1'];
+  expect(seen.toSorted()).toEqual(changes.map((change) => `${index} ${change}`));
+  expect(node.displaced).toEqual(['a:changes']);
+});

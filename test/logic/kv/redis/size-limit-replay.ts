@@ -13,7 +13,7 @@ export type Node = 'undisturbed' | 'read often' | 'restarted often';
 
 const ENTRY_COUNT = 400;
 const ENTRIES_PER_CHECK = 20;
-/** The level at which nodes serve beside those of 0.10.0. */
+/** The level at which 0.10.0 wrote its logs. */
 const LEVEL = 8;
 
 export function fingerprintOf(seed: number, node: Node): string {

@@ -140,7 +140,7 @@ export function watched(state: RedisState, changeBytes = 2 ** 20) {
   const repeats: (() => void)[] = [];
   const displaced: string[] = [];
   let nowMs = 0;
-  const watch = (key: string, first = state.machine.appliedIdx, version?: number): string[] => {
+  const watch = (key: string, first = state.machine.appliedIdx): string[] => {
     const seen: string[] = [];
     const poll = (since: number): void => {
       const reply: Parameters<NativePolls['submit']>[0]['sink']['reply'] = (_id, body) => {
@@ -156,7 +156,7 @@ export function watched(state: RedisState, changeBytes = 2 ** 20) {
           if (each.kind === 'delete' && each.isDisplaced) displaced.push(each.key);
         repeats.push(() => poll(body.next));
       };
-      const sink = { reply, version };
+      const sink = { reply };
       const waiter = { requestId: 1, arrivedAtMs: nowMs, deadlineAtMs: Infinity, sink };
       polls.submit(waiter, {
         kind: 'watch',

@@ -32,9 +32,6 @@ export interface KeySelector {
 
 export const CHANGE_CODE = { put: 1, delete: 2, expiry: 3, displacement: 4 } as const;
 
-/** The first protocol version whose clients can decode a displacement. */
-export const DISPLACEMENT_VERSION = 17;
-
 /** Why a key has left the native table. */
 export type Removal = Exclude<keyof typeof CHANGE_CODE, 'put'>;
 

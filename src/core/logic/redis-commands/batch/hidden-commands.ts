@@ -11,7 +11,6 @@ import type { Answer } from './answers.js';
 import {
   done,
   fieldsOf,
-  flag,
   integer,
   listOf,
   NO_ARGUMENTS,
@@ -77,8 +76,6 @@ export const HIDDEN = {
 
   /** Returns null if the name or the password is wrong. */
   logIn: read('omnikv.loginprefixes', takes<[name: Bytes, passwordHash: Bytes]>(3), orNull(login)),
-  /** The name under which the command line of 0.10.0 sends `logIn` for a user with one prefix. */
-  shortLogIn: read('omnikv.login', takes<[name: Bytes, passwordHash: Bytes]>(3), orNull(login)),
   /** Returns the addresses of the group's gateways, oldest first. */
   listGateways: read('omnikv.gateways', takes<[group: Bytes]>(2), addresses),
   /** Adds or renews a gateway, and then lists the group. A TTL of 0 removes the gateway. */
@@ -100,8 +97,6 @@ export const HIDDEN = {
 
   // Keys and replies
 
-  /** Gateways up to release 0.10 send this for a KEYS outside MULTI. */
-  keys: read('omnikv.keys', takes<[pattern: Bytes]>(2), listOf(text)),
   /**
    * Returns the type, the size under the quota and the length of each key, or null for a missing one.
    * Finding a value can copy it, so the reply covers only the first keys if they are large.
@@ -154,15 +149,6 @@ export const HIDDEN = {
   /** Stores a setting of `EXPECTATIONS`. A node sends it to the leader. */
   expect: write('omnikv.expect', takes<[key: string, value: Bytes]>(3), done),
   forgetGateways: write('omnikv.forgetgateways', NO_ARGUMENTS, done),
-
-  // Feature levels. Only the gateways and the command line of 0.10.0 send these.
-
-  /** Returns the level that every cluster reaches without an admin. */
-  raiseLevel: write('omnikv.raiselevel', NO_ARGUMENTS, integer),
-  /** Whether the cluster can execute the commands of Redis 7.4. */
-  isUpgraded: read('omnikv.isupgraded', NO_ARGUMENTS, flag),
-  /** Whether the cluster can execute `load`. */
-  canLoad: read('omnikv.canload', NO_ARGUMENTS, flag),
 
   // Import
 

@@ -8,7 +8,7 @@ export interface QueueKey {
   readonly key: ByteString;
   readonly type: QueueType;
   readonly length: number;
-  /** No program uses this field, but 0.10.0 expects one at its position. */
+  /** No program uses this field, but 0.11.0 expects one at its position. */
   readonly unused: boolean;
   /** The consumer groups of a stream that lag most, in that order. */
   readonly groups: readonly GroupFigures[];

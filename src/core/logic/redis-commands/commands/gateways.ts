@@ -57,7 +57,6 @@ function announce(args: ArgumentCursor, context: Context): Reply {
 
 export const GATEWAY_SERVICES: readonly Command[] = [
   hiddenCommand(HIDDEN.logIn, logIn),
-  hiddenCommand(HIDDEN.shortLogIn, logIn),
   hiddenCommand(HIDDEN.listGateways, (args, context) => list(args.next(), context)),
   hiddenCommand(HIDDEN.announceGateway, announce),
 ];

@@ -9,7 +9,7 @@ import { omnikv } from '../../../base/advice/index.js';
 import { assert } from '../../../base/assert.js';
 import { hexOf } from '../../../base/bytes.js';
 import type { Client, SendOptions } from '../../../runtime/client/index.js';
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import {
   checkOffer,
   checkUser,
@@ -222,19 +222,10 @@ export async function abandonJoiningNodes(client: Client, pids: readonly number[
   }
 }
 
-/**
- * Starts the log's counter of ids, which the leader of a cluster with a port would do a moment later.
- * Returns false if a leader of 0.10.0 cannot raise an old feature level for it.
- */
-export async function recordRoster(client: Client, members: readonly number[]): Promise<boolean> {
-  try {
-    const { state } = await client.send({ kind: 'accessState' });
-    if (state.lastPid === 0) await changeAccess(client, { kind: 'roster', members });
-    return true;
-  } catch (error) {
-    if (errorIdOf(error) === 'OMNIKV_UPGRADE_PENDING') return false;
-    throw error;
-  }
+/** Starts the log's counter of ids, which the leader of a cluster with a port would do a moment later. */
+export async function recordRoster(client: Client, members: readonly number[]): Promise<void> {
+  const { state } = await client.send({ kind: 'accessState' });
+  if (state.lastPid === 0) await changeAccess(client, { kind: 'roster', members });
 }
 
 /**

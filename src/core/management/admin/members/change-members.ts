@@ -345,7 +345,8 @@ async function mayGiveOutIds(
   await findMembers(cluster);
   if (members.every((pid) => cluster.network.addressOf(pid) === undefined))
     return mayHaveRoster(leader);
-  return await withClient(cluster, (client) => recordRoster(client, members));
+  await withClient(cluster, (client) => recordRoster(client, members));
+  return true;
 }
 
 /** Drives one reconfiguration until a leader serves with the new members (M8). */

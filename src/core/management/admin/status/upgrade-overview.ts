@@ -16,7 +16,7 @@ import { storeOf } from './store-usage.js';
 /** The oldest supported release that reads the data of each served feature level. */
 const OLDEST_RELEASES: Readonly<Partial<Record<number, string>>> = {
   [LOWEST_SERVED_LEVEL]: OLDEST_SUPPORTED_RELEASE,
-  [LEVEL_9]: '0.11.0',
+  [LEVEL_9]: OLDEST_SUPPORTED_RELEASE,
 };
 
 export interface UpgradeOverview {

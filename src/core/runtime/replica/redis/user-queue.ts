@@ -25,7 +25,7 @@ export type Account = number;
 
 const GATEWAYS: Account = -1;
 /** These hidden commands do a client's work, and not a gateway's own. */
-const FOR_CLIENTS = new Set([HIDDEN.keys.name, HIDDEN.load.name, HIDDEN.measureKeys.name]);
+const FOR_CLIENTS = new Set([HIDDEN.load.name, HIDDEN.measureKeys.name]);
 
 /** `serial` is that of the gateway's credential, whose rights user 0 has. */
 export function accountOfUser(serial: number | undefined, user: number): Account {

@@ -25,8 +25,6 @@ export interface ReplySink {
   readonly isClosed?: boolean;
   /** The client, if this node holds its connection. */
   readonly actor?: Actor | undefined;
-  /** The protocol version of that connection. */
-  readonly version?: number | undefined;
   reply(requestId: number, body: ServerReplyBody): void;
 }
 

@@ -19,7 +19,7 @@
 import { assertRule } from '../../../base/assert.js';
 import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { CHANGE_CODE, DISPLACEMENT_VERSION, type Removal } from '../../../logic/kv/model/change.js';
+import { CHANGE_CODE, type Removal } from '../../../logic/kv/model/change.js';
 import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.js';
 import {
   readKey,
@@ -186,14 +186,10 @@ export class ChangeHistory {
   }
 
   /**
-   * Encodes the changes of those records that are at or after the index `since`, for a client of this
-   * protocol version. Returns undefined if one of them has been dropped, or if they do not fit one response.
+   * Encodes the changes of those records that are at or after the index `since`.
+   * Returns undefined if one of them has been dropped, or if they do not fit one response.
    */
-  encode(
-    records: readonly ChangeRecord[],
-    since: number,
-    version = DISPLACEMENT_VERSION,
-  ): Uint8Array | undefined {
+  encode(records: readonly ChangeRecord[], since: number): Uint8Array | undefined {
     const output = this.#output;
     output.rewind(0);
     const first = records.findLastIndex(({ index }) => index < since) + 1;
@@ -202,20 +198,10 @@ export class ChangeHistory {
       const record = page.bytes.subarray(from, to);
       if (hasLargeValue) {
         if (!this.#copyLargePut(new ByteReader(record))) return undefined;
-      } else if (version >= DISPLACEMENT_VERSION) output.fixedBytes(record);
-      else this.#copyWithoutDisplacement(record);
+      } else output.fixedBytes(record);
       if (output.sizeBytes > MAX_RESPONSE_BYTES) return undefined;
     }
     return output.copy();
-  }
-
-  /** An older client expects a deletion, and would fail on the whole response (W11). */
-  #copyWithoutDisplacement(record: Uint8Array): void {
-    const reader = new ByteReader(record);
-    this.#output.uint(reader.uint());
-    const code = reader.u8();
-    this.#output.u8(code === CHANGE_CODE.displacement ? CHANGE_CODE.delete : code);
-    this.#output.fixedBytes(record.subarray(reader.offset));
   }
 
   /** Outputs the change that a record points to. Returns false if its value was dropped. */

@@ -240,8 +240,8 @@ export class WatchPolls {
 
   /** Returns the size of the response. */
   #sendChanges({ poll, records, next }: Ready): number {
-    const { since, sink } = poll;
-    const changes = this.#history.encode(records, since, sink.version);
+    const { since } = poll;
+    const changes = this.#history.encode(records, since);
     if (changes !== undefined) {
       this.#reply(poll, changes, next);
       return changes.length;
@@ -249,8 +249,7 @@ export class WatchPolls {
     // Only the last entry can be too large for a response (W2). The watch still gets the others.
     const lastIdx = records.at(-1)!.index;
     const earlier = records.filter(({ index }) => index >= since && index < lastIdx);
-    const rest =
-      earlier.length === 0 ? undefined : this.#history.encode(earlier, since, sink.version);
+    const rest = earlier.length === 0 ? undefined : this.#history.encode(earlier, since);
     if (rest === undefined) this.#rejectAsGone(poll);
     else this.#reply(poll, rest, lastIdx);
     return rest?.length ?? 0;

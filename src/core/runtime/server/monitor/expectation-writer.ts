@@ -20,7 +20,7 @@ export interface ExpectationWriterOptions {
   readonly wallMs: () => number;
 }
 
-/** A leader of 0.10.0 rejects every attempt, and so does one with a full disk. */
+/** A leader with a full disk rejects every attempt. */
 const RETRY_MS = 10_000;
 
 export class ExpectationWriter {

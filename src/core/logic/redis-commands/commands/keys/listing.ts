@@ -5,15 +5,8 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { MAX_SCAN_LIMIT } from '../../../../base/limits.js';
-import { HIDDEN } from '../../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import {
-  hiddenCommand,
-  NO_KEYS,
-  readCommand,
-  type Command,
-  type Context,
-} from '../../model/command.js';
+import { NO_KEYS, readCommand, type Command, type Context } from '../../model/command.js';
 import { Glob } from '../../model/glob.js';
 import type { Reply } from '../../model/reply.js';
 import { reserveItems } from '../common/costs.js';
@@ -27,7 +20,6 @@ export const LISTING_COMMANDS: readonly Command[] = [
   readCommand('scan', -2, scan, { keys: NO_KEYS }),
   // KEYS pattern
   readCommand('keys', 2, listKeys, { keys: NO_KEYS, hints: ['@dangerous'] }),
-  hiddenCommand(HIDDEN.keys, listKeys, { standsFor: 'keys' }),
   // RANDOMKEY
   readCommand('randomkey', 1, (_, { db }) => db.randomKey() ?? null, { keys: NO_KEYS }),
 ];
