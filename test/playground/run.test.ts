@@ -79,6 +79,12 @@ describe('a run', () => {
     expect(valuesOf(endOf(`${stalled}/resume:2/20`), 'a')).toEqual(['1', '1', '1']);
   });
 
+  it('is not idle while a leader waits for its disk as long as its followers once took', () => {
+    const slowFollowers = '#crash/stall:2/stall:3/put:1:a:1/6/resume:2/resume:3/12';
+    const { frames } = replay(`${slowFollowers}/stall:1/put:1:b:1/40`);
+    expect(frames.map(({ sentence }) => sentence).join()).toContain('too slow to lead');
+  });
+
   it('loses a promise in a crash only if it was not synced', () => {
     const promiseAfter = (steps: number) =>
       endOf(`#election/${steps}/crash:2/recover:2`).servers[1]!.promise.n;

@@ -7,15 +7,21 @@
  */
 
 import { Agreement } from './agreement.js';
-import { changesOf, inactionOf, sendingsOf, sentenceOf, unsyncedText } from './explain.js';
+import {
+  changesOf,
+  inactionOf,
+  QUEUES,
+  refusalOf,
+  sendingsOf,
+  sentenceOf,
+  unsyncedText,
+  type Input,
+} from './explain.js';
 import { demand, MAX_PUTS, MAX_TEXT_LENGTH } from './moves.js';
 import type { Action, LinkAction, PacketAction, ServerAction } from './moves.js';
-import { ELECTION_TICKS, Server } from './server.js';
+import { Server } from './server.js';
 import { isHeartbeat, linkBetween, type Packet, type State } from './state.js';
 import { entriesText, kindText, named } from './wording.js';
-
-/** Every timeout of the protocol has fired after this many ticks without news. */
-const IDLE_TICKS = 6 * ELECTION_TICKS;
 
 interface Report {
   readonly sentence: string;
@@ -25,6 +31,14 @@ interface Report {
   /** True if the event changed nothing that the page shows. */
   readonly isQuiet?: boolean;
   readonly isIdle?: boolean;
+}
+
+interface Stimulus {
+  readonly input: Input;
+  /** The first clause of the sentence. */
+  readonly cause: string;
+  /** The last clause, if the input has no visible effect. */
+  readonly inaction?: string | undefined;
 }
 
 export class Cluster {
@@ -48,7 +62,8 @@ export class Cluster {
 
   /** Runs until something happens that the page shows. */
   step(): State {
-    const lastTick = this.#tickCount + IDLE_TICKS * this.#servers.length;
+    const idleTicks = Math.max(...this.#servers.map((server) => server.idleTicks));
+    const lastTick = this.#tickCount + idleTicks * this.#servers.length;
     while (!this.state.isIdle && this.#tickCount < lastTick) {
       const report = this.#nextEvent();
       if (report.isQuiet !== true) return this.#record(report);
@@ -73,7 +88,9 @@ export class Cluster {
     const next = this.#queue.find((item) => item instanceof Server || item.fate !== 'held');
     if (next === undefined) {
       const server = this.#servers[this.#tickCount++ % this.#servers.length]!;
-      return this.#input(server, 'reaches a timeout', () => server.paxos?.tick());
+      return this.#input(server, { input: 'tick', cause: 'reaches a timeout' }, () =>
+        server.tick(),
+      );
     }
     this.#remove(next);
     return next instanceof Server ? this.#sync(next) : this.#deliver(next);
@@ -81,7 +98,8 @@ export class Cluster {
 
   #sync(server: Server): Report {
     const what = unsyncedText(server.state);
-    const report = this.#input(server, `syncs ${what || 'its log'} to disk`, () => server.sync());
+    const cause = what === '' ? 'syncs its disk' : `syncs ${what} to disk`;
+    const report = this.#input(server, { input: 'sync', cause }, () => server.sync());
     return { ...report, isQuiet: report.isQuiet === true && what === '' };
   }
 
@@ -95,7 +113,9 @@ export class Cluster {
     const server = this.#servers[packet.to - 1]!;
     const cause = `receives ${kindText(packet)} from server ${packet.from}`;
     const inaction = inactionOf(server.state, packet);
-    const report = this.#input(server, cause, () => server.receive(packet), inaction);
+    const report = this.#input(server, { input: packet.body.kind, cause, inaction }, () =>
+      server.receive(packet),
+    );
     const ended: Packet[] = [{ ...packet, fate: 'delivered' }, ...(report.ended ?? [])];
     return { ...report, ended, isQuiet: report.isQuiet === true && isHidden };
   }
@@ -105,23 +125,20 @@ export class Cluster {
     const server = this.#servers[pid - 1];
     demand(server !== undefined, `There is no server ${pid}.`);
     const { paxos } = server;
+    const act = (cause: string, give: () => void, inaction?: string) =>
+      this.#input(server, { input: 'action', cause, inaction }, give);
     if (kind === 'stall' || kind === 'resume') {
       const cause = kind === 'stall' ? 'can no longer sync its disk' : 'can sync its disk again';
-      return this.#input(server, cause, () => (server.isStalled = kind === 'stall'));
+      return act(cause, () => (server.isStalled = kind === 'stall'));
     }
     if (kind === 'recover') {
       demand(paxos === undefined, `Server ${pid} is already running.`);
-      return this.#input(server, 'restarts from its disk', () => server.recover());
+      return act('restarts from its disk', () => server.recover());
     }
     demand(paxos !== undefined, `Server ${pid} has crashed. Recover it first.`);
-    if (kind === 'crash') return this.#input(server, 'crashes', () => server.crash());
+    if (kind === 'crash') return act('crashes', () => server.crash());
     if (kind !== 'put')
-      return this.#input(
-        server,
-        'is asked to lead',
-        () => paxos.tryBecomeLeader(),
-        'keeps its ballot',
-      );
+      return act('is asked to lead', () => paxos.tryBecomeLeader(), 'keeps its ballot');
 
     const { key, value } = action;
     const fits = [key, value].every(({ length }) => length > 0 && length <= MAX_TEXT_LENGTH);
@@ -131,16 +148,11 @@ export class Cluster {
     const cause = `is asked to put ${entriesText([entry])}`;
     if (paxos.refusal(0) === 'OMNIKV_NO_QUORUM') {
       return {
-        sentence: sentenceOf(pid, [cause, 'rejects it for lack of a majority']),
+        sentence: sentenceOf(pid, [cause, `rejects it ${refusalOf(server.state)}`]),
         actor: pid,
       };
     }
-    return this.#input(
-      server,
-      cause,
-      () => paxos.append(entry),
-      'queues it until a leader can take it',
-    );
+    return act(cause, () => paxos.append(entry), QUEUES);
   }
 
   #actOnLinks({ kind, links }: LinkAction): Report {
@@ -168,7 +180,7 @@ export class Cluster {
   }
 
   /** Gives a server one input, queues its outputs, and reports its effects, or else `inaction`. */
-  #input(server: Server, cause: string, give: () => void, inaction?: string): Report {
+  #input(server: Server, { input, cause, inaction }: Stimulus, give: () => void): Report {
     const before = server.state;
     give();
     // The leader's own sync starts before its messages arrive anywhere.
@@ -176,7 +188,7 @@ export class Cluster {
     else if (!this.#queue.includes(server)) this.#queue.push(server);
     const sent = this.#send(server).filter((packet) => this.#isShown(packet));
     const lost = sent.filter(({ fate }) => fate === 'lost');
-    const changes = changesOf(before, server.state);
+    const changes = changesOf({ before, after: server.state, input, size: this.#servers.length });
     const effects = [...changes, ...sendingsOf(sent)];
     if (effects.length === 0 && inaction !== undefined) effects.push(inaction);
     return {

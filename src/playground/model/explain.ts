@@ -1,10 +1,12 @@
 /**
- * Describes a step by comparing a server before and after it. Nothing here predicts what the protocol
- * does, so a sentence can only report what happened.
+ * Describes a step by comparing a server before and after it. The same change can have several
+ * causes, so a clause that gives a reason also looks at the input. test/playground/claims.ts checks
+ * each clause against the protocol, and needs a row for a new one.
  */
 
-import { ballotsEqual } from '../../core/logic/omnipaxos/model/ballot.js';
-import { missingFrom, type Packet, type ServerState } from './state.js';
+import { ballotsEqual, compareBallots } from '../../core/logic/omnipaxos/model/ballot.js';
+import { candidacyReason, knowsHigherBallot, leaderLossOf } from './election.js';
+import { hasOwnBallot, missingFrom, type Packet, type ServerState } from './state.js';
 import { ballotText, entriesText, kindText, listText, named } from './wording.js';
 
 /** A part of a sentence whose subject is the server, or false if it does not apply. */
@@ -15,11 +17,23 @@ export function sentenceOf(pid: number, clauses: readonly string[]): string {
   return `Server ${pid} ${(last === '' ? clauses : clauses.slice(0, -1)).join(', ')}${last}.`;
 }
 
-export function changesOf(before: ServerState, after: ServerState): string[] {
+/** The kind of the message that a server received, its clock, its disk, or an action of the user. */
+export type Input = Packet['body']['kind'] | 'tick' | 'sync' | 'action';
+
+interface Change {
+  readonly before: ServerState;
+  readonly after: ServerState;
+  readonly input: Input;
+  /** The number of servers in the cluster. */
+  readonly size: number;
+}
+
+export function changesOf(change: Change): string[] {
+  const { before, after } = change;
   if (after.role === 'crashed') {
     return before.role === 'crashed' ? [] : lossesOf(before, after);
   }
-  const clauses = [...roleChanges(before, after), ...logChanges(before, after)];
+  const clauses = [...roleChanges(change), ...logChanges(change)];
   return clauses.filter((clause) => clause !== false);
 }
 
@@ -49,51 +63,100 @@ function receiversOf(packets: readonly Packet[]): string {
 }
 
 /** Completes the sentence for a message that had no visible effect on its receiver. */
-export function inactionOf({ role, log, decidedIdx, disk }: ServerState, { body }: Packet): string {
-  if (body.kind === 'heartbeatReply') return 'notes it for its next timeout';
-  if (body.kind === 'prepare' && disk !== 'idle') return 'waits for its disk before it answers';
-  if (body.kind === 'notAccepted') return 'learns that it was rejected';
-  if (role === 'candidate' && body.kind === 'promise') return 'cannot lead yet';
-  if (role !== 'leader' || body.kind !== 'accepted') return 'sends no answer';
-  return decidedIdx < log.length ? 'still waits for a majority' : 'has nothing new to decide';
+export function inactionOf(server: ServerState, { body }: Packet): string {
+  const { role, promise, log, decidedIdx } = server;
+  const waits = 'waits for its disk before it answers';
+  switch (body.kind) {
+    case 'heartbeatReply':
+      return body.heartbeatRound === server.heartbeatRound
+        ? 'notes it for its next timeout'
+        : 'does not count it because its round is over';
+    case 'prepare':
+    case 'heartbeatRequest':
+      return waits;
+    case 'acceptSync':
+    case 'acceptDecide':
+    case 'decide':
+      return compareBallots(body.ballot, promise) < 0 ? waits : silenceOf(server);
+    case 'notAccepted':
+      return hasOwnBallot(server) && compareBallots(body.promise, promise) > 0
+        ? 'learns that it was rejected'
+        : 'ignores it because it has given up the rejected ballot';
+    case 'promise':
+    case 'accepted':
+      if (!hasOwnBallot(server) || !ballotsEqual(body.ballot, promise))
+        return `ignores it because it has given up ballot ${ballotText(body.ballot)}`;
+      if (role === 'candidate') return 'cannot lead yet';
+      return decidedIdx < log.length ? 'still waits for a majority' : 'has nothing new to decide';
+    case 'proposalForward':
+      if (role === 'candidate') return QUEUES;
+      return `drops it ${role === 'leader' ? refusalOf(server) : 'because it does not lead'}`;
+    default:
+      return silenceOf(server);
+  }
+}
+
+export const QUEUES = 'queues it until a leader can take it';
+
+/** Says why a leader takes no entry. */
+export function refusalOf(leader: ServerState): string {
+  return knowsHigherBallot(leader)
+    ? 'because it has heard of a higher ballot'
+    : 'for lack of a majority';
+}
+
+/** An answer may be waiting for a write that is not synced. */
+function silenceOf({ disk }: ServerState): string {
+  return disk === 'idle' ? 'sends no answer' : 'sends no answer for now';
 }
 
 function lossesOf(before: ServerState, after: ServerState): string[] {
   const lost = unsyncedText(before);
-  const forgotten = entriesText(after.log.slice(after.decidedIdx, before.decidedIdx));
+  // The disk may still hold older entries at the decided positions.
+  const forgotten = entriesText(before.log.slice(after.decidedIdx, before.decidedIdx));
   return [
     lost === '' ? 'keeps what is on its disk' : `loses ${lost}, which it had not synced`,
     ...(forgotten === '' ? [] : [`will have to hear of the decision on ${forgotten} again`]),
   ];
 }
 
-function roleChanges(before: ServerState, after: ServerState): Clause[] {
-  const ballot = ballotText(after.promise);
-  const leads = ({ role }: ServerState) => role === 'leader' || role === 'candidate';
+function roleChanges({ before, after, input, size }: Change): Clause[] {
+  const ballot = `ballot ${ballotText(after.promise)}`;
   const hasPromised = !ballotsEqual(before.promise, after.promise);
-  const trouble = after.hasQuorum ? 'it is too slow to lead' : 'it has no majority';
-  const isUnhappy = before.isHappy && !after.isHappy;
+  const isCandidacy = hasPromised && hasOwnBallot(after);
+  const reason =
+    isCandidacy && input === 'tick' ? ` because ${candidacyReason(before, after, size)}` : '';
   return [
-    isUnhappy && (leads(after) ? `finds that ${trouble}` : 'has heard from no working leader'),
-    leads(before) && !leads(after) && 'stops leading',
-    hasPromised && `${leads(after) ? 'becomes a candidate with' : 'promises'} ballot ${ballot}`,
+    before.isHappy && !after.isHappy && leaderLossOf(after),
+    hasOwnBallot(before) &&
+      !hasOwnBallot(after) &&
+      (before.role === 'leader' ? 'stops leading' : 'stops being a candidate'),
+    isCandidacy && `becomes a candidate with ${ballot}${reason}`,
+    hasPromised &&
+      !isCandidacy &&
+      (input === 'prepare' ? `promises ${ballot}` : `raises its promise to ${ballot}`),
     before.role !== 'leader' && after.role === 'leader' && 'leads now that a majority has promised',
   ];
 }
 
-function logChanges(before: ServerState, after: ServerState): Clause[] {
+function logChanges(change: Change): Clause[] {
+  const { before, after } = change;
   const removed = entriesText(missingFrom(after.log, before.log));
   const added = entriesText(missingFrom(before.log, after.log));
   const decided = entriesText(after.log.slice(before.decidedIdx, after.decidedIdx));
   const hasAccepted = !ballotsEqual(before.acceptedRound, after.acceptedRound);
-  const hasCounted = after.role === 'leader' && added === '';
   return [
     hasAccepted && after.role !== 'leader' && 'accepts the leader’s log',
     removed !== '' && `discards ${removed}`,
     added !== '' && `writes ${added} to its log`,
-    decided !== '' &&
-      (hasCounted
-        ? `decides ${decided} now that a majority has accepted`
-        : `marks ${decided} as decided`),
+    decided !== '' && decisionOf(change, decided),
   ];
+}
+
+/** Only a leader that counts the accepts of its own ballot decides. Any other server is told. */
+function decisionOf({ before, after, input }: Change, entries: string): string {
+  if (after.role !== 'leader' || input === 'decidedEntries') return `marks ${entries} as decided`;
+  return before.role === 'leader'
+    ? `decides ${entries} now that a majority has accepted`
+    : `learns from a Promise that an earlier leader decided ${entries}`;
 }

@@ -1,18 +1,25 @@
 /** One real `OmniPaxos` instance, on a disk that syncs only when it is told to. */
 
 import { MemoryStorage } from '../../core/io/storage/memory-storage.js';
-import { compareBallots } from '../../core/logic/omnipaxos/model/ballot.js';
-import type { HeartbeatReply, Message } from '../../core/logic/omnipaxos/model/messages.js';
+import { ballotsEqual, compareBallots } from '../../core/logic/omnipaxos/model/ballot.js';
+import type { Message } from '../../core/logic/omnipaxos/model/messages.js';
 import type { Storage, StorageBatch } from '../../core/logic/omnipaxos/model/storage-port.js';
 import { OmniPaxos, type OmniPaxosStatus } from '../../core/logic/omnipaxos/omnipaxos.js';
-import type { Entry, ServerState, Stored } from './state.js';
+import type { Entry, Reply, ServerState, Stored } from './state.js';
 
-export const ELECTION_TICKS = 5;
+const ELECTION_TICKS = 5;
 /** Resends are rare, so that they do not crowd out the steps of an election. */
 const TIMEOUTS = {
   electionTickTimeout: ELECTION_TICKS,
   resendMessageTickTimeout: 3 * ELECTION_TICKS,
 };
+
+/** Every timeout of the protocol has fired after this many heartbeat rounds without news. */
+const IDLE_ROUNDS = 6;
+/** Late replies lengthen a round to twice their delay, up to this limit. */
+const MAX_ROUND_TICKS = 8 * ELECTION_TICKS;
+/** A leader whose followers had slow disks may wait this long for its disk before it gives up. */
+const MAX_STALL_TICKS = 100 * ELECTION_TICKS;
 
 export class Server {
   readonly pid: number;
@@ -28,9 +35,10 @@ export class Server {
   #durable = this.#written;
   /** The number of batches that the current instance has submitted. */
   #position = 0;
-  #heartbeatRound = 0;
-  /** The latest reply of each peer. */
-  readonly #replies = new Map<number, HeartbeatReply>();
+  #unsyncedTicks = 0;
+  /** The protocol's status has only completed rounds, so the current one is read from the messages. */
+  #heartbeatRound: number | undefined;
+  readonly #replies = new Map<number, Reply>();
 
   constructor(pid: number, pids: readonly number[]) {
     this.pid = pid;
@@ -53,9 +61,12 @@ export class Server {
       lacksLeader:
         status?.election.isHappy === false &&
         compareBallots(this.#written.promise, status.election.followed) <= 0,
-      heard: [...this.#replies]
-        .filter(([, { heartbeatRound }]) => heartbeatRound >= this.#heartbeatRound - 1)
-        .map(([pid, { isHappy }]) => ({ pid, isHappy })),
+      followed: status?.election.followed ?? this.#written.promise,
+      heartbeatRound: this.#heartbeatRound,
+      lastReplies: (status?.peers ?? []).flatMap(({ pid, lastReply }) =>
+        lastReply === undefined ? [] : [replyOf(pid, lastReply)],
+      ),
+      replies: [...this.#replies.values()],
       decidedIdx: (status ?? this.#cache.state()).decidedIdx,
       durable: this.#durable,
       disk: this.disk,
@@ -63,28 +74,48 @@ export class Server {
     };
   }
 
+  /** After this many ticks without news, no further tick changes anything. */
+  get idleTicks(): number {
+    const status = this.paxos?.status();
+    const delays = status?.peers.map(({ roundTripTicks = 0 }) => roundTripTicks) ?? [];
+    const roundTicks = Math.min(Math.max(ELECTION_TICKS, 2 * Math.max(...delays)), MAX_ROUND_TICKS);
+    const mayGiveUp =
+      roleOf(status) === 'leader' && status!.election.isHappy && this.#unsynced.length > 0;
+    const stallTicks = mayGiveUp ? Math.max(0, MAX_STALL_TICKS - this.#unsyncedTicks) : 0;
+    return stallTicks + IDLE_ROUNDS * roundTicks;
+  }
+
+  tick(): void {
+    if (this.#unsynced.length > 0) this.#unsyncedTicks += 1;
+    this.paxos?.tick();
+  }
+
   receive(message: Message<Entry>): void {
-    if (message.body.kind === 'heartbeatReply') this.#replies.set(message.from, message.body);
+    const { from, body } = message;
+    if (body.kind === 'heartbeatReply' && body.heartbeatRound === this.#heartbeatRound)
+      this.#replies.set(from, replyOf(from, body));
     this.paxos?.handleIncoming(message);
   }
 
   takeMessages(): readonly Message<Entry>[] {
     const messages = this.paxos?.takeOutgoingMessages() ?? [];
     for (const { body } of messages)
-      if (body.kind === 'heartbeatRequest') this.#heartbeatRound = body.heartbeatRound;
+      if (body.kind === 'heartbeatRequest') this.#startRound(body.heartbeatRound);
     return messages;
   }
 
   sync(): void {
     this.#synced.push(...this.#unsynced.splice(0));
+    this.#unsyncedTicks = 0;
     this.#durable = this.#written;
     this.paxos?.durable(this.#position);
   }
 
   crash(): void {
     this.paxos = undefined;
-    this.#replies.clear();
+    this.#startRound(undefined);
     this.#unsynced = [];
+    this.#unsyncedTicks = 0;
     this.#position = 0;
     this.#cache = new MemoryStorage();
     for (const batch of this.#synced) this.#cache.submit(batch);
@@ -93,6 +124,11 @@ export class Server {
 
   recover(): void {
     this.#start().failRecovery();
+  }
+
+  #startRound(heartbeatRound: number | undefined): void {
+    this.#heartbeatRound = heartbeatRound;
+    this.#replies.clear();
   }
 
   #start(): OmniPaxos<Entry> {
@@ -116,6 +152,10 @@ export class Server {
       sizeOf: (entry) => cache.sizeOf(entry),
       submit: (batch) => {
         cache.submit(batch);
+        const { promise } = cache.state();
+        // A new candidate starts a round, but sends its requests only once its ballot is durable.
+        if (promise.pid === this.pid && !ballotsEqual(promise, this.#written.promise))
+          this.#startRound(undefined);
         this.#unsynced.push(batch);
         this.#written = contentOf(cache);
         return ++this.#position;
@@ -125,6 +165,10 @@ export class Server {
       close: unused,
     };
   }
+}
+
+function replyOf(pid: number, { ballot, followed, isHappy }: Omit<Reply, 'pid'>): Reply {
+  return { pid, ballot, followed, isHappy };
 }
 
 function contentOf(storage: Storage<Entry>): Stored {

@@ -2,6 +2,7 @@
 
 import type { Ballot } from '../../core/logic/omnipaxos/model/ballot.js';
 import type { Message } from '../../core/logic/omnipaxos/model/messages.js';
+import type { ElectionStatus } from '../../core/logic/omnipaxos/roles/participant-status.js';
 
 export interface Entry {
   /** Tells two puts of the same key and value apart. */
@@ -16,6 +17,11 @@ export interface Stored {
   readonly log: readonly Entry[];
 }
 
+/** A peer's heartbeat reply that arrived before its round ended. */
+export interface Reply extends ElectionStatus {
+  readonly pid: number;
+}
+
 /** A crashed server has only what its disk holds. */
 export interface ServerState extends Stored {
   readonly pid: number;
@@ -27,8 +33,14 @@ export interface ServerState extends Stored {
   readonly hasQuorum: boolean;
   /** Whether the server is not happy, and has promised no new leader since that round. */
   readonly lacksLeader: boolean;
-  /** The peers that have answered its last or its current round of heartbeats. */
-  readonly heard: readonly { readonly pid: number; readonly isHappy: boolean }[];
+  /** The highest ballot that its heartbeat rounds have found, which it may not have promised. */
+  readonly followed: Ballot;
+  /** The round whose replies count now. Undefined while its requests wait for the disk. */
+  readonly heartbeatRound: number | undefined;
+  /** The replies of its last completed round. */
+  readonly lastReplies: readonly Reply[];
+  /** The replies of its current round so far. */
+  readonly replies: readonly Reply[];
   readonly decidedIdx: number;
   readonly durable: Stored;
   readonly disk: 'idle' | 'syncing' | 'stalled';
@@ -53,6 +65,11 @@ export interface State {
   /** The longest log that any server has ever decided. */
   readonly decided: readonly Entry[];
   readonly violation: string | undefined;
+}
+
+/** Whether the server leads, or is a candidate. */
+export function hasOwnBallot({ role }: ServerState): boolean {
+  return role === 'leader' || role === 'candidate';
 }
 
 export function linkBetween(a: number, b: number): string {

@@ -52,8 +52,7 @@ export function meaningText({ body }: Packet): string {
       return `Will you follow my ballot ${ballotText(body.ballot)}? What is in your log?`;
     case 'promise': {
       const news = entriesText(body.suffix.entries);
-      const log =
-        news === '' ? 'Your log is at least as recent as mine' : `My log has ${news} for you`;
+      const log = `My log has ${news || 'no entries'} for you`;
       return `I will reject every ballot below ${ballotText(body.ballot)}. ${log}.`;
     }
     case 'prepareRequest':
@@ -63,23 +62,23 @@ export function meaningText({ body }: Packet): string {
     case 'acceptDecide':
       return `Add ${entriesText(body.entries) || 'nothing'} to your log.`;
     case 'accepted':
-      return `My disk has your log, with ${countText(body.acceptedIdx)}.`;
+      return `I have accepted your log, with ${countText(body.acceptedIdx)}, and synced it.`;
     case 'decide':
       return `The first ${body.decidedIdx === 1 ? 'entry is' : `${body.decidedIdx} entries are`} final.`;
     case 'notAccepted':
       return `No. I have promised the higher ballot ${ballotText(body.promise)}.`;
     case 'proposalForward':
-      return `You lead, so please propose ${entriesText(body.entries)}.`;
+      return `You are my leader, so please propose ${entriesText(body.entries)}.`;
     case 'decidedRequest':
       return 'Send me the decided entries that I lack.';
     case 'decidedEntries':
-      return `Here is what you lack of the decided log: ${entriesText(body.entries) || 'nothing'}.`;
+      return `From position ${body.firstIdx} on, I have decided ${entriesText(body.entries) || 'nothing'}.`;
     case 'heartbeatRequest': {
       const claim = body.progress ? `lead ballot ${ballotText(body.progress.ballot)}, and ` : '';
       return `Are you there? I ${claim}have decided ${countText(body.decidedIdx)}.`;
     }
     case 'heartbeatReply':
-      return `I am here, and I have ${body.isHappy ? 'a' : 'no'} working leader.`;
+      return `I am here, and I believe that I have ${body.isHappy ? 'a' : 'no'} working leader.`;
     default:
       // The playground has no snapshots, reads or hand-overs.
       return '';

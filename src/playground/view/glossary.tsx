@@ -12,7 +12,7 @@ const TERMS = {
   'Safe and decided':
     'An entry is safe once a majority has it on disk in the same ballot, which is their accepted round. A server marks it as decided when it learns that.',
   'Election ring':
-    'The ring around a server has three parts, which fill in turn: it has no working leader, a majority answers its heartbeats, and none of those has a leader either. If all three hold at a timeout, it starts an election.',
+    'The ring around a server has three parts, which fill in turn: it has no working leader, a majority answers its heartbeats, and none of those has a leader either. If all three hold for one round of heartbeats, and its disk keeps up, it starts an election. A leader also starts one to win back a server that is stuck on a higher ballot.',
   Agreement:
     'After each step, the page checks that no two servers have ever decided different entries at one position, and that a majority has each decided entry on disk.',
   'Message fields':
