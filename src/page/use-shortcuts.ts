@@ -2,6 +2,7 @@
 
 import { useEffect, useRef } from 'preact/hooks';
 
+import { shortcutOf } from './draw/shortcut.js';
 import { actionsOn, healing } from './state/commands.js';
 import type { ClusterOverview } from './state/scene.js';
 import type { Selection } from './state/selection.js';
@@ -23,7 +24,7 @@ export function useShortcuts(props: ShortcutsProps): void {
   useEffect(() => {
     const onKey = (event: KeyboardEvent) => {
       const isShortcut = event.ctrlKey || event.metaKey || event.altKey || event.repeat;
-      if (!isShortcut && !isTyping(event.target)) press(event.key, latest.current);
+      if (!isShortcut && !isTyping(event.target)) press(shortcutOf(event), latest.current);
     };
     document.addEventListener('keydown', onKey);
     return () => document.removeEventListener('keydown', onKey);

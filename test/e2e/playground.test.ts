@@ -233,6 +233,30 @@ describe.skipIf(findChromium() === undefined)(`the playground${withoutBrowser()}
     expect(await sentence()).toContain('The scene is over');
   });
 
+  it('plays on a capital P, and offers Play again when nothing more can happen', async () => {
+    await open('#free-3/14');
+    await page.getByLabel('Speed').selectOption('8');
+    await press('P');
+    await page.getByText('nothing changes until you act').waitFor();
+    await button('Play').waitFor();
+  });
+
+  it('acts once on a double click, and keeps the focus at a dropped message', async () => {
+    await open('#quorum-loss/put:1:a:1');
+    const rows = () =>
+      page.locator('.packets li').evaluateAll((all) => all.map((row) => row.className));
+    await page.getByRole('button', { name: 'Drop' }).nth(2).dblclick();
+    expect(await rows()).toEqual(['flying', 'flying', 'lost', 'flying']);
+    expect(await page.locator('.packets li:focus').textContent()).toContain('1 → 4');
+    await press('Tab');
+    await press('Enter');
+    await page.getByRole('button', { name: 'Drop' }).first().dblclick();
+    await button('Crash').dblclick();
+    expect(await sentence()).toContain('crashes');
+    await button('Next').dblclick();
+    await page.waitForURL(/put:1:a:1\/drop:\d+\/hold:\d+\/drop:\d+\/crash:1\/2$/);
+  });
+
   it('takes every action by keyboard, and gives the same state after Back and from its link', async () => {
     await open('#election/16');
     const before = await shown();

@@ -11,10 +11,12 @@ import { Network } from './network.js';
 import { Player } from './player.js';
 import { PutForm } from './put-form.js';
 import { Logs, Servers } from './servers.js';
+import { ignoreSecondClick, useKeptFocus } from './steady-controls.js';
 import { useRun } from './use-run.js';
 
 export function App(): JSX.Element {
   const props = useRun();
+  useKeptFocus();
   const { scene } = props.run;
   const { violation, decided } = props.frame;
   const problem = props.problem ?? violation;
@@ -45,7 +47,7 @@ export function App(): JSX.Element {
           <UserText text={problem} />
         </p>
       )}
-      <main>
+      <main onClickCapture={ignoreSecondClick}>
         <Guide {...props} />
         <Player key={scene.id} {...props} />
         <section class="card stage" aria-label="Network">

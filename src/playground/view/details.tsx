@@ -33,6 +33,7 @@ export function Details(props: RunProps): JSX.Element | null {
           <UserText text={quote} />
         </q>
       )}
+      {buttons}
       <dl>
         {fields.map(([name, value, meaning]) => (
           <div key={name}>
@@ -46,7 +47,6 @@ export function Details(props: RunProps): JSX.Element | null {
           </div>
         ))}
       </dl>
-      {buttons}
     </section>
   );
 }

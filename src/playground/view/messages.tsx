@@ -9,8 +9,10 @@ import type { RunProps } from './use-run.js';
 
 export function Messages(props: RunProps): JSX.Element {
   const { frame, play, select } = props;
+  // In the order of sending, a message keeps its place when it is dropped.
+  const packets = frame.packets.toSorted((a, b) => a.id - b.id);
   return (
-    <section class="card packets" aria-label="Messages">
+    <section class="card packets" aria-label="Messages" tabIndex={-1}>
       <h2>
         Messages
         <label>
@@ -24,10 +26,10 @@ export function Messages(props: RunProps): JSX.Element {
       </h2>
       {frame.packets.length === 0 && <p class="empty">No message is in flight.</p>}
       <ol>
-        {frame.packets.map((packet) => {
+        {packets.map((packet) => {
           const { id, from, to, fate } = packet;
           return (
-            <li key={id} class={fate}>
+            <li key={id} class={fate} tabIndex={-1}>
               <b>{`${from} → ${to}`}</b>
               <p onClick={() => select({ kind: 'packet', id })}>
                 <b>{kindText(packet)}</b> <code>{fieldsText(packet)}</code>

@@ -3,6 +3,7 @@
 import type { JSX } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
+import { shortcutOf } from '../../page/draw/shortcut.js';
 import { UserText } from '../../page/draw/user-text.js';
 import { STEP } from '../model/moves.js';
 import type { RunProps } from './use-run.js';
@@ -33,7 +34,7 @@ export function Player(props: RunProps): JSX.Element {
     if (!isPlaying) advance();
     setPlaying(!isPlaying);
   };
-  usePlayback(props, isPlaying && !isOver ? speed : 0, () => setPlaying(false));
+  usePlayback(props, isPlaying ? speed : 0, isOver, () => setPlaying(false));
   useKeys({ ArrowLeft: back, ArrowRight: next, p: toggle, Escape: () => select(undefined) });
   return (
     <section class="card player" aria-label="Time">
@@ -47,7 +48,9 @@ export function Player(props: RunProps): JSX.Element {
         <button class="primary" aria-disabled={isOver} onClick={next}>
           Next →
         </button>
-        <button onClick={toggle}>{isPlaying ? 'Pause' : 'Play'}</button>
+        <button aria-disabled={isOver} onClick={toggle}>
+          {isPlaying ? 'Pause' : 'Play'}
+        </button>
         <select
           aria-label="Speed"
           value={speed}
@@ -74,6 +77,7 @@ export function Player(props: RunProps): JSX.Element {
 function usePlayback(
   { run, at, frame, problem, selection, play }: RunProps,
   speed: number,
+  isOver: boolean,
   pause: () => void,
 ): void {
   // A message would be gone before its details were read.
@@ -83,7 +87,7 @@ function usePlayback(
   useLayoutEffect(() => {
     if (speed === 0) return undefined;
     const newPart = frame.part === run.frames[at - 1]?.part ? undefined : frame.part;
-    if (newPart === 'outcome' || problem !== undefined) {
+    if (isOver || newPart === 'outcome' || problem !== undefined) {
       pause();
       return undefined;
     }
@@ -97,7 +101,7 @@ function useKeys(handlers: Readonly<Record<string, () => void>>): void {
   useLayoutEffect(() => {
     const handle = (event: KeyboardEvent) => {
       const { key, target, altKey, ctrlKey, metaKey } = event;
-      const handler = handlers[key];
+      const handler = handlers[shortcutOf(event)];
       const isTyping = target instanceof HTMLInputElement && target.type === 'text';
       if (handler === undefined || isTyping || altKey || ctrlKey || metaKey) return;
       // A menu or the slider would otherwise take a step of its own.
