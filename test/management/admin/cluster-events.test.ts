@@ -7,8 +7,11 @@ import { drawTop, sparkline } from '../../../src/cli/views/draw-top.js';
 import {
   decidedPerSecond,
   eventsBetween,
+  historyAfter,
+  NO_HISTORY,
 } from '../../../src/core/management/admin/events/cluster-events.js';
-import { labPicture, labSummary, type Lab } from '../../support/lab-status.js';
+import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.js';
+import { labPicture, labStatus, labSummary, type Lab } from '../../support/lab-status.js';
 
 function events(before: Lab, after: Lab): string[] {
   return eventsBetween(labPicture(before), labPicture(after)).map(describeEvent);
@@ -129,11 +132,55 @@ const CASES: readonly (readonly [string, Lab, Lab, readonly string[]])[] = [
     { ...whole, down: [3], cut: ['2-3'] },
     ['node 3 is down'],
   ],
+  [
+    'a cut at a node that is down',
+    { ...whole, down: [3] },
+    { ...whole, down: [3], cut: ['1-3'] },
+    ['link 1-3 cut'],
+  ],
+  [
+    'a heal at a node that is paused',
+    { ...whole, paused: [3], cut: ['1-3'] },
+    { ...whole, paused: [3] },
+    ['link 1-3 healed'],
+  ],
+  [
+    'a delay at a node that does not respond',
+    { ...whole, silent: [3] },
+    { ...whole, silent: [3], faults: { '1-3': { delayMs: 50 } } },
+    ['link 1-3 slow or lossy: delay 50 ms'],
+  ],
 ];
 
 describe('events', () => {
   it.each(CASES)('report %s', (_, before, after, lines) => {
     expect(events(before, after)).toEqual(lines);
+  });
+
+  it('report the faults of a remote node once it responds, and do not guess them before', () => {
+    const labs: Lab[] = [
+      { ...whole, cut: ['2-3'] },
+      { ...whole, cut: ['2-3'], silent: [3] },
+      { ...whole, cut: ['1-3', '2-3'], silent: [3] },
+      { ...whole, cut: ['1-3', '2-3'] },
+    ];
+    const overviews = labs.map(labStatus).map((status) => {
+      const nodes = status.nodes.map((node) => ({ ...node, isRemote: true }));
+      return overviewOf({ ...status, nodes, faults: [] });
+    });
+    let history = NO_HISTORY;
+    const lines = overviews.slice(1).map((after, at) => {
+      history = historyAfter(history, overviews[at]!);
+      return eventsBetween(overviews[at]!, after, history).map(describeEvent);
+    });
+    expect(lines).toEqual([[], ['link 1>3 cut'], ['link 1-3 cut']]);
+  });
+
+  it('report one cut at a node that is down, even before the other end has applied it', () => {
+    const before = labStatus({ ...whole, down: [3] });
+    const { faults } = labStatus({ ...whole, cut: ['1-3'] });
+    const found = eventsBetween(overviewOf(before), overviewOf({ ...before, faults }));
+    expect(found.map(describeEvent)).toEqual(['link 1-3 cut']);
   });
 
   it('are printed with the time since the start', () => {

@@ -23,6 +23,8 @@ export interface Scene {
   readonly findings: readonly Finding[];
   /** The notes of `status` about the backup and a recent flush. A command ends its line. */
   readonly backupNotes?: readonly string[];
+  /** The causes of an archive's problem, as `status` prints them. */
+  readonly archiveErrors?: readonly string[];
   /** The events since the previous scene. */
   readonly events: readonly SceneEvent[];
   readonly writesPerSecond: number;
@@ -56,7 +58,10 @@ export interface ActionRecord {
   /** The command line, quoted for a shell: `omnikv cut '2>1'`. */
   readonly command: string;
   readonly state: 'running' | 'done' | 'failed';
-  /** The command's output on one line. After a failure, the message and the first suggestion. */
+  /**
+   * The value that `get` found, or another command's output on one line. After a failure, the message
+   * and the first suggestion.
+   */
   readonly answer: string | undefined;
 }
 

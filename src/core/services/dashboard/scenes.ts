@@ -7,12 +7,13 @@
  */
 
 import { renderAll, type Audience } from '../../base/advice/index.js';
+import { archiveErrors } from '../../management/admin/status/archive-health.js';
 import { backupNotes } from '../../management/admin/status/backup-overview.js';
 import {
   decidedPerSecond,
   eventsBetween,
-  NO_RESTARTS,
-  restartsAfter,
+  NO_HISTORY,
+  historyAfter,
 } from '../../management/admin/events/cluster-events.js';
 import type { ClusterEvent } from '../../management/admin/events/cluster-events.js';
 import type { ClusterOverview } from '../../management/admin/status/cluster-overview.js';
@@ -65,7 +66,7 @@ export class Scenes {
   readonly #options: ScenesOptions;
   #seq = 0;
   #before: ClusterOverview | undefined;
-  #restarts = NO_RESTARTS;
+  #history = NO_HISTORY;
   #samples: readonly { readonly atMs: number; readonly decidedIdx: number }[] = [];
   /** The time of the last sample in which the cluster had a working leader. */
   #ledAtMs: number | undefined;
@@ -79,8 +80,8 @@ export class Scenes {
     this.#before = overview;
     this.#seq += 1;
     const findings = findingsOf(status, overview);
-    const events = before === undefined ? [] : eventsBetween(before, overview, this.#restarts);
-    this.#restarts = restartsAfter(this.#restarts, overview);
+    const events = before === undefined ? [] : eventsBetween(before, overview, this.#history);
+    this.#history = historyAfter(this.#history, overview);
     if (diagnose(overview).kind === 'leads') {
       const isNew = events.some(({ kind }) => kind === 'leaderCame');
       const wasLed = before === undefined || diagnose(before).kind === 'leads';
@@ -95,6 +96,7 @@ export class Scenes {
       sentence: summaryOf(overview, findings),
       findings,
       backupNotes: renderAll(backupNotes(status, NOTE_STYLE), this.#options.audience),
+      archiveErrors: archiveErrors(status),
       events: events.map((event) => ({ ...event, text: describeEvent(event) })),
       writesPerSecond: this.#rateWith({ atMs, decidedIdx: overview.decidedIdx }),
       writers,

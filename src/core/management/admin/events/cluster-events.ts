@@ -19,6 +19,7 @@ import type { NodeState } from '../nodes/managed-cluster.js';
 import type { LinkOverview } from '../status/link-overview.js';
 import type { SickNode } from '../status/symptoms.js';
 import { linkNames } from '../diagnosis/diagnosis.js';
+import { faultWords } from './describe-fault.js';
 
 export type LeaderChangeReason =
   /** No leader was known before, or the same node serves again in the same ballot. */
@@ -71,19 +72,21 @@ export type ClusterEvent =
   | { readonly kind: 'writesBack'; readonly gapMs: number; readonly isAtMost: boolean };
 
 /**
- * What earlier overviews say about nodes that have started. Such a node runs for a moment before it has
- * connections, which two overviews alone cannot tell from a failure of its links.
+ * What two overviews alone cannot tell. A node that has started runs for a moment before it has
+ * connections, which looks like a failure of its links.
  */
-export interface Restarts {
+export interface History {
   /** The directions, such as `1>2`, that have not worked since one of their ends was down. */
   readonly links: ReadonlySet<string>;
   /** The nodes that were down since the cluster last had a leader. */
   readonly pids: ReadonlySet<number>;
+  /** The last known fault of each direction. */
+  readonly faults: ReadonlyMap<string, LinkFault | undefined>;
 }
 
-export const NO_RESTARTS: Restarts = { links: new Set(), pids: new Set() };
+export const NO_HISTORY: History = { links: new Set(), pids: new Set(), faults: new Map() };
 
-export function restartsAfter({ links, pids }: Restarts, overview: ClusterOverview): Restarts {
+export function historyAfter({ links, pids, faults }: History, overview: ClusterOverview): History {
   const isDown = (pid: number) =>
     !['running', 'paused'].includes(nodeIn(overview, pid)?.state ?? 'down');
   const unconnected = overview.links.filter((link) => {
@@ -94,26 +97,37 @@ export function restartsAfter({ links, pids }: Restarts, overview: ClusterOvervi
   return {
     links: new Set(unconnected.map(directionOf)),
     pids: new Set([...earlier, ...overview.nodes.map(({ pid }) => pid).filter(isDown)]),
+    faults: new Map([...faults, ...knownFaults(overview)]),
   };
+}
+
+/** The faults of a node that does not respond are read from this host's file, unless the node is remote. */
+function knownFaults(overview: ClusterOverview): Map<string, LinkFault | undefined> {
+  const known = overview.links.filter(({ from }) => {
+    const sender = nodeIn(overview, from);
+    return sender?.isAnswering === true || sender?.isRemote !== true;
+  });
+  return new Map(known.map((link) => [directionOf(link), link.fault]));
 }
 
 function directionOf({ from, to }: LinkOverview): string {
   return `${from}>${to}`;
 }
 
-/** Causes come before effects: nodes and links, then leaders, then relays. `restarts` includes `before`. */
+/** Causes come before effects: nodes and links, then leaders, then relays. `history` includes `before`. */
 export function eventsBetween(
   before: ClusterOverview,
   after: ClusterOverview,
-  restarts = NO_RESTARTS,
+  history = NO_HISTORY,
 ): ClusterEvent[] {
   return [
     ...nodeEvents(before, after),
     ...memberEvents(before, after),
     ...diskEvents(before, after),
     ...symptomEvents(before, after),
-    ...linkEvents(before, after, restarts),
-    ...leaderEvents(before, after, restarts),
+    ...faultEvents(before, after, history),
+    ...connectionEvents(before, after, history),
+    ...leaderEvents(before, after, history),
     ...relayEvents(before, after),
   ];
 }
@@ -157,54 +171,81 @@ function symptomEvents(before: ClusterOverview, after: ClusterOverview): Cluster
   });
 }
 
-/** The faults of a node that did not respond are unknown, so its links produce no events. */
-function linkEvents(
+/** An injected fault is reported as soon as it is known, even if a node of the link is down. */
+function faultEvents(
   before: ClusterOverview,
   after: ClusterOverview,
-  restarts: Restarts,
+  history: History,
+): ClusterEvent[] {
+  const earlier = new Map([...history.faults, ...knownFaults(before)]);
+  const now = knownFaults(after);
+  const changes = after.links
+    .filter((link) => earlier.has(directionOf(link)) && now.has(directionOf(link)))
+    .map((link) => ({ link, was: earlier.get(directionOf(link)) }));
+  const isCut = (fault: LinkFault | undefined) => fault?.isCut === true;
+  const newCuts = changes.filter(({ link, was }) => !isCut(was) && isCut(link.fault));
+  // A poll can fall between the two ends' reports of one cut. The second event then names the whole link.
+  const cuts = changes.filter(({ link: { from, to, fault } }) => {
+    return (
+      isCut(fault) &&
+      newCuts.some(({ link }) => [from, to].includes(link.from) && [from, to].includes(link.to))
+    );
+  });
+  return [
+    ...eventOn('linksCut', cuts),
+    ...eventOn(
+      'linksHealed',
+      changes.filter(({ link, was }) => isCut(was) && !isCut(link.fault)),
+    ),
+    ...shapeEvents(changes.filter(({ link }) => !isCut(link.fault))),
+  ];
+}
+
+/** The connections of a node that did not respond are unknown, so they produce no events. */
+function connectionEvents(
+  before: ClusterOverview,
+  after: ClusterOverview,
+  history: History,
 ): ClusterEvent[] {
   const pairs = after.links.flatMap((link) => {
     const old = before.links.find(({ from, to }) => from === link.from && to === link.to);
     const isKnown = [before, after].every((at) => nodeIn(at, link.from)?.isAnswering === true);
-    return old !== undefined && isKnown ? [{ old, link }] : [];
+    const stayedUp = old?.areEndsUp && link.areEndsUp && !history.links.has(directionOf(link));
+    return isKnown && stayedUp === true ? [{ old, link }] : [];
   });
-  const isCut = ({ fault }: LinkOverview) => fault?.isCut === true;
-  const isLost = ({ state, areEndsUp, fault }: LinkOverview) =>
-    state === 'down' && areEndsUp && fault?.isCut !== true;
-  const events: ClusterEvent[] = [];
-  const add = (
-    kind: 'linksCut' | 'linksHealed' | 'linksLost' | 'linksBack',
-    when: (pair: { readonly old: LinkOverview; readonly link: LinkOverview }) => boolean,
-  ) => {
-    const links = linkNames(pairs.filter(when).map(({ link }) => link));
-    if (links.length > 0) events.push({ kind, links });
-  };
-  add('linksCut', ({ old, link }) => !isCut(old) && isCut(link));
-  add('linksHealed', ({ old, link }) => isCut(old) && !isCut(link));
-  events.push(...faultEvents(pairs.filter(({ link }) => !isCut(link))));
-  const stayedUp = ({ old, link }: { readonly old: LinkOverview; readonly link: LinkOverview }) =>
-    old.areEndsUp && link.areEndsUp && !restarts.links.has(directionOf(link));
+  const isLost = ({ state, fault }: LinkOverview) => state === 'down' && fault?.isCut !== true;
   // A node that stops closes its connections before its process exits, and no longer answers then.
   const hasFarEnd = ({ to }: LinkOverview) => nodeIn(after, to)?.isAnswering === true;
-  add(
-    'linksLost',
-    (pair) => stayedUp(pair) && hasFarEnd(pair.link) && !isLost(pair.old) && isLost(pair.link),
-  );
-  add('linksBack', (pair) => stayedUp(pair) && isLost(pair.old) && pair.link.state === 'works');
-  return events;
+  return [
+    ...eventOn(
+      'linksLost',
+      pairs.filter(({ old, link }) => hasFarEnd(link) && !isLost(old) && isLost(link)),
+    ),
+    ...eventOn(
+      'linksBack',
+      pairs.filter(({ old, link }) => isLost(old) && link.state === 'works'),
+    ),
+  ];
+}
+
+function eventOn(
+  kind: 'linksCut' | 'linksHealed' | 'linksLost' | 'linksBack',
+  changes: readonly { readonly link: LinkOverview }[],
+): ClusterEvent[] {
+  return changes.length === 0 ? [] : [{ kind, links: linkNames(changes.map(({ link }) => link)) }];
 }
 
 /** Groups the links that received the same fault into one event. */
-function faultEvents(
-  pairs: readonly { readonly old: LinkOverview; readonly link: LinkOverview }[],
+function shapeEvents(
+  changes: readonly { readonly link: LinkOverview; readonly was: LinkFault | undefined }[],
 ): ClusterEvent[] {
-  const changed = pairs.filter(({ old, link }) => {
-    const was = old.fault?.isCut === true ? undefined : old.fault;
-    return JSON.stringify(was) !== JSON.stringify(link.fault);
-  });
+  // A node's report and the file may list the fields of a fault in different orders.
+  const keyOf = (fault: LinkFault | undefined) =>
+    fault === undefined || fault.isCut ? '' : faultWords(fault);
+  const changed = changes.filter(({ link, was }) => keyOf(was) !== keyOf(link.fault));
   const groups = new Map<string, LinkOverview[]>();
   for (const { link } of changed) {
-    const key = JSON.stringify(link.fault ?? null);
+    const key = keyOf(link.fault);
     groups.set(key, [...(groups.get(key) ?? []), link]);
   }
   return [...groups.values()].map((links) => {
@@ -215,7 +256,7 @@ function faultEvents(
 function leaderEvents(
   before: ClusterOverview,
   after: ClusterOverview,
-  restarts: Restarts,
+  history: History,
 ): ClusterEvent[] {
   const was = nodeIn(before, before.leader);
   const is = nodeIn(after, after.leader);
@@ -229,7 +270,7 @@ function leaderEvents(
   const old = was?.pid ?? lastBallot(before)?.pid;
   const event = { kind: 'leaderCame', pid, n: ballot?.n, before: old } as const;
   if (old === undefined) return [{ ...event, reason: { kind: 'first' } }];
-  if (old !== pid && restarts.pids.has(old) && nodeIn(after, old)?.state === 'running')
+  if (old !== pid && history.pids.has(old) && nodeIn(after, old)?.state === 'running')
     return [{ ...event, reason: { kind: 'restarted', pid: old } }];
   if (old !== pid) return [{ ...event, reason: reasonOf(before, after, old) }];
   const isAnew = compareShown(lastBallot(before), ballot) !== 0;

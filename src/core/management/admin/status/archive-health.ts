@@ -86,6 +86,15 @@ export function archiveLines(status: Pick<ClusterStatus, 'nodes'>): string[] {
   return [...each, ...linesOf('archives', [kept])];
 }
 
+/** Returns the errors that the archivers have reported, as `archiveLines` has them. */
+export function archiveErrors(status: Pick<ClusterStatus, 'nodes'>): string[] {
+  const archive = archiveOf(status);
+  if (archive === undefined || (archive.isStale && !archive.isInherited)) return [];
+  const { archives = [] } = archive;
+  if (archives.length <= 1) return linesOf('archive', [archive.error]);
+  return archives.flatMap((one) => linesOf(`archive ${nameOf(one, archives)}`, [one.error]));
+}
+
 type Text = string | false | null;
 
 function linesOf(label: string, facts: readonly Text[], ...others: Text[]): string[] {

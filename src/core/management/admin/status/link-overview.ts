@@ -27,13 +27,17 @@ export interface LinkOverview {
   readonly areEndsUp: boolean;
 }
 
-/** `faults` are the stored faults. They are used for nodes that did not report their own. */
+/**
+ * `faults` are this host's stored faults, which are used if an end did not report. They then apply to
+ * both directions, because the file changes before the other end's report does.
+ */
 export function linksBetween(
   nodes: readonly NodeView[],
   faults: readonly DirectedFault[],
 ): readonly LinkOverview[] {
   const faultOf = (from: NodeView, to: NodeView) => {
-    if (from.status !== undefined) return linkStatus(from, to)?.fault;
+    const isReported = to.status !== undefined || from.isRemote === true;
+    if (from.status !== undefined && isReported) return linkStatus(from, to)?.fault;
     return faults.find((fault) => fault.from === from.pid && fault.to === to.pid)?.fault;
   };
   return nodes.flatMap((from) => {
