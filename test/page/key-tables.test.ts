@@ -92,6 +92,31 @@ it('escapes control, bidirectional and zero-width characters, and no others', ()
 });
 
 it.each([
+  ['a Persian word', 'می\u200cخواهم'],
+  ['a Persian word with a vowel sign before the joint', 'خانهٔ\u200cما'],
+  ['a Sinhala conjunct', 'ශ්\u200dරී'],
+  ['a family', '👨\u200d👩\u200d👧'],
+  ['an emoji with a skin tone', '👩🏽\u200d💻'],
+  ['the flag of Scotland', '🏴\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}'],
+])('keeps the invisible characters that spell %s', (_, text) => {
+  expect(markupOf(h(UserText, { text }))).toBe(`<bdi dir="ltr">${text}</bdi>`);
+});
+
+it.each([
+  'ad\u200cmin',
+  'ad\u200dmin',
+  '1\u200d2',
+  'می\u200c',
+  '\u200cمی',
+  'می\u200c\u200cخ',
+  'می\u202eخ',
+  '😀\u200d😀',
+  '🏴\u{e0041}\u{e007f}',
+])('escapes the invisible characters of %j, which spell nothing', (text) => {
+  expect(escapeInvisible(text)).not.toMatch(/\p{Cf}/u);
+});
+
+it.each([
   [-300, '0 s'],
   [1, '1 s'],
   [59_001, '1 min 0 s'],
