@@ -49,7 +49,12 @@ export function Stage(props: StageProps): JSX.Element {
   const isLarge = scene.picture.nodes.length + scene.picture.outsiders.length > 5;
   return (
     <>
-      <div class={isLarge ? 'field large' : 'field'} ref={ref} {...pointer}>
+      <div
+        class={isLarge ? 'field large' : 'field'}
+        ref={ref}
+        {...pointer}
+        onTouchEnd={suppressClick}
+      >
         {size.width > 0 && (
           <Graph
             scene={scene}
@@ -151,6 +156,11 @@ function usePointer({ layout, canAct, onAct, onSelect }: PointerOptions) {
     },
     onPointerCancel: stop,
   };
+}
+
+/** On a phone, the selection's actions can appear under the finger, and the tap's click would press one. */
+function suppressClick(event: TouchEvent): void {
+  if (event.cancelable) event.preventDefault();
 }
 
 function selectionAt(layout: GraphLayout, at: Point): Selection | undefined {

@@ -74,6 +74,7 @@ function stringPage(text: string, facts: Partial<KeyPage> = {}): KeyPage {
     key: 'a',
     type: 'string',
     ttlMs: undefined,
+    isFirst: true,
     next: undefined,
     jobNotes: undefined,
     ...sizes,
@@ -108,6 +109,16 @@ function misplaced(): readonly string[] {
   });
   const isWide = document.documentElement.scrollWidth > document.documentElement.clientWidth;
   return isWide ? [...found, 'the page is wider than the screen'] : found;
+}
+
+/** Lists the nodes and the selection's actions that are covered or outside the window. */
+function outOfReach(): readonly string[] {
+  const parts = document.querySelectorAll('.graph .body, .selection .buttons button');
+  return Array.from(parts).flatMap((part) => {
+    const { left, right, top, bottom } = part.getBoundingClientRect();
+    const hit = document.elementFromPoint((left + right) / 2, (top + bottom) / 2);
+    return (part.closest('.field') ?? part).contains(hit) ? [] : [part.outerHTML];
+  });
 }
 
 /** Without a GPU, the dots that travel along the links keep a core busy. */
@@ -240,7 +251,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
       'ArrowRight',
       'p',
       'i',
-      'l',
+      'L',
       'x',
       'h',
     );
@@ -419,19 +430,71 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await soon(() => page.locator('.pane ol').textContent()).toBe('new');
   });
 
-  it('a large key shows when it was read, and is read again on a click and when it expires', async () => {
+  it('a large key follows its value, and returns to page 1 if its page is gone', async () => {
     server.scenes = [sceneOf(WELL)];
-    server.opened = stringPage('old', { sizeBytes: 1e6 });
+    server.opened = stringPage('one', { sizeBytes: 1e6, next: '3' });
+    await open();
+    await page.evaluate("location.hash = '#/keys?key=a'");
+    const pane = () => page.locator('.pane').textContent();
+    await soon(pane).toMatch(/one.*Page 1/);
+    server.opened = stringPage('two', { sizeBytes: 1e6, isFirst: false, next: '6' });
+    await Promise.all([
+      page.waitForRequest((request) => request.postData()?.includes('"cursorOf"') === true),
+      page.locator('.pane').getByRole('button', { name: 'Next' }).click(),
+    ]);
+    await soon(pane).toMatch(/two.*Page 2/);
+    server.opened = stringPage('new');
+    await soon(pane).toMatch(/new.*Page 1/);
+  });
+
+  it('a huge element shows how often it is read, and is read again on a click and when it expires', async () => {
+    const huge = (text: string, ttlMs?: number) => {
+      const elements = [[{ kind: 'text', text, isTruncated: false, sizeBytes: 2 ** 29 }] as const];
+      return stringPage(text, { elements, ttlMs });
+    };
+    server.scenes = [sceneOf(WELL)];
+    server.opened = huge('old');
     await open();
     await page.getByRole('link', { name: 'Keys', exact: true }).click();
     const link = page.locator('.keys .opener').first();
     await link.click();
-    await soon(() => page.locator('.pane').textContent()).toMatch(/old.*read at \d\d:\d\d:\d\d/);
-    server.opened = stringPage('new', { sizeBytes: 1e6, ttlMs: 1 });
+    await soon(() => page.locator('.pane').textContent()).toMatch(
+      /read every 17 min 4 s.*old.*read at \d\d:\d\d:\d\d/,
+    );
+    server.opened = huge('new', 1);
     await link.click();
     await soon(() => page.locator('.pane ol').textContent()).toBe('new');
     server.opened = null;
     await page.getByText('This key does not exist').waitFor();
+  });
+
+  it('on a phone, a tap on a node or a link brings its actions into view', async () => {
+    server.scenes = [sceneOf(WELL)];
+    await open();
+    await page.setViewportSize({ width: 390, height: 720 });
+    await soon(() => page.evaluate(misplaced)).toEqual([]);
+    for (const [item, title] of [
+      ['[data-node="3"] .body', 'Node 3'],
+      ['[data-link="3-4"] line', 'Link 3-4'],
+    ] as const) {
+      const { x, y, width, height } = (await page.locator(item).boundingBox())!;
+      await page.mouse.click(x + width / 2, y + height / 2);
+      await page.getByRole('heading', { name: title }).waitFor();
+      expect(await page.evaluate(outOfReach)).toEqual([]);
+      await keep(page, `tapped-${title.replace(' ', '-')}`);
+    }
+  });
+
+  it('a tap presses no action that appears under the finger', async () => {
+    server.scenes = [sceneOf(WELL)];
+    const phone = await browser.newPage({ viewport: { width: 390, height: 520 }, hasTouch: true });
+    await phone.goto(address);
+    const node = phone.locator('[data-node="3"] .body');
+    await node.tap();
+    await phone.getByRole('button', { name: 'Stall disk' }).tap();
+    await soon(() => server.done).toEqual(['disk 3 --stall']);
+    expect(await phone.evaluate(outOfReach), 'the actions cover the node').not.toEqual([]);
+    await phone.close();
   });
 
   it('a double click acts once, and a result belongs to the node that gave it', async () => {

@@ -47,6 +47,23 @@ it('a link can be cut, in one direction too, made slow or lossy, and healed', ()
   ]);
 });
 
+it.each<[Lab['faults'], string[]]>([
+  [
+    { '1-3': { delayMs: 80, jitterMs: 60, reorderProbability: 0.07, bytesPerSecond: 500 } },
+    [
+      'Delay 50 ms: --delay 50ms --jitter 50ms --reorder 7% --rate 500B',
+      'Drop 5 %: --delay 80ms --jitter 60ms --drop 5% --reorder 7% --rate 500B',
+    ],
+  ],
+  [{ '1>3': { delayMs: 80 } }, ['Delay 50 ms: --delay 50ms', 'Only drop 5 %: --drop 5%']],
+])('a button keeps the other faults of a link, or says that it does not: %j', (faults, buttons) => {
+  const { picture } = sceneOf({ ...FIVE, faults: faults! });
+  const actions = actionsOn(picture, { kind: 'link', a: 1, b: 3 }).slice(3, 5);
+  expect(actions.map(({ label, words }) => `${label}: ${words!.slice(2).join(' ')}`)).toEqual(
+    buttons,
+  );
+});
+
 it('scenarios need three nodes, and a cluster that runs', () => {
   const words = (lab: Lab) =>
     scenarios(sceneOf(lab).picture).map((action) => action.words?.join(' '));

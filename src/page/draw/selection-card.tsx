@@ -35,9 +35,10 @@ export function SelectionCard(props: SelectionCardProps): JSX.Element {
     );
   }
   const isNode = selected.kind === 'node';
+  const title = isNode ? `Node ${selected.pid}` : `Link ${selected.a}-${selected.b}`;
   return (
     <section class="card selection" aria-labelledby="chosen">
-      <h2 id="chosen">{isNode ? `Node ${selected.pid}` : `Link ${selected.a}-${selected.b}`}</h2>
+      <h2 id="chosen">{title}</h2>
       <dl>
         {factsOf(overview, selected).map(([name, value]) => (
           <div key={name}>
@@ -46,7 +47,10 @@ export function SelectionCard(props: SelectionCardProps): JSX.Element {
           </div>
         ))}
       </dl>
-      <ActionButtons actions={actionsOn(overview, selected)} canAct={canAct} onAct={onAct} />
+      <div class="dock">
+        <b aria-hidden="true">{title}</b>
+        <ActionButtons actions={actionsOn(overview, selected)} canAct={canAct} onAct={onAct} />
+      </div>
       {isNode && children}
     </section>
   );

@@ -1,7 +1,7 @@
-/** One opened key, page by page. Only a small key is polled, because a page's elements may be huge. */
+/** One opened key, page by page. The page follows the changes of the key. */
 
 import type { JSX } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 import type {
   KeyPage,
@@ -23,11 +23,17 @@ interface KeyPaneProps {
   readonly onClose: () => void;
 }
 
-const MAX_POLLED_BYTES = 64 * 1_024;
+/** A page has about half of this, unless a single element is larger. */
+const POLLED_BYTES_PER_SECOND = 512 * 1_024;
 
-/** A large key is read again when its TTL ends, and otherwise only on request. */
+/** The cost of a poll depends on the page and not on the key. The cluster sends each element whole. */
+function pollIntervalMs({ elements }: KeyPage): number {
+  const sizeBytes = elements.flat().reduce((sum, value) => sum + value.sizeBytes, 0);
+  return (1_000 * sizeBytes) / POLLED_BYTES_PER_SECOND;
+}
+
 function delayAfter(page: KeyPage | null): number {
-  return page === null || page.sizeBytes <= MAX_POLLED_BYTES ? 0 : (page.ttlMs ?? Infinity);
+  return page === null ? 0 : Math.min(pollIntervalMs(page), page.ttlMs ?? Infinity);
 }
 
 export function KeyPane({ server, opened, onClose }: KeyPaneProps): JSX.Element {
@@ -36,7 +42,12 @@ export function KeyPane({ server, opened, onClose }: KeyPaneProps): JSX.Element 
   const polled = usePolled(server, 'key', query, delayAfter);
   const { last } = polled;
   const page = last?.answer;
-  const cursor = last?.query === query ? page?.next : undefined;
+  const isCurrent = last?.query === query;
+  const next = isCurrent && page ? queryAfter(page) : undefined;
+  const isPageGone = isCurrent && pages.length > 1 && (page?.isFirst ?? true);
+  useLayoutEffect(() => {
+    if (isPageGone) setPages([opened]);
+  }, [isPageGone]);
   const pane = useRef<HTMLElement>(null);
   useEffect(() => pane.current?.focus(), []);
   const refresh = () => setPages((all) => all.with(-1, { ...all.at(-1)! }));
@@ -52,20 +63,23 @@ export function KeyPane({ server, opened, onClose }: KeyPaneProps): JSX.Element 
       <Problem {...polled} />
       {page === null && <p class="empty">This key does not exist. It may have been deleted.</p>}
       {page && <Facts page={page} polled={polled} />}
+      {page?.elements.length === 0 && page.length > 0 && (
+        <p class="empty">This page has no elements.</p>
+      )}
       <ol key={last?.query.cursor} tabIndex={0}>
-        {page && rowsOf(page, Number(last.query.cursor ?? 0))}
+        {page && rowsOf(page, page.isFirst ? 0 : Number(last.query.cursor))}
       </ol>
       <div class="bar">
         <button type="button" onClick={refresh}>
           Refresh
         </button>
         {last && <small>{`read at ${timeText(last.atMs)}`}</small>}
-        <Pager pages={pages} next={cursor ? { ...opened, cursor } : undefined} onChange={setPages}>
+        <Pager pages={pages} next={next} onChange={setPages}>
           {(page?.type === 'list' || page?.type === 'zset') && (
             <button
               type="button"
-              disabled={!cursor}
-              onClick={() => cursor && setPages([...pages, ...pagesAfter(page, opened, cursor)])}
+              disabled={!next}
+              onClick={() => next && setPages([...pages, ...pagesFrom(next, page)])}
             >
               Last
             </button>
@@ -89,15 +103,15 @@ function useClickOnLinkTo({ db, key }: KeyPageQuery, onClick: () => void): void 
   }, [db, key, onClick]);
 }
 
+function queryAfter({ db, key, type, length, next }: KeyPage): KeyPageQuery | undefined {
+  return next === undefined ? undefined : { db, key, cursor: next, cursorOf: { type, length } };
+}
+
 /** The queries of the pages from `next` on, for a list or a sorted set, whose cursors are positions. */
-function pagesAfter(
-  { length, elements }: KeyPage,
-  query: KeyPageQuery,
-  next: string,
-): KeyPageQuery[] {
-  const [from, step] = [Number(next), elements.length];
+function pagesFrom(next: KeyPageQuery, { length, elements }: KeyPage): KeyPageQuery[] {
+  const [from, step] = [Number(next.cursor), elements.length];
   return Array.from({ length: Math.ceil((length - from) / step) }, (_, at) => {
-    return { ...query, cursor: String(from + at * step) };
+    return { ...next, cursor: String(from + at * step) };
   });
 }
 
@@ -106,9 +120,12 @@ function Facts({ page, polled }: { page: KeyPage; polled: Polled<'key'> }): JSX.
   const elapsedMs = useElapsedMs(polled);
   const size = type === 'string' ? [bytesText(length)] : [lengthText(page), bytesText(sizeBytes)];
   const ttl = ttlMs === undefined ? 'no TTL' : `expires in ${countdownText(ttlMs - elapsedMs)}`;
+  const intervalMs = pollIntervalMs(page);
+  const pace =
+    intervalMs > 1_000 ? [`large elements, read every ${countdownText(intervalMs)}`] : [];
   return (
     <p class="facts">
-      <span class="tag">{type}</span> {[...size, `database ${db}`, ttl].join(' · ')}
+      <span class="tag">{type}</span> {[...size, `database ${db}`, ttl, ...pace].join(' · ')}
     </p>
   );
 }

@@ -64,9 +64,10 @@ export function BackupCard({
   atMs,
   findings,
   backupNotes = [],
+  archiveErrors = [],
   picture: { archive },
 }: Scene): JSX.Element {
-  const problem = findings.find(({ id }) => ARCHIVE_PROBLEMS.includes(id));
+  const problems = findings.filter(({ id }) => ARCHIVE_PROBLEMS.includes(id));
   const { windowStartMs = null, ageMs = null, gapCount, isStale } = archive ?? {};
   const hasWindow = windowStartMs !== null && ageMs !== null;
   const title = hasWindow ? 'Restorable window' : 'Backup';
@@ -92,11 +93,16 @@ export function BackupCard({
       {backupNotes.map((note, at) => (
         <Note key={at} text={note} />
       ))}
-      {problem !== undefined && (
-        <strong>
-          <UserText text={asSentence(problem.sentence)} />
-        </strong>
-      )}
+      {problems.map(({ sentence }) => (
+        <p key={sentence}>
+          <strong>
+            <UserText text={asSentence(sentence)} />
+          </strong>
+        </p>
+      ))}
+      {archiveErrors.map((error) => (
+        <Note key={error} text={error} />
+      ))}
     </section>
   );
 }

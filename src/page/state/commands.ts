@@ -6,7 +6,7 @@
  * do not move under the pointer.
  */
 
-import type { ClusterOverview, NodeOverview } from './scene.js';
+import type { ClusterOverview, LinkOverview, NodeOverview } from './scene.js';
 import type { Selection } from './selection.js';
 
 export interface Action {
@@ -92,7 +92,7 @@ export function scenarios(overview: ClusterOverview): readonly Action[] {
 
 export function actionsOn(overview: ClusterOverview, selection: Selection): readonly Action[] {
   if (selection.kind === 'link') {
-    return linkActions(selection).map((action) => faultAction(overview, action));
+    return linkActions(overview, selection).map((action) => faultAction(overview, action));
   }
   const { pid } = selection;
   const node = overview.nodes.find((candidate) => candidate.pid === pid);
@@ -158,17 +158,59 @@ function memberActions(
   ];
 }
 
-function linkActions({ a, b }: { readonly a: number; readonly b: number }): readonly Action[] {
+function linkActions(
+  { links }: ClusterOverview,
+  { a, b }: { readonly a: number; readonly b: number },
+): readonly Action[] {
   const name = `${a}-${b}`;
+  const faults = links
+    .filter(({ from, to }) => (from === a && to === b) || (from === b && to === a))
+    .map(({ fault }) => fault);
   const plain = { key: undefined, tone: 'plain' } as const;
   return [
     { key: 'c', label: 'Cut', words: ['cut', name], tone: 'danger' },
     { ...plain, label: `Cut ${a} → ${b}`, words: ['cut', `${a}>${b}`] },
     { ...plain, label: `Cut ${b} → ${a}`, words: ['cut', `${b}>${a}`] },
-    { ...plain, label: 'Delay 50 ms', words: ['link', name, '--delay', '50ms'] },
-    { ...plain, label: 'Drop 5 %', words: ['link', name, '--drop', '5%'] },
+    { ...plain, ...shaping(name, faults, 'Delay 50 ms', { delayMs: 50 }) },
+    { ...plain, ...shaping(name, faults, 'Drop 5 %', { dropProbability: 0.05 }) },
     { ...plain, label: `Heal ${name}`, words: ['heal', name] },
   ];
+}
+
+type Shape = Partial<NonNullable<LinkOverview['fault']>>;
+
+/**
+ * `omnikv link` resets every setting that it is not given, so the command repeats the link's other
+ * settings. One command cannot keep them if the two directions differ, and the label then says so.
+ */
+function shaping(
+  name: string,
+  faults: readonly LinkOverview['fault'][],
+  label: string,
+  change: Shape,
+): Pick<Action, 'label' | 'description' | 'words'> {
+  const [forth = [], back = []] = faults.map((fault) => flagsOf({ ...fault, ...change }));
+  if (forth.join(' ') === back.join(' ')) return { label, words: ['link', name, ...forth] };
+  return {
+    label: `Only ${label.toLowerCase()}`,
+    description: 'Replaces the other settings, which differ between the two directions.',
+    words: ['link', name, ...flagsOf(change)],
+  };
+}
+
+function flagsOf(shape: Shape): readonly string[] {
+  const { delayMs = 0, jitterMs = 0, bytesPerSecond = 0 } = shape;
+  const percent = (probability = 0) => Number((100 * probability).toFixed(6));
+  const settings = [
+    ['--delay', delayMs, 'ms'],
+    // The command rejects a jitter above the delay.
+    ['--jitter', Math.min(jitterMs, delayMs), 'ms'],
+    ['--drop', percent(shape.dropProbability), '%'],
+    ['--duplicate', percent(shape.duplicateProbability), '%'],
+    ['--reorder', percent(shape.reorderProbability), '%'],
+    ['--rate', bytesPerSecond, 'B'],
+  ] as const;
+  return settings.flatMap(([flag, amount, unit]) => (amount > 0 ? [flag, `${amount}${unit}`] : []));
 }
 
 /** Without `ttlSeconds` the key does not expire. */

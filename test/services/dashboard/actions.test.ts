@@ -45,6 +45,31 @@ describe('an action', () => {
     expect(await killed.runner.do(['heal'])).toMatchObject({ answer: 'the command was killed' });
   });
 
+  it.each([
+    ['text', 'a\n\nb\r\n', 'a\n\nb\r\n'],
+    ['text', `a${'😀'.repeat(600)}`, `a${'😀'.repeat(499)}…`],
+    ['u64', '7', '7'],
+    ['bytes', '/wo=', '0xff0a'],
+  ])('that gets a %s value answers with exactly that value', async (kind, value, answer) => {
+    const { runner, run } = runnerThat({
+      stdout: JSON.stringify({ ok: true, value: { kind, value } }),
+    });
+    const action = await runner.do(['get', '--', '-a']);
+    expect(action).toMatchObject({ command: 'omnikv get -- -a', state: 'done', answer });
+    expect(run).toEqual([['get', '--json', '--', '-a']]);
+  });
+
+  it('that gets no value says why', async () => {
+    const error = { message: '"a" has no value', suggestions: ['omnikv put a 5', 'omnikv scan'] };
+    const { runner } = runnerThat({ status: 1, stdout: JSON.stringify({ ok: false, error }) });
+    const answer = '"a" has no value; omnikv put a 5';
+    expect(await runner.do(['get', 'a'])).toMatchObject({ state: 'failed', answer });
+    const killed = runnerThat({ status: undefined, stdout: '{"ok' });
+    expect(await killed.runner.do(['get', 'a'])).toMatchObject({
+      answer: 'the command was killed',
+    });
+  });
+
   it('is shown while it runs, and the last fifty are remembered', async () => {
     let end = (_: CommandResult): void => undefined;
     const runner = new ActionRunner({
@@ -87,7 +112,7 @@ describe('an action', () => {
   it.each(allowed)('may be omnikv %s', async (line) => {
     const { runner, run } = runnerThat();
     await runner.do(line.split(' '));
-    expect(run).toEqual([line.split(' ')]);
+    expect(run).toEqual([line.replace(/^get/, 'get --json').split(' ')]);
   });
 
   const refused = [

@@ -110,3 +110,35 @@ it('the pages of a long string split no character', async () => {
   );
   expect(second!.next).toBeUndefined();
 });
+
+const FILLS: Readonly<Record<string, (name: string) => string[]>> = {
+  list: (name) => ['RPUSH', 'key', name],
+  set: (name) => ['SADD', 'key', name],
+  zset: (name) => ['ZADD', 'key', '1', name],
+  hash: (name) => ['HSET', 'key', name, 'v'],
+  stream: (name) => ['XADD', 'key', '*', name, 'v'],
+  string: (name) => ['APPEND', 'key', name.repeat(20)],
+};
+
+it.each(Object.keys(FILLS))(
+  'page 2 of a %s stays while it exists, and then becomes page 1',
+  async (type) => {
+    const { redis, exchange } = setUp();
+    const fill = (as: string, count: number) => {
+      redis.run('DEL', 'key');
+      for (const name of names('e'.repeat(70), count)) redis.run(...FILLS[as]!(name));
+    };
+    fill(type, 250);
+    const first = (await openKey(exchange, { db: 0, key: 'key' }))!;
+    const query = { db: 0, key: 'key', cursor: first.next, cursorOf: first };
+    redis.run(...FILLS[type]!('more'));
+    expect(await openKey(exchange, query)).toMatchObject({ isFirst: false });
+    for (const other of Object.keys(FILLS)) {
+      fill(other, 3);
+      if (other === 'stream') redis.run('XTRIM', 'key', 'MAXLEN', '0');
+      expect(await openKey(exchange, query), other).toEqual(
+        await openKey(exchange, { db: 0, key: 'key' }),
+      );
+    }
+  },
+);

@@ -7,6 +7,8 @@
  * accepts a file name or destroys a node's data.
  */
 
+import * as z from 'zod/mini';
+
 import { isErrorId, OmnikvError } from '../../base/errors.js';
 import { commandLine } from '../../base/text.js';
 import type { ActionRecord } from './scene.js';
@@ -90,9 +92,14 @@ export class ActionRunner {
     };
     this.#last = [...this.#last, action].slice(-KEPT);
     this.#runningCount += 1;
-    const end = await this.#options.run(words);
+    // The plain output of `get` does not tell bytes from text, or a final line break from the value's own.
+    const isGet = words[0] === 'get';
+    const end = await this.#options.run(isGet ? words.toSpliced(1, 0, '--json') : words);
     this.#runningCount -= 1;
-    const done: ActionRecord = { ...action, ...resultOf(end) };
+    const done: ActionRecord = {
+      ...action,
+      ...((isGet ? valueIn(end) : undefined) ?? resultOf(end)),
+    };
     this.#last = this.#last.map((other) => (other.id === done.id ? done : other));
     return done;
   }
@@ -121,11 +128,31 @@ function reject(message: string): never {
   });
 }
 
-function resultOf({
-  status,
-  stdout,
-  stderr,
-}: CommandResult): Pick<ActionRecord, 'state' | 'answer'> {
+type Result = Pick<ActionRecord, 'state' | 'answer'>;
+
+const GET_OUTPUT = z.union([
+  z.object({ value: z.object({ kind: z.string(), value: z.string() }) }),
+  z.object({ error: z.object({ message: z.string(), suggestions: z.array(z.string()) }) }),
+]);
+
+/** Reads the output of `get --json`. Returns undefined if the command ended without any. */
+function valueIn({ stdout }: CommandResult): Result | undefined {
+  let output: z.infer<typeof GET_OUTPUT>;
+  try {
+    output = GET_OUTPUT.parse(JSON.parse(stdout));
+  } catch {
+    return undefined;
+  }
+  if ('error' in output) {
+    const { message, suggestions } = output.error;
+    return { state: 'failed', answer: inOneLine([message, ...suggestions.slice(0, 1)]) };
+  }
+  const { kind, value } = output.value;
+  const text = kind === 'bytes' ? `0x${Buffer.from(value, 'base64').toString('hex')}` : value;
+  return { state: 'done', answer: shortened(text) };
+}
+
+function resultOf({ status, stdout, stderr }: CommandResult): Result {
   if (status === 0) return { state: 'done', answer: inOneLine(stdout.split('\n')) };
   const lines = stderr.split('\n');
   const at = lines.findLastIndex((line) => isErrorId(line.split(' ', 1)[0]!));
@@ -138,7 +165,11 @@ function resultOf({
 }
 
 function inOneLine(lines: readonly string[]): string | undefined {
-  const text = lines.filter((line) => line !== '').join('; ');
-  if (text === '') return undefined;
-  return text.length > MAX_ANSWER_LENGTH ? `${text.slice(0, MAX_ANSWER_LENGTH)}…` : text;
+  return shortened(lines.filter((line) => line !== '').join('; '));
+}
+
+function shortened(text: string): string | undefined {
+  if (text.length <= MAX_ANSWER_LENGTH) return text === '' ? undefined : text;
+  // Do not end in the first half of a surrogate pair.
+  return `${text.slice(0, MAX_ANSWER_LENGTH).replace(/[\ud800-\udbff]$/, '')}…`;
 }

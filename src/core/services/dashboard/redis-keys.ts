@@ -17,7 +17,13 @@ import {
   type KeyFacts,
   type KeyType,
 } from '../../tools/redis-transfer/index.js';
-import { measureKeys, readElements, readPage, type Element } from '../../tools/survey/index.js';
+import {
+  measureKeys,
+  readElements,
+  readPage,
+  type Element,
+  type MeasuredKey,
+} from '../../tools/survey/index.js';
 import { jobNotesOf } from './job-notes.js';
 import type {
   KeyPage,
@@ -106,17 +112,14 @@ export async function listRedisKeys(
   return { keys: rows.filter((row) => row !== undefined), next };
 }
 
-export async function openKey(
-  exchange: Exchange,
-  { db, key, cursor }: KeyPageQuery,
-): Promise<KeyPage | null> {
+export async function openKey(exchange: Exchange, query: KeyPageQuery): Promise<KeyPage | null> {
+  const { db, key } = query;
   const reader = new DatabaseReader(exchange, db);
   const [found] = await measureKeys(reader, [key]);
   if (found === undefined) return null;
   const isString = found.type === 'string';
-  const count = isString ? OPENED.sizeBytes : OPENED.count;
-  const [{ elements, next }, ttlMs] = await Promise.all([
-    readElements(reader, found, { cursor, count, isNewestFirst: true }),
+  const [{ elements, next, isFirst }, ttlMs] = await Promise.all([
+    readPageOrFirst(reader, found, query),
     reader.call<number>('PTTL', key),
   ]);
   // A page of a string must be whole, and binary data gets a quarter of the limit.
@@ -128,9 +131,29 @@ export async function openKey(
     name: previewOf(key),
     ttlMs: ttlMs < 0 ? undefined : ttlMs,
     elements: shown,
+    isFirst,
     next,
     jobNotes: await jobNotesOf(exchange, found, elements),
   };
+}
+
+/** A cursor means nothing for another type, and a key that has shrunk may end before it. */
+async function readPageOrFirst(
+  reader: DatabaseReader,
+  found: MeasuredKey,
+  { cursor, cursorOf = found }: KeyPageQuery,
+): Promise<Awaited<ReturnType<typeof readElements>> & Pick<KeyPage, 'isFirst'>> {
+  const isString = found.type === 'string';
+  const options = { count: isString ? OPENED.sizeBytes : OPENED.count, isNewestFirst: true };
+  if (cursor !== undefined && cursorOf.type === found.type) {
+    const page = await readElements(reader, found, { ...options, cursor });
+    const isEmpty = isString ? Number(cursor) >= found.length : page.elements.length === 0;
+    // The cursor of a scan hides some elements even if one page now has space for all of them.
+    const isNeedless = ['set', 'hash'].includes(found.type) && found.length <= options.count;
+    if (!(isEmpty || isNeedless) || found.length >= cursorOf.length)
+      return { ...page, isFirst: false };
+  }
+  return { ...(await readElements(reader, found, options)), isFirst: true };
 }
 
 async function findKeys(

@@ -20,6 +20,7 @@ const KEY_TEXT = TEXT.check(
   z.refine((text) => utf8ByteLength(text) <= MAX_KEY_BYTES, `at most ${MAX_KEY_BYTES} bytes long`),
 );
 const COUNT = countUpTo(Number.MAX_SAFE_INTEGER);
+const KEY_TYPES = ['string', 'list', 'set', 'hash', 'zset', 'stream'] as const;
 const DATABASE = countUpTo(REDIS_DATABASES - 1);
 
 export function readWords(body: unknown, name = 'words'): readonly string[] {
@@ -55,6 +56,12 @@ export function readKeyPageQuery(body: unknown): KeyPageQuery {
   return read(body, {
     key: matching(/^[^\u0100-\uffff]*$/, 'a string of bytes'),
     cursor: z.optional(matching(/^(?:\(\d+-)?\d+$/, 'the "next" of a page')),
+    cursorOf: z.optional(
+      z.object(
+        { type: z.enum(KEY_TYPES, 'a type of key'), length: COUNT },
+        'the type and length of a key',
+      ),
+    ),
     db: DATABASE,
   });
 }
