@@ -87,6 +87,14 @@ describe.each([
     expect(found).toMatchObject({ keyCount: 2, shortfall: undefined });
   });
 
+  it('accepts the numbers of a data frame, and still notices a cut', async () => {
+    const framed = text
+      .replace('60000', '6e+04')
+      .replaceAll(/(?<=[,:])(5000|3|0)(?=[,}\n])/g, '$1.0');
+    expect(await read(framed, format)).toMatchObject({ items: RECORDS.slice(0, 2) });
+    expect((await read(framed.replace(/.*\n$/, ''), format)).shortfall?.lacksEnd).toBe(true);
+  });
+
   it('starts every TTL again on request', async () => {
     const { items } = await read(text, format, true);
     expect(items).toEqual(RECORDS.map((each) => ({ ...each, expiresAtMs: undefined })));

@@ -103,6 +103,89 @@ describe('the encoding', () => {
   });
 });
 
+describe('a line of UTF-16 that was appended to UTF-8', () => {
+  const little = (text: string) => Buffer.from(text, 'utf16le');
+
+  it.each<[string, Buffer]>([
+    ['A=1\nB=2\n', little('C=3\r\n')],
+    ['A=1\nB=2\n', little('# more\r\n')],
+    ['key,value\na,1\n', little('b,2\r\n')],
+    ['key,value\na,1\n', little('b,2')],
+    ['key,value,kind\na,1,u64\n', little('b,2\n').swap16()],
+    ['{"key":"a","value":1}\n\n', little('{"key":"b","value":2}\r\n')],
+  ])('is named in input %#', async (start, appended) => {
+    const content = Buffer.concat([Buffer.from(start), appended]);
+    await expect(read(content)).rejects.toThrow('line 3: this line is UTF-16');
+  });
+
+  it('is data inside a quoted value', async () => {
+    const value = 'x\na\0b\0c\0\n\0';
+    expect((await read(`key,value\nk,"${value}"\nl,1\n`)).values).toEqual({ k: value, l: 1n });
+  });
+});
+
+describe('a table whose rows all begin with #', () => {
+  const rows = '# colours\n#ff0000,red\n#00ff00,green\n';
+
+  it.each<[string, string, Partial<StageOptions>]>([
+    ['a.csv', rows, {}],
+    ['a.csv', rows.replaceAll(',', ';').replaceAll('\n', '\r\n'), {}],
+    ['a.tsv', rows.replaceAll(',', '\t'), {}],
+    ['a.txt', rows, { format: 'csv' }],
+  ])('is read from %s in input %#', async (name, content, options) => {
+    const { values } = await read(content, options, name);
+    expect(values).toEqual({ '#ff0000': 'red', '#00ff00': 'green' });
+  });
+
+  it('is refused if nothing tells it from comments', async () => {
+    await expect(read(rows)).rejects.toThrow('could be a row of a table, or a comment');
+  });
+
+  it.each([
+    ['a.env', '#HOSTS=a,b\n'],
+    ['a.csv', '# nothing yet\n'],
+  ])('is not seen in %s with %j', async (name, content) => {
+    expect((await read(content, {}, name)).keyCount).toBe(0);
+  });
+});
+
+describe('a single JSON object', () => {
+  const words = { save: 'Speichern', key: 'Taste', value: 'Wert' };
+
+  it.each<object>([
+    words,
+    { key: 'Taste', value: 'Wert', version: 'Version' },
+    { Key: 'Taste', key: 'Schlüssel', value: 'Wert' },
+    { key: 'YQ==', value: 'eA==', flags: 0, title: 'x' },
+    { header: { revision: 3 }, body: 'text' },
+    { ok: true, keys: 3 },
+  ])('keeps every member of %j', async (object) => {
+    for (const found of [
+      await read(JSON.stringify(object), {}, 'de.json'),
+      await read(JSON.stringify(object, undefined, 2)),
+    ])
+      expect(Object.keys(found.values)).toEqual(Object.keys(object).sort());
+  });
+
+  it('is a record if the name of the file, or a second object, says so', async () => {
+    const line = `${JSON.stringify(words)}\n`;
+    for (const found of [await read(line, {}, 'a.jsonl'), await read(line + line)])
+      expect(found.values).toEqual({ Taste: 'Wert' });
+  });
+
+  it.each([
+    ['input', words],
+    ['a.json', { key: 'a', value: 'x', ttl: 60 }],
+  ])('is refused in %s if it could be either', async (name, object) => {
+    await expect(read(JSON.stringify(object), {}, name)).rejects.toThrow('could be one record');
+  });
+
+  it('names the members beside a listing', async () => {
+    const { notes } = await read('{"ok":true,"items":[["a",1]],"title":"x"}');
+    expect(notes).toEqual([expect.stringContaining('"title" is not imported')]);
+  });
+});
+
 describe('values', () => {
   it('are never rounded', async () => {
     const exact = {
@@ -257,6 +340,8 @@ it.each<[string | Buffer, RegExp]>([
   ['a,b;c\n', /both ; and ,/],
   ['a,b,c\n1,2,3\n', /3 columns/],
   ['key,value,kind\na,1.8E+19,u64\n', /line 2: .*kind u64/],
+  ['key,value,kind\na,9007199254740993.0,u64\n', /line 2: .*kind u64/],
+  ['key,value,ttlMs\na,x,30.000\n', /line 2: .*not a whole number/],
   ['A=1\nB\n', /line 2: .*NAME=value/],
   ['A="1\nB=2\n', /line 1: .*never closed/],
   ['[{"key":"a","value":1},\n{"key":"b"', /line 2: the file ends inside/],
@@ -342,7 +427,7 @@ describe('what cannot be imported faithfully', () => {
     ['{"ok":true,"items":[],"hasMore":true}', /limit/, [], []],
     ['key,value,TTL (s)\na,x,\nb,x,60\n', /column "TTL \(s\)"/, ['a', 'b'], []],
     ['key,value,expires_at\na,x,2030-01-01\n', /column/, ['a'], []],
-    ['{"key":"a","value":"x","sessionTtl":60}', /field "sessionTtl"/, ['a'], []],
+    ['[{"key":"a","value":"x","sessionTtl":60}]', /field "sessionTtl"/, ['a'], []],
   ])('is an obstacle in %s', async (content, obstacle, keys, skipped) => {
     const found = await read(content);
     expect(found.obstacles).toEqual([expect.stringMatching(obstacle)]);
@@ -355,9 +440,21 @@ describe('what cannot be imported faithfully', () => {
     etcd({ ...plain, value: '', lease: 0 }),
     'key,value,ttl\na,x,-1\nb,x,\n',
     'key,value,bottles,settled\na,x,6,yes\n',
-    'key,value,ttlMs,expires\na,x,5000,soon\n',
+    'key,value,ttlMs,expires\na,x,5000,2030-01-01\n',
+    'key,value,ttl\na,x,-1.0\nb,x,0.0\nc,x,NaN\n',
+    'key,value,expired\na,x,no\nb,x,TRUE\nc,x,1\n',
+    'key,value,Ablaufbeschreibung\na,x,nach ISO 9001\n',
+    'key,value,Ablauf,expiry reason\na,x,1. Antrag stellen,after 3 failed logins\n',
+    '[{"key":"a","value":"x","isExpired":true,"expires":"n/a"}]',
   ])('is not seen in %s', async (content) => {
     expect((await read(content)).obstacles).toEqual([]);
+  });
+
+  it.each(
+    '1|60.0|1h30m|30 Tage|in 1 day 2 hours|PT1H|31.12.30|Jan 5 2031|5. März 2031|18:00'.split('|'),
+  )('is an expiry of %s', async (time) => {
+    for (const name of ['expires', 'Ablaufdatum'])
+      expect((await read(`key,value,${name}\na,x,${time}\n`)).obstacles).toHaveLength(1);
   });
 });
 

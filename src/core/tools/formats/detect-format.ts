@@ -43,6 +43,7 @@ export interface DetectOptions {
 const SAMPLE_BYTES = 64 * 1024;
 /** A word, a tab and one more cell are never taken for an operation. */
 const TAB_ROW = /^\w+\t[^\t]*$/;
+const SEPARATOR = /[,;|\t]/;
 const QUOTED_WORD = /(?<=\s)(?:"(?:[^"\\]|\\.)*"|'[^']*')/g;
 const JSON_START = /^\s*(?:\{|\/\/|\[\s*(?:[{["\]\d]|$))/;
 const FORMAT_NAME = /\.(csv|tsv|env)(?:\.gz)?$|(?:^|\/)\.(env)\.[^/]*$/;
@@ -62,7 +63,8 @@ export async function detectFormat(input: Input, options: DetectOptions): Promis
     return 'operations';
 
   const sample = await readSample(input, encoding);
-  const lines = contentLines(`${sample}\n`);
+  let lines = contentLines(`${sample}\n`);
+  if (lines.length === 0 && named !== 'env') lines = rowsLikeComments(sample, named, options);
   const [line] = lines;
   // The reader of JSON skips comments, and rejects any row that follows the sample.
   if (line === undefined) return named === 'env' ? named : 'jsonl';
@@ -81,6 +83,22 @@ export async function detectFormat(input: Input, options: DetectOptions): Promis
   const mayRun = (each: string): boolean => (isLong && each === line) || isOperation(each);
   if (named === undefined && !hasColumns && isListOfOperations(lines, mayRun)) return 'operations';
   return isScanOutput(lines) ? 'scan' : 'csv';
+}
+
+/** Returns the rows of a table in which every line begins with `#`, as one of colours does. */
+function rowsLikeComments(
+  sample: string,
+  named: string | undefined,
+  { hasColumns = false }: DetectOptions,
+): readonly string[] {
+  const rows = sample.split(/[\r\n]/).filter((line) => SEPARATOR.test(line.trim()));
+  if (rows.length === 0 || named !== undefined || hasColumns) return rows;
+  throw new FormatError(
+    undefined,
+    `every line begins with #, so ${quoted(rows[0]!)} could be a row of a table, or a comment`,
+    advice`to store every line as a key and its value: ${again({ format: 'csv' })}`,
+    advice`to skip the comments: ${again({ format: 'jsonl' })}`,
+  );
 }
 
 /** A program may wait for the answer to its first operation, so this reads only what has arrived with it. */
@@ -116,7 +134,7 @@ function isListOfOperations(
 
 function mayBeRow(line: string): boolean {
   if (/^\s*\{/.test(line)) return false;
-  return ASSIGNMENT.test(line) || /[,;|\t]/.test(line.trimStart().replaceAll(QUOTED_WORD, ''));
+  return ASSIGNMENT.test(line) || SEPARATOR.test(line.trimStart().replaceAll(QUOTED_WORD, ''));
 }
 
 /** Redis commands could pass for a table if their values have commas. */

@@ -3,7 +3,7 @@
 import { OmnikvError } from '../../base/errors.js';
 import { parseJson } from '../../base/json.js';
 import type { Times } from '../redis-transfer/key-piece.js';
-import { FormatError, quoted } from './record.js';
+import { FormatError, quoted, wholeNumberOf } from './record.js';
 
 /** An export has fewer records than its first one states. */
 export interface Shortfall {
@@ -45,7 +45,7 @@ interface ExportedLine {
   readonly recordCount?: number | undefined;
 }
 
-const ISO_TIME = /^[+-]?\d{4,6}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/;
+const ISO_TIME = /^[+-]?\d{4,6}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-]\d\d:\d\d)$/;
 
 /**
  * An export states from when `ttlMs` counts, rather than the deadline. A user can then still change or
@@ -71,7 +71,8 @@ export function timesOf(ttlMs: number | undefined, ttlFrom: unknown, line: numbe
 
 /** Reads the field `exportedRecords`. */
 export function recordCountOfText(text: string, line: number): number {
-  if (/^\d{1,15}$/.test(text)) return Number(text);
+  const count = wholeNumberOf(text);
+  if (count !== undefined) return count;
   throw new FormatError(line, `the exportedRecords ${quoted(text)} is not a whole number`);
 }
 

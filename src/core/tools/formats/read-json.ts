@@ -38,6 +38,8 @@ export interface JsonChoice extends ColumnChoice {
    * A whole etcd response is still recognised by its header.
    */
   readonly isLiteral?: boolean;
+  /** What the name of the file or of the format says: one JSON `document`, or JSON `lines`. */
+  readonly layout?: 'document' | 'lines' | undefined;
 }
 
 /**
@@ -45,10 +47,17 @@ export interface JsonChoice extends ColumnChoice {
  * keys to values, and is not held in memory.
  */
 const MAX_RECORD_FIELDS = 32;
+const AS_MAP = '--format json-object stores each member of an object under its name';
 const OWN_FIELDS = ['op', 'ttlms', 'ttlfrom', 'exportedrecords'];
+const ETCD_FIELDS = ['create_revision', 'mod_revision', 'version', 'lease'];
+const CONSUL_FIELDS = 'flags session lockindex createindex modifyindex namespace partition'.split(
+  ' ',
+);
+const ETCD_MEMBERS = ['header', 'kvs', 'more', 'count'];
+const SCAN_MEMBERS = ['ok', 'items', 'hasMore', 'isComplete', 'notes'];
 const RECORD_ADVICE = [
   'A record is {"key":"city","value":"Berlin"}; --key-column and --value-column name other fields.',
-  '--format json-object stores each member of an object under its name',
+  AS_MAP,
 ];
 
 /** The flags with which Consul's clients mark a lock and a semaphore. */
@@ -111,6 +120,8 @@ class JsonReader implements JsonHandler {
   #held: JsonMember[] | undefined;
   #line = 1;
   #hasList = false;
+  /** A first object that has further members besides those of a record, until the input shows which it is. */
+  #undecided: readonly JsonMember[] | undefined;
   /**
    * The etcd keys without a value, until a key with one follows. etcd omits an empty value, so only a
    * listing without any value is taken for the output of `--keys-only`.
@@ -125,6 +136,8 @@ class JsonReader implements JsonHandler {
   }
 
   beginDocument(kind: 'array' | 'object', line: number): void {
+    if (this.#undecided !== undefined) this.#addObject(this.#undecided, this.#line);
+    this.#undecided = undefined;
     if (this.shape === 'json-object' && this.#choice.shape === undefined) {
       const message = 'the file has several JSON objects, and the first has no "key" and "value"';
       throw new FormatError(line, message, ...RECORD_ADVICE);
@@ -170,7 +183,12 @@ class JsonReader implements JsonHandler {
   endDocument(): void {
     const members = this.#held;
     if (members === undefined) return;
-    const isEtcd = isEtcdResponse(members) && this.shape !== 'json';
+    const isEtcd =
+      isEtcdResponse(members) &&
+      this.shape !== 'json' &&
+      (this.shape === 'etcd' ||
+        fieldOf(members, 'kvs')?.kind === 'array' ||
+        members.every(({ name }) => ETCD_MEMBERS.includes(name)));
     if (isEtcd) this.shape = 'etcd';
     // A list was held instead of streamed if it came before the member that identifies it.
     const list = fieldOf(members, isEtcd ? 'kvs' : 'items');
@@ -179,13 +197,58 @@ class JsonReader implements JsonHandler {
       if (isListHeld) for (const { node } of list.members) this.item(node);
       if (['more', 'hasMore'].some((name) => fieldOf(members, name)?.text === 'true'))
         this.#sink.partial();
-    } else if (isExportSummary(members)) this.shape ??= 'json';
-    else if (this.shape === undefined && !looksLikeRecord(members)) this.#becomeMap(members);
+      for (const { name } of members)
+        if (!(isEtcd ? ETCD_MEMBERS : SCAN_MEMBERS).includes(name))
+          this.#sink.note(`the member ${quoted(name)} is not imported; ${AS_MAP}`);
+    } else if (isExportSummary(members, this.shape !== undefined)) this.shape ??= 'json';
+    else if (this.shape !== undefined) this.#addObject(members, this.#line);
+    else if (!looksLikeRecord(members)) this.#becomeMap(members);
+    else if (this.#furtherMembers(members).length > 0) this.#undecided = members;
     else this.#addObject(members, this.#line);
   }
 
   end(): void {
+    if (this.#undecided !== undefined) this.#addOnlyObject(this.#undecided);
     for (const { key } of this.#valueless ?? []) this.#sink.unsupported(NO_VALUES, key);
+  }
+
+  /** Returns the members that would be lost if the object were read as a record. */
+  #furtherMembers(members: readonly JsonMember[]): readonly JsonMember[] {
+    // An operation with an unknown field is rejected, and a Redis record has fields of its own.
+    if (fieldOf(members, 'op') !== undefined) return [];
+    const formatFields = { json: [], etcd: ETCD_FIELDS, consul: CONSUL_FIELDS };
+    const keyField = fieldOf(members, 'key') === undefined ? 'name' : 'key';
+    const fields = [keyField, 'value', ...OWN_FIELDS, ...formatFields[this.#shapeOf(members)]];
+    return membersBesides(members, fields);
+  }
+
+  /** The object is the whole input, so it is either a map or the only record of JSON Lines. */
+  #addOnlyObject(members: readonly JsonMember[]): void {
+    const { layout = members.at(-1)!.node.line > this.#line ? 'document' : undefined } =
+      this.#choice;
+    const further = this.#furtherMembers(members);
+    if (layout === 'lines') {
+      this.#addObject(members, this.#line);
+      return;
+    }
+    const problem = `the object has ${quoted(further[0]!.name)} besides "key" and "value"`;
+    if (layout === undefined || further.some(({ name, node }) => holdsExpiry(name, node.text))) {
+      throw new FormatError(
+        this.#line,
+        `${problem}, so it could be one record, or a key for each member`,
+        advice`to store each member under its name: ${again({ format: 'json-object' })}`,
+        advice`to store one key, without the other members: ${again({ format: 'jsonl' })}`,
+      );
+    }
+    this.#sink.note(`${problem}, so each member is a key; --format jsonl reads it as one record`);
+    this.#becomeMap(members);
+  }
+
+  #shapeOf(members: readonly JsonMember[]): Exclude<JsonShape, 'json-object'> {
+    if (this.#choice.isLiteral === true) return 'json';
+    if (fieldOf(members, 'mod_revision') !== undefined) return 'etcd';
+    const hasFlags = fieldOf(members, 'flags')?.kind === 'number';
+    return hasFlags && fieldOf(members, 'key') !== undefined ? 'consul' : 'json';
   }
 
   #becomeMap(members: readonly JsonMember[]): void {
@@ -204,12 +267,7 @@ class JsonReader implements JsonHandler {
   }
 
   #addObject(members: readonly JsonMember[], line: number): void {
-    const has = (name: string): boolean => fieldOf(members, name) !== undefined;
-    if (this.#choice.isLiteral === true) this.shape ??= 'json';
-    if (this.shape === undefined) {
-      const isConsul = has('key') && fieldOf(members, 'flags')?.kind === 'number';
-      this.shape = has('mod_revision') ? 'etcd' : isConsul ? 'consul' : 'json';
-    }
+    this.shape ??= this.#shapeOf(members);
     if (this.shape === 'etcd') this.#addEtcd(members, line);
     else if (this.shape === 'consul') this.#addConsul(members, line);
     else this.#addRecord(members, line);
@@ -227,15 +285,13 @@ class JsonReader implements JsonHandler {
     const isNamed = fieldOf(members, 'key') === undefined && fieldOf(members, 'name') !== undefined;
     const { keyColumn = isNamed ? 'name' : 'key', valueColumn = 'value' } = this.#choice;
     const chosen = [keyColumn.toLowerCase(), valueColumn.toLowerCase()];
-    const unused = members.filter(
-      ({ lowerName }) => !chosen.includes(lowerName) && !OWN_FIELDS.includes(lowerName),
-    );
+    const unused = membersBesides(members, [...chosen, ...OWN_FIELDS]);
     // A condition that was ignored would overwrite the value that it was meant to protect.
     const condition = unused.find(({ name }) => op !== undefined || /^if[A-Z]/.test(name));
     if (condition !== undefined || (op !== undefined && op.text.toLowerCase() !== '"put"')) {
       const what = op?.text === '"put"' || op === undefined ? quoted(condition!.name) : op.text;
       const next = advice`to run any operation, written as one JSON object on each line: ${omnikv`batch`}`;
-      throw new FormatError(line, `this format holds only plain puts, not ${what}`, next);
+      throw new FormatError(line, `this format holds only plain puts, not ${what}`, next, AS_MAP);
     }
     const key = keyOf(required(members, keyColumn, line));
     const value = this.#valueOf(required(members, valueColumn, line));
@@ -287,6 +343,13 @@ class JsonReader implements JsonHandler {
   }
 }
 
+/** Of several members whose names differ only in letter case, only the last one counts as the field. */
+function membersBesides(members: readonly JsonMember[], fields: readonly string[]): JsonMember[] {
+  return members.filter(
+    ({ lowerName, node }) => !fields.includes(lowerName) || fieldOf(members, lowerName) !== node,
+  );
+}
+
 function isRedisRecord(members: readonly JsonMember[]): boolean {
   const op = fieldOf(members, 'op');
   return op?.kind === 'string' && op.value === 'redis';
@@ -308,9 +371,13 @@ function isOk(members: readonly JsonMember[]): boolean {
   return fieldOf(members, 'ok')?.text === 'true';
 }
 
-function isExportSummary(members: readonly JsonMember[]): boolean {
+/** A summary that counts keys can only follow their records. */
+function isExportSummary(members: readonly JsonMember[], mayFollowRecords: boolean): boolean {
+  const count = fieldOf(members, 'keys');
   const isOurs = members.every(({ name }) => ['ok', 'keys', 'notes'].includes(name));
-  return isOurs && isOk(members) && fieldOf(members, 'keys')?.kind === 'number';
+  return (
+    isOurs && isOk(members) && count?.kind === 'number' && (mayFollowRecords || count.text === '0')
+  );
 }
 
 function isSet(members: readonly JsonMember[], name: string): boolean {

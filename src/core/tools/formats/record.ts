@@ -56,8 +56,11 @@ export const MAX_RECORD_LENGTH = 16 * 1024 * 1024;
 export const MAX_REDIS_RECORD_LENGTH = 3 * MAX_REDIS_VALUE_BYTES;
 
 const EXPIRY_NAME =
-  /(?<![a-z])(?:p?ttl(?:s|ms|secs?|seconds)?(?![a-z])|p?expir|time[ _-]?to[ _-]?live|valid[ _-]?until|ablauf)/i;
-const NO_EXPIRY_TEXT = /^(?:|""|0|-1|null|none|never|false|\\N)$/i;
+  /(?<![a-z])(?:p?ttl(?:s|ms|secs?|seconds)?(?![a-z])|p?expir|time[ _-]?to[ _-]?live|valid[ _-]?until|ablauf(?:dat|zeit|frist|termin|(?![a-z])))/i;
+/** Numbers with at most a unit each, as in `60`, `PT1H` or `in 1 day 2 hours`. */
+const DURATION = /^\W*(?:in |pt?)?\d\S*(?: \S+(?: \d\S* \S+)*)?$/i;
+/** A part of a date or a time of day, a year, or a number in a JSON object. */
+const DATE = /\d[-/.:]\d|\d{4}|":\d/;
 
 /**
  * Like an argument of `omnikv put`: digits without a leading zero that fit a u64 become a number,
@@ -78,6 +81,9 @@ export function valueOfKind(kind: Value['kind'], text: string, line: number): Va
   if (kind === 'bytes') return { kind, value: bytesOfBase64(text, line) };
   const value = valueOfText(text);
   if (value.kind === 'u64') return value;
+  // Unlike an exponent, a fraction of zero shows that no digit was rounded away.
+  const number = /e/i.test(text) ? undefined : wholeNumberOf(text);
+  if (number !== undefined) return { kind, value: BigInt(number) };
   throw new FormatError(
     line,
     `${quoted(text)} has the kind u64, but is not a whole number from 0 to 2^64 - 1`,
@@ -85,10 +91,21 @@ export function valueOfKind(kind: Value['kind'], text: string, line: number): Va
   );
 }
 
+/**
+ * Reads a whole number that may have passed through floating point, such as the `3.0` or `1e+05` of a
+ * data frame. Three zeros are rejected, because `3.000` may mean three thousand.
+ */
+export function wholeNumberOf(text: string): number | undefined {
+  if (!/^(?:0|[1-9]\d*)(?:[.,]00?|e\+?\d+)?$/i.test(text)) return undefined;
+  const number = Number(text.replace(',', '.'));
+  return Number.isSafeInteger(number) ? number : undefined;
+}
+
 /** Reads the field `ttlMs`. An empty one means that the key does not expire. */
 export function ttlOfText(text: string, line: number): number | undefined {
   if (text === '') return undefined;
-  if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_LONG_TTL_MS) return Number(text);
+  const ttlMs = wholeNumberOf(text) ?? 0;
+  if (ttlMs >= 1 && ttlMs <= MAX_LONG_TTL_MS) return ttlMs;
   throw new FormatError(
     line,
     `the ttlMs ${quoted(text)} is not a whole number from 1 to ${MAX_LONG_TTL_MS}`,
@@ -99,7 +116,12 @@ export function ttlOfText(text: string, line: number): number | undefined {
 /** Whether a column or field that omnikv does not read says when its key expires. */
 export function holdsExpiry(name: string, text: string): boolean {
   const words = name.replaceAll(/(?<=[a-z])(?=[A-Z])/g, ' ');
-  return EXPIRY_NAME.test(words) && !NO_EXPIRY_TEXT.test(text.trim());
+  if (!EXPIRY_NAME.test(words)) return false;
+  const time = text.trim();
+  // 0 and -1 stand for no expiry, and `expired` with 1 is a flag.
+  if (!/[1-9]/.test(time) || /^-1(?:\.0+)?$/.test(time)) return false;
+  if (/expired$/i.test(name) && wholeNumberOf(time) === 1) return false;
+  return DURATION.test(time) || DATE.test(time);
 }
 
 export function droppedExpiry(noun: 'column' | 'field', name: string): string {

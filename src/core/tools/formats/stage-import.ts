@@ -32,11 +32,11 @@ import { PieceSequence } from './piece-sequence.js';
 import { PieceSorter } from './piece-sorter.js';
 import { readCsv } from './read-csv.js';
 import { readEnv } from './read-env.js';
-import { readJson } from './read-json.js';
+import { readJson, type JsonChoice } from './read-json.js';
 import { readScan } from './read-scan.js';
 import { RecordSorter } from './record-sorter.js';
 import { FormatError, quoted, type KeyRecord, type RecordSink } from './record.js';
-import { decodeText, forEachLine } from './text-input.js';
+import { AppendedUtf16, decodeText, forEachLine } from './text-input.js';
 
 export interface StageOptions extends CsvChoice {
   readonly format: DetectedFormat;
@@ -102,7 +102,8 @@ export async function stageImport(input: Input, options: StageOptions): Promise<
     return { format, ...stage.report(), ...currentKeysOf(stage, nowMs), close };
   } catch (error) {
     close();
-    throw importError(input, error);
+    const mixed = error instanceof FormatError ? stage.utf16.explain(error) : undefined;
+    throw importError(input, mixed ?? error);
   }
 }
 
@@ -140,6 +141,7 @@ class Stage implements RecordSink {
   readonly pieces = new PieceSorter();
   readonly sequence = new PieceSequence();
   readonly notes = new Set<string>();
+  readonly utf16 = new AppendedUtf16();
   pieceWork = 0;
   hasDeadlines = false;
   readonly #libraries: OwnedLibrary[] = [];
@@ -158,6 +160,7 @@ class Stage implements RecordSink {
   }
 
   add(record: KeyRecord, line: number): void {
+    this.utf16.check(line);
     const key = record.key === '' ? '' : this.#prefix + record.key;
     const violation = checkKey(key) ?? checkValue(record.value);
     if (violation !== undefined) {
@@ -241,11 +244,12 @@ function rejection(input: Input, line: number | undefined, message: string): str
 async function readRecords(
   input: Input,
   options: StageOptions,
-  sink: RecordSink,
+  sink: Stage,
 ): Promise<ImportFormat> {
   const { format } = options;
   const sample = await readSample(input, options.encoding);
-  const text = decodeText(input, options.encoding);
+  const decoded = decodeText(input, options.encoding);
+  const text = options.encoding === undefined ? sink.utf16.watch(decoded) : decoded;
   switch (format) {
     case 'csv':
     case 'tsv': {
@@ -276,15 +280,21 @@ async function readRecords(
       });
       return format;
     case 'any-json':
-      return await readJson(text, options, sink);
+      return await readJson(text, { ...options, layout: jsonLayoutOf(input.path) }, sink);
     default: {
       // `json` also covers a single object that maps keys to values, but does not take records for
       // those of etcd or Consul, whose values are base64.
       const shape = format === 'jsonl' ? 'json' : format;
-      const choice = format === 'json' ? { isLiteral: true } : { shape };
+      const choice =
+        format === 'json' ? ({ isLiteral: true, layout: 'document' } as const) : { shape };
       return await readJson(text, { ...options, ...choice }, sink);
     }
   }
+}
+
+function jsonLayoutOf(path: string): JsonChoice['layout'] {
+  if (/\.(?:jsonl|ndjson)(?:\.gz)?$/i.test(path)) return 'lines';
+  return /\.json(?:\.gz)?$/i.test(path) ? 'document' : undefined;
 }
 
 interface Named extends Partial<Times> {
