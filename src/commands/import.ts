@@ -5,17 +5,21 @@
  * other input is validated completely before the first key is written.
  */
 
+import { dirname } from 'node:path';
+
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { advice, again } from '../core/base/advice/index.js';
 import { reachOwnBucket, readingKey, writingKey } from '../cli/backup/directory-access.js';
+import { applyBucketFlags } from '../cli/base/bucket-flags.js';
 import {
   contentFlags,
   dryRunFlag,
   givenFlags,
   redisUrlFlags,
   replacementFlags,
+  saveFlags,
   selectionFlags,
   skipFlag,
 } from '../cli/base/import-flags.js';
@@ -32,11 +36,12 @@ import {
   runReplacement,
   selectFrom,
 } from '../cli/operations/replace-command.js';
+import { saveOverwritten, type Saved, type SaveContext } from '../cli/operations/save-replaced.js';
 import { counted } from '../cli/terminal/counted.js';
 import type { JsonObject } from '../cli/terminal/output.js';
 import { runMeasuredStep } from '../cli/terminal/progress.js';
 import { noteSkew } from '../cli/views/render-ageing.js';
-import { listKeys, mixingError, REPEAT_ADVICE } from '../cli/views/render-import.js';
+import { listKeys, mixingError, resumeAdvice } from '../cli/views/render-import.js';
 import type { Client } from '../core/runtime/client/index.js';
 import { adviceOf, EXIT, OmnikvError } from '../core/base/errors.js';
 import { Input } from '../core/tools/files/index.js';
@@ -44,14 +49,23 @@ import { cutExportError, describeShortfall } from '../core/tools/formats/index.j
 import {
   describeLibraries,
   importKeys,
+  isCopy,
+  keyToRecord,
+  recordImport,
   rejectChanged,
   type ImportData,
   type ImportEvent,
   type ImportMode,
+  type ImportOptions,
   type ImportOutcome,
   type KeyTally,
+  type OverwrittenKeys,
 } from '../core/tools/import/index.js';
-import { readLeaderClock, type WallClock } from '../core/tools/redis-transfer/index.js';
+import {
+  readLeaderClock,
+  type KeyPlace,
+  type WallClock,
+} from '../core/tools/redis-transfer/index.js';
 
 type ImportFlags = InferredFlags<typeof Import.flags> & BatchFlags;
 
@@ -60,7 +74,7 @@ interface Outcome extends ImportOutcome {
 }
 
 const MODES = ['replace', 'keep-existing', 'merge', 'compare'] as const;
-const NEED_ALL_KEYS = ['dry-run', 'keep-existing', 'replace', 'compare', 'keep-deadlines'] as const;
+const NEED_ALL_KEYS = [...MODES, 'dry-run', 'keep-deadlines'] as const;
 
 export default class Import extends BatchCommand {
   static override summary = 'Store the keys of a file, a Redis, a backup or an archive.';
@@ -71,7 +85,7 @@ export default class Import extends BatchCommand {
     'export, runs line by line as in omnikv batch; --format jsonl validates an export first. ' +
     "Redis's dump.rdb, or the socket or the redis:// or rediss:// URL of a running Redis or Valkey, is copied " +
     'with all its types, databases and deadlines, and so is a backup, a moment of an archive, or an export with Redis keys. ' +
-    'Such a copy writes nothing if the cluster holds other data, unless --replace, --keep-existing or --merge is given. ' +
+    'Such a copy writes nothing if the cluster holds other data or has had these keys before, unless --replace, --keep-existing or --merge is given. ' +
     'Nothing is written either if something cannot be copied, or if a Redis changes while it is read. ' +
     '--replace also removes the keys that the source lacks, changes all keys in one step, and saves the previous ones. ' +
     'To take back a flush, use omnikv undo.';
@@ -88,8 +102,12 @@ export default class Import extends BatchCommand {
   };
   static override flags = {
     ...dryRunFlag(),
-    'keep-existing': boolean({ description: 'add only the keys that the cluster lacks' }),
-    merge: boolean({ description: 'overwrite the keys that both have, and keep the others' }),
+    'keep-existing': boolean({
+      description: 'add only the keys that the cluster lacks; resumes a copy',
+    }),
+    merge: boolean({
+      description: 'save and overwrite the keys that both have, and keep the others',
+    }),
     compare: boolean({
       description: 'write nothing, and succeed only if the selected keys are equal',
     }),
@@ -105,6 +123,8 @@ export default class Import extends BatchCommand {
   #clock: WallClock = Date.now;
   /** Why the leader's clock is unknown. No key may be written then. */
   #clockFailure: OmnikvError | undefined;
+  /** What `--merge` has saved. */
+  #saved: Saved | undefined;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Import);
@@ -131,11 +151,12 @@ export default class Import extends BatchCommand {
       await this.#compare(path, flags, context);
       return;
     }
+    if (flags.merge) applyBucketFlags(flags, flags.save);
     const source = await openSource(path, context);
     try {
       if (source instanceof Input) {
         await this.runBatch(flags, source, parseImportLine, new ReplacedByLines(this.output));
-      } else await this.#import(source, flags);
+      } else await this.#import(source, flags, context);
     } finally {
       source.close();
     }
@@ -158,14 +179,18 @@ export default class Import extends BatchCommand {
   }
 
   async #replace(source: string, flags: ImportFlags, context: SourceContext): Promise<JsonObject> {
-    const { argv, output, interruption } = this;
+    const { argv, output } = this;
+    let recordedKey: KeyPlace | undefined;
     const open = async (): Promise<ImportData> => {
       const data = selectFrom(await openWhole(source, flags, context), flags, output);
-      await this.#rejectChanged(data, 'nothing was replaced').catch((error: unknown) => {
+      try {
+        await this.#rejectChanged(data, 'nothing was replaced');
+        if (isCopy(data)) recordedKey = await keyToRecord(data);
+        return data;
+      } catch (error) {
         data.close();
         throw error;
-      });
-      return data;
+      }
     };
     const connect = (): Promise<Client> =>
       this.#clockFailure === undefined
@@ -173,19 +198,25 @@ export default class Import extends BatchCommand {
         : Promise.reject(this.#clockFailure);
     if (flags['dry-run'])
       return await rehearseReplacement(await open(), { flags, output }, connect);
+    const saving = await this.#saveContext(flags, context);
+    const client = await connect();
+    const followUp = async (): Promise<JsonObject> => {
+      // The keys are replaced and saved, and an error would invite a repeat that replaces them again.
+      await recordImport(client, recordedKey, { deadlineMs: flags.timeout }).catch(() => undefined);
+      return {};
+    };
+    const command = { name: 'import', argv, source, flags } as const;
+    return await runReplacement({ ...saving, ...command, client, open, followUp }).finally(() =>
+      client.close(),
+    );
+  }
+
+  async #saveContext(flags: ImportFlags, context: SourceContext): Promise<SaveContext> {
+    const { output, interruption } = this;
     const cluster = this.reachCluster(flags);
     const given = typeof context.key === 'object' ? context.key : undefined;
     const key = await writingKey(given, flags, cluster.layout, flags.save);
-    const client = await connect();
-    const command = { name: 'import', argv, source, flags, key } as const;
-    return await runReplacement({
-      ...command,
-      cluster,
-      client,
-      output,
-      interruption,
-      open,
-    }).finally(() => client.close());
+    return { flags, key, cluster, output, interruption };
   }
 
   async #compare(source: string, flags: ImportFlags, context: SourceContext): Promise<void> {
@@ -210,13 +241,13 @@ export default class Import extends BatchCommand {
     return this.step('checking that the source is unchanged', () => rejectChanged(data, outcome));
   }
 
-  async #import(data: ImportData, flags: ImportFlags): Promise<void> {
+  async #import(data: ImportData, flags: ImportFlags, context: SourceContext): Promise<void> {
     if (data.shortfall?.lacksEnd) throw cutExportError(data.shortfall, 'nothing was imported');
     if (data.shortfall !== undefined) this.output.warn(describeShortfall(data.shortfall));
     if (data.obstacleCount > 0 && !flags['skip-unsupported']) {
       this.#report(data, flags, { imported: 0, error: cannotCopy(data) });
     } else if (flags['dry-run']) this.#report(data, flags, await this.#rehearse(data, flags));
-    else this.#report(data, flags, await this.#store(data, flags));
+    else this.#report(data, flags, await this.#store(data, flags, context));
   }
 
   async #rehearse(data: ImportData, flags: ImportFlags): Promise<Outcome> {
@@ -232,17 +263,26 @@ export default class Import extends BatchCommand {
     }
   }
 
-  async #store(data: ImportData, flags: ImportFlags): Promise<Outcome> {
+  async #store(data: ImportData, flags: ImportFlags, context: SourceContext): Promise<Outcome> {
     await this.#rejectChanged(data, 'nothing was imported');
     const client = await this.openClient(flags);
     const { interruption } = this;
     interruption.begin();
-    const outcome = await this.#copy(client, data, flags).finally(() => interruption.end());
+    const save = async (overwritten: OverwrittenKeys): Promise<void> => {
+      this.#saved = await saveOverwritten(overwritten, await this.#saveContext(flags, context));
+    };
+    const outcome = await this.#copy(client, data, flags, flags.merge ? save : undefined).finally(
+      () => interruption.end(),
+    );
     if (outcome.failure === undefined) return { ...outcome, error: outcome.refusal };
     const { imported } = outcome;
     const { cause, isHalfDone } = outcome.failure;
     const done = `${imported} of ${counted(data.keyCount, 'key')} imported`;
-    const advice = isHalfDone ? [REPEAT_ADVICE[modeOf(data, flags)]] : [];
+    // The file of this run must stay, so the next one gets a name of its own beside it.
+    const place = this.#saved && flags.save !== undefined && `${dirname(this.#saved.file)}/`;
+    const advice = isHalfDone
+      ? [resumeAdvice(modeOf(data, flags), place ? { save: place } : {})]
+      : [];
     const isOwn = cause instanceof OmnikvError;
     if (interruption.isInterrupted && !(isOwn && cause.exit === EXIT.unknownOutcome)) {
       return { imported, error: interruption.error(done, advice) };
@@ -253,7 +293,12 @@ export default class Import extends BatchCommand {
   }
 
   /** Closes the client. */
-  async #copy(client: Client, data: ImportData, flags: ImportFlags): Promise<ImportOutcome> {
+  async #copy(
+    client: Client,
+    data: ImportData,
+    flags: ImportFlags,
+    save?: ImportOptions['save'],
+  ): Promise<ImportOutcome> {
     if (this.#clockFailure !== undefined) {
       client.close();
       return { imported: 0, failure: { cause: this.#clockFailure, isHalfDone: false } };
@@ -263,6 +308,8 @@ export default class Import extends BatchCommand {
       clock: this.#clock,
       concurrency: flags.concurrency,
       mode: modeOf(data, flags),
+      save,
+      replacesAnyType: flags.merge,
       refuse: (reason) => mixingError(reason, data),
       isDryRun: flags['dry-run'],
       skipsUnsupported: flags['skip-unsupported'],
@@ -278,6 +325,7 @@ export default class Import extends BatchCommand {
       const message = `a file without Redis types cannot replace ${listKeys(collections, 'Redis collection')}`;
       const suggestions = [
         advice`Delete those keys, add --prefix, or leave them as they are: ${again({ 'keep-existing': true })}`,
+        advice`To save them in a file, and overwrite them: ${again({ merge: true })}`,
       ];
       throw new OmnikvError('OMNIKV_INVALID_KEY', message, { suggestions });
     }
@@ -329,6 +377,7 @@ export default class Import extends BatchCommand {
       ...(data.libraries.length > 0 && { libraries: data.libraries.length }),
       ...(existing && { [kept === undefined ? 'replaced' : 'kept']: existing.count }),
       ...(extra && { onlyInCluster: extra.count }),
+      ...this.#saved,
     };
     this.conclude({ format, keys, imported, ...counts, dryRun }, error);
   }
@@ -341,16 +390,17 @@ function checkModeFlags(flags: ImportFlags): void {
   if (second !== undefined)
     throw usageError('import', `--${mode} and --${second} exclude each other`);
   for (const [name] of flags.replace ? [] : givenFlags(flags, replacementFlags())) {
-    if (!(name in selectionFlags())) throw usageError('import', `--${name} is only for --replace`);
-    if (!flags.compare) throw usageError('import', `--${name} is only for --replace and --compare`);
+    const other = name in selectionFlags() ? 'compare' : name in saveFlags() ? 'merge' : undefined;
+    if (other === undefined) throw usageError('import', `--${name} is only for --replace`);
+    if (!flags[other]) throw usageError('import', `--${name} is only for --replace and --${other}`);
   }
   if (flags.replace || flags.compare) checkSelection('import', flags);
 }
 
 /** A file of settings overwrites its keys, but the keys of a Redis depend on each other. */
-function modeOf({ isStore, scope }: ImportData, flags: ImportFlags): ImportMode {
+function modeOf(data: ImportData, flags: ImportFlags): ImportMode {
   if (flags['keep-existing']) return 'keep';
-  return flags.merge || (!isStore && scope.isNativeOnly) ? 'merge' : 'copy';
+  return flags.merge || !isCopy(data) ? 'merge' : 'copy';
 }
 
 /** Opens a source for a mode in which no list of operations runs line by line. */

@@ -58,7 +58,8 @@ it('imports the libraries of a Redis, and replaces one only where it replaces ke
     expect((await cluster.run(['import', redis.url, ...flags])).stderr).toContain('shop');
     expect(await results('shop')).toEqual([':0']);
   }
-  await cluster.ok('import', redis.url, '--merge');
+  const { file } = await cluster.json('import', redis.url, '--merge');
+  expect(readFileSync(file as string, 'utf8')).toContain('"key":"shop","type":"library"');
   expect(await results('shop large')).toEqual([':1', ':2']);
 });
 

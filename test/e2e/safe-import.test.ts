@@ -104,6 +104,58 @@ describe.skipIf(!HAS_REDIS)('a Redis', () => {
   });
 });
 
+describe('a copy of a queue', () => {
+  const queueOf = (...jobs: string[]) =>
+    fileOf(JSON.stringify({ op: 'redis', db: 0, key: 'jobs', type: 'list', value: jobs }));
+
+  it.each([[[]], [['--replace', '--yes']]])(
+    'does not return to a cluster that clients have emptied since an import with %j',
+    async (flags) => {
+      const file = queueOf('a', 'b');
+      await cluster.ok('import', file, ...flags);
+      await cluster.ok('del', 'jobs');
+      const { status, stderr } = await cluster.run(['import', file]);
+      expect([status, await keys()]).toEqual([1, []]);
+      expect(stderr).toMatch(/lacks 1 key: "jobs"[^]*resume[^]*--keep-existing\n/);
+      await cluster.ok('import', file, '--keep-existing');
+      expect(await keys()).toEqual(['jobs']);
+    },
+  );
+
+  it('names the command that resumes it after a failure', async () => {
+    const records = Array.from({ length: 3 }, (_, at) =>
+      JSON.stringify({ op: 'redis', db: 0, key: `${at}`, type: 'list', value: ['v'.repeat(4e5)] }),
+    );
+    const file = fileOf(records.join('\n'));
+    await cluster.ok('quota', '1MiB');
+    const { stderr } = await cluster.run(['import', file]);
+    await cluster.ok('quota', 'none');
+    expect(stderr).toMatch(new RegExp(`2 of 3 keys[^]*omnikv import ${file} .*--keep-existing\n`));
+    await cluster.ok('import', file, '--keep-existing');
+    await cluster.ok('import', file, '--compare');
+  });
+
+  it('is saved by --merge, in a file that brings every value and kind back', async () => {
+    const large = (letter: string) => ({ key: letter, value: letter.repeat(900_000) });
+    const natives = [{ key: 'digits', value: '5' }, ...['x', 'y', 'z'].map(large)];
+    await cluster.ok('import', queueOf('new'));
+    await cluster.ok('import', fileOf(JSON.stringify(natives), 'json'));
+    const before = await cluster.ok('export');
+    const old = await cluster.json('import', queueOf('old'), '--merge');
+    const list = fileOf(natives.map(({ key }) => `put ${key} 1\n`).join(''));
+    const puts = await cluster.json('import', list, '--merge', '--save', 'puts.jsonl.gz');
+    const text = fileOf('{"op":"redis","db":0,"key":"digits","type":"set","value":["a"]}');
+    const retyped = await cluster.json('import', text, '--merge');
+    expect([old.saved, puts.saved, retyped.saved]).toEqual([1, 4, 1]);
+    const blocked = await cluster.run(['import', queueOf('lost'), '--merge', '--save', 'no/dir']);
+    expect(blocked.stderr).toMatch(/0 of 1 key imported: cannot save[^]*--save PLACE/);
+    expect(await cluster.ok('export')).toContain('["old"]');
+    for (const { file } of [retyped, old, puts])
+      await cluster.ok('import', file as string, '--merge');
+    expect((await cluster.ok('export')) === before).toBe(true);
+  });
+});
+
 describe('an export', () => {
   it('does not revive a key that has expired since, unless the deadlines are kept', async () => {
     await cluster.ok('put', 'plan', 'gold');

@@ -95,7 +95,7 @@ export function saveFlags(preset = '') {
   };
 }
 
-/** The flags that only a replacement has. */
+/** The flags of a replacement. A merge has only those of `saveFlags`. */
 export function replacementFlags() {
   return {
     ...selectionFlags(),

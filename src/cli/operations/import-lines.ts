@@ -76,7 +76,7 @@ export function recordsOfLine(text: string, line: number): readonly KeyRecord[] 
     return [{ key: change.key, value: change.value, ttlMs: change.ttlMs, expiresAtMs }];
   }
   const message =
-    '--prefix, --dry-run, --compare, --keep-existing, --keep-deadlines, --replace and --encoding work only if every operation is a plain put';
+    '--prefix, --dry-run, --compare, --keep-existing, --keep-deadlines, --merge, --replace and --encoding work only if every operation is a plain put';
   throw new FormatError(line, message, advice`to run any operation: ${omnikv`batch FILE`}`);
 }
 

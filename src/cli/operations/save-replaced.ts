@@ -1,20 +1,29 @@
-/** The last step of a replacement: the replaced keys move from the cluster into a file (G50). */
+/** Saves in a file the keys that a replacement has replaced (G50), or that a merge will overwrite (G101). */
 
 import { statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
+import { Readable } from 'node:stream';
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
+import { advice, again, omnikv } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../core/base/limits.js';
 import { printable } from '../../core/base/text.js';
 import type { ClusterLocation } from '../../core/management/cluster/directory/find-cluster.js';
 import { openNewSnapshot, saveBackup } from '../../core/tools/backup/index.js';
 import { syncDirectoryIfPossible } from '../../core/tools/files/synced-file.js';
-import { countSavedKeys, replacedKeysIn, type SaveOptions } from '../../core/tools/import/index.js';
+import {
+  countSavedKeys,
+  describeLibraries,
+  newReplacementId,
+  replacedKeysIn,
+  type OverwrittenKeys,
+  type SaveOptions,
+} from '../../core/tools/import/index.js';
 import {
   checkNewFile,
   isBucketUrl,
   resolveLocation,
+  writeFileAt,
   type EncryptionKey,
 } from '../../core/tools/object-store/index.js';
 import { hidePath } from '../base/publish-guard.js';
@@ -45,7 +54,7 @@ export interface Saved {
 }
 
 /** A file in a directory or bucket is named after its replacement, so a repeat finds it again. */
-export function fileFor(id: string, place = '.'): string {
+export function fileFor(id: string, place = '.', extension = 'omnikv'): string {
   if (place === '' || place === '-') {
     const problem = place === '' ? 'is empty' : 'cannot be standard output';
     const message = `--save ${problem}: name a new file, a directory or a bucket`;
@@ -56,7 +65,7 @@ export function fileFor(id: string, place = '.'): string {
     place.endsWith('/') ||
     /^s3:\/\/[^/]+$/.test(location) ||
     statusOf(location)?.isDirectory() === true;
-  return isFolder ? `${location.replace(/\/$/, '')}/replaced-${id}.omnikv` : location;
+  return isFolder ? `${location.replace(/\/$/, '')}/replaced-${id}.${extension}` : location;
 }
 
 export function saveOptionsOf(context: SaveContext): SaveOptions<Saved> {
@@ -106,6 +115,36 @@ export function noteTakingBack(
       isCommand: true,
     },
   );
+}
+
+/** Resolves when the file is durable. */
+export async function saveOverwritten(
+  overwritten: OverwrittenKeys,
+  context: SaveContext,
+): Promise<Saved> {
+  const { flags, key, output } = context;
+  const { signal } = context.interruption;
+  const { keyCount, libraries } = overwritten;
+  const file = fileFor(newReplacementId(), flags.save, 'jsonl');
+  try {
+    await checkNewFile(file, signal);
+    const chunks = Readable.from(overwritten.lines(), { objectMode: false });
+    await writeFileAt(file, chunks, { key, signal, isBinary: true });
+  } catch (cause) {
+    if (!(cause instanceof OmnikvError)) throw cause;
+    const other = advice`To save them in another place: ${again({ save: 'PLACE' })}`;
+    throw new OmnikvError(cause.code, `cannot save the keys to overwrite: ${cause.message}`, {
+      suggestions: [other],
+      cause,
+    });
+  }
+  if (!isBucketUrl(file)) await hidePath(output, file);
+  const further = libraries.length > 0 ? ` and ${describeLibraries(libraries)}` : '';
+  output.endLine();
+  output.note(`saved the ${counted(keyCount, 'previous key')}${further} in ${printable(file)}`);
+  const command = omnikv`import ${file} --merge ${encryptionFlagsOf(context)}`;
+  output.note(advice`to bring them back: ${command}`, { isCommand: true });
+  return { saved: keyCount, file };
 }
 
 async function write(

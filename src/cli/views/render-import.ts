@@ -1,6 +1,6 @@
 /** What commands say about the keys that they replace, keep or skip. */
 
-import { advice, again } from '../../core/base/advice/index.js';
+import { advice, again, type Advice, type FlagChanges } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { printable } from '../../core/base/text.js';
 import {
@@ -31,38 +31,38 @@ export function listFewKeys({ count, named }: SomeKeys, noun?: string): string {
   return listKeys({ count, named: named.slice(0, EXAMPLE_COUNT) }, noun);
 }
 
-/** What a repeat does after an import has stopped half-way. */
-export const REPEAT_ADVICE: Readonly<Record<ImportMode, string>> = {
-  copy: 'Each key is stored whole or not at all. The same command adds the remaining keys.',
-  keep: 'A repeat adds the remaining keys, and also those that clients have deleted meanwhile.',
-  merge:
-    'Each key is stored whole or not at all. A repeat overwrites the imported keys again, and loses ' +
-    'what clients have written to them meanwhile; --keep-existing adds only the missing keys.',
-};
+/** How to go on after an import has stopped half-way. `flags` are those that a further merge must change. */
+export function resumeAdvice(mode: ImportMode, flags: FlagChanges): Advice {
+  const whole = 'Each key is stored whole or not at all.';
+  return mode === 'merge'
+    ? advice`${whole} To finish, which overwrites the imported keys again: ${again(flags)}`
+    : advice`${whole} To add the remaining keys, and any that clients have deleted meanwhile: ${again({ 'keep-existing': true })}`;
+}
 
 /** The refusal of a copy. */
-export function mixingError(
-  { different, extra, libraries }: Mixture,
-  data: ImportData,
-): OmnikvError {
+export function mixingError(mixture: Mixture, data: ImportData): OmnikvError {
+  const { different, extra, missing, libraries } = mixture;
   const ways = [
-    advice`To add only the keys that the cluster lacks, even if its clients have deleted them: ${again({ 'keep-existing': true })}`,
-    advice`To overwrite the keys that both have, without saving them, and keep the others: ${again({ merge: true })}`,
+    advice`To resume an interrupted import, or to add the missing keys even if clients have deleted them: ${again({ 'keep-existing': true })}`,
+    advice`To overwrite the keys that both have, save them in a file, and keep the others: ${again({ merge: true })}`,
   ];
-  const found = [
+  const other = [
     ...(different.count > 0
       ? [`it has another value or expiry for ${listFewKeys(different)}`]
       : []),
     ...(extra.count > 0 ? [`the source lacks ${listFewKeys(extra)}`] : []),
     ...(libraries.length > 0 ? [`it has other code for ${describeLibraries(libraries)}`] : []),
   ];
+  const found = missing.count > 0 ? [...other, `it lacks ${listFewKeys(missing)}`] : other;
+  const state =
+    other.length > 0 ? 'already holds other data' : 'has had keys of this source before';
   if (data.isPartial !== true && data.shortfall === undefined && data.keyCount > 0)
     ways.unshift(
       advice`To make the cluster equal to the source, and save its current keys in a file: ${again({ replace: true })}`,
     );
   return new OmnikvError(
     'OMNIKV_DATA_DIFFERS',
-    `the cluster already holds other data, so nothing is imported: ${found.join('; ')}`,
+    `the cluster ${state}, so nothing is imported: ${found.join('; ')}`,
     {
       suggestions: [
         'If your application has already moved to this cluster, import nothing.',

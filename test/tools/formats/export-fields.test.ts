@@ -89,7 +89,8 @@ describe.each([
 
   it('accepts the numbers of a data frame, and still notices a cut', async () => {
     const framed = text
-      .replace('60000', '6e+04')
+      .replace('60000', '6.0e+04')
+      .replace('.000Z', '+0000')
       .replaceAll(/(?<=[,:])(5000|3|0)(?=[,}\n])/g, '$1.0');
     expect(await read(framed, format)).toMatchObject({ items: RECORDS.slice(0, 2) });
     expect((await read(framed.replace(/.*\n$/, ''), format)).shortfall?.lacksEnd).toBe(true);

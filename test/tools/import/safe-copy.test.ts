@@ -10,6 +10,7 @@ import {
   narrow,
   type ImportData,
   type ImportMode,
+  type ImportOptions,
 } from '../../../src/core/tools/import/index.js';
 import {
   RedisSource,
@@ -93,7 +94,13 @@ async function open(prefix = ''): Promise<ImportData> {
   });
 }
 
-async function copy(options: { mode?: ImportMode; prefix?: string; onImport?: () => void } = {}) {
+interface CopyOptions extends Pick<ImportOptions, 'save'> {
+  readonly mode?: ImportMode;
+  readonly prefix?: string;
+  readonly onImport?: () => void;
+}
+
+async function copy(options: CopyOptions = {}) {
   return await importKeys(localClient(target), await open(options.prefix), {
     mode: options.mode ?? 'copy',
     isDryRun: false,
@@ -102,6 +109,7 @@ async function copy(options: { mode?: ImportMode; prefix?: string; onImport?: ()
     clock,
     signal,
     onExisting: () => undefined,
+    save: options.save,
     refuse: () => new OmnikvError('OMNIKV_DATA_DIFFERS', 'refused'),
     step: (step, work) => {
       if (step === 'importing') options.onImport?.();
@@ -157,10 +165,11 @@ describe('a copy', () => {
     expect((await copy()).extra?.count).toBe(1);
   });
 
-  it('continues beside the draft of a killed import, and overwrites nothing that clients write meanwhile', async () => {
+  it('is resumed beside the draft of a killed import, and overwrites nothing that clients write meanwhile', async () => {
     run(target, 'DEL tags; SET omnikv-import:0123456789abcdef x PX 90000');
-    const outcome = await copy({ onImport: () => run(target, 'RPUSH jobs c') });
-    expect(outcome).toMatchObject({ imported: 1, equalCount: 8 });
+    expect(await copy()).toMatchObject({ refusal: expect.anything(), extra: { count: 0 } });
+    const outcome = await copy({ mode: 'keep', onImport: () => run(target, 'RPUSH jobs c') });
+    expect(outcome).toMatchObject({ imported: 1, existing: { count: 8 } });
     expect(target.run('LLEN', 'jobs')).toBe(':3\r\n');
   });
 
@@ -171,6 +180,117 @@ describe('a copy', () => {
     run(target, 'RPUSH jobs c; SET mine 1');
     expect((await copy({ mode })).extra?.count).toBe(1);
     expect(target.run('LLEN', 'jobs')).toBe(length);
+  });
+});
+
+describe('a repeated copy', () => {
+  const DELETE_ALL = 'DEL plan session jobs tags due user cart brief events';
+
+  async function expectRefusal(): Promise<void> {
+    const { index } = target;
+    expect((await copy()).refusal).toBeDefined();
+    expect(target.index).toBe(index);
+  }
+
+  it.each(['LPOP jobs', 'LPOP jobs 2', 'DEL plan tags', DELETE_ALL])(
+    'revives nothing after %s, unless the missing keys are asked for',
+    async (change) => {
+      await copy();
+      run(target, change);
+      await expectRefusal();
+      await copy({ mode: 'keep' });
+      expect((await compare())[2]).toBe(0);
+    },
+  );
+
+  it.each(['copy', 'keep', 'merge'] as const)(
+    'revives no queue that is drained after the mode %s, when all other keys have expired',
+    async (mode) => {
+      run(server, 'FLUSHALL; SET a 1 PX 9000; SET z 1 PX 9000; RPUSH jobs a b');
+      await copy({ mode });
+      run(target, 'LPOP jobs 2');
+      advance(60_000);
+      await expectRefusal();
+    },
+  );
+
+  it('knows of an import that died, and of each of several imports', async () => {
+    const onImport = () => {
+      throw new Error('killed');
+    };
+    expect((await copy({ onImport })).failure).toBeDefined();
+    expect(await copy({ prefix: 'other:' })).toMatchObject({ imported: 9 });
+    run(target, DELETE_ALL.replaceAll(' ', ' other:'));
+    await expectRefusal();
+    expect((await copy({ prefix: 'other:' })).refusal).toBeDefined();
+  });
+
+  it.each(['FLUSHALL', 'FLUSHDB', `${DELETE_ALL}; FLUSHALL`, `${DELETE_ALL}; SWAPDB 0 1`])(
+    'starts afresh after %s',
+    async (change) => {
+      await copy();
+      run(target, change);
+      expect(await copy()).toMatchObject({ imported: 9 });
+    },
+  );
+
+  it('stays refused after a flush of another database', async () => {
+    await copy();
+    run(target, DELETE_ALL);
+    run(target, 'FLUSHDB', 1);
+    await expectRefusal();
+  });
+
+  it('does not stop a source with other keys', async () => {
+    await copy();
+    run(target, DELETE_ALL);
+    run(server, 'FLUSHALL; SET other 1');
+    expect(await copy()).toMatchObject({ imported: 1 });
+  });
+
+  it('is refused for a user who is no admin while one key is left', async () => {
+    target.rights = { ...target.rights, isAdmin: false };
+    expect(await copy()).toMatchObject({ imported: 9 });
+    run(target, DELETE_ALL.replace(' plan', ''));
+    await expectRefusal();
+  });
+});
+
+describe('a merge', () => {
+  beforeEach(() => run(target, 'RPUSH jobs new; HSETEX cart PX 9000 FIELDS 1 ink 3; SADD mine a'));
+
+  it('saves the keys that it overwrites, with their deadlines, and no others', async () => {
+    let text = '';
+    const save: CopyOptions['save'] = (keys) =>
+      Promise.resolve(void (text = [...keys.lines()].join('')));
+    expect(await copy({ mode: 'merge', save })).toMatchObject({ imported: 9 });
+    expect(
+      text
+        .trim()
+        .split('\n')
+        .map((line) => JSON.parse(line) as unknown),
+    ).toMatchObject([
+      { key: 'cart', value: [['ink', '3', { ttlMs: 9_000 }]], exportedRecords: 2 },
+      { key: 'jobs', value: ['new'], exportedRecords: 0 },
+    ]);
+  });
+
+  it('saves the keys of a user who is confined to a prefix', async () => {
+    run(target, 'RPUSH shop:jobs new');
+    target.rights = { ...target.rights, isAdmin: false, prefixes: ['shop:'] };
+    let keyCount = 0;
+    const save: CopyOptions['save'] = (keys) => Promise.resolve(void ({ keyCount } = keys));
+    const { imported } = await copy({ mode: 'merge', prefix: 'shop:', save });
+    expect([imported, keyCount]).toEqual([9, 1]);
+  });
+
+  it('writes nothing if the keys cannot be saved', async () => {
+    const { index } = target;
+    const { failure } = await copy({
+      mode: 'merge',
+      save: () => Promise.reject(new Error('full')),
+    });
+    expect([failure?.isHalfDone, target.index]).toEqual([false, index]);
   });
 });
 

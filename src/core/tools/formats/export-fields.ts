@@ -45,7 +45,7 @@ interface ExportedLine {
   readonly recordCount?: number | undefined;
 }
 
-const ISO_TIME = /^[+-]?\d{4,6}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-]\d\d:\d\d)$/;
+const ISO_TIME = /^[+-]?\d{4,6}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-]\d\d:?\d\d)$/;
 
 /**
  * An export states from when `ttlMs` counts, rather than the deadline. A user can then still change or

@@ -343,7 +343,7 @@ class JsonReader implements JsonHandler {
   }
 }
 
-/** Of several members whose names differ only in letter case, only the last one counts as the field. */
+/** If the names of several members differ only in letter case, the last one is the field. */
 function membersBesides(members: readonly JsonMember[], fields: readonly string[]): JsonMember[] {
   return members.filter(
     ({ lowerName, node }) => !fields.includes(lowerName) || fieldOf(members, lowerName) !== node,

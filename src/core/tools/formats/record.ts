@@ -92,11 +92,11 @@ export function valueOfKind(kind: Value['kind'], text: string, line: number): Va
 }
 
 /**
- * Reads a whole number that may have passed through floating point, such as the `3.0` or `1e+05` of a
+ * Reads a whole number that may have passed through floating point, such as the `3.0` or `1.5e+07` of a
  * data frame. Three zeros are rejected, because `3.000` may mean three thousand.
  */
 export function wholeNumberOf(text: string): number | undefined {
-  if (!/^(?:0|[1-9]\d*)(?:[.,]00?|e\+?\d+)?$/i.test(text)) return undefined;
+  if (!/^(?:(?:0|[1-9]\d*)(?:[.,]00?)?|[1-9](?:\.\d+)?e\+?\d+)$/i.test(text)) return undefined;
   const number = Number(text.replace(',', '.'));
   return Number.isSafeInteger(number) ? number : undefined;
 }

@@ -146,7 +146,9 @@ async function nativeOf(cluster: Exchange, names: readonly ByteString[]): Promis
   });
 }
 
-function* groupsOf(keys: Iterable<KeyPlace>): Generator<{ db: number; names: ByteString[] }, void> {
+export function* groupsOf(
+  keys: Iterable<KeyPlace>,
+): Generator<{ db: number; names: ByteString[] }, void> {
   let group = { db: 0, names: [] as ByteString[], sizeBytes: 0 };
   for (const { db, key } of keys) {
     if (db !== group.db || group.names.length === GROUP_KEYS || group.sizeBytes >= GROUP_BYTES) {

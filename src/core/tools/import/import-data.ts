@@ -75,6 +75,11 @@ export interface ImportData {
 const RUN_BYTES = 1_024 * 1_024;
 const ITEM_BYTES = 128;
 
+/** Whether the keys depend on each other, as those of a Redis do and those of a file of settings do not. */
+export function isCopy({ isStore, scope }: ImportData): boolean {
+  return isStore || !scope.isNativeOnly;
+}
+
 export function placeOf(item: ImportItem): KeyPlace {
   return 'db' in item ? { db: item.db, key: item.key } : { db: 0, key: bytesOfText(item.key) };
 }

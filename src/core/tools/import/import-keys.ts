@@ -1,4 +1,4 @@
-/** The steps of an import without `--replace`: compare, copy the function libraries, and store each key. */
+/** The steps of an import without `--replace`: compare, save what it overwrites, and store the libraries and keys. */
 
 import { advice, again, omnikv } from '../../base/advice/index.js';
 import { OmnikvError, reasonOf } from '../../base/errors.js';
@@ -13,8 +13,10 @@ import {
 } from '../redis-transfer/index.js';
 import { compareNames, findCollections, findExisting, KeyTally, ownPrefixes } from './compare.js';
 import { compareValues } from './compare-values.js';
-import type { ImportData } from './import-data.js';
-import { compareLibraries, storeLibraries } from './libraries.js';
+import { isCopy, type ImportData } from './import-data.js';
+import { isRecorded, keyToRecord, recordImport } from './import-record.js';
+import { compareLibraries, findOtherVersions, storeLibraries } from './libraries.js';
+import { OverwrittenKeys } from './overwritten-keys.js';
 import { PlainImport, type PlainOptions } from './plain-import.js';
 
 export type ImportEvent =
@@ -27,7 +29,7 @@ export type ImportEvent =
   | { readonly kind: 'librariesSkipped'; readonly reason: string };
 
 /**
- * `copy` adds the missing keys, but only if the cluster holds nothing else in the source's scope (G101).
+ * `copy` writes only if the source's scope is empty, and its keys were not imported before (G101).
  * `merge` overwrites the keys that both have, and `keep` leaves them alone.
  */
 export type ImportMode = 'copy' | 'merge' | 'keep';
@@ -37,6 +39,8 @@ export interface Mixture {
   readonly different: KeyTally;
   readonly extra: KeyTally;
   readonly libraries: readonly OwnedLibrary[];
+  /** The keys that an earlier import has not reached, or that clients have deleted since. */
+  readonly missing: KeyTally;
 }
 
 export interface ImportOptions extends Omit<PlainOptions, 'keepsExisting'> {
@@ -49,11 +53,13 @@ export interface ImportOptions extends Omit<PlainOptions, 'keepsExisting'> {
    * `collections` are those among them that a source without Redis types cannot replace.
    */
   readonly onExisting: (existing: KeyTally, collections: KeyTally | undefined) => void;
+  /** Stores what a merge will overwrite, unless that is nothing. No key is written until this resolves (G101). */
+  readonly save?: ((overwritten: OverwrittenKeys) => Promise<void>) | undefined;
   /** Returns the error with which a copy is refused. */
   readonly refuse: (mixture: Mixture) => OmnikvError;
   /** Runs a step that may take long. `share` says how much is done, from 0 to 1. */
   readonly step: <Result>(
-    step: 'comparing' | 'importing',
+    step: 'comparing' | 'saving' | 'importing',
     work: () => Promise<Result>,
     share?: () => number,
   ) => Promise<Result>;
@@ -77,6 +83,15 @@ export interface ImportOutcome extends Comparison {
   readonly failure?: { readonly cause: unknown; readonly isHalfDone: boolean };
 }
 
+/** Removes `--merge` from an advised command, together with the flags that need it. */
+const WITHOUT_MERGE = {
+  merge: false,
+  save: false,
+  'no-encrypt': false,
+  sse: false,
+  'sse-kms-key-id': false,
+} as const;
+
 /** The errors with which a working cluster rejects function libraries. */
 const REJECTIONS = ['OMNIKV_UPGRADE_PENDING', 'OMNIKV_NOT_ALLOWED', 'OMNIKV_OPERATIONS_FAILED'];
 
@@ -95,11 +110,13 @@ export async function importKeys(
       ? step('comparing', () => checkTarget(cluster, data, options))
       : compare(cluster, data, options));
     if (comparison.refusal !== undefined) return { imported: 0, ...comparison };
+    if (!options.isDryRun) await saveOverwritten(client, data, comparison, options);
     await copyLibraries(client, data, options);
     if (options.isDryRun) return { imported: 0, ...comparison };
+    // The record comes first, because a killed import cannot add it later.
+    if (isCopy(data)) await recordImport(client, await keyToRecord(data), sendOptionsOf(options));
     const evictedCount = await countEvicted(cluster);
-    // Clients may already use the keys of an earlier run, so they are not written again.
-    const keepsExisting = mode === 'keep' || (comparison.equalCount ?? 0) > 0;
+    const keepsExisting = mode === 'keep';
     const writer = (copy = new PlainImport(client, { ...options, keepsExisting }));
     isHalfDone = true;
     if (comparison.equalCount !== data.keyCount)
@@ -127,26 +144,48 @@ async function checkTarget(
   const { clock = Date.now } = options;
   const prefixes = await ownPrefixes(cluster, data.scope.prefix);
   const { extra, exists } = await compareNames(cluster, data, { ignoresPassing: true, prefixes });
-  const { different, equalCount } = exists
-    ? await compareValues(cluster, data, clock, exists)
-    : { different: new KeyTally(), equalCount: 0 };
-  const libraries = data.scope.prefix === '' ? await findOtherVersions(cluster, data) : [];
-  const isMixed = different.count + extra.count + libraries.length > 0;
-  const refusal = isMixed ? options.refuse({ different, extra, libraries }) : undefined;
+  // `exists` also knows the keys that the source has to skip.
+  const hasKeys = exists !== undefined && Iterator.from(data.keys()).some(exists);
+  const isRepeat = hasKeys || (await isRecorded(cluster, data));
+  const { different, missing, equalCount } = isRepeat
+    ? await compareValues(cluster, data, clock, exists ?? (() => false))
+    : { different: new KeyTally(), missing: new KeyTally(), equalCount: 0 };
+  const libraries = await librariesToReplace(cluster, data);
+  const isMixed = different.count + extra.count + missing.count + libraries.length > 0;
+  const refusal = isMixed ? options.refuse({ different, extra, missing, libraries }) : undefined;
   return { existing: different, equalCount, extra, refusal };
 }
 
-/** `copyLibraries` deals with a cluster that rejects libraries. */
-async function findOtherVersions(
+/** A copy under a prefix replaces none, and `copyLibraries` deals with a cluster that rejects libraries. */
+async function librariesToReplace(
   cluster: Exchange,
-  { libraries }: ImportData,
+  { libraries, scope }: ImportData,
 ): Promise<OwnedLibrary[]> {
   try {
-    return (await compareLibraries(cluster, { libraries })).replace;
+    return scope.prefix === '' ? await findOtherVersions(cluster, { libraries }) : [];
   } catch (error) {
     if (isRejection(error)) return [];
     throw error;
   }
+}
+
+async function saveOverwritten(
+  client: Client,
+  data: ImportData,
+  { existing }: Comparison,
+  options: ImportOptions,
+): Promise<void> {
+  const { save, clock = Date.now } = options;
+  if (save === undefined) return;
+  const sendOptions = sendOptionsOf(options);
+  const libraries = await librariesToReplace(clusterExchange(client, sendOptions), data);
+  const overwritten = new OverwrittenKeys(client, libraries, clock, sendOptions);
+  await options
+    .step('saving', async () => {
+      if (existing?.count !== 0) await overwritten.read(data.keys());
+      if (overwritten.keyCount + libraries.length > 0) await save(overwritten);
+    })
+    .finally(() => overwritten.close());
 }
 
 async function compare(
@@ -168,9 +207,10 @@ async function compare(
       const { different } = await step('comparing', () => compareValues(cluster, data, clock));
       [existing, equalCount] = [different, existing.count - different.count];
     }
-    const collections = data.scope.isNativeOnly
-      ? await findCollections(cluster, data.keys())
-      : undefined;
+    const collections =
+      data.scope.isNativeOnly && options.replacesAnyType !== true
+        ? await findCollections(cluster, data.keys())
+        : undefined;
     if (existing.count > 0) options.onExisting(existing, collections);
   }
   if (!data.isStore) return { existing, equalCount };
@@ -199,7 +239,8 @@ async function checkResult(
         `the cluster is full, and has evicted ${missing.count} of them`,
         {
           suggestions: [
-            advice`Give the cluster more space, and import again. To see its limit and its eviction policies: ${omnikv`quota`}`,
+            advice`Give the cluster more space. To see its limit and its eviction policies: ${omnikv`quota`}`,
+            advice`Then add the missing keys: ${again({ ...WITHOUT_MERGE, 'keep-existing': true })}`,
           ],
         },
       );
@@ -211,7 +252,7 @@ async function checkResult(
     'the Redis has changed since it was read, and the cluster lacks those writes',
     {
       suggestions: [
-        advice`Stop the programs that write to the Redis. Then see what differs: ${again({ compare: true, merge: false, 'keep-existing': false })}`,
+        advice`Stop the programs that write to the Redis. Then see what differs: ${again({ ...WITHOUT_MERGE, compare: true, 'keep-existing': false })}`,
       ],
     },
   );

@@ -5,15 +5,18 @@ export { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
 export { checkStore } from './check-store.js';
 export { KeyTally } from './compare.js';
 export { compareCopy, type CopyComparison } from './compare-copy.js';
-export { dataOfText, rejectChanged, type ImportData } from './import-data.js';
+export { dataOfText, isCopy, rejectChanged, type ImportData } from './import-data.js';
 export {
   importKeys,
   type ImportEvent,
   type ImportMode,
+  type ImportOptions,
   type ImportOutcome,
   type Mixture,
 } from './import-keys.js';
+export { keyToRecord, recordImport } from './import-record.js';
 export { describeLibraries } from './libraries.js';
+export type { OverwrittenKeys } from './overwritten-keys.js';
 export {
   previewReplacement,
   replaceKeys,

@@ -18,12 +18,7 @@ export async function compareLibraries(
   cluster: Exchange,
   source: Source,
 ): Promise<Record<'add' | 'replace' | 'remove', OwnedLibrary[]>> {
-  const stored = new Map<ByteString, OwnedLibrary>();
-  for (const owner of ownersOf(source)) {
-    const [answer] = await cluster(0, [HIDDEN.readLibraries.encode([owner])]);
-    for (const code of accepted(HIDDEN.readLibraries, answer, FEATURE))
-      stored.set(idOf({ owner, code }), { owner, code });
-  }
+  const stored = await readLibraries(cluster, source);
   const ids = new Set(source.libraries.map(idOf));
   const changed = source.libraries.filter((each) => stored.get(idOf(each))?.code !== each.code);
   return {
@@ -31,6 +26,31 @@ export async function compareLibraries(
     replace: changed.filter((each) => stored.has(idOf(each))),
     remove: [...stored.values()].filter((each) => !ids.has(idOf(each))),
   };
+}
+
+/** Returns the cluster's versions of those libraries for which the source has other code. */
+export async function findOtherVersions(
+  cluster: Exchange,
+  source: Source,
+): Promise<OwnedLibrary[]> {
+  const stored = await readLibraries(cluster, source);
+  return source.libraries.flatMap((each) => {
+    const found = stored.get(idOf(each));
+    return found === undefined || found.code === each.code ? [] : [found];
+  });
+}
+
+async function readLibraries(
+  cluster: Exchange,
+  source: Source,
+): Promise<Map<ByteString, OwnedLibrary>> {
+  const stored = new Map<ByteString, OwnedLibrary>();
+  for (const owner of ownersOf(source)) {
+    const [answer] = await cluster(0, [HIDDEN.readLibraries.encode([owner])]);
+    for (const code of accepted(HIDDEN.readLibraries, answer, FEATURE))
+      stored.set(idOf({ owner, code }), { owner, code });
+  }
+  return stored;
 }
 
 /** The libraries of one owner are stored in one transaction, which begins with `before`. */

@@ -14,6 +14,8 @@ export interface PlainOptions extends Omit<WriterOptions, 'stage'> {
   /** The native requests in flight. */
   readonly concurrency: number;
   readonly signal: AbortSignal;
+  /** Lets a source without Redis types overwrite a collection. */
+  readonly replacesAnyType?: boolean | undefined;
   /** The leader's clock. Default: this host's. */
   readonly clock?: WallClock;
 }
@@ -51,6 +53,7 @@ export class PlainImport {
   /** Stops at the first write that fails. */
   async store(data: ImportData): Promise<void> {
     const writer = this.#writer;
+    const replacesAnyType = !data.scope.isNativeOnly || this.#options.replacesAnyType === true;
     try {
       for await (const run of data.read()) {
         const puts: NativeKey[] = [];
@@ -60,7 +63,7 @@ export class PlainImport {
           if ('db' in item) await writer.write(item);
           else puts.push(item);
         }
-        if (puts.length > 0) await this.#putAll(puts, !data.scope.isNativeOnly);
+        if (puts.length > 0) await this.#putAll(puts, replacesAnyType);
       }
       await writer.flush();
     } catch (error) {

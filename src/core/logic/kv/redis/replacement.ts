@@ -36,6 +36,16 @@ export function keptNoteOf(db: number): ByteString {
   return `kept:${db}`;
 }
 
+/** Names the setting that holds a record of progress. */
+export function progressSettingOf(id: ByteString): string {
+  return `progress ${id}`;
+}
+
+/** The id of the record that lists the imports into a database since it was last flushed (G101). */
+export function importRecordOf(db: number): ByteString {
+  return `import ${db}`;
+}
+
 export function stagingOf(db: number): number {
   return FIRST_STAGING_DATABASE + db;
 }

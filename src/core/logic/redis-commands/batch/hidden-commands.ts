@@ -171,7 +171,7 @@ export const HIDDEN = {
   /** Drops the staging area if the id and the phase match. Returns the replacement that remains. */
   endReplacement: write('omnikv.endreplacement', takes<[id: Bytes, phase: Phase]>(3), replacement),
 
-  // `undo --keep-jobs`
+  // `undo --keep-jobs`, and the record of imports
 
   /** Returns the record of the work that follows a replacement, which is empty at first. */
   readProgress: read('omnikv.progress', takes<[id: Bytes]>(2), text),

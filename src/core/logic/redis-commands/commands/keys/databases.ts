@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { REDIS_DATABASES } from '../../../kv/model/format-constants.js';
+import { importRecordOf, progressSettingOf } from '../../../kv/redis/replacement.js';
 import { checkDatabase, checkFlush } from '../../model/rights.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerOf } from '../../model/arguments.js';
@@ -30,6 +31,11 @@ export const DATABASE_COMMANDS: readonly Command[] = [
 
 export function databaseIndexOf(bytes: ByteString): number {
   return checkIndex(int32Of(bytes));
+}
+
+/** A database that starts afresh accepts the same import again (G101). */
+export function forgetImports(context: Context, db: number): void {
+  context.setSetting(progressSettingOf(importRecordOf(db)), undefined);
 }
 
 /** Reads `[ASYNC | SYNC]`, which makes no difference. */
@@ -62,15 +68,18 @@ function swap(args: ArgumentCursor, context: Context): Reply {
   checkFlush(context.rights);
   const a = int32Of(args.next(), 'ERR invalid first DB index');
   const b = int32Of(args.next(), 'ERR invalid second DB index');
-  if (checkIndex(a) !== checkIndex(b)) context.swapDatabases(a, b);
+  if (checkIndex(a) === checkIndex(b)) return OK;
+  context.swapDatabases(a, b);
+  for (const db of [a, b]) forgetImports(context, db);
   return OK;
 }
 
 /** FLUSHDB [ASYNC | SYNC] */
-function flushOne(args: ArgumentCursor, { db, rights }: Context): Reply {
-  checkFlush(rights);
+function flushOne(args: ArgumentCursor, context: Context): Reply {
+  checkFlush(context.rights);
   skipFlushMode(args);
-  db.clear();
+  context.db.clear();
+  forgetImports(context, context.db.index);
   return OK;
 }
 
@@ -81,5 +90,6 @@ function flushAll(args: ArgumentCursor, context: Context): Reply {
   // The rights come first, because a gateway deletes the keys of a large database 0 in parts.
   for (let index = 0; index < REDIS_DATABASES; index++) checkDatabase(context.rights, index);
   for (let index = 0; index < REDIS_DATABASES; index++) context.database(index).clear();
+  for (let index = 0; index < REDIS_DATABASES; index++) forgetImports(context, index);
   return OK;
 }
