@@ -95,13 +95,20 @@ function scriptCall(c: Choices, { text, sha1, parameters, maxKeys }: ScriptCase)
   return [...script, String(keys.length), ...keys, ...argv];
 }
 
-/** Sometimes queues a step in a transaction, or lets a transaction watch it. */
+/**
+ * Sometimes queues a step in a transaction, or lets a transaction watch it. A refused WATCH is followed
+ * by UNWATCH or DISCARD, because it would fail the next EXEC only in omnikv.
+ */
 function withTransactions(step: Command[], c: Choices): Command[] {
   const { prng } = c;
-  if (prng.chance(0.01)) return [[c.word('EXEC DISCARD UNWATCH WATCH')], ...step];
+  if (prng.chance(0.01)) {
+    const stray = c.word('EXEC DISCARD UNWATCH WATCH');
+    return [[stray], ...(stray === 'WATCH' ? [['UNWATCH']] : []), ...step];
+  }
   if (prng.chance(0.85) || step.some(([name]) => name === 'MULTI')) return step;
   const odd = prng.chance(0.1) ? [prng.pick([['MULTI'], ['WATCH', 'a'], ['UNWATCH']])] : [];
-  const end = prng.chance(0.93) ? ['EXEC'] : prng.pick([['DISCARD'], ['EXEC', 'x']]);
+  const drawn = prng.chance(0.93) ? ['EXEC'] : prng.pick([['DISCARD'], ['EXEC', 'x']]);
+  const end = odd[0]?.[0] === 'WATCH' ? ['DISCARD'] : drawn;
   // Redis's WATCH misses some changes of streams, and a BITFIELD that fails but extends its string.
   const isWatchable = !step.some((command) => /^x/i.test(command[0]!) || command.includes('FAIL'));
   if (!isWatchable || prng.chance(0.6)) return [['MULTI'], ...step, ...odd, end];

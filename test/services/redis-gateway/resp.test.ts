@@ -23,7 +23,11 @@ const failure = (reason: string) => ({
   kind: 'protocol',
   message: `ERR Protocol error: ${reason}`,
 });
-const skipped = (what: string) => ({ kind: 'skipped', message: expect.stringContaining(what) });
+const skipped = (what: string) => ({
+  kind: 'skipped',
+  message: expect.stringContaining(what),
+  name: 'a',
+});
 
 describe('the request parser', () => {
   const binary = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) => byte));
@@ -71,15 +75,17 @@ describe('the request parser', () => {
     expect(parseChunks(chunks, new RequestParser(limits))).toEqual([largest, longest, [line]]);
   });
 
-  it('rejects a large command at its header, holds none of it, and continues after it', () => {
+  it('rejects a large command at a header or after its name, holds none of it, and continues after it', () => {
     const parser = new RequestParser(limits);
     const header = `*3\r\n$1\r\na\r\n$${limits.commandBytes}\r\n`;
     expect(parseChunks([header], parser)).toEqual([skipped('100000 bytes')]);
     expect(parseChunks(['x'.repeat(limits.commandBytes), '\r\n$1\r\nb'], parser)).toEqual([]);
     expect(parser.heldBytes).toBe(0);
     const count = limits.argumentCount + 1;
-    expect(parseChunks([`\r\n*${count}\r\n`], parser)).toEqual([skipped('1000 arguments')]);
-    expect(parseChunks(['$1\r\na\r\n'.repeat(count), 'PING\r\n'], parser)).toEqual([['PING']]);
+    expect(parseChunks([`\r\n*${count}\r\n$1\r\na\r\n`], parser)).toEqual([
+      skipped('1000 arguments'),
+    ]);
+    expect(parseChunks(['$1\r\na\r\n'.repeat(count - 1), 'PING\r\n'], parser)).toEqual([['PING']]);
   });
 
   it('rejects a long inline command before its end arrives', () => {
@@ -101,7 +107,7 @@ describe('the request parser', () => {
     for (let at = '*3\r\n$3\r\nS'.length; at < command.length; at++) {
       const parser = new RequestParser();
       parseChunks([command.slice(0, at)], parser);
-      expect(parser.abandon('ERR full')).toEqual({ kind: 'skipped', message: 'ERR full' });
+      expect(parser.abandon('ERR full')).toMatchObject({ kind: 'skipped', message: 'ERR full' });
       expect(parser.heldBytes).toBe(0);
       expect(parseChunks([command.slice(at), 'PING\r\n'], parser)).toEqual([['PING']]);
     }

@@ -77,6 +77,47 @@ it('EXEC returns null after a WATCH that has failed in the same pipeline', async
   }
 });
 
+const keysOf = (count: number, length: number) =>
+  Array.from({ length: count }, (_, at) => `${at}:`.padEnd(length, 'k'));
+const SMALL = { commandBytes: 1_000, argumentCount: 40 };
+
+it.each([
+  ['has no key', {}, []],
+  ['is too large for the gateway to execute', {}, keysOf(7_000, 1_000)],
+  ['has too many bytes to be read', SMALL, keysOf(2, 600)],
+  ['has too many arguments to be read', SMALL, keysOf(40, 3)],
+  ['is too large for a transaction', SMALL, keysOf(20, 3)],
+])('a WATCH that %s fails its EXEC, and only that one', async (_, limits, keys) => {
+  const connection = cluster.startGateway(limits).connect();
+  const replies = await connection.run(['watch', ...keys], ...INCREMENT, ...INCREMENT);
+  expect(replies[0]).toMatch(/^-ERR /);
+  expect([replies[3], replies[6]]).toEqual([ABORTED, [1]]);
+});
+
+it('a WATCH that is refused before the login fails its EXEC', async () => {
+  const auth = await gateway.addUser('late');
+  const replies = await gateway.connect('app').run('WATCH k', auth, ...INCREMENT, 'GET k');
+  expect(replies).toEqual([
+    expect.stringMatching(/^-NOAUTH /),
+    '+OK',
+    '+OK',
+    '+QUEUED',
+    ABORTED,
+    '0',
+  ]);
+});
+
+it('a WATCH inside MULTI fails its EXEC', async () => {
+  const replies = await client.run('MULTI', 'WATCH k', 'INCR k', 'EXEC', 'GET k');
+  expect(replies.slice(-2)).toEqual([expect.stringMatching(/^-EXECABORT /), '0']);
+});
+
+it('UNWATCH forgets a refused WATCH, and no other refused command fails a later EXEC', async () => {
+  const connection = cluster.startGateway(SMALL).connect();
+  const refused = [['DEL', ...keysOf(2, 600)], ['DEL', ...keysOf(40, 3)], 'GET'];
+  expect((await connection.run('WATCH', 'UNWATCH', ...refused, ...INCREMENT)).at(-1)).toEqual([1]);
+});
+
 it('a transaction that ends without EXEC leaves no watch behind', async () => {
   const replies = await client.run('WATCH k', 'UNWATCH', 'SET k 3', 'WATCH j', ...INCREMENT);
   expect(replies.at(-1)).toEqual([4]);

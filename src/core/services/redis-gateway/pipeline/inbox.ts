@@ -4,8 +4,15 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { memoryOf } from '../model/units.js';
 
-/** A string is the error for a command that could not be read. */
-export type Incoming = Arguments | ByteString;
+/** A command that could not be read. `name` is empty if it is unknown. */
+export class Unreadable {
+  constructor(
+    readonly error: ByteString,
+    readonly name: ByteString,
+  ) {}
+}
+
+export type Incoming = Arguments | Unreadable;
 
 const ERROR_BYTES = 256;
 const MIN_COMPACTED_COUNT = 1_024;
@@ -47,7 +54,7 @@ export class Inbox {
   lookAhead(accepts: (args: Arguments) => boolean): void {
     for (; ; this.#passedCount++) {
       const item = this.#items[this.#next + this.#passedCount];
-      if (typeof item !== 'object' || !accepts(item)) return;
+      if (item === undefined || item instanceof Unreadable || !accepts(item)) return;
     }
   }
 
@@ -58,5 +65,5 @@ export class Inbox {
 }
 
 function sizeOf(item: Incoming): number {
-  return typeof item === 'string' ? ERROR_BYTES : memoryOf(item);
+  return item instanceof Unreadable ? ERROR_BYTES : memoryOf(item);
 }

@@ -92,14 +92,14 @@ export class Planner<C extends Connection> {
   plan(args: Arguments): Plan {
     const connection = this.#connection;
     const command = this.#context.table.find(args[0]!);
-    if (command === undefined) return this.reject(`ERR ${describeUnknown(args)}`);
+    if (command === undefined) return this.reject(`ERR ${describeUnknown(args)}`, undefined);
     const problem = checkSignature(command, args);
     if (problem !== undefined) return this.#rejectCommand(command, problem, 'ERR ');
     const local = command.kind === 'connection' ? command : undefined;
     if (!connection.isAuthenticated && local?.isAllowedBeforeAuth !== true) {
       return this.#rejectCommand(command, NO_AUTH, '');
     }
-    if (isTooLargeForGateway(command, args)) return this.reject(TOO_LARGE_FOR_GATEWAY);
+    if (isTooLargeForGateway(command, args)) return this.reject(TOO_LARGE_FOR_GATEWAY, command);
     if (connection.isInSubscriberMode && local?.isAllowedWhileSubscribed !== true) {
       const message = `Can't execute '${fullNameOf(command, args)}': only ${SUBSCRIBER_COMMANDS} are allowed in this context`;
       return this.#rejectCommand(command, message, 'ERR ');
@@ -107,10 +107,10 @@ export class Planner<C extends Connection> {
     connection.noteCommand(command, args);
     if (this.#transaction?.queued !== undefined && isQueued(command)) {
       if (local?.inMulti === 'rejected') {
-        return this.reject('ERR Command not allowed inside a transaction');
+        return this.reject('ERR Command not allowed inside a transaction', command);
       }
       const error = this.#transaction.enqueue(command, args);
-      return error === undefined ? QUEUED : this.reject(error);
+      return error === undefined ? QUEUED : this.reject(error, command);
     }
     if (command.kind === 'data') return this.#planData(command, args);
     if (command.kind === 'transaction') return this.#control(command, args);
@@ -130,8 +130,12 @@ export class Planner<C extends Connection> {
     return true;
   };
 
-  /** Answers a command with an error before it runs or is queued, which fails an open MULTI. */
-  reject(error: ByteString): ByteString {
+  /**
+   * Answers a command with an error before it runs or is queued, which fails an open MULTI. A WATCH fails
+   * its EXEC before MULTI too, because a pipelining client has sent that EXEC already (G15).
+   */
+  reject(error: ByteString, command: Command<C> | undefined): ByteString {
+    if (command?.name === 'watch') this.#ownTransaction().unsettledWatchCount++;
     this.#transaction?.fail();
     return encodeError(error);
   }
@@ -144,6 +148,10 @@ export class Planner<C extends Connection> {
   /** Discards an open MULTI, and forgets the watched keys. */
   reset(): void {
     this.#transaction = undefined;
+  }
+
+  #ownTransaction(): Transaction<C> {
+    return (this.#transaction ??= new Transaction(this.#context.limits));
   }
 
   #runLocally(command: ConnectionCommand<C>, args: Arguments): Outcome {
@@ -174,7 +182,7 @@ export class Planner<C extends Connection> {
   #rejectCommand(command: Command<C>, message: string, code: string): ByteString {
     this.#context.calls.of(command.name).rejectedCalls++;
     if (command.kind !== 'transaction' || command.failureAborts !== true)
-      return this.reject(code + message);
+      return this.reject(code + message, command);
     this.reset();
     return encodeAborted(message);
   }
@@ -228,8 +236,9 @@ export class Planner<C extends Connection> {
     return { kind: 'task', run };
   }
 
-  #control({ name }: TransactionCommand, args: Arguments): Plan {
-    const transaction = (this.#transaction ??= new Transaction(this.#context.limits));
+  #control(command: TransactionCommand, args: Arguments): Plan {
+    const { name } = command;
+    const transaction = this.#ownTransaction();
     const isOpen = transaction.queued !== undefined;
     this.#context.calls.of(name).calls++;
     switch (name) {
@@ -238,7 +247,7 @@ export class Planner<C extends Connection> {
         transaction.queued = [];
         return OK_BYTES;
       case 'watch': {
-        if (isOpen) return encodeError('ERR WATCH inside MULTI is not allowed');
+        if (isOpen) return this.reject('ERR WATCH inside MULTI is not allowed', command);
         const unit = transaction.beginWatch(args.slice(1), this.#connection);
         if (typeof unit !== 'object') return unit === undefined ? OK_BYTES : encodeError(unit);
         const plan = new UnitPlan(unit, true);

@@ -28,6 +28,8 @@ export interface RequestError {
   readonly kind: 'skipped' | 'protocol';
   /** The text of the error reply. */
   readonly message: ByteString;
+  /** The name of a skipped command, if it has arrived and is not too long for a name. */
+  readonly name?: ByteString | undefined;
 }
 
 /** Beyond these lengths, Redis reports a protocol error. */
@@ -35,6 +37,8 @@ const MAX_ARRAY_LENGTH = 2 ** 31 - 1;
 const MAX_BULK_LENGTH = 512 * 1024 * 1024;
 const MAX_UNAUTHENTICATED_ARRAY_LENGTH = 10;
 const MAX_UNAUTHENTICATED_BULK_LENGTH = 16 * 1024;
+
+const MAX_NAME_BYTES = 64;
 
 const CR = 0x0d;
 const LF = 0x0a;
@@ -201,8 +205,7 @@ export class RequestParser {
     }
     this.#state = length <= 0 ? 'start' : 'dollar';
     this.#missingArguments = length;
-    if (length <= this.#limits.argumentCount) return undefined;
-    return this.#skipTooLarge('arguments');
+    return undefined;
   }
 
   #readDollar(): RequestError | undefined {
@@ -288,7 +291,9 @@ export class RequestParser {
     if (this.#chunk.charCodeAt(this.#at++) !== LF) return this.#fail('invalid CRLF in request');
     if (--this.#missingArguments > 0) {
       this.#state = 'dollar';
-      return undefined;
+      // The number of arguments is checked after the first one, so that the error names its command.
+      if (this.#missingArguments < this.#limits.argumentCount || this.#isSkipping) return undefined;
+      return this.#skipTooLarge('arguments');
     }
     const request = this.#isSkipping ? undefined : this.#arguments;
     this.#state = 'start';
@@ -308,9 +313,11 @@ export class RequestParser {
   }
 
   #skip(message: string): RequestError {
+    const [first] = this.#arguments;
+    const name = first !== undefined && first.length <= MAX_NAME_BYTES ? first : undefined;
     this.#release();
     this.#isSkipping = true;
-    return { kind: 'skipped', message };
+    return { kind: 'skipped', message, name };
   }
 
   #fail(reason: string): RequestError {
