@@ -26,6 +26,8 @@ export type UnitResult = {
         readonly reply: ByteString;
         /** A long reply as it has arrived. Each use of `reply` then joins these pieces. */
         readonly pieces?: readonly Uint8Array[];
+        /** When the key expires from which a pop has taken this reply. Leaders up to 0.11.0 omit it. */
+        readonly deadlineUnixMs?: number;
       }
     /** The reply of each command of an EXEC. */
     | { readonly kind: 'transaction'; readonly replies: readonly ByteString[] }
@@ -88,7 +90,7 @@ const HELD = 32;
 const NEEDS_UPLOAD = 33;
 const MAX_INDEX_BYTES = 8;
 
-/** An answer consists of its index, its results, and a `Stop` or the rest. */
+/** An answer consists of its index, its results, and either the rest or a `Stop` and the deadlines. */
 export function beginResults(writer: ByteWriter, sinceIdx: number): void {
   writer.uint(sinceIdx);
 }
@@ -119,8 +121,28 @@ export function writeResult(writer: ByteWriter, result: UnitResult): void {
   writeStrings(writer, retry);
 }
 
-export function endResults(writer: ByteWriter, end: Stop | 'rest'): void {
+/**
+ * `deadlines` has the `deadlineUnixMs` of results, by their positions. They follow the `Stop`, because a
+ * gateway that does not know them ignores the bytes after it.
+ */
+export function endResults(
+  writer: ByteWriter,
+  end: Stop | 'rest',
+  deadlines?: ReadonlyMap<number, number>,
+): void {
   code.write(writer, end);
+  if (deadlines === undefined) return;
+  for (const [at, unixMs] of deadlines) {
+    writer.uint(at);
+    writer.uint(Math.min(Math.ceil(unixMs), Number.MAX_SAFE_INTEGER));
+  }
+}
+
+function readDeadlines(reader: ByteReader, results: readonly UnitResult[]): void {
+  while (reader.remainingBytes > 0) {
+    const result = results[reader.uintUpTo(results.length - 1, 'position')]!;
+    Object.assign(result, { deadlineUnixMs: reader.uint() });
+  }
 }
 
 function writeStrings(writer: ByteWriter, strings: readonly ByteString[]): void {
@@ -165,7 +187,10 @@ export function decodeResults(bytes: Uint8Array, more?: readonly Uint8Array[]): 
       if (more === undefined) add({ kind: 'reply', reply: readByteString(first) });
       else add(new ReplyInPieces([first, ...more]));
       return { results, stop: 'none', sinceIdx };
-    } else return { results, stop: kind, sinceIdx };
+    } else {
+      readDeadlines(reader, results);
+      return { results, stop: kind, sinceIdx };
+    }
   }
 }
 

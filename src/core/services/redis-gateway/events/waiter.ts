@@ -22,7 +22,13 @@ export interface BlockedCommand {
   /** Called when an attempt begins, and when the command goes on waiting after it. */
   onAttempt(isOpen: boolean): void;
   /** Called once. Without a reply, the connection must close. `reason` is for the log. */
-  onEnd(reply: ByteString | undefined, reason?: string): void;
+  onEnd(reply: ByteString | undefined, reason?: string, served?: Served): void;
+}
+
+/** The attempt that has succeeded. */
+export interface Served {
+  readonly result: UnitResult;
+  readonly sinceIdx: number;
 }
 
 /** The queues of the waiter's keys. */
@@ -116,7 +122,7 @@ export class Waiter implements Run {
     if (result === undefined || isNoOp(result)) this.#continue();
     else if (result.kind === 'blocked') this.#continue(sinceIdx);
     else if (result.kind === 'discarded') this.#leave(encodeError(result.error));
-    else if (result.kind === 'reply') this.#leave(result.reply, sinceIdx);
+    else if (result.kind === 'reply') this.#leave(result.reply, { result, sinceIdx });
   }
 
   failed(error: OmnikvError): void {
@@ -150,12 +156,12 @@ export class Waiter implements Run {
     }
   }
 
-  #leave(reply: ByteString | undefined, servedIdx?: number, reason?: string): void {
+  #leave(reply: ByteString | undefined, served?: Served, reason?: string): void {
     this.#ending = { reply };
     this.#timer?.cancel();
     this.#onUnblocked?.(false);
-    this.#host.onLeft(this, servedIdx);
+    this.#host.onLeft(this, served?.sinceIdx);
     // The client's next command must find the waiters that the writes of this batch wake (G68).
-    this.#host.batcher.afterDelivery(() => this.#onEnd(reply, reason));
+    this.#host.batcher.afterDelivery(() => this.#onEnd(reply, reason, served));
   }
 }

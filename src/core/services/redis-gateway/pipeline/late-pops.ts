@@ -3,7 +3,7 @@
  *
  * Celery waits for `BRPOP` in an event loop, which a heartbeat on another connection blocks during the
  * outage. As soon as the heartbeat has its reply, Celery closes the connection of the overdue `BRPOP`.
- * A task that the leader is popping at that moment would be lost.
+ * A task whose reply the gateway writes at that moment would be lost.
  */
 
 import type { Clock, Scheduler } from '../../../io/platform/ports/index.js';

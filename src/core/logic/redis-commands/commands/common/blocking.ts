@@ -26,21 +26,24 @@ export function timeoutOf(bytes: ByteString, { wallMs }: Context): number {
 }
 
 /**
- * Returns the first of the keys that exists. Another type is an error, except for a client that is
- * blocked already, which keeps waiting.
+ * Returns the first of the keys that exists, from which the caller must pop. Another type is an error,
+ * except for a client that is blocked already, which keeps waiting.
  */
 export function firstReady<Type extends 'list' | 'zset'>(
-  { db, isRetry }: Context,
+  context: Context,
   keys: readonly ByteString[],
   type: Type,
 ): { readonly key: ByteString; readonly collection: CollectionOf<Type> } | undefined {
+  const { db, isRetry } = context;
   for (const key of keys) {
     if (isRetry) {
       const value = db.get(key);
       if (typeof value !== 'object' || value.type !== type) continue;
     }
     const collection = db.collection(key, type);
-    if (collection !== undefined) return { key, collection };
+    if (collection === undefined) continue;
+    context.notePop(key);
+    return { key, collection };
   }
   return undefined;
 }
