@@ -25,6 +25,7 @@ import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { EVICTION_MUTANTS } from './mutants/eviction.js';
 import { FIELD_EXPIRY_MUTANTS } from './mutants/field-expiry.js';
+import { ABANDONED_POP_MUTANTS } from './mutants/abandoned-pops.js';
 import { GATEWAY_MUTANTS } from './mutants/gateway.js';
 import { IMPORT_MUTANTS } from './mutants/import.js';
 import { KEPT_BACKUP_MUTANTS } from './mutants/kept-backup.js';
@@ -88,6 +89,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,
   ...GATEWAY_MUTANTS,
+  ...ABANDONED_POP_MUTANTS,
   ...KEPT_LOG_MUTANTS,
   ...KEY_EVENT_MUTANTS,
   ...PREFIX_MUTANTS,

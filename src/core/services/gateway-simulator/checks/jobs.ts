@@ -1,8 +1,10 @@
 /**
- * Invariant 52: blocking pops lose no job and repeat none (G17).
+ * Invariant 52: blocking pops lose no job and repeat none (G17, G110).
  *
  * The log holds the reply of every pop, so it shows which jobs left their queues. Such a job must reach
  * a worker, unless the gateway sent the pop before it could know that the worker's connection ended.
+ * The job must then return to its queue, once. It may be lost only if the gateway has been killed, has
+ * lost an outcome, or has written the reply while the worker could still have been reading.
  */
 
 import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
@@ -17,6 +19,24 @@ export const QUEUES = ['queue1', 'queue2'];
 export const ZSET_QUEUE = 'ranked';
 
 const JOB = /job-\d+/;
+const KEY_IN_REPLY = /^\*\d+\r\n\$\d+\r\n(.+)\r\n/;
+/** A client that has ended its input still gets the reply to a pop that took no longer than this. */
+const PROMPT_MS = 500;
+
+/** A job has left its queue. */
+interface Take {
+  readonly job: string;
+  readonly index: number;
+  readonly requestId: string;
+  /** The replies of exactly the pops that a gateway can undo name their key. */
+  readonly key: string | undefined;
+}
+
+/** A take whose reply no gateway has written to a connection. */
+interface Unanswered extends Take {
+  /** Whether the job was in its queue again afterwards. */
+  readonly isBack: boolean;
+}
 
 interface Pop {
   readonly call: Call;
@@ -45,16 +65,10 @@ export class JobCheck {
 
   /** The cluster must have been healthy and idle for long enough to serve every waiter. */
   check(log: DecidedLog): void {
-    const taken = new Map<string, ExecutedEntry>();
-    for (const entry of log.entries) {
-      for (const job of entry.replies.flatMap((reply) => JOB.exec(reply) ?? [])) {
-        if (taken.has(job)) fail(`entry ${entry.index} hands out ${job} again`);
-        taken.set(job, entry);
-      }
-    }
+    const takes = Map.groupBy(log.entries.flatMap(takesOf), ({ job }) => job);
     for (const [job, push] of this.pushes) {
       const key = push.args[0] === 'EXEC' ? undefined : push.args[1];
-      const isStored = taken.has(job) || (key !== undefined && log.elementsOf(key).includes(job));
+      const isStored = takes.has(job) || (key !== undefined && log.elementsOf(key).includes(job));
       const outcome = outcomeOf(push);
       if (outcome === 'rejected' && isStored)
         fail(`${describeCall(push)} failed, but stored ${job}`);
@@ -65,31 +79,39 @@ export class JobCheck {
       const [job] = log.elementsOf(key);
       if (job !== undefined) fail(`${job} stays in ${key}, although a worker waits for it`);
     }
-    this.#checkLosses(this.#checkDeliveries(taken));
+    const handedOut = this.#checkReplies(takes);
+    const unanswered = [...takes].flatMap(([job, own]) =>
+      unansweredOf(own, handedOut.has(job), log),
+    );
+    this.#checkUnanswered(unanswered.sort((a, b) => a.index - b.index));
     this.#checkOrder();
   }
 
-  /** Returns the jobs that left their queues and reached no worker. */
-  #checkDeliveries(taken: ReadonlyMap<string, ExecutedEntry>): ReadonlyMap<string, ExecutedEntry> {
-    const undelivered = new Map(taken);
+  /** Returns the jobs that a gateway has written to a connection, whether or not the worker read them. */
+  #checkReplies(takes: ReadonlyMap<string, readonly Take[]>): ReadonlySet<string> {
+    const handedOut = new Set<string>();
     for (const { call, timeoutMs } of this.pops) {
-      const job = jobOf(call);
+      const job = findJob(call.reply ?? call.missedReply);
       if (job !== undefined) {
-        if (!undelivered.delete(job)) fail(`${describeCall(call)} got ${job} without taking it`);
-        this.marks.hit('job delivered');
+        if (!takes.has(job)) fail(`${describeCall(call)} got ${job} without taking it`);
+        if (handedOut.has(job)) fail(`${describeCall(call)} got ${job}, which is handed out twice`);
+        handedOut.add(job);
+        if (call.reply === undefined && isWrittenInVain(call))
+          fail(`${describeCall(call)} was answered with ${job} after its worker had left`);
+        this.marks.hit(call.reply === undefined ? 'job lost with its worker' : 'job delivered');
       } else if (timeoutMs !== undefined && isNullReply(call.reply)) {
         const waitedMs = ((call.answeredUs - call.arrivedUs) / 1_000) * (1 + MAX_CLOCK_DRIFT);
         if (timeoutMs === 0 || waitedMs + 1 < timeoutMs) fail(`${describeCall(call)} ended early`);
       }
     }
-    return undelivered;
+    return handedOut;
   }
 
-  /** Each pop without a reply excuses one job. The earliest end is used first, which suits most jobs. */
-  #checkLosses(lost: ReadonlyMap<string, ExecutedEntry>): void {
+  /** Each pop without a reply explains one take. The earliest end is used first, which suits most takes. */
+  #checkUnanswered(takes: readonly Unanswered[]): void {
     const abandoned = this.pops
-      .filter(({ call: { reply, connection } }) => {
-        if (reply !== undefined || connection.isOpen) return false;
+      .filter(({ call: { reply, missedUs, connection } }) => {
+        if (reply !== undefined || missedUs !== undefined || connection.isOpen) return false;
         return connection.endedBy !== 'gateway' || connection.process.hasLostOutcome;
       })
       .map(({ call, timeoutMs }) => {
@@ -98,14 +120,19 @@ export class JobCheck {
         return { call, untilUs };
       })
       .sort((a, b) => a.untilUs - b.untilUs || 0);
-    for (const [job, { index, requestId }] of lost) {
+    for (const { job, index, requestId, key, isBack } of takes) {
       const at = abandoned.findIndex(({ call, untilUs }) => {
         const sentUs = call.connection.process.firstSentUs.get(requestId);
-        return sentUs !== undefined && call.arrivedUs < sentUs && sentUs < untilUs;
+        if (sentUs === undefined || isUndoable(call) !== (key !== undefined)) return false;
+        return call.arrivedUs < sentUs && sentUs < untilUs;
       });
       if (at < 0) fail(`entry ${index} took ${job}, which reached no worker`);
-      abandoned.splice(at, 1);
-      this.marks.hit('job lost with its worker');
+      const { call } = abandoned.splice(at, 1)[0]!;
+      const { wasKilled, hasLostOutcome } = call.connection.process;
+      if (isBack && !isUndoable(call)) fail(`${job} is back after ${describeCall(call)}`);
+      if (!isBack && isUndoable(call) && !wasKilled && !hasLostOutcome)
+        fail(`entry ${index} took ${job} for a worker that had left, and it was not put back`);
+      this.marks.hit(isBack ? 'job put back' : 'job lost with its worker');
     }
   }
 
@@ -124,7 +151,43 @@ export class JobCheck {
   }
 }
 
+function takesOf({ index, requestId, replies }: ExecutedEntry): Take[] {
+  return replies.flatMap((reply) => {
+    const job = JOB.exec(reply)?.[0];
+    return job === undefined ? [] : { job, index, requestId, key: KEY_IN_REPLY.exec(reply)?.[1] };
+  });
+}
+
+/** Of the takes of one job, only the last can have had a reply, and each earlier one was undone. */
+function unansweredOf(takes: readonly Take[], isHandedOut: boolean, log: DecidedLog): Unanswered[] {
+  const last = takes.at(-1)!;
+  const { job } = last;
+  const key = takes.find((take) => take.key !== undefined)?.key;
+  const stored = key === undefined ? [] : log.elementsOf(key).filter((each) => each === job);
+  if (stored.length + Number(isHandedOut) > 1) fail(`${job} is doubled in ${key}`);
+  const undone = takes.slice(0, -1).map((take) => ({ ...take, isBack: true }));
+  return isHandedOut ? undone : [...undone, { ...last, isBack: stored.length > 0 }];
+}
+
+/** A gateway undoes neither LPOP, which may be meant as a deletion, nor a move, which keeps its job. */
+function isUndoable({ args: [name = ''] }: Call): boolean {
+  return name.startsWith('B') && name !== 'BLMOVE';
+}
+
+/** Whether the gateway wrote the missed reply of a pop when it had to know that the worker was gone. */
+function isWrittenInVain(call: Call): boolean {
+  const { calls, endedUs } = call.connection;
+  const previous = calls[calls.indexOf(call) - 1];
+  const startedUs = Math.max(call.arrivedUs, previous?.missedUs ?? previous?.answeredUs ?? 0);
+  const isLate = call.missedUs! - startedUs > PROMPT_MS * (1 + 2 * MAX_CLOCK_DRIFT) * 1_000;
+  return isUndoable(call) && isLate && call.missedUs! > endedUs;
+}
+
 export function jobOf({ reply }: Call): string | undefined {
+  return findJob(reply);
+}
+
+function findJob(reply: unknown): string | undefined {
   return JOB.exec(JSON.stringify(reply ?? null))?.[0];
 }
 

@@ -20,6 +20,9 @@ export interface Call {
   floorIdx: number;
   answeredUs: number;
   reply: unknown;
+  /** The reply that the gateway wrote after the client had left, and when it did so. */
+  missedUs?: number;
+  missedReply?: unknown;
   /** Resolves to the reply, or to undefined if the connection ends first. */
   readonly ended: Promise<unknown>;
 }
@@ -53,7 +56,8 @@ export class Connection {
     this.#socket = new Duplex({
       read: () => undefined,
       write: (chunk: Buffer, _encoding, done) => {
-        if (this.isOpen) text = parser.parse(text + chunk.toString('latin1'));
+        if (this.isOpen || this.endedBy === 'client')
+          text = parser.parse(text + chunk.toString('latin1'));
         done();
       },
     });
@@ -126,11 +130,14 @@ export class Connection {
   }
 
   #onReply(reply: unknown): void {
-    this.#trace('←', reply);
+    if (this.isOpen) this.#trace('←', reply);
     const at = this.#answeredCount++;
     const call = this.calls[at];
     if (call === undefined) this.#fail(`got ${JSON.stringify(reply)} without a command`);
-    else {
+    else if (!this.isOpen) {
+      call.missedUs = this.#loop.world.queue.nowUs;
+      call.missedReply = reply;
+    } else {
       call.answeredUs = this.#loop.nextMomentUs();
       call.reply = reply;
       if (this.process.hasLostQuorum && this.#own?.isEnding === true && typeof reply === 'number')
@@ -140,6 +147,7 @@ export class Connection {
   }
 
   #onMessage(message: unknown[]): void {
+    if (!this.isOpen) return;
     this.#trace('←', message);
     if (this.onMessage !== undefined) this.onMessage(message);
     else this.#fail(`got ${JSON.stringify(message)} without a subscription`, 51);

@@ -28,7 +28,7 @@ export class GatewayFleet {
     this.#prng = prng;
     this.#supervisor = loop.startLife();
     for (let place = 0; place < plan.count; place++) this.#start(place);
-    this.#repeat('gateway killed', plan.killEveryMs, (victim) => this.#kill(victim));
+    this.#repeat('gateway killed', plan.killEveryMs, (victim) => this.#exit(victim, 'killed'));
     this.#repeat('gateway shut down', plan.shutDownEveryMs, (victim) => this.#shutDown(victim));
     this.#repeat('gateway paused', plan.pauseEveryMs, ({ life }) => {
       life.stop();
@@ -58,20 +58,20 @@ export class GatewayFleet {
     if (this.#plan.isAnnounced) this.#current[place].announce();
   }
 
-  #kill(victim: ObservedGateway): void {
+  #exit(victim: ObservedGateway, how: 'killed' | 'stopped'): void {
     if (victim.life.isDead) return;
-    victim.kill();
+    victim.exit(how);
     const place = this.#current.indexOf(victim);
     this.#supervisor.after(this.#prng.exponential(MEAN_DOWN_MS), () => this.#start(place));
   }
 
   #shutDown(victim: ObservedGateway): void {
     victim.isShuttingDown = true;
-    const exit = (): void => this.#kill(victim);
+    const exit = (): void => this.#exit(victim, 'stopped');
     victim.life.run(() => {
       void victim.gateway.close(2 * KILL_AFTER_MS).then(() => this.#supervisor.defer(exit));
     });
-    this.#supervisor.after(KILL_AFTER_MS, exit);
+    this.#supervisor.after(KILL_AFTER_MS, () => this.#exit(victim, 'killed'));
   }
 
   #repeat(fault: Mark, meanMs: number, strike: (victim: ObservedGateway) => void): void {

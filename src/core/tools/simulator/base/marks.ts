@@ -123,6 +123,7 @@ export const GATEWAY_MARKS = [
   'message owed to an unconfirmed subscriber',
   'job delivered',
   'job lost with its worker',
+  'job put back',
   'order of two waiters checked',
   'order of waiters of several keys checked',
   'transfer committed',

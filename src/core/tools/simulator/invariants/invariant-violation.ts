@@ -55,7 +55,7 @@ export const INVARIANTS = {
   49: 'no process spins while it waits',
   50: "a command of a user's machine fails on all nodes or on none, as its one decided record says",
   51: 'a subscriber gets every message from its SUBSCRIBE on, once and in order, and no earlier one',
-  52: 'a job is handed out once, is lost only with its worker, and goes to the first waiter',
+  52: 'a job is handed out once, returns if its worker has left, and goes to the first waiter',
   53: 'a transaction or function takes effect whole, in order, and as its reply says',
   54: 'a gateway answers every command, and nothing fails in it without a cause',
   55: 'a read waits for only some of the peers for at most one tick',
