@@ -25,6 +25,7 @@ export const EXPECTED_SKIPS = [
     ...slowIn('redis-clients'),
   },
   { file: 'test/redis-clients/outage.test.js', ...slowIn('redis-clients') },
+  { file: 'test/redis-clients/timed-out-workers.test.js', ...slowIn('redis-clients') },
   {
     file: 'test/management/cluster/nodes.system.test.ts',
     name: 'was killed a moment ago',

@@ -21,6 +21,7 @@ class Work
     File.write(log, "#{name}\n", mode: 'a')
     sleep 0.2 while name.end_with?(':held') && !File.exist?("#{log}.released")
     sleep 1 if name.end_with?('-slow') && !File.exist?("#{log}.released")
+    sleep 0.2 if name.end_with?('-brief')
     raise 'first attempt' if is_first && name.end_with?(':retried')
   end
 end
