@@ -15,7 +15,7 @@ url = os.environ.get("REDIS_URL") or f"redis+socket://{os.path.abspath('run/redi
 app = Celery("invoices", broker=url)
 
 # These settings keep Celery from sending a task twice, and let Linux notice a lost host.
-# There is no socket_timeout, because a worker that times out can lose the task that it is fetching.
+# There is no socket_timeout, because a worker that times out can drop a task that it has just fetched.
 app.conf.task_publish_retry = False
 app.conf.broker_transport_options = {
     "socket_connect_timeout": 5,

@@ -58,7 +58,7 @@ export const ABANDONED_POP_MUTANTS: readonly Mutant[] = [
     title: 'a gateway stops before it has put a job back',
     takenFrom,
     edits: [{ file: `${PIPELINE}/engine.ts`, find: ', this.abandonedPops.drain()', replace: '' }],
-    features: ['gateways'],
+    unseenBySimulator: 'a simulated worker seldom leaves an open pop just as its gateway stops',
     kill: async (load) => (await scenariosOf(load)).stopsAfterThePush(),
   },
   {
@@ -72,7 +72,7 @@ export const ABANDONED_POP_MUTANTS: readonly Mutant[] = [
         replace: 'this.#submit(push);',
       },
     ],
-    unseenBySimulator: 'no seed has evicted the session of a push that had taken effect',
+    unseenBySimulator: 'a seed seldom evicts the session of a push that has taken effect',
     kill: async (load) => (await scenariosOf(load)).repeatsNoPushInDoubt(),
   },
   {

@@ -128,9 +128,11 @@ export class JobCheck {
       });
       if (at < 0) fail(`entry ${index} took ${job}, which reached no worker`);
       const { call } = abandoned.splice(at, 1)[0]!;
-      const { wasKilled, hasLostOutcome } = call.connection.process;
+      const { process } = call.connection;
+      // A store that is still full delays the push beyond the end of the run.
+      if (!isBack && process.isWriting(job)) continue;
       if (isBack && !isUndoable(call)) fail(`${job} is back after ${describeCall(call)}`);
-      if (!isBack && isUndoable(call) && !wasKilled && !hasLostOutcome)
+      if (!isBack && isUndoable(call) && !process.wasKilled && !process.hasLostOutcome)
         fail(`entry ${index} took ${job} for a worker that had left, and it was not put back`);
       this.marks.hit(isBack ? 'job put back' : 'job lost with its worker');
     }
@@ -158,7 +160,7 @@ function takesOf({ index, requestId, replies }: ExecutedEntry): Take[] {
   });
 }
 
-/** Of the takes of one job, only the last can have had a reply, and each earlier one was undone. */
+/** Only the last pop of a job can have had a reply, and each earlier one must have been undone. */
 function unansweredOf(takes: readonly Take[], isHandedOut: boolean, log: DecidedLog): Unanswered[] {
   const last = takes.at(-1)!;
   const { job } = last;
