@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 
-import { UnknownOutcomeError } from '../../../src/core/base/errors.js';
+import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
 import {
   SimulatedCluster,
   type CommandLine,
@@ -119,8 +119,14 @@ export async function stopsAfterThePush(): Promise<void> {
   workers[0]!.socket.stream.destroy();
   await outage.cluster.pass(1);
   const stopped = outage.gateway.gateway.close(5_000).then(() => outage.gateway.life.end());
-  await outage.cluster.pass(300);
+  // The push must outlast the idle connections, for which the gateway waits anyway.
+  outage.gateway.intercept = (request) =>
+    request.kind === 'redis' && Buffer.from(request.batch).includes('lpush')
+      ? new OmnikvError('OMNIKV_NO_QUORUM', 'injected')
+      : undefined;
   await outage.end();
+  assert.deepEqual(await outage.list(), []);
+  outage.gateway.intercept = () => undefined;
   await outage.cluster.until(stopped);
   assert.deepEqual([await outage.list(), outage.gateway.warnings], [['a'], []]);
 }
