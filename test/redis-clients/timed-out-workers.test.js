@@ -1,6 +1,6 @@
 /**
  * Sidekiq removes a job with the BRPOP that fetches it. With its default settings, it gives up on that
- * command after 7 s and closes the connection, so the gateway must put the job back (G110).
+ * command after 7 s and closes the connection, so the gateway must put the job back (G102).
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,10 +1,10 @@
-/** Mutants of how a gateway puts back what it has popped for a client that has left (G110). */
+/** Mutants of how a gateway puts back what it has popped for a client that has left (G102). */
 
 import type * as Scenarios from '../../services/redis-gateway/abandoned-pop-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const PIPELINE = 'src/core/services/redis-gateway/pipeline';
-const takenFrom = 'rule G110';
+const takenFrom = 'rule G102';
 
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/services/redis-gateway/abandoned-pop-scenarios.ts');

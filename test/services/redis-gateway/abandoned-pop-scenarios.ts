@@ -1,4 +1,4 @@
-/** Workers that leave while the leader holds their pops (G110). The bug bank runs these scenarios too. */
+/** Workers that leave while the leader holds their pops (G102). The bug bank runs these scenarios too. */
 
 import assert from 'node:assert/strict';
 

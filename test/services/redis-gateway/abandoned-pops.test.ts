@@ -1,4 +1,4 @@
-/** A blocking pop whose client has gone puts its elements back, once (G110). */
+/** A blocking pop whose client has gone puts its elements back, once (G102). */
 
 import { expect, test } from 'vitest';
 

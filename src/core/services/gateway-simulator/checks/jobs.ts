@@ -1,5 +1,5 @@
 /**
- * Invariant 52: blocking pops lose no job and repeat none (G17, G110).
+ * Invariant 52: blocking pops lose no job and repeat none (G17, G102).
  *
  * The log holds the reply of every pop, so it shows which jobs left their queues. Such a job must reach
  * a worker, unless the gateway sent the pop before it could know that the worker's connection ended.

@@ -3,7 +3,7 @@
  * appended cannot be withdrawn, and an outage can delay its decision until the client has timed out.
  *
  * Invariant: the reply of a pop is either delivered or put back, and a push is sent again only if it
- * certainly had no effect. No element is therefore doubled (G110).
+ * certainly had no effect. No element is therefore doubled (G102).
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
