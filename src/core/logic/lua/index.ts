@@ -3,6 +3,7 @@
 export { pcall, textOf } from './library/base.js';
 export { type Members, readOnlyTableOf } from './library/define.js';
 export { call } from './runtime/calls.js';
+export { type Undo, withJournal } from './runtime/journal.js';
 export { type Meter, withMeter } from './runtime/meter.js';
 export { formatNumber, toInteger, toNumber, toText } from './runtime/numbers.js';
 export { retainedBytes } from './runtime/retained.js';

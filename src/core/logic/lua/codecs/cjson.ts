@@ -7,8 +7,9 @@ import {
   optionArgument,
   stringArgument,
 } from '../runtime/arguments.js';
+import { cellOf, setCell } from '../runtime/journal.js';
 import { allocate, charge } from '../runtime/meter.js';
-import { running, type RunState } from '../runtime/run-state.js';
+import { running } from '../runtime/run-state.js';
 import { type Native, NULL_POINTER, type Result, type Value } from '../runtime/values.js';
 import { decodeJson, type DecoderSettings } from './json-decoder.js';
 import { encodeJson, type EncoderSettings } from './json-encoder.js';
@@ -36,10 +37,15 @@ const DEFAULTS: CjsonSettings = {
   keepBuffer: 'on',
 };
 
-export const CJSON = cjsonLibrary(() => running.state);
+export const CJSON = cjsonLibrary(
+  () => (running.state.cjson as CjsonSettings | undefined) ?? DEFAULTS,
+  (settings) => (running.state.cjson = settings),
+);
 
-function cjsonLibrary(stateOf: () => Pick<RunState, 'cjson'>): Members {
-  const current = (): CjsonSettings => (stateOf().cjson as CjsonSettings | undefined) ?? DEFAULTS;
+function cjsonLibrary(
+  current: () => CjsonSettings,
+  replace: (settings: CjsonSettings) => void,
+): Members {
   const accessor =
     (maxCount: number, update: (args: Value[], settings: CjsonSettings) => Result): Native =>
     (args) => {
@@ -47,7 +53,7 @@ function cjsonLibrary(stateOf: () => Pick<RunState, 'cjson'>): Members {
       charge(12);
       const { encoder, decoder, keepBuffer } = current();
       const copy = { encoder: { ...encoder }, decoder: { ...decoder }, keepBuffer };
-      stateOf().cjson = copy;
+      replace(copy);
       return update(args, copy);
     };
   return {
@@ -59,8 +65,13 @@ function cjsonLibrary(stateOf: () => Pick<RunState, 'cjson'>): Members {
     new: () => {
       charge(200);
       allocate(2_048);
-      const state = {};
-      return tableOf(cjsonLibrary(() => state));
+      const cell = cellOf(DEFAULTS);
+      return tableOf(
+        cjsonLibrary(
+          () => cell.value,
+          (settings) => setCell(cell, settings),
+        ),
+      );
     },
     encode_max_depth: accessor(1, (args, { encoder }) => {
       return (encoder.maxDepth = integerSetting(args, 0, encoder.maxDepth, 1, MAX_INT));

@@ -4,6 +4,7 @@
  */
 
 import { FIRST_LOCAL_SLOT, UPVALUES_SLOT } from '../runtime/calls.js';
+import { type Cell, cellOf, setCell } from '../runtime/journal.js';
 import { allocate, allocateString, SLOT_BYTES } from '../runtime/meter.js';
 import type { Frame, Value } from '../runtime/values.js';
 import type { Local, Upvalue, Variable } from '../syntax/tree.js';
@@ -11,10 +12,6 @@ import type { Evaluate } from './context.js';
 
 /** Returns undefined, so that a statement can end with it. */
 export type Store = (frame: Frame, value: Value) => undefined;
-
-interface Cell {
-  value: Value;
-}
 
 /**
  * The value of a local variable between statements of the form `s = s .. x`. The engine copies
@@ -42,11 +39,11 @@ export function compileRead(node: Local | Upvalue): Evaluate {
   if (node.kind === 'upvalue') {
     const { index } = node;
     return isInCell(variable)
-      ? (frame) => (frame[UPVALUES_SLOT] as Cell[])[index]!.value
+      ? (frame) => (frame[UPVALUES_SLOT] as Cell<Value>[])[index]!.value
       : (frame) => (frame[UPVALUES_SLOT] as Value[])[index];
   }
   const slot = slotOf(variable);
-  if (isInCell(variable)) return (frame) => (frame[slot] as Cell).value;
+  if (isInCell(variable)) return (frame) => (frame[slot] as Cell<Value>).value;
   if (!canGrow(variable)) return (frame) => frame[slot] as Value;
   return (frame) => {
     const value = frame[slot] as Value | GrowingString;
@@ -60,13 +57,14 @@ export function compileWrite(node: Local | Upvalue): Store {
   if (node.kind === 'upvalue') {
     const { index } = node;
     return (frame, value) => {
-      (frame[UPVALUES_SLOT] as Cell[])[index]!.value = value;
+      setCell((frame[UPVALUES_SLOT] as Cell<Value>[])[index]!, value);
     };
   }
   if (!isInCell(node.variable)) return compileInitialization(node.variable);
   const slot = slotOf(node.variable);
+  // No frame outlives its run, so this cell is new and the journal needs no record of it.
   return (frame, value) => {
-    (frame[slot] as Cell).value = value;
+    (frame[slot] as Cell<Value>).value = value;
   };
 }
 
@@ -76,7 +74,7 @@ export function compileInitialization(variable: Variable): Store {
   if (isInCell(variable)) {
     return (frame, value) => {
       allocate(32 + SLOT_BYTES);
-      frame[slot] = { value } satisfies Cell;
+      frame[slot] = cellOf(value);
     };
   }
   return (frame, value) => {

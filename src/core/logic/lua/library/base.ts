@@ -114,7 +114,7 @@ function setmetatable(args: Value[]): Result {
   }
   if (metamethod(table, METATABLE) !== undefined) fail('cannot change a protected metatable');
   checkWritable(table);
-  table.metatable = metatable;
+  table.setMetatable(metatable);
   return table;
 }
 

@@ -9,6 +9,7 @@ import {
   stringArgument,
 } from '../runtime/arguments.js';
 import { call } from '../runtime/calls.js';
+import { cellOf, setCell } from '../runtime/journal.js';
 import {
   allocate,
   charge,
@@ -147,12 +148,12 @@ function gmatch(args: Value[]): Result {
   let matcher = new Matcher(text, pattern, false);
   // The iterator keeps the matcher and its captures alive.
   allocate(1_024);
-  let from = 0;
+  const from = cellOf(0);
   const next = (): Result => {
-    for (let start = from; start <= text.length; start++) {
+    for (let start = from.value; start <= text.length; start++) {
       const end = matcher.matchAt(start);
       if (end === NO_MATCH) continue;
-      from = end === start ? end + 1 : end;
+      setCell(from, end === start ? end + 1 : end);
       return matcher.captures(start, end, 1);
     }
     return NO_VALUES;

@@ -1,5 +1,6 @@
 /** Measures the values that a host keeps between runs. */
 
+import type { Cell } from './journal.js';
 import { SLOT_BYTES, STRING_BYTES } from './meter.js';
 import { detached } from './strings.js';
 import { LuaFunction, LuaTable, type Value } from './values.js';
@@ -45,7 +46,7 @@ export function retainedBytes(
         sizeBytes += code.source.sizeBytes;
       }
     } else {
-      const cell = item as { value: Value };
+      const cell = item as Cell<Value>;
       cell.value = visit(cell.value);
     }
   }

@@ -11,6 +11,7 @@ export interface RunState {
   addresses?: Addresses | undefined;
 }
 
+/** An address is arbitrary, so undoing a run need not take back the ones that it has given out. */
 export class Addresses {
   readonly known = new WeakMap<object, number>();
   count = 0;

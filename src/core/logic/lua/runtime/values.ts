@@ -1,5 +1,6 @@
 /** Lua's values. They are in one file because tables, functions and values refer to each other. */
 
+import { journal, record, save } from './journal.js';
 import { allocate, charge, chargeScan, SLOT_BYTES } from './meter.js';
 import { addressOf } from './run-state.js';
 
@@ -84,6 +85,8 @@ const NODE_SIZE = 4;
 const NO_NODE = -1;
 
 const TABLE_BYTES = 72;
+/** A copy of an array shares the values, and needs only a pointer to each. */
+const POINTER_BYTES = 8;
 
 function arrayBytes(length: number): number {
   return 48 + length * SLOT_BYTES;
@@ -102,6 +105,8 @@ export class LuaTable {
   private nodes: Value[] = NO_VALUES;
   /** No node from this index on is free. */
   private freeEnd = 0;
+  /** The run that has created `array` and `nodes`. The journal must record a later run's changes. */
+  private run = journal.run;
 
   /** The table keeps `array` as the values of the keys 1, 2 and so on. */
   constructor(
@@ -143,12 +148,17 @@ export class LuaTable {
 
   /** The key must not be NaN. */
   set(key: Key, value: Value): void {
-    if (this.isInArray(key)) this.array[key - 1] = value;
+    if (this.isInArray(key)) this.setElement(key - 1, value);
     else this.setHashed(key, hashOf(key), value);
   }
 
   setField(field: Field, value: Value): void {
     this.setHashed(field.name, field.hash, value);
+  }
+
+  setMetatable(metatable: LuaTable | undefined): void {
+    if (this.run < journal.run) save<LuaTable>(this, 'metatable');
+    this.metatable = metatable;
   }
 
   /** The result of `#`: an index whose value is not nil and whose successor's is, or 0. */
@@ -240,16 +250,57 @@ export class LuaTable {
     }
   }
 
+  private setElement(at: number, value: Value): void {
+    if (this.run < journal.run && !this.copyIfPaid()) save(this.array, at);
+    this.array[at] = value;
+  }
+
   private setHashed(key: Key, hash: number, value: Value): void {
+    const savesSlots = this.run < journal.run && !this.copyIfPaid();
     const node = this.find(key, hash);
-    if (node === NO_NODE) this.insert(key, hash, value);
-    else this.nodes[node + VALUE] = value;
+    if (node === NO_NODE) {
+      this.insert(key, hash, value);
+      return;
+    }
+    if (savesSlots) save(this.nodes, node + VALUE);
+    this.nodes[node + VALUE] = value;
+  }
+
+  /**
+   * A few stores into a large table are recorded one by one. Once the run's records have cost as much
+   * as a copy, the table is copied, so that millions of stores cannot exhaust the budget.
+   */
+  private copyIfPaid(): boolean {
+    const copyBytes = POINTER_BYTES * (this.array.length + this.nodes.length);
+    if (journal.creditBytes < copyBytes) return false;
+    journal.creditBytes -= copyBytes;
+    this.copy();
+    return true;
+  }
+
+  /** Leaves the table's storage to the journal, and goes on with a copy that needs no further records. */
+  private copy(): void {
+    const { array, nodes, freeEnd, metatable } = this;
+    allocate(POINTER_BYTES * (array.length + nodes.length));
+    record(() => Object.assign(this, { array, nodes, freeEnd, metatable }));
+    this.array = array.slice();
+    this.nodes = nodes.slice();
+    this.run = journal.run;
+  }
+
+  private saveFreeEnd(): void {
+    const { freeEnd } = this;
+    record(() => (this.freeEnd = freeEnd));
+  }
+
+  private saveNode(node: number): void {
+    for (let part = 0; part < NODE_SIZE; part++) save(this.nodes, node + part);
   }
 
   /** Adds a key that the table does not have. */
   private insert(key: Key, hash: number, value: Value): void {
     if (this.isInArray(key)) {
-      this.array[key - 1] = value;
+      this.setElement(key - 1, value);
       return;
     }
     const node = this.claimNode(key, hash);
@@ -270,12 +321,16 @@ export class LuaTable {
     if (nodes.length === 0) return NO_NODE;
     charge(2);
     const home = this.homeOf(key, hash);
+    const isOld = this.run < journal.run;
+    if (isOld) this.saveNode(home);
     if (nodes[home + VALUE] === undefined) return home;
+    if (isOld) this.saveFreeEnd();
     do {
       if (this.freeEnd === 0) return NO_NODE;
       this.freeEnd -= NODE_SIZE;
     } while (nodes[this.freeEnd] !== undefined);
     const free = this.freeEnd;
+    if (isOld) this.saveNode(free);
     let previous = this.homeOf(nodes[home]!, nodes[home + HASH] as number);
     if (previous === home) {
       nodes[free + NEXT] = nodes[home + NEXT];
@@ -287,6 +342,7 @@ export class LuaTable {
       previous = nodes[previous + NEXT] as number;
       charge(1);
     }
+    if (isOld) save(nodes, previous + NEXT);
     nodes[previous + NEXT] = free;
     for (let part = 0; part < NODE_SIZE; part++) nodes[free + part] = nodes[home + part];
     nodes[home + NEXT] = undefined;
@@ -319,6 +375,7 @@ export class LuaTable {
   }
 
   private resize(arraySize: number, fieldCount: number): void {
+    if (this.run < journal.run) this.copy();
     const { array, nodes } = this;
     if (arraySize !== array.length) {
       allocate(arrayBytes(arraySize));

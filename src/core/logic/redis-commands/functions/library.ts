@@ -1,7 +1,15 @@
 /** A compiled library of functions. */
 
 import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import { call, compile, LuaFunction, LuaTable, NATIVE_SITE, type Meter } from '../../lua/index.js';
+import {
+  call,
+  compile,
+  LuaFunction,
+  LuaTable,
+  NATIVE_SITE,
+  withJournal,
+  type Meter,
+} from '../../lua/index.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import type { Context } from '../model/command.js';
 import { asCString, CommandError, replyOfError } from '../model/errors.js';
@@ -60,18 +68,23 @@ export class Library {
     const { name, flags } = this.functions.get(key)!;
     const isReadOnly = flags.includes('no-writes');
     const startBytes = context.allocatedBytes;
-    return keptStateOf(context.node).withVariables(context.rights, this, (variables) => {
+    return keptStateOf(context.node).withVariables(context.rights, this, (variables, changes) => {
       const main = new LuaFunction(() => {
         const { callbacks } = (variables.topLevel ??= this.#runTopLevel(context));
-        const lists = [args.take(keyCount), args.rest()].map(
-          (texts) => new LuaTable(texts.map((text) => variables.admit(text))),
-        );
-        return call(callbacks.get(key), lists, NATIVE_SITE);
+        // The top level has the same result in every run, so an undone call need not repeat it.
+        return withJournal(changes, () => {
+          const lists = [args.take(keyCount), args.rest()].map(
+            (texts) => new LuaTable(texts.map((text) => variables.admit(text))),
+          );
+          return call(callbacks.get(key), lists, NATIVE_SITE);
+        });
       });
       const invocation = { context, isReadOnly, variables };
-      const reply = runLua(main, name, args.all, () => NO_GLOBALS, invocation);
-      variables.noteCall(context.allocatedBytes - startBytes);
-      return reply;
+      try {
+        return runLua(main, name, args.all, () => NO_GLOBALS, invocation);
+      } finally {
+        variables.noteCall(context.allocatedBytes - startBytes);
+      }
     });
   }
 

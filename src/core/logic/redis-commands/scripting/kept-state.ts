@@ -3,16 +3,16 @@
  * `math.random` and the settings of `cjson`. It is only in the leader's memory.
  *
  * A call whose effects or reply are thrown away must leave no trace here, or a later call would take
- * its writes for done (G63). Settings return to their earlier values. Variables are too large to copy
- * for each call, so they are reset.
+ * its writes for done (G63). Every change since the last `commit` can therefore be undone.
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { MAX_NODE_VARIABLE_BYTES } from '../../../base/limits.js';
 import { keyOfPrefixes } from '../../kv/model/prefixes.js';
 import { headOfOwner } from '../../kv/redis/libraries.js';
-import type { RunState } from '../../lua/index.js';
+import type { RunState, Undo } from '../../lua/index.js';
 import type { Rights } from '../model/rights.js';
+import { Turns, type Place, type Turn } from './turns.js';
 import { Variables } from './variables.js';
 
 /** As in Redis, scripts and functions share `math.random`, but each has its own `cjson`. */
@@ -26,7 +26,8 @@ type Library = object;
 interface Entry {
   readonly library: Library;
   readonly user: ByteString;
-  readonly variables: Variables;
+  readonly turn: Turn;
+  variables: Variables;
   /** What the sum counts for the variables. */
   sizeBytes: number;
 }
@@ -47,20 +48,37 @@ export class KeptState {
   readonly #settings = new Map<ByteString, Settings>();
   readonly #libraries = new Map<Library, Map<ByteString, Entry>>();
   #sizeBytes = 0;
-  /** Each step removes the traces of one call of the latest batch. */
-  readonly #undo: (() => void)[] = [];
+  /** The steps that undo the changes since the last commit, and where those of the latest batch begin. */
+  readonly #undo: Undo[] = [];
+  #batchMark = 0;
+  /** The entries whose size may have changed since the last commit. */
+  readonly #changed = new Set<Entry>();
+  readonly turns = new Turns(this.#undo);
 
-  beginBatch(): void {
+  beginBatch(place: Place): void {
+    this.turns.place = place;
+    this.#batchMark = this.#undo.length;
+  }
+
+  /** Makes the changes final. The limits on memory apply only now, so an undone call resets nothing. */
+  commit(): void {
     if (this.#undo.length > 0) this.#undo.length = 0;
+    if (this.#changed.size === 0) return;
+    for (const entry of this.#changed) this.#count(entry);
+    this.#changed.clear();
   }
 
   mark(): number {
     return this.#undo.length;
   }
 
-  /** Removes the traces of the calls since the mark, or of the whole latest batch. */
+  /** Undoes the changes since the mark, or since the last commit. */
   rewind(mark = 0): void {
     while (this.#undo.length > mark) this.#undo.pop()!();
+  }
+
+  rewindBatch(): void {
+    this.rewind(this.#batchMark);
   }
 
   withSettings<Result>(rights: Rights, engine: Engine, run: (state: RunState) => Result): Result {
@@ -75,23 +93,37 @@ export class KeptState {
     return result;
   }
 
+  /** `call` must append to `changes` the steps that undo what it does to the variables. */
   withVariables<Result>(
     rights: Rights,
     library: Library,
-    call: (variables: Variables) => Result,
+    call: (variables: Variables, changes: Undo[]) => Result,
   ): Result {
     const user = userOf(rights);
-    const entries = this.#libraries.get(library) ?? new Map<ByteString, Entry>();
-    let entry = entries.get(user);
-    if (entry === undefined) {
-      entry = { library, user, variables: new Variables(), sizeBytes: 0 };
-      this.#libraries.set(library, entries.set(user, entry));
+    const entry = this.#libraries.get(library)?.get(user) ?? this.#add(library, user);
+    if (entry.variables.topLevel === undefined) this.#changed.add(entry);
+    this.turns.enter(entry.turn);
+    const changes: Undo[] = [];
+    try {
+      const result = call(entry.variables, changes);
+      this.turns.leave(entry.turn, changes.length > 0);
+      return result;
+    } finally {
+      if (changes.length > 0) this.#changed.add(entry);
+      for (const step of changes) this.#undo.push(step);
     }
-    this.#undo.push(() => this.#reset(library, user));
-    const result = call(entry.variables);
-    if (entry.variables.sizeBytes === Infinity) this.#reset(library, user);
-    else this.#count(entry);
-    return result;
+  }
+
+  /** Gives every user new variables, as a change of the running round. */
+  reload(library: Library): void {
+    for (const entry of this.#libraries.get(library)?.values() ?? []) {
+      const { turn, variables } = entry;
+      this.turns.enter(turn);
+      this.turns.leave(turn, true);
+      this.#undo.push(() => (entry.variables = variables));
+      entry.variables = new Variables();
+      this.#changed.add(entry);
+    }
   }
 
   resetCjson(rights: Rights, engine: Engine): void {
@@ -108,16 +140,47 @@ export class KeptState {
     for (const { library, user } of this.#entries()) if (isOfUser(user)) this.#reset(library, user);
   }
 
-  resetAll(): void {
+  /**
+   * Resets what committed calls have left, if the log will not hold their batch after all. That batch
+   * is the latest of the last round, and was executed for the entry at `index`.
+   */
+  dropBatch(index: number): void {
+    this.#settings.clear();
+    for (const { library, user, turn } of this.#entries()) {
+      if (turn.changedIdx > index) this.#reset(library, user);
+      turn.usedIdx = Math.min(turn.usedIdx, index);
+    }
+    this.turns.restartAt(index);
+  }
+
+  /** The new variables fit the state after the first `idx` entries of the log. */
+  resetAll(idx: number): void {
     this.#settings.clear();
     this.#libraries.clear();
+    this.#changed.clear();
     this.#sizeBytes = this.#undo.length = 0;
+    this.turns.restartAt(idx);
+  }
+
+  #add(library: Library, user: ByteString): Entry {
+    const turn = this.turns.create();
+    const entry = { library, user, turn, variables: new Variables(), sizeBytes: 0 };
+    const entries = this.#libraries.get(library) ?? new Map<ByteString, Entry>();
+    this.#libraries.set(library, entries.set(user, entry));
+    // The turn may refer to an earlier batch of this round, which can be undone as well.
+    if (this.turns.place.mode === 'round') this.#undo.push(() => this.#reset(library, user));
+    return entry;
   }
 
   /** The largest variables go first, so that one user's cache does not reset the counter of another. */
   #count(entry: Entry): void {
-    this.#sizeBytes += entry.variables.sizeBytes - entry.sizeBytes;
-    entry.sizeBytes = entry.variables.sizeBytes;
+    const sizeBytes = entry.variables.measure();
+    if (sizeBytes === Infinity) {
+      this.#reset(entry.library, entry.user);
+      return;
+    }
+    this.#sizeBytes += sizeBytes - entry.sizeBytes;
+    entry.sizeBytes = sizeBytes;
     while (this.#sizeBytes > MAX_NODE_VARIABLE_BYTES) {
       const largest = this.#entries().reduce((a, b) => (b.sizeBytes > a.sizeBytes ? b : a));
       this.#reset(largest.library, largest.user);
@@ -130,8 +193,11 @@ export class KeptState {
 
   #reset(library: Library, user: ByteString): void {
     const entries = this.#libraries.get(library);
-    this.#sizeBytes -= entries?.get(user)?.sizeBytes ?? 0;
-    entries?.delete(user);
-    if (entries?.size === 0) this.#libraries.delete(library);
+    const entry = entries?.get(user);
+    if (entries === undefined || entry === undefined) return;
+    this.#sizeBytes -= entry.sizeBytes;
+    this.#changed.delete(entry);
+    entries.delete(user);
+    if (entries.size === 0) this.#libraries.delete(library);
   }
 }

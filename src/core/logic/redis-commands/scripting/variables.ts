@@ -23,11 +23,6 @@ export class Variables {
   #measuredBytes = 0;
   #unmeasuredBytes = 0;
 
-  /** Infinity if the variables have outgrown their limit. */
-  get sizeBytes(): number {
-    return this.#measuredBytes + MIN_UNMEASURED_BYTES;
-  }
-
   /** Prepares a string from outside Lua, which may be a slice of a whole batch that it would keep alive. */
   admit(text: ByteString): ByteString {
     // A long string is copied only if the measurement after the call finds it in a variable.
@@ -36,15 +31,23 @@ export class Variables {
     return isLong ? text : detached(text);
   }
 
-  /** Most of what a call allocates is garbage, so only a measurement counts. Allocations pay for its time. */
   noteCall(allocatedBytes: number): void {
     this.#unmeasuredBytes += allocatedBytes;
+  }
+
+  /**
+   * Returns the size of the variables, or Infinity if they have outgrown their limit. Most of what a
+   * call allocates is garbage, so only a measurement counts. Allocations pay for its time.
+   */
+  measure(): number {
     const isDue = this.#unmeasuredBytes >= Math.max(MIN_UNMEASURED_BYTES, this.#measuredBytes / 2);
-    if (!isDue || this.topLevel === undefined) return;
-    const { chunk, callbacks, sizeBytes } = this.topLevel;
-    const maxBytes = sizeBytes + MAX_LIBRARY_VARIABLE_BYTES;
-    const measuredBytes = retainedBytes(callbacks.values(), chunk, maxBytes);
-    this.#measuredBytes = measuredBytes > maxBytes ? Infinity : measuredBytes;
-    this.#unmeasuredBytes = 0;
+    if (isDue && this.topLevel !== undefined) {
+      const { chunk, callbacks, sizeBytes } = this.topLevel;
+      const maxBytes = sizeBytes + MAX_LIBRARY_VARIABLE_BYTES;
+      const measuredBytes = retainedBytes(callbacks.values(), chunk, maxBytes);
+      this.#measuredBytes = measuredBytes > maxBytes ? Infinity : measuredBytes;
+      this.#unmeasuredBytes = 0;
+    }
+    return this.#measuredBytes + MIN_UNMEASURED_BYTES;
   }
 }

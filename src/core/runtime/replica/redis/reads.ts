@@ -1,6 +1,7 @@
 /**
  * Executes the batches of Redis commands that only read, after the reader has confirmed them (Q1).
- * They see the applied state, and never the overlay of a round (G11).
+ * They see the applied state, and never the overlay of a round (G11). A function waits here while an
+ * unapplied round conflicts with it in the variables of its library (G63).
  *
  * A large answer leaves in parts, which the gateway fetches one by one. The reply to a large read of
  * a collection is encoded only then, from a version that later writes do not change. An open answer
@@ -113,7 +114,16 @@ export class Reads {
   /** Answers a slice of the reads. The state must not be loading. */
   answer(): void {
     this.#hasWork = false;
-    if (this.#waiting.length === 0) return;
+    if (this.#waiting.length > 0) this.#answerWaiting();
+    const { luaState } = this.#options.runner;
+    luaState.commit();
+    if (!luaState.turns.hasReservations) return;
+    const awaited = this.#waiting.flatMap(({ turns = [] }) => turns);
+    // A round may have waited for the released variables, and nothing else would start its turn.
+    if (luaState.turns.releaseExcept(awaited)) this.#hasWork = true;
+  }
+
+  #answerWaiting(): void {
     const { runner, stateMachine, sweeper, passwords } = this.#options;
     assertRule(stateMachine.isReadable, 'G21', 'a Redis read sees an entry that is partly applied');
     const { executor } = runner.begin('read');
@@ -133,13 +143,14 @@ export class Reads {
         postponed.push(waiting);
         continue;
       }
-      // The sweeper may hold the read back without running it.
-      runner.luaState.beginBatch();
+      const mark = runner.luaState.mark();
       const outcome = sweeper.attempt(waiting, () =>
         runner.run(executor, waiting, stateMachine.appliedIdx),
       );
+      // Writes wait for a read that needs a long attempt, but not for one that needs a sweep or memory.
+      if (outcome.kind !== 'variables' && outcome.kind !== 'long') waiting.turns = undefined;
       if ('refusal' in outcome) refuse(waiting.read, outcome.refusal);
-      else if (outcome.kind === 'overdue') postponed.push(waiting);
+      else if (outcome.kind === 'overdue' || outcome.kind === 'variables') postponed.push(waiting);
       else if (passwords.deferredCount > deferredCount && this.#awaitsLogin(waiting)) {
         postponed.push(waiting);
       } else if (outcome.kind !== 'executed' || !this.#sendFirst(waiting.read, outcome)) {
@@ -148,7 +159,7 @@ export class Reads {
         else this.#sendBusy(waiting);
       } else continue;
       // The read has no answer yet, so it must leave nothing in a function's variables (G63).
-      runner.luaState.rewind();
+      runner.luaState.rewind(mark);
     }
     for (const waiting of postponed) this.#keep(waiting);
     sweeper.sweep();
@@ -159,7 +170,8 @@ export class Reads {
     for (const waiting of this.#takeWaiting()) {
       const { arrivedAtMs, deadlineAtMs, sink } = waiting.read;
       // A read that waits for its turn must not fail, so its sender learns in time to ask again.
-      const awaitsTurn = waiting.needsMemory || waiting.attempt !== undefined;
+      const awaitsTurn =
+        waiting.needsMemory || waiting.attempt !== undefined || waiting.turns !== undefined;
       if (awaitsTurn && (2 * nowMs >= arrivedAtMs + deadlineAtMs || sink.isClosed === true)) {
         this.#sendBusy(waiting);
       } else if (deadlineAtMs <= nowMs) refuse(waiting.read, DEADLINE_PASSED);
