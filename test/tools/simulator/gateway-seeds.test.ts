@@ -9,16 +9,22 @@ import { sweep } from '../../support/sweep.js';
 import { describeSeeds } from './seeds.js';
 
 const EVICTION_MARK = 'need of an eviction checked';
+const VARIABLES_MARK = 'variables kept between calls';
 
 describeSeeds({
   features: ['gateways'],
   count: sweep({ part: 3, whole: 700 }),
-  marks: GATEWAY_MARKS.filter((mark) => mark !== EVICTION_MARK),
+  marks: GATEWAY_MARKS.filter((mark) => mark !== EVICTION_MARK && mark !== VARIABLES_MARK),
 });
 describeSeeds({
   features: ['gateway-cache'],
   count: sweep({ part: 1, whole: 100 }),
   marks: [EVICTION_MARK],
+});
+describeSeeds({
+  features: ['gateway-functions'],
+  count: sweep({ part: 2, whole: 100 }),
+  marks: [VARIABLES_MARK],
 });
 describeSeeds({
   features: ['distant-host'],

@@ -31,6 +31,7 @@ import { DistantHost } from './distant-host/distant-host.js';
 import { describeCall } from './process/connection.js';
 import { startPubSub } from './clients/pubsub.js';
 import { startQueues, startWaiterPairs } from './clients/queues.js';
+import { startStatefulFunctions } from './clients/stateful-functions.js';
 import { startWaiterGroups } from './clients/waiter-groups.js';
 import { isErrorReply } from './process/resp.js';
 import { EventLoop } from './process/event-loop.js';
@@ -78,6 +79,7 @@ async function runClients(run: StartedRun, application: Application): Promise<vo
   const { world, nemesis } = run;
   const { loop, fleet, plan } = application;
   const checks = startClients(application);
+  const variables = plan.hasFunctions ? startStatefulFunctions(application) : undefined;
   await loop.run(run.plan.safetyMs);
   nemesis.end();
   if (plan.isAnnounced && world.violation === undefined) await freezeNodes(application);
@@ -96,6 +98,7 @@ async function runClients(run: StartedRun, application: Application): Promise<vo
   checkErrors(application.connections, plan, world.marks);
   const log = replayLog(world.invariants.decided, plan.db, [...ACCOUNTS, VERSION_KEY]);
   for (const each of checks) each.check(log);
+  variables?.check();
   checkEvictions(log, plan, world.marks);
 }
 

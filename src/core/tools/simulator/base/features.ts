@@ -18,6 +18,7 @@ const SHARES = {
   readers: 0.15,
   gateways: 0.1,
   'gateway-cache': 0.03,
+  'gateway-functions': 0.03,
   'slow-disks': 0.1,
   'slow-links': 0.1,
   outages: 0.15,

@@ -129,6 +129,7 @@ export const GATEWAY_MARKS = [
   'transfer committed',
   'transfer aborted by a watched key',
   'function called',
+  'variables kept between calls',
   'need of an eviction checked',
 ] as const;
 

@@ -31,6 +31,7 @@ export type NarrowingPlan = Readonly<ReturnType<typeof drawNarrowing>>;
 export type NemesisPlan = Readonly<ReturnType<typeof drawNemesis>>;
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7];
+const GATEWAY_FEATURES: readonly Feature[] = ['gateways', 'gateway-cache', 'gateway-functions'];
 /** A gateway meets the same faults in a small cluster, which takes less time to simulate. */
 const GATEWAY_NODE_COUNTS = [1, 2, 3, 3, 3, 3, 3, 5];
 /**
@@ -88,7 +89,7 @@ function drawFaultyRun(prng: Prng, options: DrawOptions) {
     return isPresent ? draw(prng.split(name)) : undefined;
   };
   const usesRedis = has(...REDIS_FEATURES);
-  const usesGateways = has('gateways', 'gateway-cache');
+  const usesGateways = has(...GATEWAY_FEATURES);
   const clientCount = usesGateways
     ? Number(prng.split('clients').chance(0.1) && !has('gateway-cache'))
     : Math.max(1, prng.split('clients').int(1, 3) - Number(has('coordination')));
@@ -239,11 +240,18 @@ function drawGateways(prng: Prng, faults: FaultClasses, has: Has) {
     hasCrowds: prng.chance(0.5),
     /** Whether clients use queues, channels and transactions. */
     hasApplications: has('gateways'),
+    /** Whether clients call functions that keep variables. */
+    hasFunctions: has('gateway-functions'),
+    hasParts: has('parts'),
+    /** Whether a command may outgrow its trial. Other Redis clients come with a low limit on work. */
+    allowsLongCalls: !has(...REDIS_FEATURES),
     /** The database of those clients. A swap takes every key of database 0 away. */
     db: has('swaps') ? 5 : 0,
     cache: has('gateway-cache') ? drawCache(prng.split('cache')) : undefined,
     /** Whether other clients may set a quota, or store keys that the cache cannot evict. */
-    mayBeFull: has('coordination', ...REDIS_FEATURES) || (has('gateways') && has('gateway-cache')),
+    mayBeFull:
+      has('coordination', ...REDIS_FEATURES) ||
+      (has('gateways', 'gateway-functions') && has('gateway-cache')),
   };
 }
 
@@ -394,7 +402,7 @@ function drawPriority(prng: Prng, index: number, hasPreference: boolean): number
 
 function nodeCountsOf(has: Has): readonly number[] {
   if (has('narrowing')) return NARROWING_NODE_COUNTS;
-  const counts = has('gateways', 'gateway-cache') ? GATEWAY_NODE_COUNTS : NODE_COUNTS;
+  const counts = has(...GATEWAY_FEATURES) ? GATEWAY_NODE_COUNTS : NODE_COUNTS;
   // A reader confirms its reads with followers.
   return has('readers') ? counts.filter((count) => count > 1) : counts;
 }
@@ -402,7 +410,7 @@ function nodeCountsOf(has: Has): readonly number[] {
 /** How many times the usual amount of log the clients write. */
 function logScaleOf(has: Has): number {
   if (has('caches')) return 16;
-  return has('flushes', 'gateways', 'gateway-cache') ? 8 : 1;
+  return has('flushes', ...GATEWAY_FEATURES) ? 8 : 1;
 }
 
 function drawCluster(prng: Prng, wantedCount: number | undefined, has: Has) {
