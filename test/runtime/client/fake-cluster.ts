@@ -32,6 +32,8 @@ export type Fault =
   | { readonly kind: 'executeAndForget' }
   /** Executed, and never answered. */
   | { readonly kind: 'executeAndBeSilent' }
+  /** Executed, and answered after this time. */
+  | { readonly kind: 'executeAndAnswerLate'; readonly afterMs: number }
   | { readonly kind: 'beSilent' };
 
 export interface FakeNode {
@@ -95,6 +97,10 @@ export class FakeCluster {
     return [...this.nodes.values()].flatMap((node) => node.received);
   }
 
+  openCount(pid: number): number {
+    return this.#open.get(this.node(pid))!.size;
+  }
+
   lead(pid: number): void {
     this.leader = pid;
     for (const node of this.nodes.values()) node.leaderHint = pid;
@@ -144,8 +150,8 @@ export class FakeCluster {
     if (!this.#open.get(node)!.has(handlers) || node.state !== 'up') return;
     if (request.body.kind !== 'ping') node.received.push(request.body);
     const fault = node.script(request, node.received.length);
-    const answer = (body: ServerReplyBody) => {
-      this.time.after(1, () => {
+    const answer = (body: ServerReplyBody, afterMs = 1) => {
+      this.time.after(afterMs, () => {
         if (this.#open.get(node)!.has(handlers)) handlers.replied({ id: request.id, body });
       });
     };
@@ -169,6 +175,9 @@ export class FakeCluster {
         return;
       case 'executeAndBeSilent':
         this.#serve(node, request.body);
+        return;
+      case 'executeAndAnswerLate':
+        answer(this.#serve(node, request.body), fault.afterMs);
         return;
       case 'beSilent':
         return;

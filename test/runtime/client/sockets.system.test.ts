@@ -12,6 +12,7 @@ import type { ClientRequestBody, ServerReplyBody } from '../../../src/core/logic
 import { RequestMeter } from '../../../src/core/runtime/server/monitor/request-meter.js';
 import { ClientService } from '../../../src/core/runtime/server/client-service.js';
 import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.js';
+import { realPorts } from '../../../src/core/runtime/client/real-ports.js';
 import { VirtualTime } from './virtual-time.js';
 import { World } from '../../io/transport/fixtures.js';
 import { endpointsOf } from '../../support/endpoints.js';
@@ -117,6 +118,23 @@ it("completes all calls when the socket's buffer is full", async () => {
   const calls = Array.from({ length: 40 }, (_, at) => client.put(`k${at}`, large));
   await Promise.all(calls);
   expect(machine.store.keyCount).toBe(40);
+});
+
+it('reads a reply that arrived while the program was blocked past the deadline (C4)', async () => {
+  await world.node(1, [], { onClient }).server.listen();
+  let nowMs = 0;
+  const ports = { ...realPorts, clock: { nowMs: () => nowMs } };
+  const nodes = endpointsOf({ 1: world.path(1) });
+  client = openHandle({ clusterId: CLUSTER_ID, nodes, deadlineMs: 5_000, ports });
+  await client.put('order', 1n);
+  const apply = machine.apply.bind(machine);
+  machine.apply = (index, command) => {
+    // The node shares this thread. Its reply leaves next, and then the client's timer is due.
+    nowMs += 7_000;
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
+    return apply(index, command);
+  };
+  await expect(client.put('order', 2n)).resolves.toBeDefined();
 });
 
 it('is refused by a node of another cluster', async () => {

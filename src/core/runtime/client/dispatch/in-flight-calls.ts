@@ -71,12 +71,16 @@ export class InFlightCalls {
     this.#count -= 1;
   }
 
-  /** Removes and returns all calls, in the order in which they were sent. */
-  takeAll(): readonly Call[] {
+  /** Returns all calls, in the order in which they were sent. */
+  all(): readonly Call[] {
     const calls = [...this.#slots, ...this.#longPolls.values()].filter(
       (call) => call !== undefined,
     );
-    calls.sort((a, b) => a.requestId - b.requestId);
+    return calls.sort((a, b) => a.requestId - b.requestId);
+  }
+
+  takeAll(): readonly Call[] {
+    const calls = this.all();
     for (const call of calls) this.remove(call);
     return calls;
   }
