@@ -26,6 +26,7 @@ import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { EVICTION_MUTANTS } from './mutants/eviction.js';
 import { FIELD_EXPIRY_MUTANTS } from './mutants/field-expiry.js';
 import { ABANDONED_POP_MUTANTS } from './mutants/abandoned-pops.js';
+import { FORK_MUTANTS } from './mutants/forks.js';
 import { GATEWAY_MUTANTS } from './mutants/gateway.js';
 import { IMPORT_MUTANTS } from './mutants/import.js';
 import { KEPT_BACKUP_MUTANTS } from './mutants/kept-backup.js';
@@ -98,6 +99,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REDIS_QUEUE_MUTANTS,
   ...RIDER_MUTANTS,
   ...CONFIRMED_READ_MUTANTS,
+  ...FORK_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...SLOW_LINK_MUTANTS,
   ...DISTANT_HOST_MUTANTS,

@@ -68,6 +68,7 @@ export const EXAMPLES: Readonly<Record<FindingId, ClusterStatus>> = {
   noQuorum: three(ALONE),
   electing: three({ leader: undefined }),
   statesDiffer: { ...three(), difference: { appliedIdx: 9, groups: [[1, 2], [3]] } },
+  logsDiffer: reports({ kind: 'logsDiffer', peers: [3] }),
   twoClusters: reports({
     kind: 'rival',
     relation: 'successor',

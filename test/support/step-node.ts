@@ -38,6 +38,11 @@ export interface StepNodeOptions {
   readonly flushes?: 'afterEveryInput' | 'whenTold';
 }
 
+/** The options of a node that compares its log with those of its peers (P14). */
+export const COMPARING: StepNodeOptions = {
+  protocol: { comparison: { digestOf: () => 0, isExact: true, differ: (a, b) => a !== b } },
+};
+
 export class StepNode {
   readonly pid: number;
   readonly peers: readonly number[];

@@ -12,6 +12,7 @@ import {
   recoverNodes,
   renderAdvice,
   replaceLostData,
+  replaceNodes,
   showLogs,
   startNodes,
   stopNodes,
@@ -196,6 +197,12 @@ const registry = {
     meaning:
       'Data was copied while its nodes were running, and is inconsistent. Starting it could overwrite decided entries.',
     next: 'Stop the nodes of the original, copy it again, then start both.',
+  },
+  OMNIKV_LOGS_DIFFER: {
+    exit: EXIT.corrupt,
+    meaning:
+      'Nodes have decided different entries, because some were started from older copies of their data. The nodes that differ from a quorum stop. They may hold the only copy of acknowledged writes.',
+    next: advice`First save the keys of each stopped node: ${omnikv`export --from data/nodeN --output forked.jsonl`}. Then replace it: ${replaceNodes()}`,
   },
   OMNIKV_CORRUPT_DATA: {
     exit: EXIT.corrupt,

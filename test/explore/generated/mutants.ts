@@ -27,7 +27,7 @@ const FILES: Readonly<Record<string, string>> = {
   'roles/catch-up.ts': '',
   'roles/decided-transfer.ts': 'compactLog requestDecided',
   'log/log-sync.ts': '',
-  'log/replicated-log.ts': 'measure chunk assertDecidedAgree noteFetch',
+  'log/replicated-log.ts': 'measure chunk noteFetch',
   'model/members.ts': '',
   'model/ballot.ts': 'parseBallot',
 };

@@ -21,6 +21,7 @@ const RANGES: readonly (readonly [Feature[], whole: number, readonly Mark[]])[] 
   [['preference'], 50, marks.PREFERENCE_MARKS],
   [['archive'], 50, marks.ARCHIVE_MARKS],
   [['archive', 'archiver'], 50, marks.ARCHIVER_MARKS],
+  [['restored-copies'], 100, marks.COPY_MARKS],
 ];
 
 RANGES.forEach(([features, whole, wanted], at) => {

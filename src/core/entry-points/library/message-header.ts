@@ -5,7 +5,14 @@
  */
 
 import type { Configuration } from '../../base/membership.js';
-import { count, inside, optional, satisfying } from '../../logic/omnipaxos/model/message-check.js';
+import {
+  count,
+  inside,
+  laterBallot,
+  optional,
+  satisfying,
+} from '../../logic/omnipaxos/model/message-check.js';
+import type { LogSummary } from '../../logic/omnipaxos/model/messages.js';
 import { configurationCheck, type ClusterMessage } from './named/control-messages.js';
 
 export interface Header {
@@ -16,6 +23,8 @@ export interface Header {
   /** The identity of the sender's log, if its storage holds one (Z20). */
   readonly logId?: string | undefined;
   readonly configuration?: Configuration | undefined;
+  /** Lets the receiver tell whether the two logs have forked (P14). */
+  readonly summary?: LogSummary | undefined;
   readonly forward?: Forward | undefined;
   readonly receipt?: Receipt | undefined;
 }
@@ -45,6 +54,17 @@ const checkHeader = optional(
       satisfying((value) => typeof value === 'string' && /^[0-9a-f]{32}$/.test(value)),
     ),
     configuration: configurationCheck,
+    summary: optional(
+      inside<LogSummary>({
+        acceptedRound: laterBallot,
+        acceptedIdx: count,
+        decidedRound: laterBallot,
+        decidedIdx: count,
+        firstIdx: count,
+        digests: satisfying((value) => Array.isArray(value) && value.every(Number.isSafeInteger)),
+        seesFork: optional(satisfying((value) => typeof value === 'boolean')),
+      }),
+    ),
     forward: optional(inside<Forward>({ firstNumber: count, oldestNumber: count, attempt: count })),
     receipt: optional(inside<Receipt>({ nextNumber: count, failedAttempt: optional(count) })),
   }),

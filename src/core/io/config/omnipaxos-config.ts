@@ -19,6 +19,7 @@ import {
 } from '../../base/limits.js';
 import { membershipOf, type FlexibleQuorum, type Membership } from '../../base/membership.js';
 import { OmniPaxos } from '../../logic/omnipaxos/omnipaxos.js';
+import type { EntryComparison } from '../../logic/omnipaxos/model/options.js';
 import type { StopSigns } from '../../logic/omnipaxos/model/stop-sign.js';
 import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
@@ -45,6 +46,8 @@ export interface BuildOptions<T> {
   readonly isJoining?: boolean | undefined;
   /** How `reconfigure` represents a stop sign as a log entry. Default: `{ stopSign }`. */
   readonly stopSigns?: StopSigns<T> | undefined;
+  /** @internal */
+  readonly comparison?: EntryComparison<T> | undefined;
 }
 
 /**

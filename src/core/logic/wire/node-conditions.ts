@@ -64,6 +64,7 @@ export type NodeCondition =
   | { readonly kind: 'replacedItself'; readonly ageMs: number }
   | { readonly kind: 'installationGone'; readonly reason: string }
   | { readonly kind: 'damagedPeer'; readonly pid: number }
+  | { readonly kind: 'logsDiffer'; readonly peers: readonly number[] }
   | ({ readonly kind: 'lockedOut' } & Lockout)
   | ({ readonly kind: 'memoryLow' | 'memoryFull' } & MemoryLimit)
   | { readonly kind: 'snapshotDamaged' | 'snapshotRewritten'; readonly reason: string }
@@ -128,6 +129,10 @@ const WORDINGS: { readonly [Kind in NodeCondition['kind']]: (it: ConditionOf<Kin
     remedy: UPGRADE_NODES,
   }),
   damagedPeer: ({ pid }) => ({ text: `node ${pid} has damaged data, and waits to replace itself` }),
+  logsDiffer: ({ peers }) => ({
+    text: `its log contradicts that of node ${peers.join(' and that of node ')}, as after a restore from copies of different ages`,
+    remedy: advice`Start all members, so that the nodes which differ from a quorum stop. If no side has a quorum, stop the side that you give up, and run ${omnikv`rescue`}`,
+  }),
   lockedOut: (lockout) => ({
     text: `${lockout.caller} is locked out: ${lockout.reason}`,
     remedy: remedyForLockout(lockout),

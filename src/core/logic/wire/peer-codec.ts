@@ -4,7 +4,7 @@
  *
  * Encoding, with `|` between consecutive fields:
  *
- *     message: from | kind | to | configuration id | the fields of the kind
+ *     message: from | optionally 18 and a summary | kind | to | configuration id | the fields of the kind
  *     ballot:  configuration id | n | priority | pid
  *     entries: count, then per entry: entry kind (0 normal) | length | bytes
  *
@@ -20,7 +20,9 @@
 
 import { MAX_PEER_FRAME_BYTES, MAX_RECORD_BYTES } from '../../base/limits.js';
 import type { Ballot, Pid } from '../omnipaxos/model/ballot.js';
-import type { LogSlice, Message, MessageBody } from '../omnipaxos/model/messages.js';
+import type { LogSlice, LogSummary, Message, MessageBody } from '../omnipaxos/model/messages.js';
+import type { EntryComparison } from '../omnipaxos/model/options.js';
+import { hasEqualBytes } from '../../base/bytes.js';
 import type { ByteReader } from '../../base/codec/byte-reader.js';
 import type { ByteWriter } from '../../base/codec/byte-writer.js';
 import { crc32 } from '../../base/codec/checksum.js';
@@ -28,6 +30,7 @@ import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
 import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
 import {
   bool,
+  list,
   oneOf,
   optional,
   pid,
@@ -45,7 +48,7 @@ type Kind = Body['kind'];
  * Codes are never reused. An unknown code is a decoding error (D4, N10). The codes from 64 on belong
  * to the library's control messages, which nodes never send.
  */
-const kind = oneOf<Kind>(
+const kind = oneOf<Kind | 'summary'>(
   {
     prepare: 1,
     promise: 2,
@@ -64,6 +67,7 @@ const kind = oneOf<Kind>(
     heartbeatReply: 15,
     handOver: 16,
     snapshotOffer: 17,
+    summary: 18,
   },
   'message kind',
 );
@@ -84,6 +88,27 @@ export const ballot: Field<Ballot> = {
     priority: reader.uint(),
     pid: pid.read(reader),
   }),
+};
+
+/** The first protocol version whose messages may have a summary. */
+export const SUMMARY_VERSION = 18;
+const MAX_DIGESTS = 64;
+
+/** `seesFork` is left out, because it matters only if the comparison is not exact. */
+const summary = record<Omit<LogSummary, 'seesFork'>>({
+  acceptedRound: ballot,
+  acceptedIdx: uint,
+  decidedRound: ballot,
+  decidedIdx: uint,
+  firstIdx: uint,
+  digests: list(uint, MAX_DIGESTS),
+});
+
+/** Nodes store and send entries as the same bytes, so their checksums are exact. */
+export const ENTRY_COMPARISON: EntryComparison<Uint8Array> = {
+  digestOf: (entry) => crc32(entry),
+  isExact: true,
+  differ: (own, arrived) => !hasEqualBytes(own, arrived),
 };
 
 const slice: Fields<LogSlice<Uint8Array>> = {
@@ -213,6 +238,10 @@ export function encodePeerMessage(
   const entries = entriesOf(body);
   const writer = beginFrame(FIELDS_BYTES + (entries === undefined ? 0 : written.sizeOf(entries)));
   writer.uint(message.from);
+  if (message.summary !== undefined) {
+    kind.write(writer, 'summary');
+    summary.write(writer, message.summary);
+  }
   kind.write(writer, body.kind);
   writer.uint(message.to);
   writer.uint(message.configurationId);
@@ -231,10 +260,18 @@ export function decodePeerMessage(bytes: Uint8Array): Decoded<Message<Uint8Array
   return decodeAll(bytes, (reader) => {
     const from = pid.read(reader);
     const name = kind.read(reader);
-    const to = pid.read(reader);
-    const configurationId = reader.uint();
-    return { configurationId, from, to, body: BODIES[name].read(reader) };
+    if (name !== 'summary') return readMessage(reader, from, name);
+    const ofSender = summary.read(reader);
+    const next = kind.read(reader);
+    if (next === 'summary') throw new DecodeFailure('a message has two summaries');
+    return { ...readMessage(reader, from, next), summary: ofSender };
   });
+}
+
+function readMessage(reader: ByteReader, from: Pid, name: Kind): Message<Uint8Array> {
+  const to = pid.read(reader);
+  const configurationId = reader.uint();
+  return { configurationId, from, to, body: BODIES[name].read(reader) };
 }
 
 /** Returns the sender that a body names (N6), or undefined if that field is malformed. */

@@ -48,6 +48,7 @@ function handleEvent(parts: ReplicaParts, event: ProtocolEvent): void {
     case 'tookOver':
     case 'lostLeadership':
     case 'quorumBack':
+    case 'logsDiffer':
     case 'decidedTransfer':
     case 'snapshotOffered':
       break;

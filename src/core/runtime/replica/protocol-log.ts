@@ -52,6 +52,9 @@ function writeLine(logger: Logger, event: ProtocolEvent): void {
       logger.info('configuration-entered', { configurationId, members: members.join() });
       return;
     }
+    case 'logsDiffer':
+      logger.warn('logs-differ', { peer: event.pid });
+      return;
     case 'snapshotOffered': {
       const { snapshotIdx, digest } = event.offer.snapshot;
       logger.info('snapshot-offered', { from: event.from, snapshotIdx, digest });

@@ -27,6 +27,7 @@ import { Nemesis } from './nemesis.js';
 import { startFromOldLog } from './old-log.js';
 import { Outages } from './outages.js';
 import { PreferredLeaderPhase } from './preferred-leader.js';
+import { restoreCopies } from './copies/restore-copies.js';
 import { requireSlowProgress } from './slow-disks.js';
 import { SlowLinks } from './slow-links.js';
 import { Prng } from './base/prng.js';
@@ -188,8 +189,16 @@ function finishRun(
     if (world.violation === undefined) requireConvergence(world);
   }
   if (world.violation === undefined) checkEnd(world, plan);
-  if (plan.features.includes('archiver'))
-    archiveLog(world, prng.split('archiver'), options.onTrace);
+  const { decided } = world.invariants;
+  const { onTrace } = options;
+  const onMark = (mark: Mark): void => world.marks.hit(mark);
+  if (plan.features.includes('archiver')) {
+    runCheck(world, () => {
+      new ArchiveRun({ prng: prng.split('archiver'), decided, onTrace, onMark }).run();
+    });
+  }
+  if (plan.features.includes('restored-copies'))
+    runCheck(world, () => restoreCopies({ prng: prng.split('copies'), onTrace, onMark }));
   return report(options, world, plan);
 }
 
@@ -217,11 +226,11 @@ function longPhasesOf(world: World, plan: RunPlan, prng: Prng): readonly (() => 
   ].filter((phase) => phase !== undefined);
 }
 
-function archiveLog(world: World, prng: Prng, onTrace: SimulationOptions['onTrace']): void {
+/** Runs `check` unless the run has failed already, and records the violation that it throws. */
+function runCheck(world: World, check: () => void): void {
   if (world.violation !== undefined) return;
-  const { decided } = world.invariants;
   try {
-    new ArchiveRun({ prng, decided, onTrace, onMark: (mark) => world.marks.hit(mark) }).run();
+    check();
   } catch (error) {
     if (!(error instanceof InvariantViolation)) throw error;
     world.violation = error;
@@ -234,12 +243,7 @@ function checkEnd(world: World, { redis }: RunPlan): void {
   const entries = redis?.swapsTables === true ? [] : world.history.entries();
   const verdict = checkHistory(entries, { maxSteps: MAX_CHECK_STEPS });
   if (verdict.kind === 'undecided') world.marks.hit('history too hard to judge');
-  try {
-    world.invariants.atEnd({ verdict });
-  } catch (error) {
-    if (!(error instanceof InvariantViolation)) throw error;
-    world.violation = error;
-  }
+  runCheck(world, () => world.invariants.atEnd({ verdict }));
 }
 
 function report(

@@ -645,6 +645,8 @@ export class World {
 
   #logged(node: SimulatedNode, event: string, fields: unknown): void {
     this.marks.hit(OF_LOG_EVENTS[event]);
+    if (event === 'logs-differ')
+      throw new InvariantViolation(62, `node ${node.pid} sees a fork: ${JSON.stringify(fields)}`);
     if (event === 'leader-ready') this.#leaderReady(node.pid, fields);
     if (event === 'downtime-counted') this.#downtimeCounted(fields);
     if (event === 'configuration-entered') this.#memberMarks.entered();

@@ -122,11 +122,6 @@ describe('the log writes', () => {
 });
 
 describe('the log reports', () => {
-  test('the index at which two servers differ', () => {
-    const { log } = logOf();
-    expect(() => log.assertDecidedAgree(decided(0, 'a', 'B'))).toThrow('entry 1 differs');
-  });
-
   test('its state in one line', () => {
     const text = logOf(n5).log.toString();
     expect(text).toBe('promise c1.n5.p0@3, accepted round c1.n1.p0@1, 2 decided of 4');

@@ -9,6 +9,7 @@ import { describe, expect, test } from 'vitest';
 import { MAX_INFLIGHT_BYTES } from '../../../../src/core/base/limits.js';
 import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
 import {
+  COMPARING,
   acceptDecide,
   ballot,
   decidedEntries,
@@ -137,12 +138,14 @@ describe('X3: installing forgets nothing that was accepted', () => {
     expect([node.log, node.decidedIdx]).toEqual([['a', 'b', 'c'], 3]);
   });
 
-  test('entries that are decided here already change nothing; a difference stops the node', () => {
-    const node = new StepNode().follow(n1, ['a', 'b'], 2);
+  test('entries that are decided here already change nothing, nor does a forked chunk', () => {
+    const node = new StepNode(COMPARING).follow(n1, ['a', 'b'], 2);
     const before = node.storage.batches.length;
     node.receive(3, decidedEntries(n1, 0, ['a']));
     expect(node.storage.batches).toHaveLength(before);
-    expect(() => node.receive(3, decidedEntries(n1, 0, ['a', 'B', 'c']))).toThrow('differs');
+    node.receive(3, decidedEntries(n1, 0, ['a', 'B', 'c']));
+    expect(node.storage.batches).toHaveLength(before);
+    expect(node.omniPaxos.forkedPids).toEqual([3]);
   });
 
   test('a chunk that begins above decidedIdx is not installed', () => {

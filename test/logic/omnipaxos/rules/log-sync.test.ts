@@ -6,6 +6,7 @@
 
 import { describe, expect, test } from 'vitest';
 import {
+  COMPARING,
   acceptDecide,
   acceptSync,
   ballot,
@@ -98,10 +99,10 @@ describe('H3: AcceptSync on an older accepted round', () => {
     expect(node.decidedIdx).toBe(2);
   });
 
-  test('a difference below decidedIdx stops the node', () => {
-    const node = promised();
-    expect(() => node.receive(3, acceptSync(n2, 0, ['a', 'B', 'C']))).toThrow('differs');
-    expect(() => node.tick()).toThrow();
+  test('a difference below decidedIdx is a fork, and nothing is accepted (P14)', () => {
+    const node = new StepNode(COMPARING).follow(n1, ['a', 'b', 'x', 'y'], 2);
+    node.receive(3, prepare(n2)).receive(3, acceptSync(n2, 0, ['a', 'B', 'C']));
+    expect(node.omniPaxos.forkedPids).toEqual([3]);
     expect(node.storage.visible.log).toEqual(['a', 'b', 'x', 'y']);
   });
 

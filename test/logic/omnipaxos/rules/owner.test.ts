@@ -110,13 +110,13 @@ describe('failRecovery', () => {
 
 describe('an instance that has found a contradiction', () => {
   test('stops permanently, and reports the cause', () => {
-    const node = new StepNode().follow(n1, ['a', 'b'], 2);
-    node.receive(3, prepare(ballot(2, 3)));
-    expect(() => node.receive(3, acceptSync(ballot(2, 3), 0, ['X', 'b']))).toThrow('differs');
+    const node = new StepNode().follow(n1, ['a', 'b'], 1);
+    const contradiction = { firstIdx: 1, entries: ['X'], decidedIdx: 2, decidedRound: n1 };
+    expect(() => node.receive(3, { kind: 'decidedEntries', ...contradiction })).toThrow('chosen');
     const stopped = expect.objectContaining({
       code: 'OMNIKV_INTERNAL',
       cause: expect.objectContaining({
-        message: expect.stringContaining('differs') as string,
+        message: expect.stringContaining('chosen') as string,
       }) as Error,
     }) as Error;
     expect(() => node.omniPaxos.takeOutgoingMessages()).toThrow(stopped);

@@ -72,6 +72,7 @@ const KNOWN_NAMES: ReadonlySet<string> = new Set([
   'backups.latest',
   'zones.json',
   'damaged.json',
+  'forked',
   'rescued.json',
   'home.json',
   MEMBERSHIP_FILE,

@@ -47,7 +47,12 @@ const ballotConfiguration: Check = (value, { configurationId }) =>
 /**
  * A promised or decided ballot may belong to a configuration that the sender has not entered (M10).
  */
-const laterBallot = inside<Ballot>({ configurationId: count, n: count, priority: count, pid });
+export const laterBallot = inside<Ballot>({
+  configurationId: count,
+  n: count,
+  priority: count,
+  pid,
+});
 
 const ballot = inside<Ballot>({
   configurationId: ballotConfiguration,
@@ -122,7 +127,7 @@ export function messageCheck(
       inside<Readonly<Record<string, unknown>>>(shape),
     ]),
   );
-  const checkMessage = inside<Omit<Message<unknown>, 'header'>>({
+  const checkMessage = inside<Omit<Message<unknown>, 'header' | 'summary'>>({
     configurationId: count,
     from: pid,
     to: pid,

@@ -221,6 +221,24 @@ export type MessageBody<T> =
   | HeartbeatRequest
   | HeartbeatReply;
 
+/** How far a log reaches, and in which rounds. */
+export interface LogExtent {
+  readonly acceptedRound: Ballot;
+  readonly acceptedIdx: LogIndex;
+  /** At least the ballot in which the decided entries were decided. */
+  readonly decidedRound: Ballot;
+  readonly decidedIdx: LogIndex;
+}
+
+/** Describes the sender's log, so that the receiver can tell whether the two have forked. */
+export interface LogSummary extends LogExtent {
+  readonly firstIdx: LogIndex;
+  /** The digests of the entries from `firstIdx` on. */
+  readonly digests: readonly number[];
+  /** Whether the sender has found the receiver's entries to differ. Undefined if it has not compared them. */
+  readonly seesFork?: boolean | undefined;
+}
+
 /**
  * A message from one server to another, which `encodeMessage` can serialise. The network may lose,
  * duplicate or reorder messages, but must not alter them.
@@ -235,4 +253,10 @@ export interface Message<T> {
    * A serialiser of your own must carry it, or those checks are off.
    */
   readonly header?: object | undefined;
+  /**
+   * Set on the messages that join two logs. The library carries it in the header.
+   *
+   * @internal
+   */
+  readonly summary?: LogSummary | undefined;
 }

@@ -102,7 +102,6 @@ export function installChunk<T>(
   const { log } = context;
   const endIdx = message.firstIdx + message.entries.length;
   if (message.firstIdx > log.decidedIdx || endIdx <= log.decidedIdx) return false;
-  log.assertDecidedAgree(message);
   log.installDecided(message, message.decidedRound);
   const isLast = endIdx >= message.decidedIdx;
   context.emit({ kind: 'decidedTransfer', from, toIdx: log.decidedIdx, isLast });

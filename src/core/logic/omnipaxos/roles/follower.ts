@@ -133,7 +133,6 @@ export class Follower<T> {
       this.#askAboutGap();
       return;
     }
-    log.assertDecidedAgree(message);
     // The leader's log holds every chosen entry, so this server's undecided suffix can be replaced.
     // Decided entries are equal on all servers and may have been applied, so they are never cut
     // (H3).

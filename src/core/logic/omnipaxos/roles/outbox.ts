@@ -12,7 +12,7 @@ import {
   type Pid,
   type StoragePosition,
 } from '../model/ballot.js';
-import type { Message, MessageBody } from '../model/messages.js';
+import type { LogSummary, Message, MessageBody } from '../model/messages.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import { WAITS_FOR, type Wait } from '../model/waits-for.js';
 
@@ -27,6 +27,7 @@ interface OutboxOptions<T> {
     ReplicatedLog<T>,
     'lastPosition' | 'ownBallotPosition' | 'fetchedPosition' | 'durablePosition'
   >;
+  readonly summaryFor?: ((to: Pid, body: MessageBody<T>) => LogSummary | undefined) | undefined;
 }
 
 /** The messages that are repeated until they are answered, and that carry or fetch entries. */
@@ -62,10 +63,12 @@ export class Outbox<T> {
 
   send(to: Pid, body: MessageBody<T>): void {
     const { configurationId } = this;
-    const { pid } = this.#options;
+    const { pid, summaryFor } = this.#options;
     const after = this.#positionOf(WAITS_FOR[body.kind]);
     if (isRetried(body)) this.#dropSuperseded(to, body, after);
-    this.#held.push({ after, message: { configurationId, from: pid, to, body } });
+    const message = { configurationId, from: pid, to, body };
+    const summary = summaryFor?.(to, body);
+    this.#held.push({ after, message: summary === undefined ? message : { ...message, summary } });
     this.#minAfter = Math.min(this.#minAfter, after);
   }
 

@@ -54,6 +54,7 @@ export const CONDITIONS = {
   noQuorum:              { severity: 'critical', impact: 'outage',   read: leadership.noQuorum,     alerts: ['OmnikvNoLeader'] },
   electing:              { severity: 'critical', impact: 'outage',   read: leadership.electing,     alerts: ['OmnikvNoLeader'] },
   statesDiffer:          { severity: 'critical', impact: 'sickness', read: members.statesDiffer,    alerts: ['OmnikvStatesDiffer'] },
+  logsDiffer:            { severity: 'critical', impact: 'sickness', read: reports.logsDiffer,      alerts: ['OmnikvNodeDown', 'OmnikvNoLeader'] },
   twoClusters:           { severity: 'critical',                     read: reports.twoClusters,     alerts: ['OmnikvTwoClusters'] },
   filesDamaged:          { severity: 'critical', impact: 'sickness', read: reports.filesDamaged,    alerts: ['OmnikvNodeDamaged'] },
 

@@ -26,6 +26,7 @@ const FILES: Readonly<Record<NodeCondition['kind'], 'complete' | 'healing' | 'lo
   replacedItself: 'complete',
   installationGone: 'complete',
   damagedPeer: 'complete',
+  logsDiffer: 'complete',
   lockedOut: 'complete',
   memoryLow: 'complete',
   memoryFull: 'complete',

@@ -24,6 +24,7 @@ export type Consensus = Pick<
   | 'tick'
   | 'excuseSilence'
   | 'noteTransfer'
+  | 'forkedPids'
   | 'quietTicks'
   | 'roundTripTicks'
   | 'reconnected'

@@ -28,6 +28,7 @@ const SHARES = {
   narrowing: 0.1,
   archive: 0.3,
   archiver: 0.1,
+  'restored-copies': 0.1,
   'old-log': 0.2,
   'distant-host': 0.01,
 } as const;

@@ -56,6 +56,9 @@ export const ARCHIVE_MARKS = [
   'compacted log read for an archive',
 ] as const;
 
+/** The marks of runs that restore copies of different ages. */
+export const COPY_MARKS = ['server with a forked log stopped'] as const;
+
 /** The marks of runs in which clients confirm their reads. */
 export const READER_MARKS = [
   'read confirmed by its client',
@@ -225,6 +228,7 @@ export const MARKS = [
   ...ARCHIVE_MARKS,
   ...FLUSH_MARKS,
   ...READER_MARKS,
+  ...COPY_MARKS,
   ...ARCHIVER_MARKS,
   ...GATEWAY_MARKS,
   ...NARROWING_MARKS,

@@ -65,6 +65,7 @@ export const INVARIANTS = {
   59: 'no assertion fails, not even one whose failure is contained',
   60: 'a node records every flush and swap that it applies, and keeps the log that an undo needs',
   61: 'an accept quorum confirms the ballot of an answer after its read has begun',
+  62: 'forked logs are never joined, and logs that have not forked are never kept apart',
   63: 'the variables of a library show the same calls as the keys, and are not reset without a cause',
 } as const;
 

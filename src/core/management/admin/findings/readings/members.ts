@@ -41,7 +41,10 @@ function inState(
 
 export const down = inState('down', (pids, { status }) => {
   const canStart = ({ pid, hasData, failure }: NodeView): boolean =>
-    pids.includes(pid) && hasData && failure?.code !== 'OMNIKV_CORRUPT_DATA';
+    pids.includes(pid) &&
+    hasData &&
+    failure?.code !== 'OMNIKV_CORRUPT_DATA' &&
+    failure?.code !== 'OMNIKV_LOGS_DIFFER';
   const startable = pidsOf(status.nodes.filter(canStart));
   return startable.length === 0 ? [] : [recoverNodes(...startable)];
 });

@@ -1,0 +1,52 @@
+/** Mutants of the comparison of logs, which keeps servers apart after a restore from copies (P14). */
+
+import type * as Forks from '../../logic/omnipaxos/forks.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const GUARD = 'src/core/logic/omnipaxos/roles/fork-guard.ts';
+const COMMON = { takenFrom: 'rule P14', features: ['restored-copies'] } as const;
+
+const forksOf = (load: Load) => load<typeof Forks>('test/logic/omnipaxos/forks.ts');
+
+export const FORK_MUTANTS: readonly Mutant[] = [
+  {
+    ...COMMON,
+    id: 1860,
+    title: 'two logs are joined without a comparison of the entries before the join',
+    edits: [
+      {
+        file: GUARD,
+        find: 'return this.#compareDigests(from, body, summary);',
+        replace: 'return true;',
+      },
+    ],
+    kill: async (load) => (await forksOf(load)).stopsAForkedFollower(),
+  },
+  {
+    ...COMMON,
+    id: 1861,
+    title: "a follower that has decided more than its leader's whole log is synchronised",
+    edits: [
+      { file: GUARD, find: 'haveImpossibleLengths(this.#options.log, summary)', replace: 'false' },
+    ],
+    kill: async (load) => (await forksOf(load)).stopsAServerThatIsAheadOfAllThatIsLeft(),
+  },
+  {
+    ...COMMON,
+    id: 1862,
+    title: 'a leader counts the votes for a ballot that it had used before its restore',
+    edits: [
+      { file: GUARD, find: 'if (this.#isOfForgottenBallot(from, body))', replace: 'if (false)' },
+    ],
+    kill: async (load) => (await forksOf(load)).stopsAServerThatFollowsAForgottenBallot(),
+  },
+  {
+    ...COMMON,
+    id: 1863,
+    title: 'the server that notices a fork stops, although it may be the healthy one',
+    edits: [
+      { file: GUARD, find: 'if (isQuorum && members.configurationId > 0)', replace: 'if (true)' },
+    ],
+    kill: async (load) => (await forksOf(load)).keepsAPairApartWithoutStoppingEither(),
+  },
+];

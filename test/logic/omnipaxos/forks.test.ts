@@ -1,0 +1,33 @@
+/** P14: servers whose logs have forked are never joined. */
+
+import { describe, it } from 'vitest';
+
+import * as forks from './forks.js';
+
+describe('after a restore from copies of different ages, the cluster', () => {
+  it('stops a follower whose decided entries differ from the quorum', forks.stopsAForkedFollower);
+  it(
+    'stops a server that has compacted past the end of the other logs',
+    forks.stopsAServerThatIsAheadOfAllThatIsLeft,
+  );
+  it(
+    'stops a candidate of the other side, whatever its ballot',
+    forks.stopsAForkedCandidateWithAHigherBallot,
+  );
+  it(
+    'stops a server that follows a ballot which its leader has forgotten',
+    forks.stopsAServerThatFollowsAForgottenBallot,
+  );
+  it(
+    'keeps two servers apart, and stops neither without a quorum against it',
+    forks.keepsAPairApartWithoutStoppingEither,
+  );
+  it(
+    'takes a server back that returns on matching data',
+    forks.takesBackAServerThatReturnsOnMatchingData,
+  );
+  it(
+    'loses nothing if the newest copy is in the first quorum',
+    forks.continuesTheNewestCopyIfItIsInTheFirstQuorum,
+  );
+});
