@@ -300,7 +300,7 @@ const registry = {
   OMNIKV_DISK_FULL: {
     exit: EXIT.ioError,
     meaning:
-      'The disk or the memory is nearly full. New writes are rejected; reads and deletes still work.',
+      'The disk or the memory is nearly full. New writes are rejected; most reads and deletes still work.',
     next: 'Delete large values, or free the disk space or memory that the message names. Writes then resume automatically.',
   },
   OMNIKV_PATH_TOO_LONG: {

@@ -2,12 +2,15 @@
 
 import assert from 'node:assert/strict';
 
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
 import type * as WorldModule from '../../runtime/replica/downtime-world.js';
+import { batchOf } from '../../runtime/replica/redis-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const DOWNTIME = 'src/core/runtime/replica/time/downtime.ts';
 const LAST_READING = 'src/core/runtime/replica/time/last-reading.ts';
 const LOG_CLOCK = 'src/core/runtime/replica/time/log-clock.ts';
+const SWEEPER = 'src/core/runtime/replica/redis/sweeper.ts';
 
 async function clusterOf(load: Load): Promise<WorldModule.DowntimeWorld> {
   const { DowntimeWorld } = await load<typeof WorldModule>(
@@ -23,20 +26,38 @@ async function expiresDuringSuspension(load: Load): Promise<void> {
   assert.equal(cluster.leftMs('token'), undefined);
 }
 
+/** Returns the leader's answer to a read, long after `token` has expired on full disks. */
+async function readOnFullDisks(load: Load, body: ClientRequestBody, isLeaderFull: boolean) {
+  const cluster = await clusterOf(load);
+  cluster.put('token', 1_000);
+  const leader = cluster.world.elect();
+  for (const node of isLeaderFull ? [leader] : cluster.world.followers(leader))
+    node.diskRoom = 'none';
+  cluster.run(8_000);
+  const id = leader.ask(body);
+  cluster.run(100);
+  return leader.replies.get(id);
+}
+
+const GET_TOKEN = { kind: 'get', key: 'token', consistency: 'linearizable' } as const;
+
+/** Returns by how much an election with a gap of 3 s has delayed a key. */
+async function delayOfElection(load: Load): Promise<number> {
+  const cluster = await clusterOf(load);
+  const fromMs = cluster.nowMs;
+  cluster.put('token', 60_000);
+  cluster.world.crash(cluster.world.elect().pid);
+  cluster.world.scheduler.advance(3_000);
+  return cluster.leftMs('token')! + cluster.nowMs - fromMs - 60_000;
+}
+
 export const DOWNTIME_MUTANTS: readonly Mutant[] = [
   {
     id: 121,
     title: 'a new leader serves before it has added the outage',
     takenFrom: 'microsoft/garnet #1287, V12',
     features: ['outages'],
-    edits: [
-      { file: LOG_CLOCK, find: 'return this.#isSettling;', replace: 'return false;' },
-      {
-        file: LOG_CLOCK,
-        find: 'nextDeadlineMs < this.#lostUntilMs',
-        replace: 'nextDeadlineMs < 0',
-      },
-    ],
+    edits: [{ file: LOG_CLOCK, find: 'return this.#isSettling;', replace: 'return false;' }],
     async kill(load) {
       const cluster = await clusterOf(load);
       cluster.put('token', 8_000);
@@ -86,7 +107,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
       const cluster = await clusterOf(load);
       cluster.put('other', 600_000);
       for (const pid of cluster.pids) cluster.host(pid).keepsWrites = false;
-      cluster.outage(4_000);
+      cluster.loseTime(4_000);
       cluster.put('token', 12_000);
       cluster.outage(10_000);
       assert.notEqual(cluster.leftMs('token'), undefined);
@@ -159,7 +180,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
       const old = world.elect();
       const resume = cluster.freeze(old.pid);
       cluster.run(7_000);
-      for (const other of cluster.outageAround(old.pid, 25_000)) world.restart(other);
+      world.restart(cluster.outageAround(old.pid, 25_000)[0]!);
       resume();
       assert.equal(cluster.leftMs('token'), undefined);
     },
@@ -252,6 +273,106 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
       const meanwhile = (): void => void (cluster.host(pids[1]!).wallOffsetMs += 3_600_000);
       cluster.outage(10_000, { reboots: true, pids, meanwhile });
       assert(cluster.leftMs('token')! + cluster.nowMs - fromMs >= 60_000);
+    },
+  },
+  {
+    id: 1761,
+    title: 'every election prolongs the TTLs by its length',
+    takenFrom: 'etcd-io/etcd #9888, V12',
+    features: ['outages'],
+    edits: [
+      {
+        file: DOWNTIME,
+        find: 'return { logMs: startMs, followsOutage: false, servedMs };',
+        replace: 'return { logMs: servedMs, followsOutage: false, servedMs };',
+      },
+    ],
+    async kill(load) {
+      assert((await delayOfElection(load)) < 100);
+    },
+  },
+  {
+    id: 1762,
+    title: 'the length of an election is added twice',
+    takenFrom: 'V12',
+    features: ['outages'],
+    edits: [
+      {
+        file: DOWNTIME,
+        find: 'return { logMs: startMs, followsOutage: false, servedMs };',
+        replace: 'return { logMs: 2 * startMs - servedMs, followsOutage: false, servedMs };',
+      },
+    ],
+    async kill(load) {
+      assert((await delayOfElection(load)) >= 0);
+    },
+  },
+  {
+    id: 1763,
+    title: 'the time of an election ends a lock whose holder could not renew it',
+    takenFrom: 'etcd-io/etcd #2660, V15',
+    features: ['outages'],
+    edits: [{ file: LOG_CLOCK, find: 'this.#grace.beginAfter(start.servedMs)', replace: 'void 0' }],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      const ticket = cluster.acquire('lock', 2_000);
+      cluster.world.crash(cluster.world.elect().pid);
+      cluster.world.scheduler.advance(3_000);
+      cluster.write({ kind: 'renew', tickets: [ticket] });
+      assert.equal(cluster.isHeld(ticket), true);
+    },
+  },
+  {
+    id: 1764,
+    title: 'a native read returns an expired key that a full disk cannot remove',
+    takenFrom: 'V21',
+    features: ['outages'],
+    edits: [
+      {
+        file: SWEEPER,
+        find: "this.#hold(read, cutoffMs) : { kind: 'refused', refusal }",
+        replace: 'this.#hold(read, cutoffMs) : undefined',
+      },
+    ],
+    async kill(load) {
+      assert.equal((await readOnFullDisks(load, GET_TOKEN, true))?.kind, 'refused');
+    },
+  },
+  {
+    id: 1765,
+    title: 'a Redis read waits for the removal of a key that a full disk cannot store',
+    takenFrom: 'V21',
+    features: ['outages'],
+    edits: [
+      { file: SWEEPER, find: 'obstacle && `MISCONF ${obstacle.message}`', replace: 'undefined' },
+    ],
+    async kill(load) {
+      const body = { kind: 'redisRead', batch: batchOf(['GET token']) } as const;
+      assert.equal((await readOnFullDisks(load, body, true))?.kind, 'redisPart');
+    },
+  },
+  {
+    id: 1766,
+    title: 'a read waits for the removal of a key that followers with full disks never accept',
+    takenFrom: 'V21',
+    features: ['outages'],
+    edits: [{ file: SWEEPER, find: 'this.#options.isQuorumStalled()', replace: 'false' }],
+    async kill(load) {
+      assert.equal((await readOnFullDisks(load, GET_TOKEN, false))?.kind, 'refused');
+    },
+  },
+  {
+    id: 1767,
+    title: "a successor's faster clock cuts short a TTL that started after the last notice",
+    takenFrom: 'V12',
+    features: ['coordination'],
+    edits: [
+      { file: DOWNTIME, find: 'const MAX_DRIFT = 0.1;', replace: 'const MAX_DRIFT = 0;' },
+      { file: DOWNTIME, find: 'EARLY_NOTICE_MS = 100;', replace: 'EARLY_NOTICE_MS = NOTICE_MS;' },
+    ],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      assert(cluster.lifeAfterSlowLeader(60_000) >= 60_000);
     },
   },
 ];

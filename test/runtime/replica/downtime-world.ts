@@ -121,11 +121,47 @@ export class DowntimeWorld {
     ];
   }
 
-  /** Restarts the running nodes after a time that must be too short to count. */
+  /**
+   * Restarts the running nodes after this time. Their reports arrive empty, so no quorum confirms it,
+   * and the next leader's clock is behind the readings that they have stored.
+   */
+  uncountedOutage(ms: number): void {
+    const { world } = this;
+    const postRelay = world.postRelay.bind(world);
+    world.postRelay = (from, to, message) => {
+      postRelay(
+        from,
+        to,
+        message.kind === 'clockReport' ? { ...message, reading: undefined } : message,
+      );
+    };
+    this.outage(ms, { pids: this.pids.filter((pid) => !world.node(pid).isDown) });
+    world.elect();
+    world.tick();
+    world.postRelay = postRelay;
+  }
+
+  /** Lets the log's clock lose this time, and the running nodes store a reading of the new clock. */
   loseTime(ms: number): void {
-    this.outage(ms, { pids: this.pids.filter((pid) => !this.world.node(pid).isDown) });
-    this.world.elect();
+    this.uncountedOutage(ms);
     this.run(1_100);
+  }
+
+  /** A leader whose clock is 5 % slow starts a TTL long after its last notice, and dies. Returns the key's life. */
+  lifeAfterSlowLeader(ttlMs: number): number {
+    const { world } = this;
+    const leader = world.elect();
+    world.relayed.length = 0;
+    world.until(() => world.relayed.some(({ message }) => message.kind === 'clockNotice'));
+    world.postRelay = () => undefined;
+    for (let tick = 0; tick < 40; tick++) {
+      this.host(leader.pid).aheadMs -= 0.5;
+      world.tick();
+    }
+    const fromMs = this.nowMs;
+    this.put('token', ttlMs);
+    world.crash(leader.pid);
+    return this.leftMs('token')! + this.nowMs - fromMs;
   }
 
   /** Freezes a node, whose inputs wait as in its sockets. Returns the function that resumes it. */
@@ -216,4 +252,9 @@ export class DowntimeWorld {
 export function expiring(key: string, ttlMs: number) {
   const value = { kind: 'u64', value: 1n } as const;
   return { kind: 'put', key, value, condition: undefined, ttlMs } as const;
+}
+
+export function scanOf(prefix: string, { limit = 100, isReverse = false } = {}): ClientRequestBody {
+  const range = { prefix, from: undefined, to: undefined, limit, isReverse, isKeysOnly: false };
+  return { kind: 'scan', range, consistency: 'linearizable' };
 }

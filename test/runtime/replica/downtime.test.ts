@@ -10,8 +10,8 @@ import { DAY_MS, DowntimeWorld, expiring } from './downtime-world.js';
 import { batchOf, repliesOf } from './redis-world.js';
 
 const HOUR_MS = 3_600_000;
-/** The margin of a new leader, or the last notice and an election. */
-const LATE_MS = 2_000;
+/** The margin of a new leader, and the delay of a notice. */
+const LATE_MS = 500;
 
 /** A cluster with a key that lives for a week, whose remaining time shows what was counted. */
 function started(options?: ConstructorParameters<typeof DowntimeWorld>[0]) {
@@ -186,8 +186,8 @@ describe('an outage of all nodes', () => {
   it('does not count by a reading that a later leader has superseded', () => {
     const { cluster, world } = started();
     for (const pid of cluster.pids) cluster.host(pid).keepsWrites = false;
-    // This outage is too short to count, so the old readings are ahead of the log from now on.
-    cluster.outage(4_000);
+    // The old readings are ahead of the log from now on.
+    cluster.loseTime(4_000);
     const fromMs = cluster.nowMs;
     cluster.put('token', 60_000);
     world.ticks(1);
@@ -226,6 +226,7 @@ describe('hosts that stop one after another and return in the same order', () =>
       // The clock entry that starts this TTL ends the validity of the first node's reading.
       cluster.put('new', DAY_MS);
       const lostMs = lateMs();
+      expect(lostMs).toBeGreaterThanOrEqual(lossCount * 3_000);
       const meanwhile = () => void (cluster.host(pids[wrong]!).wallOffsetMs += errorMs);
       cluster.outage(HOUR_MS, { reboots: true, pids, meanwhile });
       const addedMs = lateMs() - lostMs;
@@ -402,8 +403,8 @@ describe("a follower whose leader's notices seem late (V17)", () => {
       hasAnnounced ||= message.kind === 'clockNotice';
       if (!hasAnnounced || message.kind !== lost) postRelay.call(world, from, to, message);
     };
-    // An interruption this short is not counted, so the next leader's notices seem late.
-    cluster.outage(3_000);
+    // The next leader's notices seem late.
+    cluster.uncountedOutage(3_000);
     cluster.put('token', 60_000);
     cluster.run(lossMs);
     world.postRelay = postRelay;
@@ -423,7 +424,7 @@ describe("a follower whose leader's notices seem late (V17)", () => {
       if (message.kind === 'clockReport' && to === 1 && message.reading?.isLive) reports.push(post);
       else post();
     };
-    cluster.outage(3_000);
+    cluster.uncountedOutage(3_000);
     cluster.put('token', 60_000);
     world.until(() => reports.length === 2);
     world.postRelay = postRelay;
@@ -558,22 +559,35 @@ it.each([1, 2, 3])('a fast monotonic clock on node %i ends no key early', (pid) 
 });
 
 describe('an ordinary election', () => {
-  it('costs no lock, and asks no node for its clock', () => {
+  it('costs no lock', () => {
     const { cluster, world } = started();
     const ticket = cluster.acquire('lock', 1_000);
     const leader = world.elect();
     for (const { pid } of world.followers(leader)) world.silence(leader.pid, pid);
-    world.relayed.length = 0;
     const fromMs = cluster.nowMs;
     world.until(() => world.followers(leader).some((node) => node.omniPaxos.status().isServing));
     world.crash(leader.pid);
     cluster.run(500);
     expect(cluster.nowMs - fromMs).toBeGreaterThan(1_000);
     expect(cluster.isHeld(ticket)).toBe(true);
-    expect(world.relayed.filter(({ message }) => message.kind === 'clockQuery')).toEqual([]);
   });
 
-  it.each([4_500, 9_000])('loses only its length if the last clock entry is %i ms old', (ms) => {
+  it('does not wait for the clocks of other nodes', () => {
+    const electionMs = (losesReports: boolean): number => {
+      const { cluster, world } = started();
+      world.postRelay = (from, to, message) => {
+        if (losesReports && message.kind === 'clockReport') return;
+        ReplicaWorld.prototype.postRelay.call(world, from, to, message);
+      };
+      const fromMs = cluster.nowMs;
+      world.crash(world.elect().pid);
+      cluster.leftMs('week');
+      return cluster.nowMs - fromMs;
+    };
+    expect(electionMs(true)).toBe(electionMs(false));
+  });
+
+  it.each([4_500, 9_000])('counts if the last clock entry is %i ms old', (ms) => {
     const { cluster, world, expectOnTime } = started();
     cluster.run(ms);
     world.crash(world.elect().pid);
@@ -641,10 +655,10 @@ describe('time that a leader loses', () => {
   });
 
   it("ends a dead holder's lock after the grace, and no read returns an overdue key meanwhile", () => {
-    const { cluster, ticket } = stalled();
+    const { cluster, world, ticket } = stalled();
     const fromMs = cluster.nowMs;
     expect(cluster.leftMs('token')).toBeUndefined();
-    expect(cluster.isHeld(ticket)).toBe(false);
+    world.until(() => !cluster.isHeld(ticket));
     expect(cluster.nowMs - fromMs).toBeLessThanOrEqual(RENEWAL_GRACE_MS + 20);
   });
 

@@ -80,9 +80,9 @@ function benchOf(clock = { nowMs: () => 0 }) {
     consensus,
     stateMachine,
     clock,
-    logClock: { isCatchingUp: false, isOverdue: () => false, timeLeftMs: () => undefined },
+    logClock: { timeLeftMs: () => undefined },
+    sweeper: { holdBack: () => undefined },
     isLoading: () => false,
-    roundTripMs: () => 0,
     makeSnapshot: () => undefined,
     readLog: () => ({ kind: 'pong' }),
     readRedis: () => undefined,
@@ -198,9 +198,9 @@ describe('R1: confirmed reads that wait for their index', () => {
       } as Consensus,
       stateMachine,
       clock: { nowMs: () => 0 },
-      logClock: { isCatchingUp: false, isOverdue: () => false, timeLeftMs: () => undefined },
+      logClock: { timeLeftMs: () => undefined },
+      sweeper: { holdBack: () => undefined },
       isLoading: () => false,
-      roundTripMs: () => 0,
       makeSnapshot: () => undefined,
       readLog: () => ({ kind: 'pong' }),
       readRedis: () => undefined,
@@ -234,7 +234,7 @@ describe('R1: confirmed reads that wait for their index', () => {
     reader.refuseAll(SHUTTING_DOWN);
     expect(hold(20, LARGE)).toBe(15);
     stateMachine.apply(0, { kind: 'configure', sessionLimit: 1, oneShotLimit: 1 });
-    reader.answerConfirmed(0);
+    reader.answerConfirmed();
     expect(hold(20, LARGE)).toBe(15);
   });
 });

@@ -76,7 +76,7 @@ it('a read of an overdue key fails if the disk has no space for its removal', ()
   const world = afterMassExpiry(0, MANY);
   readSlowly(world, 'GET k1');
   world.leader.diskRoom = 'none';
-  expect(answerSlowly(world, [`GET ${LAST}`])).toMatchObject({ code: 'OMNIKV_DISK_FULL' });
+  expect(readSlowly(world, `GET ${LAST}`)).toEqual([expect.stringMatching(/^-?MISCONF /)]);
 });
 
 it('a function keeps nothing from the attempt in which it met an overdue key (G63)', () => {

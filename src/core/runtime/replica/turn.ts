@@ -48,7 +48,7 @@ export class Turn {
     const hasMore = parts.applier.applySlice();
     for (const outcome of consensus.takeReadyReads()) reader.handleOutcome(outcome);
     reader.answerScans();
-    reader.answerConfirmed(nowMs);
+    reader.answerConfirmed();
     if (parts.isReadable()) nativePolls.answer(nowMs, snapshots?.startedIdx);
     redis.answer(nowMs, snapshots?.startedIdx ?? 0);
     parts.busyPeriods.endTurn();

@@ -5,6 +5,7 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Expiry } from '../../kv/model/expiry.js';
+import { DiscardError } from '../model/errors.js';
 
 export interface DatabaseKey {
   readonly db: number;
@@ -19,6 +20,7 @@ export class OverdueKeys {
   #keys: DatabaseKey[] = [];
   #count = 0;
   #cutoffMs = Infinity;
+  #error: ByteString | undefined;
 
   get keys(): readonly DatabaseKey[] {
     return this.#keys;
@@ -31,16 +33,21 @@ export class OverdueKeys {
   /**
    * Starts an attempt. A key whose deadline is not below `cutoffMs` counts as existing. Such a key
    * was alive when the read arrived, and a read that waited for every new deadline might never end.
+   *
+   * `error` is given if no key can be removed now. A command that meets an overdue key then gets that
+   * reply, and the other commands of its batch, which may belong to other clients, are served.
    */
-  begin(cutoffMs: number): void {
+  begin(cutoffMs: number, error?: ByteString): void {
     if (this.#count > 0) this.#keys = [];
     this.#count = 0;
     this.#cutoffMs = cutoffMs;
+    this.#error = error;
   }
 
   /** Returns false if the key must count as existing. */
   add(db: number, key: ByteString, expiry: Expiry): boolean {
     if (expiry >= this.#cutoffMs) return false;
+    if (this.#error !== undefined) throw new DiscardError(this.#error);
     const last = this.#keys.at(-1);
     if (last?.db === db && last.key === key) return true;
     this.#keys.push({ db, key });

@@ -23,7 +23,7 @@ import type { Sweeper } from './sweeper.js';
 export interface ReadsOptions {
   readonly stateMachine: StateMachine;
   readonly runner: BatchRunner;
-  readonly sweeper: Pick<Sweeper, 'attempt' | 'sweep'>;
+  readonly sweeper: Pick<Sweeper, 'attempt'>;
   readonly passwords: Pick<ChosenPasswords, 'deferredCount' | 'hashCount'>;
   readonly busyPeriods: Pick<BusyPeriods, 'requestTimeMs'>;
   /** The first id of a part. Other nodes and earlier runs use distant ids. */
@@ -162,7 +162,6 @@ export class Reads {
       runner.luaState.rewind(mark);
     }
     for (const waiting of postponed) this.#keep(waiting);
-    sweeper.sweep();
   }
 
   expire(nowMs: number): void {

@@ -16,19 +16,21 @@ import {
   KEY_SORT_SLICE,
   MAX_WAITING_REQUEST_BYTES,
   MAX_WAITING_REQUESTS,
-  OVERDUE_READ_WAIT_MS,
   SCAN_SLICE,
   SLICE_MS,
 } from '../../../base/limits.js';
 import type { ReadOutcome } from '../../../logic/omnipaxos/omnipaxos.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
 import { isForLeader, type AnswerTo, type RequestOf } from '../../../logic/wire/requests.js';
+import type { OverdueKeys } from '../../../logic/redis-commands/execution/overdue-keys.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
 import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { listLocks, readMany, readOne } from './key-reads.js';
+import { findOverdue } from './overdue-search.js';
 import { leadershipOf, servedBallotOf } from './read-ballots.js';
+import type { Sweeper } from '../redis/sweeper.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { ArchiveRequest } from './log-reads.js';
 
@@ -36,10 +38,10 @@ export interface ReaderOptions {
   readonly consensus: Consensus;
   readonly stateMachine: StateMachine;
   readonly clock: Clock;
-  readonly logClock: Pick<LogClock, 'isOverdue' | 'isCatchingUp' | 'timeLeftMs'>;
+  readonly logClock: Pick<LogClock, 'timeLeftMs'>;
+  readonly sweeper: Pick<Sweeper, 'holdBack'>;
   /** Returns true while a snapshot is loading, and the state must not be read. */
   readonly isLoading: () => boolean;
-  readonly roundTripMs: () => number;
   /** Answers the request once a snapshot includes at least the current state. */
   readonly makeSnapshot: (read: Read) => void;
   /** Answers a confirmed read of a Redis gateway, from the current state or a later one. */
@@ -176,19 +178,14 @@ export class Reader {
    * Answers the confirmed reads whose index is applied, unless the state cannot be read. A scan, or a
    * read of a key that has expired but is not removed yet, may wait longer.
    */
-  answerConfirmed(nowMs: number): void {
+  answerConfirmed(): void {
     if (this.#confirmed.length + this.#overdue.length === 0 || !this.#isReadable()) return;
-    const { appliedIdx, nextDeadlineMs } = this.#options.stateMachine;
-    const answer = (read: Read): void => {
-      if (nextDeadlineMs !== Infinity && this.#waitsForExpiry(read, nowMs))
-        this.#overdue.push(read);
-      else this.#answer(read);
-    };
-    this.#overdue.splice(0).forEach(answer);
+    const { appliedIdx } = this.#options.stateMachine;
+    for (const read of this.#overdue.splice(0)) this.#answer(read);
     const waiting: ConfirmedGroup[] = [];
     for (const group of this.#confirmed) {
       if (group.readIdx > appliedIdx) waiting.push(group);
-      else for (const read of group.reads) answer(read);
+      else for (const read of group.reads) this.#answer(read);
     }
     this.#confirmed = waiting;
   }
@@ -214,7 +211,7 @@ export class Reader {
     if (needsOrder && this.sortSlice(addedCount)) return;
     let count = 0;
     for (; count < this.#scans.length && this.#scannedCount < SCAN_SLICE; count++) {
-      this.#reply(this.#scans[count]!);
+      this.#replyUnlessOverdue(this.#scans[count]!);
     }
     this.#scans = this.#scans.slice(count);
   }
@@ -235,8 +232,7 @@ export class Reader {
       }))
       .filter(({ reads }) => reads.length > 0);
     this.#scans = [...this.#refuseExpired(this.#scans, nowMs)];
-    if (this.#options.logClock.isCatchingUp)
-      this.#overdue = [...this.#refuseExpired(this.#overdue, nowMs)];
+    this.#overdue = [...this.#refuseExpired(this.#overdue, nowMs)];
   }
 
   refuseAll(refusal: Refusal): void {
@@ -289,20 +285,24 @@ export class Reader {
     });
   }
 
-  #waitsForExpiry({ body, arrivedAtMs }: Read, nowMs: number): boolean {
-    const { logClock, roundTripMs } = this.#options;
-    const hasWaited = nowMs - arrivedAtMs >= OVERDUE_READ_WAIT_MS + 2 * roundTripMs();
-    if (hasWaited && !logClock.isCatchingUp) return false;
-    if (body.kind === 'scan' || body.kind === 'rows') return logClock.isCatchingUp;
-    if (body.kind === 'get') return logClock.isOverdue(body.key);
-    return body.kind === 'getMany' && body.keys.some((key) => logClock.isOverdue(key));
-  }
-
   #answer(read: Read): void {
     const { kind } = read.body;
     if ((kind === 'scan' || kind === 'rows') && this.#mustWait(kind)) this.#scans.push(read);
-    else this.#reply(read);
+    else this.#replyUnlessOverdue(read);
   }
+
+  /** A local read may be stale, so only a linearizable one looks for overdue keys (Q6, V9). */
+  #replyUnlessOverdue(read: Read): void {
+    const { sweeper } = this.#options;
+    const heldBack = isForLeader(read.body) ? sweeper.holdBack(read, this.#search) : undefined;
+    if (heldBack === undefined) this.#reply(read);
+    else if (heldBack.kind === 'refused') this.#refuse(read, heldBack.refusal);
+    else this.#overdue.push(read);
+  }
+
+  readonly #search = ({ body }: Read, found: OverdueKeys, nowMs: number): void => {
+    this.#scannedCount += findOverdue(this.#options.stateMachine, body, found, nowMs);
+  };
 
   /** Whether a new scan must wait. If scans are queued, this turn has already sorted its slice. */
   #mustWait(kind: 'scan' | 'rows'): boolean {

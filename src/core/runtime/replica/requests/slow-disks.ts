@@ -59,14 +59,19 @@ export class SlowDisks {
     return n > 0 && pid !== this.#options.pid ? { pid, isReady: false } : undefined;
   }
 
+  /** Whether a quorum answers the leader, but has long stored no entry. Its disks may be full. */
+  get isQuorumStalled(): boolean {
+    return this.#decideTime.ageTicks >= STALLED_QUORUM_TICKS;
+  }
+
   /**
    * How much longer than its deadline this node works on a write. It is 0 unless this node leads a
    * slow quorum, and the deadline only ends one attempt. The client would send the write again, and
    * it would lose its place: a Redis batch could then wait forever for an applied log (G9).
    */
   graceMsOf(command: ClientCommand): number {
-    const { recentTicks, ageTicks } = this.#decideTime;
-    if (recentTicks < SLOW_QUORUM_TICKS || ageTicks >= STALLED_QUORUM_TICKS) return 0;
+    const { recentTicks } = this.#decideTime;
+    if (recentTicks < SLOW_QUORUM_TICKS || this.isQuorumStalled) return 0;
     if (!this.#isServing() || !isSentInAttempts(command)) return 0;
     const { tickMs = TICK_MS } = this.#options;
     return Math.min(GRACE_FLUSHES * recentTicks * tickMs, MAX_GRACE_MS);

@@ -16,7 +16,7 @@
  */
 
 import { assertRule } from '../../../base/assert.js';
-import { isDue, timeLeftMs } from '../../../logic/kv/model/expiry.js';
+import { timeLeftMs } from '../../../logic/kv/model/expiry.js';
 import { MAX_EXPIRED_PER_ENTRY } from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { MAX_TICKS_AT_ONCE, OUTAGE_MS, TICK_MS } from '../../../base/limits.js';
@@ -25,12 +25,13 @@ import type { Clock } from '../../../io/platform/ports/index.js';
 import type { ClockMessage } from '../../../logic/wire/clock-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import type { Downtime } from './downtime.js';
+import type { ClockStart, Downtime } from './downtime.js';
 import { RenewalGrace } from './renewal-grace.js';
 
 /**
  * The leader records its progress at a quarter of the time to the next deadline, within these
- * bounds. An election loses only unrecorded time, so keys still expire if leaders keep changing.
+ * bounds. A successor without a valid reading loses only unrecorded time, so keys still expire if
+ * leaders keep changing.
  */
 const MIN_PROGRESS_MS = 250;
 const MAX_PROGRESS_MS = 10_000;
@@ -47,6 +48,7 @@ const MAX_QUIET_TICKS = MAX_TICKS_AT_ONCE / 2;
 const WALL_TIME_STEP_MS = 10;
 /** After an outage, requests wait up to this long for the removal of all keys that it ended. */
 const SWEEP_MS = 1_000;
+const FROM_APPLIED_TIME: ClockStart = { logMs: 0, followsOutage: false, servedMs: 0 };
 
 export interface LogClockOptions {
   readonly pid: number;
@@ -83,8 +85,6 @@ export class LogClock {
   #quorumLostMs: number | undefined;
   /** The log time at which the last outage ended, until the leader serves again. */
   #outageEndMs: number | undefined;
-  /** Keys with an earlier deadline may have expired during an outage or a stall. */
-  #lostUntilMs = 0;
   /** Whether the last reading could be appended. */
   #mayAppend = false;
   #isSettling = false;
@@ -96,16 +96,23 @@ export class LogClock {
   }
 
   /**
-   * Whether this leader must serve no request, because it may have an outage to add. A key that has
-   * expired during the outage would still be visible (V12).
+   * Whether this leader must serve no request, because it may have an election or an outage to add.
+   * A key that has expired in that time would still be visible (V12).
    */
   get isSettling(): boolean {
     return this.#isSettling;
   }
 
-  /** Whether keys that expired during an outage or a stall are still waiting for their removal. */
-  get isCatchingUp(): boolean {
-    return this.#options.stateMachine.nextDeadlineMs < this.#lostUntilMs;
+  /** Whether the leader's clock has passed a deadline that no entry has ended yet. */
+  get hasOverdue(): boolean {
+    const { nextDeadlineMs } = this.#options.stateMachine;
+    // Most reads need not read the clock, because each turn begins with a reading.
+    return nextDeadlineMs <= this.#logMs + this.#maxStepMs && nextDeadlineMs < this.nowMs();
+  }
+
+  /** Whether the last clock entry had to be withheld, as during the grace of a lock (V15). */
+  get isWithholding(): boolean {
+    return !this.#mayAppend;
   }
 
   /** How many ticks the node may sleep through. */
@@ -126,11 +133,12 @@ export class LogClock {
 
   /** Called first in every turn. Starts a new leader's clock, and appends the time of an outage. */
   beginTurn(): void {
-    const { pid, consensus, stateMachine, downtime } = this.#options;
+    const { pid, consensus, downtime } = this.#options;
     if (downtime === undefined) return;
     downtime.onTurn();
     this.#isSettling = false;
-    if (consensus.getCurrentLeader()?.pid !== pid) return;
+    const leader = consensus.getCurrentLeader();
+    if (leader?.pid !== pid) return;
     const readMs = this.#read();
     if (downtime.hasLeaderSlept) {
       // This clock is behind by the suspension. The next leader, which may be this node, adds it (V20).
@@ -140,8 +148,8 @@ export class LogClock {
     const logMs = readMs ?? this.#start(downtime);
     if (consensus.refusal(0) === 'OMNIKV_NO_QUORUM') this.#quorumLostMs ??= logMs;
     else if (logMs !== undefined) this.#isSettling = this.#addOutage(logMs);
-    // A machine's command reads the log time, which is old if the cluster was merely idle.
-    else this.#isSettling = !downtime.hasHeardLeader || stateMachine.machineName !== undefined;
+    // The clock has not started. Only a store without TTLs may propose while its log is replicated.
+    else this.#isSettling = leader.isReady || this.#isNeeded() || !downtime.hasHeardLeader;
   }
 
   handle(from: number, message: ClockMessage): void {
@@ -191,13 +199,6 @@ export class LogClock {
   /** Reads the leader's clock. While that is stopped, this returns the applied log time. */
   nowMs(): number {
     return this.#read() ?? this.#options.stateMachine.nowMs;
-  }
-
-  /** Whether the leader's clock has passed the key's deadline, although the key still exists. */
-  isOverdue(key: string): boolean {
-    const { stateMachine } = this.#options;
-    if (stateMachine.nextDeadlineMs > this.#logMs + this.#maxStepMs) return false;
-    return isDue(stateMachine.store.expiryOfAnyType(key), this.#read() ?? 0);
   }
 
   /**
@@ -254,11 +255,13 @@ export class LogClock {
     // Without TTLs no leader waits for reports. Its clock still goes on from its predecessor's after an
     // election, because lost time weakens the readings of absent nodes (V14).
     const usesReadings = this.#canAge() || downtime.hasHeardLeader;
-    const start = usesReadings ? downtime.findStart() : { logMs: 0, followsOutage: false };
+    const start = usesReadings ? downtime.findStart() : FROM_APPLIED_TIME;
     if (start === undefined) return undefined;
     this.#logMs = start.logMs;
     this.#readAtMs = this.#options.clock.nowMs();
     if (start.followsOutage) this.#outageEndMs = start.logMs;
+    // No renewal was accepted during the election, so locks get the grace of a stall (V15).
+    else if (usesReadings) this.#grace.beginAfter(start.servedMs);
     return this.#read();
   }
 
@@ -268,16 +271,16 @@ export class LogClock {
     const wasLong = logMs - (this.#quorumLostMs ?? logMs) > OUTAGE_MS;
     this.#quorumLostMs = undefined;
     if (wasLong && this.#canAge()) {
-      // Locks get no grace after an outage, as under a new leader.
+      // Locks get no grace after an outage, whether or not the leader has changed.
       this.#grace.reset();
       this.#outageEndMs = logMs;
     }
     const endMs = this.#outageEndMs;
     // A leader whose disk is full cannot append, but must still serve reads.
     if (endMs === undefined || !acceptsRenewals()) return false;
-    this.#lostUntilMs = endMs;
     if (this.#appendedMs < endMs) this.#append(logMs, 1);
-    if (stateMachine.nowMs < endMs || (this.isCatchingUp && logMs < endMs + SWEEP_MS)) return true;
+    const isSweeping = stateMachine.nextDeadlineMs < endMs && logMs < endMs + SWEEP_MS;
+    if (stateMachine.nowMs < endMs || isSweeping) return true;
     this.#outageEndMs = undefined;
     return false;
   }
@@ -289,9 +292,8 @@ export class LogClock {
     if (logMs === undefined || this.#options.downtime === undefined) return logMs;
     this.#mayAppend = false;
     if (!this.#isOpen()) return undefined;
-    const gapMs = this.#grace.onOpen(logMs);
+    this.#grace.onOpen(logMs);
     this.#mayAppend = !this.#grace.forbids(logMs);
-    if (gapMs > OUTAGE_MS || !this.#mayAppend) this.#lostUntilMs = logMs;
     return this.#mayAppend ? logMs : undefined;
   }
 
@@ -325,7 +327,6 @@ export class LogClock {
       this.#ballot = leader.ballot;
       this.#logMs = this.#appendedMs = this.#appendedIdx = 0;
       this.#startIdx = this.#readAtMs = this.#quorumLostMs = this.#outageEndMs = undefined;
-      this.#lostUntilMs = 0;
       this.#grace.reset();
       downtime?.reset();
     }

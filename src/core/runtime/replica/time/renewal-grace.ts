@@ -2,7 +2,9 @@
  * Keeps time in which the leader accepted no renewal from ending a lock (V15).
  *
  * The leader's clock runs on during a stall: a pause, a long command, a full disk or a brief loss of
- * the quorum. The renewals of that time are still in sockets, or their clients must send them again.
+ * the quorum. An election counts as a stall of the new leader. The renewals of that time are still in
+ * sockets, or their clients must send them again.
+ *
  * For a while after a stall, the leader therefore appends no clock entry that would end a ticket (a
  * place in a lock's queue) or a gateway's record only because of the lost time. Appending an earlier
  * time instead would not do, because the later jump would cut short the TTLs that it starts.
@@ -42,21 +44,26 @@ export class RenewalGrace {
     this.#openAtMs = undefined;
   }
 
-  /** Called before the leader proposes writes. Returns the gap since the last call. */
-  onOpen(logMs: number): number {
+  /** Treats the time since an earlier leader last accepted renewals as a stall. */
+  beginAfter(servedMs: number): void {
+    this.#openAtMs = servedMs;
+    this.#wasRejected = true;
+  }
+
+  /** Called before the leader proposes writes. */
+  onOpen(logMs: number): void {
     const gapMs = logMs - (this.#openAtMs ?? logMs);
     const stepMs = this.#wasRejected ? 0 : Math.min(gapMs, this.#maxStepMs);
     this.#openAtMs = logMs;
     this.#openMs += stepMs;
     this.#wasRejected = false;
     while ((this.#stalls[0]?.untilOpenMs ?? Infinity) <= this.#openMs) this.#stalls.shift();
-    if (gapMs === stepMs) return gapMs;
+    if (gapMs === stepMs) return;
     const untilOpenMs = this.#openMs + RENEWAL_GRACE_MS;
     const continued =
       this.#stalls.at(-1)?.untilOpenMs === untilOpenMs ? this.#stalls.pop() : undefined;
     const lostMs = gapMs - stepMs + (continued?.lostMs ?? 0);
     this.#stalls.push({ lostMs, endMs: logMs, untilOpenMs });
-    return gapMs;
   }
 
   /** The log has rejected an entry, so it accepts no renewal either. */
