@@ -14,7 +14,7 @@ import { MAX_KEY_COUNT, type ClientPlan } from './clients/client-plan.js';
 import { ACCOUNTS, COORDINATION_KEYS } from './clients/coordination-mix.js';
 import { keyName } from './clients/operation-mix.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
-import { checkOverdue } from './invariants/leases.js';
+import { checkOverdue, mayBeInGrace } from './invariants/leases.js';
 import type { CutLink } from './network/partitions.js';
 import type { RunPlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
@@ -184,11 +184,15 @@ export function requireExpiry(world: World, plan: RunPlan): void {
   const allowanceMs = EXPIRY_ALLOWANCE_MS + 2 * roundTripMs(plan);
   const { coordination, redis } = world.invariants;
   const leases = (): typeof redis.leases => [...coordination.leases, ...redis.leases];
-  const healedUs = world.queue.nowUs;
+  let sinceUs = world.queue.nowUs;
   while (leases().length > 0 && world.violation === undefined) {
     world.queue.after(EXPIRY_CHECK_MS * 1_000, () => {
-      const sinceUs = Math.max(healedUs, world.leaderReadyUs);
-      checkOverdue(leases(), { sinceUs, nowUs: world.queue.nowUs, allowanceMs });
+      const { leaderReadyUs, queue } = world;
+      const { nowUs } = queue;
+      const isInGrace =
+        plan.countsDowntime && mayBeInGrace(coordination.ticketLeases, leaderReadyUs, nowUs);
+      sinceUs = Math.max(sinceUs, isInGrace ? nowUs : leaderReadyUs);
+      checkOverdue(leases(), { sinceUs, nowUs, allowanceMs });
     });
     world.run(world.queue.nowUs + EXPIRY_CHECK_MS * 1_000);
   }

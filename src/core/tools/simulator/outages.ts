@@ -9,15 +9,13 @@
  * the first read after an outage finds no key whose time had passed in it (38).
  */
 
-import type { Operation } from '../../logic/kv/operations/index.js';
 import { OUTAGE_MS } from '../../base/limits.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.js';
-import { isReplicaRequest } from '../../logic/wire/client-request-codec.js';
 import type { Mark } from './base/marks.js';
 import { MAX_CLOCK_DRIFT, type OutagePlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
+import { Deadlines } from './deadlines.js';
 import { InvariantViolation, violationIn } from './invariants/invariant-violation.js';
-import { observeAnswer } from './invariants/observe-answers.js';
+import { ANSWER_MS, LeaderProbe } from './leader-probe.js';
 import { healCluster } from './liveness.js';
 import type { CutLink } from './network/partitions.js';
 import type { World } from './world.js';
@@ -32,8 +30,6 @@ const ALLOWANCE_MS = 1_500;
 const CLOCK_MARGIN_MS = 1_500;
 /** Hosts wake within this time of each other, which a new leader waits for their readings. */
 const MAX_WAKING_MS = 1_500;
-const ANSWER_MS = 20_000;
-const ATTEMPT_MS = 3_000;
 const KINDS = ['kill', 'power cut', 'followers down', 'partition', 'pause'] as const;
 
 interface Outage {
@@ -50,12 +46,13 @@ export class Outages {
   readonly #world: World;
   readonly #plan: OutagePlan;
   readonly #prng: Prng;
-  #requestCount = 0;
+  readonly #probe: LeaderProbe;
 
   constructor(world: World, plan: OutagePlan, prng: Prng) {
     this.#world = world;
     this.#plan = plan;
     this.#prng = prng;
+    this.#probe = new LeaderProbe(world);
   }
 
   run(): void {
@@ -65,6 +62,8 @@ export class Outages {
       }
       if (this.#plan.isStaggered && this.#world.violation === undefined)
         this.#runStaggered('staggered');
+      if (this.#plan.isCounted && this.#world.violation === undefined)
+        new Deadlines(this.#world, this.#probe, this.#prng.split('deadlines')).run(this.#plan);
     } catch (error) {
       // A crash or a request runs the checks outside of `World.run`.
       const violation = violationIn(error);
@@ -76,17 +75,17 @@ export class Outages {
   #runRound(name: string): void {
     const [world, prng] = [this.#world, this.#prng];
     // A leader that dies first keeps a reading of its own clock, which its successor has superseded.
-    if (prng.chance(0.5) && this.#hasSpareMember()) {
-      this.#wait(CLOCK_MARGIN_MS);
-      const leader = this.#leader();
+    if (prng.chance(0.5) && this.#probe.hasSpareMember()) {
+      this.#probe.wait(CLOCK_MARGIN_MS);
+      const leader = this.#probe.leader();
       if (leader !== undefined) world.kill(leader);
     }
     const deadlinesUs = this.#writeKeys(name);
     const writtenUs = world.queue.nowUs;
-    this.#wait(prng.pick([0, CLOCK_MARGIN_MS, CLOCK_MARGIN_MS, 4 * CLOCK_MARGIN_MS]));
+    this.#probe.wait(prng.pick([0, CLOCK_MARGIN_MS, CLOCK_MARGIN_MS, 4 * CLOCK_MARGIN_MS]));
     const isSettled =
       world.queue.nowUs >= writtenUs + CLOCK_MARGIN_MS * 1_000 && world.leaderReadyUs <= writtenUs;
-    const hasWitnesses = this.#running().length >= world.inForce.readQuorumSize;
+    const hasWitnesses = this.#probe.running().length >= world.inForce.readQuorumSize;
     const outage = prng.split(`${name} suspended`).chance(this.#plan.suspendedShare)
       ? this.#suspend()
       : this.#goDown(name);
@@ -104,25 +103,25 @@ export class Outages {
   /** The quorum that returns has as few nodes as possible that have heard the last leader. */
   #runStaggered(name: string): void {
     const [world, prng] = [this.#world, this.#prng];
-    if (!this.#hasSpareMember()) return;
+    if (!this.#probe.hasSpareMember()) return;
     this.#scan(`${name}/`);
     const fromUs = world.queue.nowUs;
-    this.#wait(2 * CLOCK_MARGIN_MS);
+    this.#probe.wait(2 * CLOCK_MARGIN_MS);
     const hasReadings = world.leaderReadyUs <= fromUs;
     const first = this.#stopSpareMembers();
     const deadlinesUs = this.#writeKeys(name);
     const writtenUs = world.queue.nowUs;
-    this.#wait(CLOCK_MARGIN_MS);
-    const order = [...first, ...prng.shuffle(this.#running())];
+    this.#probe.wait(CLOCK_MARGIN_MS);
+    const order = [...first, ...prng.shuffle(this.#probe.running())];
     for (const pid of new Set([...order, ...world.pids])) this.#shutDown(pid, 300);
     const isSettled = hasReadings && world.leaderReadyUs <= writtenUs;
     const jumpMs = this.#stayDown();
-    this.#wait(prng.pick([0, MAX_TTL_MS]));
+    this.#probe.wait(prng.pick([0, MAX_TTL_MS]));
     const endedUs = world.queue.nowUs;
     world.network.healAll();
-    for (const pid of order.slice(0, this.#quorumSize)) {
+    for (const pid of order.slice(0, this.#probe.quorumSize)) {
       if (world.stateOf(pid) === 'down') world.start(pid);
-      this.#wait(prng.fraction() * prng.pick([0, 4_000]));
+      this.#probe.wait(prng.fraction() * prng.pick([0, 4_000]));
     }
     const found = this.#scan(`${name}/`);
     healCluster(world);
@@ -141,18 +140,20 @@ export class Outages {
   /** Stops one leader after another while the others can serve, and returns their ids. */
   #stopSpareMembers(): readonly number[] {
     const stopped: number[] = [];
-    while (this.#hasSpareMember() && this.#world.violation === undefined) {
-      const pid = this.#running().find((each) => each === this.#leader()) ?? this.#running()[0]!;
+    while (this.#probe.hasSpareMember() && this.#world.violation === undefined) {
+      const pid =
+        this.#probe.running().find((each) => each === this.#probe.leader()) ??
+        this.#probe.running()[0]!;
       stopped.push(pid);
       this.#shutDown(pid, CLOCK_MARGIN_MS);
     }
-    // Each interruption is too short to count, so the readings of the stopped nodes get ahead of the log.
+    // Each restart loses time, so the readings of the stopped nodes get ahead of the log.
     for (let count = this.#prng.pick([0, 1, 1, 3]); count > 0; count--) {
       this.#scan('none/');
-      this.#wait(CLOCK_MARGIN_MS);
-      const running = this.#running();
+      this.#probe.wait(CLOCK_MARGIN_MS);
+      const running = this.#probe.running();
       for (const pid of running) this.#world.kill(pid);
-      this.#wait(OUTAGE_MS / 2);
+      this.#probe.wait(OUTAGE_MS / 2);
       for (const pid of running) this.#world.start(pid);
     }
     return stopped;
@@ -162,7 +163,7 @@ export class Outages {
     if (!this.#world.node(pid).isAlive) return;
     if (this.#prng.chance(0.8)) this.#world.powerCut(pid);
     else this.#world.kill(pid);
-    this.#wait(this.#prng.fraction() * maxPauseMs);
+    this.#probe.wait(this.#prng.fraction() * maxPauseMs);
   }
 
   #requireGone(
@@ -205,12 +206,12 @@ export class Outages {
     for (const pid of sleepers) world.suspend(pid);
     const jumpMs = this.#stayDown();
     const sleptMs = (world.queue.nowUs - fromUs) / 1_000;
-    // An election among the others is not counted.
+    // If the others elect a leader, their readings may not prove the time until then.
     const countedUntilUs = world.queue.nowUs - Math.max(0, world.leaderReadyUs - fromUs);
     const gapMs = prng.pick([0, 0, MAX_WAKING_MS / count]);
     for (const pid of sleepers) {
       world.resume(pid);
-      if (gapMs > 0) this.#wait(prng.fraction() * gapMs);
+      if (gapMs > 0) this.#probe.wait(prng.fraction() * gapMs);
     }
     healCluster(world);
     return {
@@ -226,32 +227,22 @@ export class Outages {
   /** Lets the time of an outage pass. Returns by how much a wall clock was set meanwhile. */
   #stayDown(): number {
     const jumpMs = this.#prng.chance(0.7) ? this.#world.setWrongClock(this.#prng) : 0;
-    this.#wait(MIN_OUTAGE_MS + this.#prng.fraction() * 8_000);
+    this.#probe.wait(MIN_OUTAGE_MS + this.#prng.fraction() * 8_000);
     return jumpMs;
   }
 
-  /** Returns for each key the true time by which even the slowest clock has passed its deadline. */
   #writeKeys(name: string): Map<string, number> {
-    const statements = Array.from({ length: KEY_COUNT }, (_, i) => {
-      const ttlMs = Math.ceil(((i + this.#prng.fraction()) * MAX_TTL_MS) / KEY_COUNT) + 1;
-      const value = { kind: 'u64', value: 1n } as const;
-      return { kind: 'put', key: `${name}/${i}`, value, condition: undefined, ttlMs } as const;
+    const ttlsMs = Array.from({ length: KEY_COUNT }, (_, i) => {
+      return Math.ceil(((i + this.#prng.fraction()) * MAX_TTL_MS) / KEY_COUNT) + 1;
     });
-    const operation: Operation = { kind: 'transaction', checks: [], statements, onError: 'abort' };
-    const nonce = new TextEncoder().encode(name.padEnd(16));
-    const floorIdx = this.#world.invariants.decided.length;
-    this.#ask({ kind: 'execute', command: { kind: 'oneShot', nonce, floorIdx, operation } });
-    const { nowUs } = this.#world.queue;
-    return new Map(
-      statements.map(({ key, ttlMs }) => [key, nowUs + (ttlMs * 1_000) / (1 - MAX_CLOCK_DRIFT)]),
-    );
+    return this.#probe.writeKeys(name, ttlsMs);
   }
 
   /** Returns the keys that exist. */
   #scan(prefix: string): readonly string[] {
     const bounds = { prefix, from: undefined, to: undefined };
     const range = { ...bounds, limit: KEY_COUNT, isReverse: false, isKeysOnly: false };
-    const reply = this.#ask({ kind: 'scan', range, consistency: 'linearizable' });
+    const reply = this.#probe.ask({ kind: 'scan', range, consistency: 'linearizable' });
     if (reply?.kind === 'items') return reply.items.map(({ key }) => key);
     const message = `no read was answered within ${ANSWER_MS} ms after an outage`;
     this.#world.violation ??= new InvariantViolation(38, message);
@@ -261,7 +252,7 @@ export class Outages {
   #interrupt(kind: (typeof KINDS)[number]): void {
     const world = this.#world;
     world.marks.hit('outage');
-    const leader = this.#leader();
+    const leader = this.#probe.leader();
     const alive = world.pids.filter((pid) => world.node(pid).isAlive);
     if (kind === 'power cut') world.blackout();
     else if (kind === 'pause') for (const pid of alive) world.stop(pid);
@@ -271,81 +262,23 @@ export class Outages {
     } else for (const pid of alive) if (kind === 'kill' || pid !== leader) world.kill(pid);
   }
 
-  /** Returns false if a leader was elected meanwhile, because an election is not counted. */
+  /** Returns false if a leader was elected meanwhile, whose predecessor's last notices may have waited. */
   #killAroundFrozenNode(): boolean {
     const [world, prng] = [this.#world, this.#prng];
     const { leaderReadyUs } = world;
-    const frozen = prng.pick(this.#running());
+    const frozen = prng.pick(this.#probe.running());
     world.marks.hit('node frozen during an outage');
     world.stop(frozen);
-    this.#wait(prng.int(500, 2_000));
+    this.#probe.wait(prng.int(500, 2_000));
     for (const pid of world.pids) if (pid !== frozen && world.node(pid).isAlive) world.kill(pid);
     return world.leaderReadyUs === leaderReadyUs;
   }
 
   #crashInRecovery(): void {
     const prng = this.#prng;
-    this.#wait(prng.fraction() * prng.pick([50, 500, 1_500]));
+    this.#probe.wait(prng.fraction() * prng.pick([50, 500, 1_500]));
     this.#interrupt(prng.pick(['kill', 'power cut'] as const));
-    this.#wait(prng.pick([10, MIN_OUTAGE_MS]));
+    this.#probe.wait(prng.pick([10, MIN_OUTAGE_MS]));
     healCluster(this.#world);
-  }
-
-  /** Sends the request to each leader in turn, as soon as it is elected, until one answers it. */
-  #ask(body: ClientRequestBody): ServerReplyBody | undefined {
-    const world = this.#world;
-    const untilUs = world.queue.nowUs + ANSWER_MS * 1_000;
-    while (world.queue.nowUs < untilUs && world.run(untilUs, () => this.#leader() !== undefined)) {
-      const node = world.node(this.#leader()!);
-      const id = ++this.#requestCount;
-      const request = { id, deadlineMs: ATTEMPT_MS, body, commandBytes: undefined };
-      if (!isReplicaRequest(request)) throw new Error(`a replica does not serve ${body.kind}`);
-      const observe = observeAnswer(world.invariants, node, request);
-      const replies: ServerReplyBody[] = [];
-      const reply = (_id: number, answer: ServerReplyBody): void => {
-        observe(answer);
-        replies.push(answer);
-      };
-      node.handle((replica) => replica.submit({ reply }, request));
-      world.run(world.queue.nowUs + ATTEMPT_MS * 1_000, () => replies.length > 0);
-      const [answer] = replies;
-      if (answer !== undefined && !['refused', 'unknown'].includes(answer.kind)) return answer;
-      this.#wait(20);
-    }
-    return undefined;
-  }
-
-  /** A node with a damaged file can lead, as long as it does not need that file. */
-  #leader(): number | undefined {
-    const world = this.#world;
-    return world.inForce.members.findLast((pid) => {
-      if (world.stateOf(pid) !== 'running') return false;
-      return world.node(pid).consensus.getCurrentLeader()?.pid === pid;
-    });
-  }
-
-  /** The members that run, and whose data is intact. */
-  #running(): readonly number[] {
-    const world = this.#world;
-    return world.inForce.members.filter((pid) => {
-      return world.stateOf(pid) === 'running' && !world.node(pid).isDamaged;
-    });
-  }
-
-  /** How many members can elect a leader and decide its writes. */
-  get #quorumSize(): number {
-    const { readQuorumSize, writeQuorumSize } = this.#world.inForce;
-    return Math.max(readQuorumSize, writeQuorumSize);
-  }
-
-  #hasSpareMember(): boolean {
-    return this.#running().length > this.#quorumSize;
-  }
-
-  #wait(ms: number): void {
-    const { queue } = this.#world;
-    // Time advances only with events, and a cluster that is down has none.
-    queue.after(Math.round(ms * 1_000), () => undefined);
-    this.#world.run(queue.nowUs + Math.round(ms * 1_000));
   }
 }

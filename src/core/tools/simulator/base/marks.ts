@@ -84,6 +84,9 @@ export const OUTAGE_MARKS = [
   'downtime confirmed by older readings',
   'first read after an outage checked',
   'first read after a staggered restart checked',
+  'deadline checked after elections',
+  'lock checked after an election',
+  'read of an expired key rejected by a full disk',
 ] as const;
 
 /** The marks of runs in which hosts are suspended. */

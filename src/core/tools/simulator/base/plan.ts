@@ -375,6 +375,10 @@ function drawOutages(prng: Prng, faults: FaultClasses, has: Has) {
     frozenShare: prng.split('frozen').pick([0, 0.6]),
     /** Whether the phase ends with hosts that stop one after another, and return in that order. */
     isStaggered: has('outages') && prng.split('staggered').chance(0.5),
+    /** What the phase ends with (deadlines.ts). */
+    ending: has('outages')
+      ? prng.split('ending').pick(['elections', 'full disk'] as const)
+      : undefined,
     /** With `count_downtime = false`, a key may outlive an outage, but still must not expire early. */
     isCounted: !has('uncounted-downtime'),
     roundCount: prng.int(1, 2),

@@ -28,6 +28,8 @@ export interface WriteFault {
 }
 
 export class Faults {
+  /** Whether the disk reports no free space. The few writes that a node then makes still fit. */
+  isFilled = false;
   readonly #plan: DiskPlan;
   readonly #faults: Prng;
   readonly #latency: Prng;

@@ -154,6 +154,7 @@ export class ProcessFiles implements FileSystem {
   freeBytes(path: string): number {
     this.#call('statfs', path);
     if (this.#volume.find(path, 'statfs') === undefined) throw diskError('ENOENT', 'statfs', path);
+    if (this.#faults.isFilled) return 0;
     const freeBytes = this.#faults.capacityBytes - this.#volume.usedBytes;
     return Math.max(0, Math.min(freeBytes, Number.MAX_SAFE_INTEGER));
   }

@@ -86,6 +86,11 @@ export class SimulatedDisk {
     this.#syncDelay.stall();
   }
 
+  /** Lets another program take the free space, or release it. */
+  setFilled(isFilled: boolean): void {
+    this.#faults.isFilled = isFilled;
+  }
+
   /** Runs setup code with all faults and the capacity limit disabled. */
   withoutFaults<Result>(run: () => Result): Result {
     return this.#faults.pausedDuring(run);

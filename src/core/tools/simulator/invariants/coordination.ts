@@ -146,6 +146,10 @@ export class CoordinationCheck {
     return [...this.#leases, ...tickets];
   }
 
+  get ticketLeases(): readonly Lease[] {
+    return [...this.#tickets.values()].map(({ lease }) => lease);
+  }
+
   onFolded(index: number, command: Command, execution: Execution | undefined): void {
     this.#checkLevel(index, command, execution);
     for (; this.#examinedCount < this.changes.length; this.#examinedCount++) {

@@ -1,6 +1,6 @@
 /** Checks the TTL of a key or a lock ticket against true time (invariants 21 and 22). */
 
-import { OUTAGE_MS } from '../../../base/limits.js';
+import { OUTAGE_MS, RENEWAL_GRACE_MS } from '../../../base/limits.js';
 import { formatBallot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { LeaderReading } from '../../../logic/wire/clock-codec.js';
 import { MAX_CLOCK_DRIFT } from '../base/plan.js';
@@ -67,6 +67,17 @@ export function checkLeaseEnd(
   if (livedMs >= (lease.ttlMs - (earlyAllowance?.of(lease) ?? 0)) / (1 + MAX_CLOCK_DRIFT)) return;
   const what = `expired at entry ${index} after ${livedMs} of ${lease.ttlMs} ms`;
   throw new InvariantViolation(21, `${name} ${what}`);
+}
+
+/** Whether a new leader may be withholding its clock entries, so that an overdue ticket can be renewed (V15). */
+export function mayBeInGrace(
+  tickets: readonly Lease[],
+  leaderReadyUs: number,
+  nowUs: number,
+): boolean {
+  const msSince = (atUs: number): number => (nowUs - atUs) / 1_000;
+  if (msSince(leaderReadyUs) > RENEWAL_GRACE_MS / (1 - MAX_CLOCK_DRIFT)) return false;
+  return tickets.some(({ ttlMs, arrivedUs }) => msSince(arrivedUs) > ttlMs / (1 + MAX_CLOCK_DRIFT));
 }
 
 export interface HealthyPeriod {
