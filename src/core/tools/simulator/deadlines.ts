@@ -2,8 +2,8 @@
  * Ends the outage phase with one of two faults that are shorter or milder than an outage.
  *
  * After a series of elections, a key must have the deadline that it had before, and a lock that is
- * renewed at once must still be held (invariant 70). On full disks, a read of an expired key must be
- * answered, and not with that key (invariant 71).
+ * renewed at once must still be held (invariant 64). On full disks, a read of an expired key must be
+ * answered, and not with that key (invariant 65).
  */
 
 import { OUTAGE_MS, RENEWAL_GRACE_MS } from '../../base/limits.js';
@@ -69,8 +69,8 @@ export class Deadlines {
     const driftMs = MAX_CLOCK_DRIFT * (this.#nowMs - fromMs) + 1;
     const lateMs = after.earliestMs - before.latestMs;
     const earlyMs = before.earliestMs - after.latestMs;
-    if (lateMs > allowanceMs + driftMs) this.#fail(70, `elections delayed ${key} by ${lateMs} ms`);
-    if (earlyMs > driftMs) this.#fail(70, `elections advanced ${key} by ${earlyMs} ms`);
+    if (lateMs > allowanceMs + driftMs) this.#fail(64, `elections delayed ${key} by ${lateMs} ms`);
+    if (earlyMs > driftMs) this.#fail(64, `elections advanced ${key} by ${earlyMs} ms`);
   }
 
   /** Leaves the cluster without a leader for a while. Returns how much time it may rightly lose. */
@@ -102,7 +102,7 @@ export class Deadlines {
     this.#world.marks.hit('lock checked after an election');
     const listed = this.#probe.ask({ kind: 'locks', prefix: lock, consistency });
     if (listed?.kind === 'tickets' && listed.tickets.length === 0)
-      this.#fail(70, `${lock} was lost, although it was renewed as soon as a leader served`);
+      this.#fail(64, `${lock} was lost, although it was renewed as soon as a leader served`);
   }
 
   /** The true times between which the key will expire, if the leader's clock is right from now on. */
@@ -140,7 +140,7 @@ export class Deadlines {
         if (result === 'full') world.marks.hit('read of an expired key rejected by a full disk');
         const isWrong = result === 'unanswered' || result === (key === live ? 'full' : 'found');
         if (isSteady && isWrong)
-          this.#fail(71, `the result of ${read.kind} of ${key} is "${result}"`);
+          this.#fail(65, `the result of ${read.kind} of ${key} is "${result}"`);
       }
     }
     for (const pid of filled) world.node(pid).disk.setFilled(false);

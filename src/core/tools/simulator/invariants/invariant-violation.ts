@@ -67,8 +67,8 @@ export const INVARIANTS = {
   61: 'an accept quorum confirms the ballot of an answer after its read has begun',
   62: 'forked logs are never joined, and logs that have not forked are never kept apart',
   63: 'the variables of a library show the same calls as the keys, and are not reset without a cause',
-  70: 'elections move no deadline of a key, and end no lock that is renewed at once',
-  71: 'on a full disk, a read returns no expired key and does not hang',
+  64: 'elections move no deadline of a key, and end no lock that is renewed at once',
+  65: 'on a full disk, a read returns no expired key and does not hang',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;
