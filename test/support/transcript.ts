@@ -113,6 +113,8 @@ function describeEvent(pid: number, event: ProtocolEvent): string {
       return 'has its quorum back';
     case 'decidedTransfer':
       return `has got decided entries from node ${event.from}`;
+    case 'logsDiffer':
+      return `finds that the log of node ${event.pid} has forked`;
     case 'configurationEntered':
       return `enters configuration ${event.configuration.configurationId}`;
     case 'snapshotOffered':

@@ -10,7 +10,7 @@ import type { Load, Mutant } from '../mutant.js';
 const DOWNTIME = 'src/core/runtime/replica/time/downtime.ts';
 const LAST_READING = 'src/core/runtime/replica/time/last-reading.ts';
 const LOG_CLOCK = 'src/core/runtime/replica/time/log-clock.ts';
-const SWEEPER = 'src/core/runtime/replica/redis/sweeper.ts';
+const SWEEPER = 'src/core/runtime/replica/requests/sweeper.ts';
 
 async function clusterOf(load: Load): Promise<WorldModule.DowntimeWorld> {
   const { DowntimeWorld } = await load<typeof WorldModule>(

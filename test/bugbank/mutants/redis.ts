@@ -235,7 +235,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G14',
     edits: [
       {
-        file: 'src/core/runtime/replica/redis/sweeper.ts',
+        file: 'src/core/runtime/replica/requests/sweeper.ts',
         find: 'if (this.found.keys.length === 0) return outcome;',
         replace: 'return outcome;',
       },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { entryDigest } from '../../../src/core/entry-points/library/entry-digest.js';
+import { entryDigest } from '../../../src/core/entry-points/library/named/entry-digest.js';
 import { CrashingStorage } from './crashing-storage.js';
 import { collectWarnings, Programs, TIMEOUT, type Settings } from './programs.js';
 

@@ -9,7 +9,7 @@ import { isObject } from '../../base/json.js';
 import { areEntriesEqual } from '../../logic/omnipaxos/model/entry-equality.js';
 import type { EntryComparison } from '../../logic/omnipaxos/model/options.js';
 import type { Copy } from './copy-message.js';
-import { entryDigest } from './entry-digest.js';
+import { entryDigest } from './named/entry-digest.js';
 
 /** `isEqual` is the program's own equality, if it has one. `copyEntry` applies the storage's codec. */
 export function entryComparison<T>(

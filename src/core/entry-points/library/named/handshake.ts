@@ -13,7 +13,7 @@ import { differenceOf, type Configuration } from '../../../base/membership.js';
 import type { LogIndex, Pid } from '../../../logic/omnipaxos/model/ballot.js';
 import { EMPTY_STORAGE_ADVICE } from '../../../logic/omnipaxos/roles/founding.js';
 import type { Hello, HelloReply, ServerReport } from './control-messages.js';
-import { entryDigest } from '../entry-digest.js';
+import { entryDigest } from './entry-digest.js';
 import { Peer } from './peer.js';
 import type { ServerContext } from './server-context.js';
 

@@ -18,7 +18,7 @@ import { DEADLINE_PASSED, refuse, type Read, type Refusal } from '../requests/re
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
 import type { ChosenPasswords } from './chosen-passwords.js';
 import type { BusyPeriods } from '../time/busy-periods.js';
-import type { Sweeper } from './sweeper.js';
+import type { Sweeper } from '../requests/sweeper.js';
 
 export interface ReadsOptions {
   readonly stateMachine: StateMachine;

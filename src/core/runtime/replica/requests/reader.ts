@@ -30,7 +30,7 @@ import type { StateMachine } from '../ports/state-machine.js';
 import { listLocks, readMany, readOne } from './key-reads.js';
 import { findOverdue } from './overdue-search.js';
 import { leadershipOf, servedBallotOf } from './read-ballots.js';
-import type { Sweeper } from '../redis/sweeper.js';
+import type { Sweeper } from './sweeper.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { ArchiveRequest } from './log-reads.js';
 

@@ -23,7 +23,7 @@ import { NONCE_BYTES } from '../../../logic/kv/model/nonce.js';
 import type { ClientCommand, ServerReplyBody } from '../../../logic/wire/client-messages.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { LogClock } from '../time/log-clock.js';
-import type { Refusal, ReplySink } from '../requests/request.js';
+import type { Refusal, ReplySink } from './request.js';
 
 export interface SweeperOptions {
   readonly stateMachine: StateMachine;
