@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 
 import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
+import { SentWrites } from '../../../src/core/services/gateway-simulator/process/sent-writes.js';
 import { DISTANT_HOST_MARKS, GATEWAY_MARKS } from '../../../src/core/tools/simulator/base/marks.js';
 import { simulate } from '../../../src/core/tools/simulator/index.js';
 import { sweep } from '../../support/sweep.js';
@@ -55,12 +56,14 @@ it('the record of a subscription may evict a key from a full cache', async () =>
   expect((await simulateSeed({ seed: 109_180n, features })).verdict).toEqual({ kind: 'passed' });
 });
 
-it('a write with the number of a rejected one counts as sent at its own time', async () => {
-  const options = { seed: 516n, features: ['gateways'], safetyMs: 3_000 } as const;
-  const { verdict, marks } = await simulateSeed(options);
-  expect(verdict).toEqual({ kind: 'passed' });
-  expect(marks['write refused by a full disk']).toBeGreaterThan(0);
-  expect(marks['job lost with its worker']).toBeGreaterThan(0);
+it('a write with the number of a rejected one counts as sent at its own time, unlike a retry', () => {
+  const writes = new SentWrites();
+  const rejected = { kind: 'delete', keys: ['a'] } as const;
+  writes.note('1 7', rejected, () => 10);
+  writes.note('1 7', rejected, () => 20);
+  expect(writes.firstSentUsOf('1 7')).toBe(10);
+  writes.note('1 7', { ...rejected }, () => 30);
+  expect([writes.firstSentUsOf('1 7'), writes.repeatedCount]).toEqual([30, 1]);
 });
 
 it('a seed with gateways gives the same run again, with or without a trace', async () => {

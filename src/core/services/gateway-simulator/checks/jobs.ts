@@ -122,7 +122,7 @@ export class JobCheck {
       .sort((a, b) => a.untilUs - b.untilUs || 0);
     for (const { job, index, requestId, key, isBack } of takes) {
       const at = abandoned.findIndex(({ call, untilUs }) => {
-        const sentUs = call.connection.process.firstSentUs.get(requestId);
+        const sentUs = call.connection.process.sentWrites.firstSentUsOf(requestId);
         if (sentUs === undefined || isUndoable(call) !== (key !== undefined)) return false;
         return call.arrivedUs < sentUs && sentUs < untilUs;
       });

@@ -121,14 +121,15 @@ export class DistantHost {
   /** The value crosses the link twice: to the leader, and back to the distant node. */
   async #requireLargeWrite(writer: Connection): Promise<void> {
     const { largeBytes } = this.#plan;
-    const { repeatedCount } = writer.process;
+    const { repeatedCount } = writer.process.sentWrites;
     const [call] = writer.send(['SET', 'large', 'x'.repeat(largeBytes)]);
     await this.#require('large write of a distant gateway', {
       linkBytes: 2 * largeBytes,
       isDone: () => call!.reply === '+OK' && this.#isCurrent(),
     });
     // The node on the gateway's own host can relay a second attempt, which then costs few bytes.
-    if (writer.process.repeatedCount > repeatedCount) this.#fail('a large write was sent again');
+    if (writer.process.sentWrites.repeatedCount > repeatedCount)
+      this.#fail('a large write was sent again');
   }
 
   /** Reads the log as an archiver does, with several pages in flight. */
