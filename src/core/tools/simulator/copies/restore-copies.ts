@@ -118,7 +118,7 @@ class Restore {
     const value = this.#nextValue;
     for (const server of servers) server.append(value);
     for (let tick = 0; tick < 8 * ELECTION_TICKS; tick++) this.#tick(0);
-    const quorumSize = Math.floor(this.#pids.length / 2) + 1;
+    const quorumSize = this.#quorumSize;
     const serving = servers.filter(({ state }) => state.includes(value));
     if (serving.length === servers.length && serving.length >= quorumSize) return;
     const largestSide = Math.max(
@@ -127,6 +127,10 @@ class Restore {
     );
     if (serving.length === 0 && largestSide < quorumSize && !isConsistent) return;
     fail(`${serving.length} of ${servers.length} running servers decide a new entry`);
+  }
+
+  get #quorumSize(): number {
+    return Math.floor(this.#pids.length / 2) + 1;
   }
 
   #drawTick(tickCount: number): number {
@@ -188,6 +192,8 @@ class Restore {
       if (error instanceof InvariantViolation) throw error;
       if (errorIdOf(error) !== 'OMNIKV_LOGS_DIFFER')
         fail(`server ${server.pid} has failed: ${reasonOf(error)}`);
+      if (server.paxos.forkedPids.length < this.#quorumSize)
+        fail(`server ${server.pid} has stopped without a quorum against it`);
       this.#options.onTrace?.(`copies: ${reasonOf(error)}`);
       this.#servers.delete(server.pid);
       this.#stoppedCount += 1;
