@@ -428,12 +428,19 @@ const messageBody: fc.Arbitrary<MessageBody<Uint8Array>> = fc.oneof(
     accepted: fc.option(fc.record({ ballot, acceptedIdx: uint }), { nil: undefined }),
   }),
 );
-export const peerMessage: fc.Arbitrary<Message<Uint8Array>> = fc.record({
-  configurationId: uint,
-  from: pid,
-  to: pid,
-  body: messageBody,
+const summary = fc.record({
+  acceptedRound: ballot,
+  acceptedIdx: uint,
+  decidedRound: ballot,
+  decidedIdx: uint,
+  firstIdx: uint,
+  digests: fc.array(fc.nat(2 ** 31 - 1), { maxLength: 8 }),
 });
+
+export const peerMessage: fc.Arbitrary<Message<Uint8Array>> = fc.record(
+  { configurationId: uint, from: pid, to: pid, body: messageBody, summary },
+  { requiredKeys: ['configurationId', 'from', 'to', 'body'] },
+);
 
 const clusterId = bytes({ minLength: 16, maxLength: 16 });
 const version = fc.nat(255);
