@@ -24,6 +24,7 @@ const BODIES: ControlMessage['body'][] = [
   { kind: 'snapshotRequest', ...request },
   { kind: 'snapshotChunk', ...request, configuration, base64: 'AP8=' },
 ];
+const header = { runId: report.runId };
 const messageOf = (body: object) =>
   ({ configurationId: 2, from: 2, to: 1, body }) as ControlMessage;
 
@@ -50,14 +51,14 @@ it.each(BODIES)('a server names each malformed field of $kind, and stays usable 
       expect(() => server.handleIncoming(messageOf({ ...body, [field]: value }))).toThrow(
         `malformed message: body.${field}`,
       );
-  server.handleIncoming(messageOf(body));
+  server.handleIncoming({ ...messageOf(body), header });
   expect(server.takeOutgoingMessages()).not.toEqual([]);
 });
 
 it('a server without a name ignores control messages', () => {
   const { server } = new Programs({ clusterName: undefined }).start(1);
   server.takeOutgoingMessages();
-  for (const body of BODIES) server.handleIncoming(messageOf(body));
+  for (const body of BODIES) server.handleIncoming({ ...messageOf(body), header });
   expect(server.takeOutgoingMessages()).toEqual([]);
 });
 

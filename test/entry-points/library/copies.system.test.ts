@@ -211,6 +211,7 @@ it('a snapshot and its description are those of the call', async () => {
     from: 2,
     to: 1,
     body: { kind: 'decidedRequest', fromIdx: 0 },
+    header: { runId: 1 },
   });
   server.durable(await storage.flush());
   expect(server.takeOutgoingMessages()).toMatchObject([{ body: { snapshot: described } }]);
@@ -337,7 +338,7 @@ describe('entries in memory', () => {
     for (const decidedIdx of [1, 2]) {
       const slice = { firstIdx: 0, entries: entries.slice(0, decidedIdx) };
       const body = { kind: 'decidedEntries', ...slice, decidedIdx, decidedRound: BALLOT } as const;
-      server.handleIncoming({ configurationId: 1, from: 1, to: 2, body });
+      server.handleIncoming({ configurationId: 1, from: 1, to: 2, body, header: { runId: 1 } });
     }
     expect(server.readDecided(0)).toEqual(entries);
   });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { encodeMessage, jsonCodec, MemoryStorage, MessageReader } from '../../../src/core/index.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { asJson, Network, THREE } from './network.js';
+import { asJson, Network, THREE, withHeader } from './network.js';
 import { TIMEOUT, type Sent } from './programs.js';
 
 const codec = jsonCodec();
@@ -68,9 +68,10 @@ it.each([
   },
 );
 
-it('a repeated message decides an entry twice without the headers, which is the control', () => {
+it('a repeated message decides an entry twice if it names another run, which is the control', () => {
   const network = new Network();
-  network.carry = (message) => [1, 2].map(() => ({ ...message, header: undefined }));
+  network.carry = (message) =>
+    isForward(message) ? [message, withHeader(message, { runId: 1 })] : [message];
   for (const pid of THREE) network.start(pid);
   expect(network.run().write(network.follower, 'pay').logOf(1)).toEqual(['pay', 'pay']);
 });

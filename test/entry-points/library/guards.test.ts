@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { entryDigest } from '../../../src/core/entry-points/library/named/entry-digest.js';
 import { CrashingStorage } from './crashing-storage.js';
+import { Network, THREE, withHeader } from './network.js';
 import { collectWarnings, Programs, TIMEOUT, type Settings } from './programs.js';
 
 const warnings = collectWarnings();
@@ -14,13 +15,16 @@ describe('a server without a name warns once', () => {
   it.each<[string, Settings, number, string]>([
     ['other members', { config: { peers: [2] } }, 1, 'server 3 acts as a member'],
     ['a later configuration', { config: { configurationId: 2 } }, 2, 'has not entered'],
-  ])('of a peer with %s, even without headers', async (_, settings, pid, text) => {
-    const cluster = new Programs({ ...UNNAMED, trustsEmptyStorage: true });
-    cluster.serialise = (message) => ({ ...message, header: undefined });
-    for (const each of [1, 2, 3]) cluster.start(each, each === 1 ? settings : {});
-    await cluster.run(50 * TIMEOUT);
-    expect(warningsOf(pid)).toEqual(once(text));
-  });
+  ])(
+    'of a peer with %s, even if its header names no configuration',
+    async (_, settings, pid, text) => {
+      const cluster = new Programs({ ...UNNAMED, trustsEmptyStorage: true });
+      cluster.serialise = (message) => withHeader(message, { configuration: undefined });
+      for (const each of [1, 2, 3]) cluster.start(each, each === 1 ? settings : {});
+      await cluster.run(50 * TIMEOUT);
+      expect(warningsOf(pid)).toEqual(once(text));
+    },
+  );
 
   it("of another server's messages", async () => {
     const cluster = await Programs.three(UNNAMED);
@@ -87,6 +91,26 @@ it.each([
   cluster.leader!.server.append(entry);
   await cluster.settle(0);
   expect(warnings.some((text) => text.includes('entry differs'))).toBe(isAltered);
+});
+
+it('a message that has lost its header is rejected, with the two causes (Z19)', () => {
+  const network = Network.of(THREE);
+  const { leader, follower } = network;
+  network.at(follower).append('once');
+  for (let tick = 0; tick < TIMEOUT; tick++) network.at(follower).tick();
+  const messages = network.at(follower).takeOutgoingMessages();
+  const kinds = new Set<string>();
+  for (const message of messages.filter(({ to }) => to === leader)) {
+    kinds.add(message.body.kind);
+    expect(() => network.at(leader).handleIncoming({ ...message, header: undefined })).toThrow(
+      expect.objectContaining({
+        code: 'OMNIKV_INVALID_INPUT',
+        suggestions: [expect.stringContaining('serialiser'), expect.stringContaining('0.10.0')],
+      }),
+    );
+  }
+  expect(kinds).toEqual(new Set(['heartbeatRequest', 'proposalForward']));
+  expect(network.run().logOf(leader)).toEqual(['once']);
 });
 
 it('a network may turn undefined into null, as MessagePack does, and entries keep their nulls', async () => {

@@ -4,13 +4,12 @@ import * as library from '../../../src/core/index.js';
 import { sweep } from '../../support/sweep.js';
 import { CrashingStorage } from './crashing-storage.js';
 import { sweepRuns } from './emptying-run.js';
-import { Network, THREE } from './network.js';
+import { Network, THREE, withHeader } from './network.js';
 import { collectWarnings, TIMEOUT, type Sent } from './programs.js';
 
 const warnings = collectWarnings();
 const TRUSTING = { trustsEmptyStorage: true };
 const LOST = { code: 'OMNIKV_DATA_MISSING' };
-const withoutHeader = (message: Sent) => [{ ...message, header: undefined }];
 
 describe('a first member that has lost its storage (Z17)', () => {
   /** Server 3 misses an entry. Then server 2 is emptied, and server 1 is cut off. */
@@ -67,13 +66,15 @@ describe('a first member that has lost its storage (Z17)', () => {
     const replayed = seen.filter(
       ({ body }) => body.kind === 'prepare' || body.kind === 'acceptSync',
     );
-    const acceptedRoundAfter = (messages: Sent[]) => {
+    const acceptedRoundAfter = (change: (runId: number) => object) => {
       const server = network.startEmpty(follower);
-      for (const message of messages) server.handleIncoming(message);
+      for (let tick = 0; tick < TIMEOUT; tick++) server.tick();
+      const { runId } = server.takeOutgoingMessages()[0]!.header as { runId: number };
+      for (const message of replayed) server.handleIncoming(withHeader(message, change(runId)));
       return server.status().acceptedRound.n;
     };
-    expect(acceptedRoundAfter(replayed)).toBe(0);
-    expect(acceptedRoundAfter(replayed.flatMap(withoutHeader))).toBeGreaterThan(0);
+    expect(acceptedRoundAfter(() => ({}))).toBe(0);
+    expect(acceptedRoundAfter((toRunId) => ({ toRunId }))).toBeGreaterThan(0);
   });
 });
 
@@ -194,9 +195,8 @@ describe('a server that has joined, and then lost its storage (Z18)', () => {
   const JOINING = { members: [1, 2], isJoining: true };
 
   /** Server 2 accepts the stop sign, but never learns that it was decided. */
-  function afterLoss(options = {}, carry = (message: Sent) => [message]) {
+  function afterLoss(options = {}) {
     const network = Network.of([1, 2], options);
-    network.carry = carry;
     network.at(1).tryBecomeLeader();
     network
       .run()
@@ -210,18 +210,14 @@ describe('a server that has joined, and then lost its storage (Z18)', () => {
   }
 
   it.each([
-    ['without a name', {}, undefined],
-    ['with a name', { clusterName: 'shop' }, undefined],
-    ['without headers', {}, withoutHeader],
-  ])(
-    'gets nothing from a member that has missed the change, and then stops (%s)',
-    (_, options, carry) => {
-      const network = afterLoss(options, carry);
-      expect(network.at(3).getAcceptedIdx()).toBe(0);
-      expect(network.cut().run().errors.get(3)).toMatchObject(LOST);
-      expect(network.logOf(2)).toEqual(['a', 'paid']);
-    },
-  );
+    ['without a name', {}],
+    ['with a name', { clusterName: 'shop' }],
+  ])('gets nothing from a member that has missed the change, and then stops (%s)', (_, options) => {
+    const network = afterLoss(options);
+    expect(network.at(3).getAcceptedIdx()).toBe(0);
+    expect(network.cut().run().errors.get(3)).toMatchObject(LOST);
+    expect(network.logOf(2)).toEqual(['a', 'paid']);
+  });
 
   it('fetches the log again if it is trusted, which is the control', () => {
     expect(afterLoss(TRUSTING).logOf(3)).toEqual(['a']);
@@ -284,8 +280,10 @@ describe("a server on another cluster's storage (Z20)", () => {
     expect(shop.run().logOf(follower)).toEqual(['shop', 'more']);
   });
 
-  it('stops a healthy server if the network drops the headers, which is the control', () => {
-    expect(withStray(withoutHeader).shop.errors.size).toBeGreaterThan(0);
+  it('stops a healthy server if the network drops the identities, which is the control', () => {
+    expect(
+      withStray((message) => [withHeader(message, { logId: undefined })]).shop.errors.size,
+    ).toBeGreaterThan(0);
   });
 
   it('can be told because all servers store one identity, also joiners, and keep it when they get a name', () => {

@@ -105,3 +105,6 @@ export class Network {
 }
 
 export const asJson = (message: Sent): Sent[] => [JSON.parse(JSON.stringify(message))];
+
+export const withHeader = (message: Sent, fields: object): Sent =>
+  message.header ? { ...message, header: { ...message.header, ...fields } } : message;

@@ -94,6 +94,7 @@ it('a delayed request does not make a member skip entries (Z13)', async () => {
     from: 1,
     to: 3,
     body: { kind: 'decidedRequest', fromIdx: 2 },
+    header: { runId: 1 },
   });
   await cluster.run(5 * TIMEOUT);
   cluster.route = () => [0];

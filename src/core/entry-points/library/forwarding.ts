@@ -17,11 +17,8 @@ import type { ServerContext } from './named/server-context.js';
 
 /** The sending side. The protocol holds it from its own construction on, so it has no context. */
 export class ForwardQueue<T> implements Forwarder<T> {
-  /** Each server's highest ballot, with the run that led it, or undefined if that sends no headers. */
-  readonly #ballots = new Map<
-    Pid,
-    { readonly ballot: Ballot; readonly runId: number | undefined }
-  >();
+  /** Each server's highest ballot, with the run that led it. */
+  readonly #ballots = new Map<Pid, { readonly ballot: Ballot; readonly runId: number }>();
   #leader: { readonly pid: Pid; readonly runId: number } | undefined;
   readonly #entries = new Fifo<T>();
   readonly #sizes = new Fifo<number>();
@@ -45,16 +42,14 @@ export class ForwardQueue<T> implements Forwarder<T> {
 
   capacityBytes(leader: Pid): number {
     this.follow(leader);
-    return this.#leader === undefined ? Infinity : MAX_BUFFERED_PROPOSAL_BYTES - this.#bytes;
+    return MAX_BUFFERED_PROPOSAL_BYTES - this.#bytes;
   }
 
-  forward(leader: Pid, entries: readonly T[], sizes: readonly number[]): boolean {
+  forward(leader: Pid, entries: readonly T[], sizes: readonly number[]): void {
     this.follow(leader);
-    if (this.#leader === undefined) return false;
     this.#entries.pushAll(entries);
     this.#sizes.pushAll(sizes);
     for (const sizeBytes of sizes) this.#bytes += sizeBytes;
-    return true;
   }
 
   /** Drops all entries unless they are meant for the current run of this leader. */
@@ -70,7 +65,7 @@ export class ForwardQueue<T> implements Forwarder<T> {
     const ballot = ledBallot(message.body);
     const known = this.#ballots.get(message.from)?.ballot;
     if (ballot === undefined || (known !== undefined && compareBallots(ballot, known) <= 0)) return;
-    this.#ballots.set(message.from, { ballot, runId: headerOf(message)?.runId });
+    this.#ballots.set(message.from, { ballot, runId: headerOf(message).runId });
   }
 
   handleReceipt(runId: number, { nextNumber, failedAttempt }: Receipt): void {
@@ -157,10 +152,9 @@ export class Forwarding<T> {
   /** Returns false if the message is one for the protocol. */
   handle(message: Message<T>): boolean {
     const { from, body } = message;
-    const header = headerOf(message);
     this.#queue.noteLeader(message);
-    if (body.kind !== 'proposalForward' || header === undefined) return false;
-    const { runId, toRunId, forward, receipt } = header;
+    if (body.kind !== 'proposalForward') return false;
+    const { runId, toRunId, forward, receipt } = headerOf(message);
     if (toRunId !== this.#context.runId) return true;
     if (receipt !== undefined) this.#queue.handleReceipt(runId, receipt);
     if (forward !== undefined) this.#handleForward(from, runId, forward, body.entries);

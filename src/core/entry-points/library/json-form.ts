@@ -2,8 +2,7 @@
  * Lets a message survive `JSON.stringify` and `JSON.parse` (Z22).
  *
  * A body with entries gets a hidden `toJSON`. If JSON would alter an entry, that method returns the whole
- * body as one string, which a program's own replacer and reviver leave alone. Its kind is unknown to
- * omnikv 0.10, which therefore rejects the message.
+ * body as one string, which a program's own replacer and reviver leave alone.
  */
 
 import { reasonOf } from '../../base/errors.js';

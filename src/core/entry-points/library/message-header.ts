@@ -1,9 +1,9 @@
 /**
- * The header that a server adds to its messages. omnikv 0.10 ignores it and sends none, and the checks
- * that need it are off towards such a peer. The kinds of message that every entry or read causes have
- * no header, so they cost nothing more.
+ * The header that a server adds to its messages. The kinds of message that every entry or read causes
+ * have none, so they cost nothing more.
  */
 
+import { OmnikvError } from '../../base/errors.js';
 import type { Configuration } from '../../base/membership.js';
 import {
   count,
@@ -76,9 +76,15 @@ export function malformedHeaderField({ header }: ClusterMessage<unknown>): strin
   return path === undefined ? undefined : `header${path && '.'}${path}`;
 }
 
-/** The message must have passed `malformedHeaderField`. */
-export function headerOf({ header }: ClusterMessage<unknown>): Header | undefined {
-  return header as Header | undefined;
+/** The message must be of an infrequent kind, and have passed `malformedHeaderField`. */
+export function headerOf({ header, from }: ClusterMessage<unknown>): Header {
+  if (header !== undefined) return header as Header;
+  throw new OmnikvError('OMNIKV_INVALID_INPUT', `a message of server ${from} has no header`, {
+    suggestions: [
+      'Send each message whole. A serialiser of your own must carry the field header.',
+      `If server ${from} runs omnikv 0.10.0 or earlier, upgrade all servers to 0.11.0 first.`,
+    ],
+  });
 }
 
 export function isFrequent(kind: unknown): boolean {

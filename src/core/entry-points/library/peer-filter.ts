@@ -15,8 +15,8 @@ export class PeerFilter<T> {
   readonly #context: ServerContext<T>;
   /** The servers whose latest message of an infrequent kind has passed. */
   readonly #admitted = new Set<Pid>();
-  /** The run of each server that has been heard, or undefined if it sends no headers. */
-  readonly #runIds = new Map<Pid, number | undefined>();
+  /** The run of each server that has been heard. */
+  readonly #runIds = new Map<Pid, number>();
   #logId: string | undefined;
   /** The identity that this server adopts once it is no longer blank. */
   #heardLogId: string | undefined;
@@ -26,14 +26,9 @@ export class PeerFilter<T> {
     this.#logId = context.storage.logId;
   }
 
-  /** Whether a message without a header may be handled. */
+  /** Whether a message of a frequent kind, which has no header, may be handled. */
   isAdmitted(pid: Pid): boolean {
     return this.#admitted.has(pid);
-  }
-
-  /** Whether the server is known to send no headers, as omnikv 0.10 does. */
-  lacksHeaders(pid: Pid): boolean {
-    return this.#runIds.get(pid) === undefined && this.#runIds.has(pid);
   }
 
   headerFor(to: Pid): Header {
@@ -45,20 +40,21 @@ export class PeerFilter<T> {
   /** Returns whether a valid message for this server may be handled. */
   admits(message: ClusterMessage<T>): boolean {
     const { from, body } = message;
-    if (isFrequent(body.kind) || body.kind === 'proposalForward') return this.isAdmitted(from);
+    if (isFrequent(body.kind)) return this.isAdmitted(from);
     const header = headerOf(message);
-    if (header !== undefined && this.#hasLostStopSign(header))
+    if (body.kind === 'proposalForward') return this.isAdmitted(from);
+    if (this.#hasLostStopSign(header))
       this.#context.server.haltWith(lostStopSign(this.#context.pid, from));
-    const difference = header && this.#differenceTo(header);
+    const difference = this.#differenceTo(header);
     if (difference !== undefined) {
       this.#admitted.delete(from);
       this.#context.warn(ignoringWarning(from, difference));
       return false;
     }
     this.#admitted.add(from);
-    this.#runIds.set(from, header?.runId);
-    this.#heardLogId = header?.logId ?? this.#heardLogId;
-    return header === undefined || !FILLING.has(body.kind) || !this.#couldHideLoss(header);
+    this.#runIds.set(from, header.runId);
+    this.#heardLogId = header.logId ?? this.#heardLogId;
+    return !FILLING.has(body.kind) || !this.#couldHideLoss(header);
   }
 
   /**

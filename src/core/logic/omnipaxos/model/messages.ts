@@ -250,7 +250,7 @@ export interface Message<T> {
   readonly body: MessageBody<T>;
   /**
    * Plain JSON data with which servers recognise each other's storage and number forwarded entries.
-   * A serialiser of your own must carry it, or those checks are off.
+   * A serialiser of your own must carry it, or `handleIncoming` throws.
    */
   readonly header?: object | undefined;
   /**
