@@ -44,6 +44,8 @@ export const MAX_INFLIGHT_BYTES = 8 * MiB;
 export const MIN_INFLIGHT_BYTES = 64 * KiB;
 /** The total size of the proposals that the protocol buffers while there is no leader. */
 export const MAX_BUFFERED_PROPOSAL_BYTES = 8 * MiB;
+/** The election timeouts without a leader that has a quorum, after which `appendNotify` rejects. */
+export const MAX_LEADERLESS_TIMEOUTS = 20;
 /** The most linearizable reads that may wait for confirmation in the protocol. */
 export const MAX_WAITING_READS = 100_000;
 /** The newest protocol events that are kept for an application that does not take them. */

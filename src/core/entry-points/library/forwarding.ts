@@ -4,24 +4,61 @@
  * The follower numbers its entries, and keeps them until a receipt covers them. The leader proposes
  * them in the order of their numbers. The entries belong to one run of one leader, which alone knows
  * which of them it has proposed, so the follower drops them when another run leads.
+ *
+ * The entries of `appendNotify` also name a ballot, and the receipt says where they are in its log (Z25).
  */
 
 import { errorIdOf } from '../../base/errors.js';
 import { Fifo } from '../../base/fifo.js';
 import { MAX_BUFFERED_PROPOSAL_BYTES, MAX_CHUNK_BYTES } from '../../base/limits.js';
-import { compareBallots, type Ballot, type Pid } from '../../logic/omnipaxos/model/ballot.js';
-import type { Message, MessageBody } from '../../logic/omnipaxos/model/messages.js';
+import {
+  ballotsEqual,
+  compareBallots,
+  type Ballot,
+  type LogIndex,
+  type Pid,
+} from '../../logic/omnipaxos/model/ballot.js';
+import type { Message } from '../../logic/omnipaxos/model/messages.js';
 import type { Forwarder } from '../../logic/omnipaxos/model/options.js';
-import { headerOf, type Forward, type Header, type Receipt } from './message-header.js';
+import { copyLeadership, type RunLeadership } from './log-lineage.js';
+import {
+  acceptingBallot,
+  headerOf,
+  type Forward,
+  type Header,
+  type Place,
+  type Receipt,
+} from './message-header.js';
 import type { ServerContext } from './named/server-context.js';
+
+/** One try to append an entry of `appendNotify` in one ballot. The queue records what becomes of it. */
+export interface Attempt {
+  readonly ballot: Ballot;
+  /**
+   * A `late` entry reached the leader after its ballot had ended, and an `unstorable` one was rejected by
+   * the leader's storage. An `abandoned` one gets no receipt, because another run leads.
+   */
+  state: 'sent' | 'appended' | 'late' | 'unstorable' | 'abandoned';
+  /** The entry's index once it is appended, and until then the lowest one that it can get. */
+  idx: LogIndex;
+}
+
+/** The highest ballot that a server is known to have led. */
+interface LedBallot {
+  readonly ballot: Ballot;
+  readonly runId: number;
+  /** Undefined until a message of the Accept phase has arrived. */
+  leadership?: RunLeadership | 'oldRelease';
+}
 
 /** The sending side. The protocol holds it from its own construction on, so it has no context. */
 export class ForwardQueue<T> implements Forwarder<T> {
-  /** Each server's highest ballot, with the run that led it. */
-  readonly #ballots = new Map<Pid, { readonly ballot: Ballot; readonly runId: number }>();
+  readonly #ballots = new Map<Pid, LedBallot>();
   #leader: { readonly pid: Pid; readonly runId: number } | undefined;
   readonly #entries = new Fifo<T>();
   readonly #sizes = new Fifo<number>();
+  /** The attempts among the entries, by their numbers. */
+  readonly #awaited = new Map<number, Attempt>();
   #bytes = 0;
   #oldestNumber = 0;
   #sentCount = 0;
@@ -52,25 +89,57 @@ export class ForwardQueue<T> implements Forwarder<T> {
     for (const sizeBytes of sizes) this.#bytes += sizeBytes;
   }
 
+  /** Describes the highest ballot that this server has led, if its leader has done so. */
+  leadershipOf(pid: Pid): RunLeadership | undefined {
+    const leadership = this.#ballots.get(pid)?.leadership;
+    return leadership === 'oldRelease' ? undefined : leadership;
+  }
+
+  isLedByOldRelease(ballot: Ballot): boolean {
+    const led = this.#ballots.get(ballot.pid);
+    return led?.leadership === 'oldRelease' && ballotsEqual(led.ballot, ballot);
+  }
+
+  /** The attempt's ballot must be the one of `leadershipOf`. Returns false if the queue is full. */
+  forwardAttempt(attempt: Attempt, entry: T, sizeBytes: number): boolean {
+    const { pid } = attempt.ballot;
+    if (this.capacityBytes(pid) < sizeBytes) return false;
+    this.#awaited.set(this.#oldestNumber + this.#entries.length, attempt);
+    this.forward(pid, [entry], [sizeBytes]);
+    return true;
+  }
+
   /** Drops all entries unless they are meant for the current run of this leader. */
   follow(pid: Pid): void {
     const runId = this.#ballots.get(pid)?.runId;
     if (this.#leader?.pid === pid && this.#leader.runId === runId) return;
     this.#leader = runId === undefined ? undefined : { pid, runId };
+    for (const attempt of this.#awaited.values()) attempt.state = 'abandoned';
+    this.#awaited.clear();
     this.#release(this.#entries.length);
   }
 
   /** No two runs lead one ballot, so a late message of an earlier run changes nothing here. */
   noteLeader(message: Message<T>): void {
-    const ballot = ledBallot(message.body);
-    const known = this.#ballots.get(message.from)?.ballot;
-    if (ballot === undefined || (known !== undefined && compareBallots(ballot, known) <= 0)) return;
-    this.#ballots.set(message.from, { ballot, runId: headerOf(message).runId });
+    const { from, body } = message;
+    const ballot = body.kind === 'prepare' ? body.ballot : acceptingBallot(message);
+    if (ballot === undefined) return;
+    const { runId, leadership } = headerOf(message);
+    let led = this.#ballots.get(from);
+    if (led === undefined || compareBallots(ballot, led.ballot) > 0) {
+      led = { ballot, runId };
+      this.#ballots.set(from, led);
+    }
+    if (body.kind === 'prepare' || !ballotsEqual(ballot, led.ballot)) return;
+    if (leadership === undefined) led.leadership ??= 'oldRelease';
+    else if (ballotsEqual(leadership.ballot, ballot))
+      led.leadership = { ...copyLeadership(leadership), runId };
   }
 
-  handleReceipt(runId: number, { nextNumber, failedAttempt }: Receipt): void {
+  handleReceipt(runId: number, { nextNumber, failedAttempt, places = [] }: Receipt): void {
     if (runId !== this.#leader?.runId) return;
     const count = Math.min(nextNumber - this.#oldestNumber, this.#entries.length);
+    if (this.#awaited.size > 0) this.#notePlaces(this.#oldestNumber + count, places);
     if (count > 0) this.#release(count);
     this.#hasAttemptFailed ||= failedAttempt === this.#attempt;
   }
@@ -99,14 +168,36 @@ export class ForwardQueue<T> implements Forwarder<T> {
       this.#isProbeDue = false;
       const oldestNumber = this.#oldestNumber;
       const firstNumber = oldestNumber + this.#sentCount;
-      const forward = { firstNumber, oldestNumber, attempt: this.#attempt };
-      send(leader.pid, leader.runId, forward, this.#nextChunk());
+      const ballot = this.#awaited.get(firstNumber)?.ballot;
+      const numbers = { firstNumber, oldestNumber, attempt: this.#attempt };
+      const forward = ballot === undefined ? numbers : { ...numbers, ballot: { ...ballot } };
+      send(leader.pid, leader.runId, forward, this.#nextChunk(ballot));
     }
   }
 
-  #nextChunk(): T[] {
+  #notePlaces(endNumber: number, places: readonly Place[]): void {
+    let at = 0;
+    for (let number = this.#oldestNumber; number < endNumber; number++) {
+      const attempt = this.#awaited.get(number);
+      if (attempt === undefined) continue;
+      this.#awaited.delete(number);
+      while (at < places.length && places[at]!.endNumber <= number) at++;
+      const place = places[at];
+      if (place === undefined || number < place.firstNumber) attempt.state = 'late';
+      else if (place.firstIdx === undefined) attempt.state = 'unstorable';
+      else {
+        attempt.state = 'appended';
+        attempt.idx = place.firstIdx + number - place.firstNumber;
+      }
+    }
+  }
+
+  /** All entries of a message name the same ballot, or none. */
+  #nextChunk(ballot: Ballot | undefined): T[] {
     const entries: T[] = [];
     for (let bytes = 0; this.#sentCount < this.#entries.length; this.#sentCount++) {
+      const next = this.#awaited.get(this.#oldestNumber + this.#sentCount)?.ballot;
+      if (next && ballot ? !ballotsEqual(next, ballot) : next !== ballot) break;
       bytes += this.#sizes.at(this.#sentCount)!;
       if (bytes > MAX_CHUNK_BYTES && entries.length > 0) break;
       entries.push(this.#entries.at(this.#sentCount) as T);
@@ -124,10 +215,10 @@ export class ForwardQueue<T> implements Forwarder<T> {
   }
 }
 
-/** The ballot that the sender of this message leads, for the kinds from which a follower learns it. */
-function ledBallot<T>(body: MessageBody<T>): Ballot | undefined {
-  if (body.kind === 'heartbeatRequest') return body.progress?.ballot;
-  return body.kind === 'prepare' || body.kind === 'acceptSync' ? body.ballot : undefined;
+/** What a leader remembers of one run that has forwarded entries to it. */
+interface Sender {
+  nextNumber: number;
+  places: Place[];
 }
 
 /** Connects a server's queue to its messages, and proposes the entries of its followers. */
@@ -135,8 +226,7 @@ export class Forwarding<T> {
   readonly #context: ServerContext<T>;
   readonly #queue: ForwardQueue<T>;
   readonly #propose: (entry: T) => void;
-  /** The next number of each run that has forwarded entries to this one. */
-  readonly #nextNumbers = new Map<number, number>();
+  readonly #senders = new Map<number, Sender>();
   readonly #dueReceipts = new Map<number, { readonly to: Pid; readonly receipt: Receipt }>();
 
   constructor(context: ServerContext<T>, queue: ForwardQueue<T>, propose: (entry: T) => void) {
@@ -189,22 +279,59 @@ export class Forwarding<T> {
 
   #handleForward(from: Pid, runId: number, forward: Forward, entries: readonly T[]): void {
     const { server, pid } = this.#context;
-    const { firstNumber, oldestNumber, attempt } = forward;
+    const { firstNumber, oldestNumber, attempt, ballot } = forward;
     const endNumber = firstNumber + entries.length;
-    let nextNumber = Math.max(this.#nextNumbers.get(runId) ?? 0, oldestNumber);
-    const isLeading = server.getCurrentLeader()?.pid === pid;
+    const sender = this.#senders.get(runId) ?? { nextNumber: 0, places: [] };
+    this.#senders.set(runId, sender);
+    sender.nextNumber = Math.max(sender.nextNumber, oldestNumber);
+    sender.places = sender.places.filter((place) => place.endNumber > oldestNumber);
+    const leader = server.getCurrentLeader();
     try {
-      if (!isLeading || nextNumber < firstNumber) return;
-      while (nextNumber < endNumber) this.#propose(entries[nextNumber++ - firstNumber] as T);
-    } catch (error) {
-      // An entry that this server can never store counts as done, or it would block all later ones.
-      const code = errorIdOf(error);
-      if (code !== 'OMNIKV_OVERLOADED' && code !== 'OMNIKV_NO_QUORUM') throw error;
-      nextNumber -= 1;
+      if (sender.nextNumber < firstNumber) return;
+      // A ballot that has ended never begins again, so its entries count as done.
+      if (ballot !== undefined && (leader === undefined || !ballotsEqual(ballot, leader.ballot)))
+        sender.nextNumber = Math.max(sender.nextNumber, endNumber);
+      while (leader?.pid === pid && sender.nextNumber < endNumber) {
+        const entry = entries[sender.nextNumber - firstNumber] as T;
+        if (!this.#take(sender, entry, ballot !== undefined)) return;
+      }
     } finally {
-      this.#nextNumbers.set(runId, nextNumber);
+      const { nextNumber } = sender;
       const failedAttempt = nextNumber < endNumber ? attempt : undefined;
-      this.#dueReceipts.set(runId, { to: from, receipt: { nextNumber, failedAttempt } });
+      const places = sender.places.map((place) => ({ ...place }));
+      const receipt = { nextNumber, failedAttempt, ...(places.length > 0 && { places }) };
+      this.#dueReceipts.set(runId, { to: from, receipt });
     }
   }
+
+  /** Proposes the sender's next entry, or returns false if that has to wait. */
+  #take(sender: Sender, entry: T, isAwaited: boolean): boolean {
+    const { server } = this.#context;
+    try {
+      if (!isAwaited) this.#propose(entry);
+      else if (server.appendNow([entry])) addPlace(sender, server.getAcceptedIdx() - 1);
+      else return false;
+    } catch (error) {
+      const code = errorIdOf(error);
+      if (code === 'OMNIKV_OVERLOADED' || code === 'OMNIKV_NO_QUORUM') return false;
+      // An entry that this server can never store counts as done, or it would block all later ones.
+      if (isAwaited) addPlace(sender, undefined);
+      sender.nextNumber += 1;
+      throw error;
+    }
+    sender.nextNumber += 1;
+    return true;
+  }
+}
+
+/** Records the index of the sender's next entry, or that it cannot be stored. */
+function addPlace({ nextNumber, places }: Sender, idx: LogIndex | undefined): void {
+  const last = places.at(-1);
+  const endNumber = nextNumber + 1;
+  const isAdjacent =
+    last?.endNumber === nextNumber &&
+    last.firstIdx !== undefined &&
+    last.firstIdx + nextNumber - last.firstNumber === idx;
+  if (isAdjacent) places[places.length - 1] = { ...last, endNumber };
+  else places.push({ firstNumber: nextNumber, endNumber, firstIdx: idx });
 }

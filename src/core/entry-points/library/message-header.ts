@@ -5,12 +5,14 @@
 
 import { OmnikvError } from '../../base/errors.js';
 import type { Configuration } from '../../base/membership.js';
+import type { Ballot, LogIndex } from '../../logic/omnipaxos/model/ballot.js';
 import {
   count,
   inside,
   laterBallot,
   optional,
   satisfying,
+  type Check,
 } from '../../logic/omnipaxos/model/message-check.js';
 import type { LogSummary } from '../../logic/omnipaxos/model/messages.js';
 import { configurationCheck, type ClusterMessage } from './named/control-messages.js';
@@ -25,8 +27,19 @@ export interface Header {
   readonly configuration?: Configuration | undefined;
   /** Lets the receiver tell whether the two logs have forked (P14). */
   readonly summary?: LogSummary | undefined;
+  /** Accompanies an AcceptSync and a leader's heartbeat. omnikv 0.11.0 sends none, and ignores `Forward.ballot`. */
+  readonly leadership?: Leadership | undefined;
   readonly forward?: Forward | undefined;
   readonly receipt?: Receipt | undefined;
+}
+
+/** Describes the log of a ballot whose Prepare phase has ended (Z25). */
+export interface Leadership {
+  readonly ballot: Ballot;
+  /** The length of the log that the leader adopted. Only later entries were appended in this ballot. */
+  readonly adoptedIdx: LogIndex;
+  /** The adopted log begins with the whole log of each ballot that this run has led from this one on. */
+  readonly firstBallot: Ballot;
 }
 
 /** Numbers the entries of a ProposalForward. A run numbers all its forwarded entries from 0 (Z21). */
@@ -36,6 +49,8 @@ export interface Forward {
   readonly oldestNumber: number;
   /** How often the sender has gone back to its oldest entry. */
   readonly attempt: number;
+  /** If set, the leader appends these entries in this ballot or never, and reports their places. */
+  readonly ballot?: Ballot | undefined;
 }
 
 /** Answers a `Forward`, in a ProposalForward without entries. */
@@ -44,7 +59,29 @@ export interface Receipt {
   readonly nextNumber: number;
   /** Set if the leader lacks entries that were sent in this attempt. */
   readonly failedAttempt?: number | undefined;
+  /**
+   * Covers the entries that came with a ballot, from the sender's `oldestNumber` on and in order. An
+   * entry below `nextNumber` that has no place arrived after its ballot had ended.
+   */
+  readonly places?: readonly Place[] | undefined;
 }
+
+/** Consecutive entries, which the leader has appended from `firstIdx` on. Without that, it cannot store them. */
+export interface Place {
+  readonly firstNumber: number;
+  readonly endNumber: number;
+  readonly firstIdx?: LogIndex | undefined;
+}
+
+const checkPlace = inside<Place>({
+  firstNumber: count,
+  endNumber: count,
+  firstIdx: optional(count),
+});
+const checkPlaces: Check = (value, scope) =>
+  Array.isArray(value) && value.every((place) => checkPlace(place, scope) === undefined)
+    ? undefined
+    : '';
 
 const checkHeader = optional(
   inside<Header>({
@@ -65,8 +102,24 @@ const checkHeader = optional(
         seesFork: optional(satisfying((value) => typeof value === 'boolean')),
       }),
     ),
-    forward: optional(inside<Forward>({ firstNumber: count, oldestNumber: count, attempt: count })),
-    receipt: optional(inside<Receipt>({ nextNumber: count, failedAttempt: optional(count) })),
+    leadership: optional(
+      inside<Leadership>({ ballot: laterBallot, adoptedIdx: count, firstBallot: laterBallot }),
+    ),
+    forward: optional(
+      inside<Forward>({
+        firstNumber: count,
+        oldestNumber: count,
+        attempt: count,
+        ballot: optional(laterBallot),
+      }),
+    ),
+    receipt: optional(
+      inside<Receipt>({
+        nextNumber: count,
+        failedAttempt: optional(count),
+        places: optional(checkPlaces),
+      }),
+    ),
   }),
 );
 
@@ -95,4 +148,10 @@ export function isFrequent(kind: unknown): boolean {
     kind === 'readRequest' ||
     kind === 'readConfirmation'
   );
+}
+
+/** The ballot that the sender leads, for the kinds of message that show it to be in the Accept phase. */
+export function acceptingBallot({ body }: ClusterMessage<unknown>): Ballot | undefined {
+  if (body.kind === 'heartbeatRequest') return body.progress?.ballot;
+  return body.kind === 'acceptSync' ? body.ballot : undefined;
 }
