@@ -2,14 +2,15 @@
 
 import { connect, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   encodeMessage,
   jsonCodec,
   MessageReader,
-  OmnikvError,
   OmniPaxosConfig,
   PersistentStorage,
   type ClusterMessage,
+  type OmnikvError,
 } from 'omnikv';
 
 type Order = { id: string; details: string };
@@ -70,15 +71,6 @@ function send(message: ClusterMessage<Order>): void {
   if (link.writableLength < 8_000_000) link.write(encodeMessage(message, codec));
 }
 
-function attempt(call: () => void): string | undefined {
-  try {
-    call();
-  } catch (error) {
-    console.error(String(error));
-    if (error instanceof OmnikvError) return error.code;
-  }
-}
-
 // A read waits until a quorum has confirmed the leader, which sets its readIdx.
 const reads = new Map<number, { orderId: string; readIdx: number }>();
 let lastRead = 0;
@@ -102,27 +94,28 @@ function answerReads(): void {
   }
 }
 
-// An election can lose a proposal, so the timer repeats it until it is decided.
-const waiting = new Map<string, Order>();
-function propose(order: Order): void {
-  if (attempt(() => server.append(order)) === 'OMNIKV_INVALID_ENTRY') waiting.delete(order.id);
+// An order with an unknown outcome may be decided twice, so the loop skips known ids.
+let waitingCount = 0;
+async function place(order: Order): Promise<void> {
+  if (++waitingCount >= 1000) process.stdin.pause();
+  while ((await server.appendNotify(order).catch(report)) === 'repeat') await sleep(1000);
+  if (--waitingCount < 1000) process.stdin.resume();
 }
+function report(error: OmnikvError): 'repeat' | undefined {
+  console.error(String(error));
+  return /UNKNOWN_OUTCOME|NO_QUORUM|OVERLOADED/.test(error.code) ? 'repeat' : undefined;
+}
+
 createInterface(process.stdin).on('line', (line) => {
   wake();
   const [id = '', ...words] = line.trim().split(/\s+/);
-  if (id === 'get') return read(words.join(' '));
-  if (id === 'members') return attempt(() => server.reconfigure({ members: words.map(Number) }));
-  const order = { id, details: words.join(' ') };
-  waiting.set(id, order);
-  propose(order);
-  // Without a limit, the repetitions of a long input would crowd out its new orders.
-  if (waiting.size >= 1000) process.stdin.pause();
+  if (id === 'get') read(words.join(' '));
+  else if (id !== 'members') void place({ id, details: words.join(' ') });
+  else Promise.try(() => server.reconfigure({ members: words.map(Number) })).catch(report);
 });
 
-let ticks = 0;
 setInterval(() => {
   server.tick();
-  if (++ticks % 100 === 0) waiting.forEach(propose);
   wake();
 }, 10);
 
@@ -136,12 +129,10 @@ for (;;) {
     if (item.kind === 'snapshot') console.log(`restored ${orders.size} orders`);
     if (item.kind !== 'entry') continue;
     const { id, details } = item.entry;
-    waiting.delete(id);
-    if (orders.has(id)) continue; // proposed twice
+    if (orders.has(id)) continue;
     orders.set(id, details);
     console.log(`${orders.size}: ${id}`);
   }
-  if (waiting.size < 1000) process.stdin.resume();
   answerReads();
   for (const event of server.takeEvents()) {
     if (event.kind === 'ready') console.log('leading');

@@ -136,6 +136,16 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
       '`OMNIKV_INVALID_ENTRY`',
     ],
     [
+      'Entries that wait in `appendNotify` on one server',
+      `${size(limits.MAX_BUFFERED_PROPOSAL_BYTES)}`,
+      '`OMNIKV_OVERLOADED`',
+    ],
+    [
+      'Wait of `appendNotify` for a leader with a quorum',
+      `${count(limits.MAX_LEADERLESS_TIMEOUTS)} election timeouts`,
+      '`OMNIKV_NO_QUORUM`, or `OMNIKV_UNKNOWN_OUTCOME` if the entry was sent',
+    ],
+    [
       'Events of the log library that wait for `takeEvents`',
       `${count(limits.KEPT_EVENTS)}`,
       'Older events may be dropped, except the newest of each kind',

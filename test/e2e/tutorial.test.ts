@@ -17,8 +17,12 @@ const PAGE = 'docs/start/tutorial.md';
 const PIDS = [1, 2, 3];
 const project = fs.mkdtempSync(join(tmpdir(), 'omnikv-tutorial-test-'));
 const blocks = codeBlocks(PAGE, 'ts');
-/** The program after each of its blocks. */
-const steps = blocks.map((_, at) => blocks.slice(0, at + 1).join('\n'));
+/** The program after each of its blocks. Before the last one, a reader ends the loop with Ctrl-C. */
+const steps = blocks.map((_, at) => {
+  const program = blocks.slice(0, at + 1).join('\n');
+  const isEndless = program.includes('const loop') && at < blocks.length - 1;
+  return isEndless ? `${program}\nclearInterval(loop);` : program;
+});
 const built = (name: string) => join(project, 'build/key-value', name);
 const runNode = (...args: string[]) => runAsUser(process.execPath, args, project);
 
