@@ -1,5 +1,3 @@
-import { resolve } from 'node:path';
-
 import { string } from '@oclif/core/args';
 import { boolean, custom, string as stringFlag } from '@oclif/core/flags';
 import { advice, omnikv } from '../core/base/advice/index.js';
@@ -8,6 +6,7 @@ import {
   checkDirectoryFlag,
   ClusterCommand,
   type DirectoryFlags,
+  namedDirectory,
 } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.js';
@@ -23,7 +22,6 @@ import { DEFAULT_KEEP, retentionOf } from '../core/io/config/backup-config.js';
 import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
 import { detectSupervision } from '../core/io/platform/supervisor.js';
 import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
-import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { isRemote, storeMountPoint, withCredential } from '../core/management/cluster/index.js';
 import {
   archiverNameOf,
@@ -264,7 +262,7 @@ export default class Backup extends ClusterCommand {
     const token = await readToken('backup', file, () => {
       this.output.warn(`every user can read ${file ?? ''}; run chmod o-r on it`);
     });
-    const directory = resolve(workingDirectory(), flags.dir ?? '');
+    const directory = namedDirectory(flags);
     return { directory, members, key: keyOfToken(token) };
   }
 }

@@ -31,6 +31,7 @@ import {
   type DevServer,
 } from '../core/entry-points/development/index.js';
 import { DEFAULT_REDIS_PORT } from '../core/io/config/redis-config.js';
+import { homeOf } from '../core/io/config/cluster-home.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { redisFilesNote } from '../core/management/cluster/index.js';
 
@@ -50,7 +51,7 @@ export default class Dev extends BaseCommand {
     'OMNIKV_DIR and OMNIKV_URL, and never uses a cluster that it did not create. ' +
     'docs/start/development.md covers pytest, CI, Compose and redis.conf.';
   static override examples = [
-    '<%= config.bin %> dev --port 6380 --dir .omnikv',
+    '<%= config.bin %> dev --port 6380 --dir .omnikv-dev',
     '<%= config.bin %> dev -- printenv REDIS_URL',
     '<%= config.bin %> dev --nodes 3 --chaos -- sleep 2',
   ];
@@ -134,7 +135,7 @@ export default class Dev extends BaseCommand {
       : undefined;
     await withDevServer(
       {
-        directory: flags.dir && resolve(workingDirectory(), flags.dir),
+        directory: flags.dir && homeOf(resolve(workingDirectory(), flags.dir)),
         nodeCount: flags.nodes,
         minNodeCount,
         port: flags.port ?? (isServer ? DEFAULT_REDIS_PORT : 0),

@@ -3,8 +3,8 @@ import { resolve } from 'node:path';
 import { string as argument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { guardNewCluster, warnOfCluster } from '../cli/base/publish-guard.js';
-import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
+import { guardNewCluster, placeNewCluster, warnOfCluster } from '../cli/base/publish-guard.js';
+import { checkDirectoryFlag, namedDirectory } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { newPlacementOf, placementFlags } from '../cli/base/placement-flags.js';
@@ -21,7 +21,6 @@ import { joinCluster, loopbackWarning, type JoinReport } from '../core/managemen
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/base/limits.js';
 import { isOptionalValue } from '../cli/base/invocation.js';
 import { installedUnitAudience } from '../core/io/platform/supervisor.js';
-import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 export default class Join extends BaseCommand {
   static override summary = 'Redeem an invitation on this host.';
@@ -75,13 +74,17 @@ export default class Join extends BaseCommand {
       throw usageError('join', 'only a node has a zone and a priority, and a node needs --listen');
     }
     const invitation = await invitationOf(args.invitation, flags['token-file']);
-    const directory = resolve(workingDirectory(), flags.dir ?? '');
+    const [named, kind] = [
+      namedDirectory(flags),
+      network === undefined ? 'client' : 'host',
+    ] as const;
+    const directory = await placeNewCluster(named, kind);
     this.output.findSupervised = () => installedUnitAudience(directory);
     const hasRedis = hasBareRedis || flags.redis !== undefined;
     if (!hasRedis && flags['cluster-mode'])
       throw usageError('join', '--cluster-mode needs --redis');
     const host = { isNode: network !== undefined, mayStart: flags.start };
-    await guardNewCluster(directory, host.isNode ? 'host' : 'client');
+    await guardNewCluster(directory, kind, named);
     const plan = hasRedis ? await planGateway(directory, wantedPortOf(flags), host) : undefined;
     const report = await this.step('redeeming the invitation', (onStep) => {
       return joinCluster({

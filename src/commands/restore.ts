@@ -8,7 +8,7 @@ import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.js';
 import { archiveRoleIn, warnOfOldArchive } from '../cli/backup/old-archive.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { warnOfCluster } from '../cli/base/publish-guard.js';
-import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
+import { checkDirectoryFlag, namedDirectory } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
@@ -106,7 +106,7 @@ export default class Restore extends BaseCommand {
     await reachOwnBucket(this.output, flags, args.file);
     const moment = await momentOf('restore', args.file, flags);
     const layout = new ClusterLayout({
-      directory: pathOf(flags.dir ?? ''),
+      directory: namedDirectory(flags),
       fileSystem: nodeFileSystem,
     });
     const supervised = supervisorOf(layout.directory);

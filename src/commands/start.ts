@@ -15,6 +15,7 @@ import {
   describeWork,
   nodesArgument,
   type DirectoryFlags,
+  namedDirectory,
 } from '../cli/base/cluster-command.js';
 import { ignoreSuccessorFlag, startTimeoutFlag } from '../cli/base/flags.js';
 import { clusterModeFlag, noPasswordFlag } from '../cli/base/gateway-flags.js';
@@ -28,7 +29,6 @@ import { noteNoneDown, renderStart } from '../cli/views/render-report.js';
 import { warnOfCluster } from '../cli/base/publish-guard.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
-import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { allPids, nodesThatAre } from '../core/management/admin/index.js';
 import {
   awaitOrphans,
@@ -94,7 +94,7 @@ export default class Start extends ClusterCommand {
     const { args, flags } = await this.parse(Start);
     if (flags.foreground && !flags.wait)
       throw usageError('start', '--foreground and --no-wait exclude each other');
-    await completeRescue(flags.dir ?? workingDirectory());
+    await completeRescue(namedDirectory(flags));
     const wanted = flags.redis === undefined ? undefined : wantedPortOf(flags);
     const named = flags.foreground
       ? args.nodes
@@ -255,7 +255,7 @@ export default class Start extends ClusterCommand {
     } catch (error) {
       if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_NOT_A_CLUSTER') throw error;
     }
-    const made = await initIfEmpty(workingDirectory());
+    const made = await initIfEmpty(namedDirectory(flags));
     if (made === undefined) {
       const message =
         'there is no cluster here, and the directory is not empty, so start makes none';

@@ -1,6 +1,14 @@
 /** A project installs the tarball with each package manager, runs a cluster, and packs itself. */
 
-import { appendFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -143,6 +151,22 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
       expect(listing).not.toMatch(/(?:\.seg|\.snap|node\.pem|\.key)$/m);
     },
   );
+
+  it('packs no file of a cluster in .omnikv/, which init uses if the package publishes data/', async () => {
+    const [port] = await freePorts(1);
+    await run(`${exec} omnikv destroy --yes`);
+    await run(`${exec} omnikv destroy --yes --dir var/kv`);
+    writeManifest({ files: ['config', 'data'] });
+    await run(`${exec} omnikv init --nodes 1 --listen 127.0.0.1:${port}`);
+    expect(existsSync(join(project, '.omnikv/tls/ca.key'))).toBe(true);
+    for (const more of [{}, { files: ['config', 'data', 'tls'] }]) {
+      writeManifest(more);
+      await run(pack);
+      const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+      expect(listing).toContain('config/app.json');
+      expect(listing).not.toContain('.omnikv/');
+    }
+  });
 
   if (name !== 'bun') return;
 

@@ -6,6 +6,7 @@ import { advice, again, type Advice } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import type { BackupConfig } from '../../core/io/config/backup-config.js';
 import { endpointIn } from '../../core/io/config/bucket-variables.js';
+import { homeOf } from '../../core/io/config/cluster-home.js';
 import { ClusterLayout } from '../../core/io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../core/io/platform/node/node-file-system.js';
 import { workingDirectory } from '../../core/io/platform/surroundings.js';
@@ -25,7 +26,7 @@ import type { Output } from '../terminal/output.js';
 /** The directory that --dir names, and then the cluster in which the command runs, whose backup it may be reading. */
 export function nearbyDirectories({ dir }: DirectoryFlags): ClusterLayout[] {
   const layoutOf = (path: string) =>
-    new ClusterLayout({ directory: resolve(workingDirectory(), path), fileSystem });
+    new ClusterLayout({ directory: homeOf(resolve(workingDirectory(), path)), fileSystem });
   const named = dir === undefined ? [] : [layoutOf(dir)];
   try {
     return [...named, locateCluster({}).layout!];

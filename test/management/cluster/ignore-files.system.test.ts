@@ -2,6 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import {
+  appendFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -23,9 +24,11 @@ import {
   guardNewFile,
   hidePath,
 } from '../../../src/cli/base/publish-guard.js';
+import { packagePath } from '../../../src/core/base/package-path.js';
 import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 import {
+  findHiddenFiles,
   ignorePath,
   refreshIgnoreFiles,
   removeIgnoreFiles,
@@ -94,6 +97,56 @@ it("adds the patterns of a later release, and respects the user's edits", () => 
   expect(place.read('.gitignore')).not.toMatch(/^\/config\/(?:backup|redis)\.toml/m);
   removeIgnoreFiles(place);
   expect(readdirSync(place.directory)).toEqual(['.gitignore']);
+});
+
+/** A file for each pattern of the template. An output's partial file gets its pattern with the output. */
+const PRIVATE_FILES = readFileSync(packagePath('templates/gitignore'), 'utf8')
+  .match(/(?<=^\/)\w.*/gm)!
+  .map((pattern) => pattern.replaceAll(/\[0-9\]|\*/g, '1').replace(/\/$/, '/file'))
+  .concat('replaced-1.omnikv.omnikv-0123abcd-7.tmp', 'jobs-1.omnikv.omnikv-0123abcd-7.tmp');
+
+it.each<[string, string, Record<string, string>]>([
+  ['a repository', '', { '.git/config': '' }],
+  ['a folder with a .gitignore', '', { '.gitignore': '', 'tls/.npmignore': '' }],
+  ['a package', '', { ...PACKAGE, 'config/.npmignore': '' }],
+  ['a workspace', 'app/', { ...PACKAGE, 'app/package.json': '{}' }],
+])('in %s, at most ten lines to commit hide every private file', (_, inner, files) => {
+  const root = project(files);
+  const place = { directory: join(root.directory, inner) };
+  writeIgnoreFiles(place);
+  writeIgnoreFiles(place);
+  refreshIgnoreFiles(place);
+  const own = ['config/redis.yml', 'data/node1.csv', 'logs/app.log', 'run/app.sh', 'tls/app.pem'];
+  for (const name of [...PRIVATE_FILES, ...own]) {
+    mkdirSync(dirname(join(place.directory, name)), { recursive: true });
+    writeFileSync(join(place.directory, name), '');
+  }
+  expect(root.read(`${inner}.gitignore`).match(/\n/g)!.length).toBeLessThanOrEqual(10);
+  const visible = added(root.directory).filter((name) => !name.endsWith('package.json'));
+  expect(visible).toEqual(own.map((name) => inner + name));
+  const words = ['ls-files', '--others', '--exclude-standard', '*.gitignore'];
+  const toCommit = execFileSync('git', words, { cwd: root.directory, encoding: 'utf8' });
+  expect(toCommit).toBe(`${inner}.gitignore\n`);
+});
+
+it("names a project's file that a folder's own ignore file hides, until that file negates it", () => {
+  const place = project({ '.gitignore': 'dist\n', 'logs/redis.log': 'mine\n' });
+  writeIgnoreFiles(place);
+  expect(findHiddenFiles(place)).toEqual(['logs/redis.log']);
+  appendFileSync(join(place.directory, 'logs/.gitignore'), '!/redis.log\n');
+  expect([findHiddenFiles(place), added(place.directory)]).toEqual([[], ['logs/redis.log']]);
+});
+
+it('changes no file whose headings name a release, and still removes it with the cluster', () => {
+  const text = readFileSync(packagePath('templates/gitignore'), 'utf8')
+    .replace('further files', '$&, as of 0.9.0')
+    .replace('unfinished files', '$&, as of 0.11.0')
+    .replace('/config/backup.toml\n', '');
+  const place = project({ '.git/config': '', '.gitignore': text });
+  writeIgnoreFiles(place);
+  expect(place.read('.gitignore')).toBe(text);
+  removeIgnoreFiles(place);
+  expect(readdirSync(place.directory)).toEqual(['.git']);
 });
 
 it('hides a cluster in a subdirectory from Yarn, and removes those files with the cluster', () => {

@@ -19,6 +19,7 @@ import { createGunzip } from 'node:zlib';
 import { advice, omnikv, startNodes, type Advice } from '../../base/advice/index.js';
 import { codeOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
 import { shellQuote } from '../../base/text.js';
+import { homeOf } from '../../io/config/cluster-home.js';
 
 const STANDARD_INPUT: ReadonlySet<string> = new Set(['-', '/dev/stdin', '/dev/fd/0']);
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
@@ -89,7 +90,8 @@ export function nodeDataIn(path: string): string | undefined {
   );
   // The directory that a rescue sets aside has `config/` directly beside the node's data.
   if (isData) return path;
-  return has('config/cluster.toml') ? join(path, 'data') : undefined;
+  const home = homeOf(path);
+  return existsSync(join(home, 'config/cluster.toml')) ? join(home, 'data') : undefined;
 }
 
 /** Undefined unless the directory belongs to a cluster or to a Redis. */

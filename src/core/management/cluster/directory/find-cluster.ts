@@ -13,6 +13,7 @@ import type { Identity } from '../../../base/identity.js';
 import { readCredentials } from '../../../io/certificates/credentials.js';
 import { parseClusterUrl } from '../../../base/cluster-url.js';
 import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.js';
+import { homeOf } from '../../../io/config/cluster-home.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 import { attempt, hasCode, OmnikvError, type ErrorId } from '../../../base/errors.js';
@@ -182,17 +183,18 @@ function withCurrentPids(cluster: Cluster): Cluster {
 function findDirectory(options: FindClusterOptions, fileSystem: FileSystem): string {
   const from = resolve(options.workingDirectory ?? workingDirectory());
   if (options.directory !== undefined) {
-    const directory = resolve(from, options.directory);
+    const directory = homeOf(resolve(from, options.directory));
     if (isCluster(directory, { from: directory, fileSystem })) return directory;
     const why = existsSync(directory) ? 'it has no config/cluster.toml' : 'it does not exist';
     throw notACluster(directory, `${directory} is not a cluster: ${why}`);
   }
   for (let directory = from; ; directory = dirname(directory)) {
-    if (isCluster(directory, { from, fileSystem })) return directory;
+    const home = homeOf(directory);
+    if (isCluster(home, { from: directory === from ? home : from, fileSystem })) return home;
     if (directory === dirname(directory)) break;
   }
   throw notACluster(
-    from,
+    homeOf(from),
     `neither ${from} nor any parent directory is a cluster (config/cluster.toml)`,
   );
 }
